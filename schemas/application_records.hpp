@@ -25,9 +25,9 @@ struct application_revision {
   /// Whether all replicas have been serving with this revision at some time.
   bool has_served = false;
   std::string failure;  ///< why the rollout of this revision failed; empty if it did not
-  /// The ids of the volumes that replicas have written to, and the members whose host directories
-  /// they have written to, the most recent last. A replacement replica is placed where that data
-  /// is.
+  /// Where the application's data is: the ids of the volumes that replicas have written to, and (in
+  /// `data_members`) the members whose host directories they have written to. The most recent
+  /// entries come last. A replacement replica is placed where that data is.
   std::vector<std::uint64_t> data_volumes;
   std::vector<member_id> data_members;
 

@@ -12,8 +12,8 @@ inline constexpr const char* restarted_key = "application.restarted";
 // The configuration keys that the server sets on the instances (replicas) of an application.
 inline constexpr const char* replica_of_key = "volatile.application.profile";  ///< the profile's id
 inline constexpr const char* replica_version_key = "volatile.application.version";
-/// This key is set if the replica stores the settings of its revision in its own configuration, so
-/// that changes of profiles do not affect the replica.
+/// Instance key that holds the number of the replica's revision. If it is set, the replica has the
+/// revision's settings in its own configuration, so that changes of profiles do not affect it.
 inline constexpr const char* replica_revision_key = "volatile.application.revision";
 inline constexpr const char* replica_leaves_key = "volatile.application.leaves";
 /// Instance key that says why the replica gets no requests from load balancers.
@@ -59,8 +59,9 @@ std::optional<profile> application_of(const state_view& s, const load_balancer& 
 /// Returns the load balancer with each backend that names an application replaced by the
 /// application's replicas that are serving on the load balancer's network.
 load_balancer with_replicas(const state_view& s, load_balancer b);
-/// Replaces the backends that name the replica's application with the replica, whether or not it
-/// serves, and leaves out all other backends.
+/// Returns the load balancer with `replica` as its only instance, whether or not the replica is
+/// serving. The replica takes the place of each backend that names its application, and all other
+/// backends are removed.
 load_balancer with_only(const state_view& s, load_balancer b, const instance& replica);
 
 }  // namespace muster

@@ -27,8 +27,9 @@ inline constexpr const char* carried_volumes_key = "volatile.image.volumes";
 /// images declare.
 std::vector<std::string> image_volumes_of(const string_map& config);
 
-/// Returns the image layer: the configuration keys that an application container inherits from its
-/// image (program, user, working directory, environment and health check). Profiles override them.
+/// Returns the configuration keys that an application container inherits from its image: program,
+/// user, working directory, environment and health check. They form the lowest layer of the
+/// expanded configuration, so profiles override them.
 string_map image_layer_of(const string_map& config);
 /// Returns the keys inherited from the image that neither a profile nor the instance overrides. The
 /// API shows these keys in the instance's configuration.

@@ -12,15 +12,15 @@ namespace muster {
 constexpr const char* origin_key = "volatile.evacuate.origin";
 /// Instance key that is set while a move or an evacuation has stopped a running instance.
 constexpr const char* was_running_key = "volatile.evacuate.power";
-/// The values of `was_running_key`. After RUNNING or FROZEN, the evacuation or the member's restore
-/// starts the instance again. After MOVING, the owning member starts it if the move was
-/// interrupted.
+/// The values of `was_running_key`. With RUNNING or FROZEN, the instance is started again by the
+/// evacuation or by `incus cluster restore`. With MOVING, the instance's owner starts it if the
+/// move was interrupted.
 constexpr const char* stopped_running = "RUNNING";
 constexpr const char* stopped_paused = "FROZEN";
 constexpr const char* stopped_to_move = "MOVING";
 /// A hidden member key that is set when the member is lost, and holds the member's previous state.
-/// The value stays "created" until an operator restores or evacuates the member, even if the member
-/// is in service again.
+/// If that state was "created" (in service), the key remains set even after the member has returned
+/// to service, until an operator restores or evacuates the member.
 constexpr const char* lost_key = "volatile.healing.lost";
 
 /// Returns the power state that the instance has when no restart or move is under way.
@@ -37,8 +37,9 @@ inline member_id origin_of(const state_view& s, const instance& i) {
                   : member_id{s.find(table::member, {}, name).value_or(object_id{}).value};
 }
 
-/// Returns the member name to store in `origin_key` when the instance leaves the member `left`. An
-/// earlier origin is kept as long as that earlier member is out of service.
+/// Returns the member name to store in `origin_key` when the instance leaves the member `left`.
+/// That is the name of `left`, unless the instance was evacuated earlier from a member that is
+/// still out of service: then that member remains the origin.
 inline std::string origin_on_leaving(const state_view& s, const instance& i, const member& left) {
   const auto earlier = s.row<member>({}, {origin_of(s, i).value});
   return earlier && earlier->state != member_state::created ? earlier->name : left.name;

@@ -93,7 +93,8 @@ struct network_forward {
   /// The only member that serves the forward. Unset if the network is cluster-wide.
   member_id location;
   /// A number from which the forward's internal address on an overlay network is derived. The state
-  /// machine allocates it, starting at 1. It is 0 on a bridge, and below format level 11.
+  /// machine allocates it, starting at 1. It is 0 on a bridge, and while the cluster's format level
+  /// is below 11.
   std::uint32_t inner_number = 0;
   bool operator==(const network_forward&) const = default;
 };

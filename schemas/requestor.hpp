@@ -9,7 +9,9 @@ namespace muster {
 
 /// The rights of a requestor when its request was admitted.
 enum class principal_kind : std::uint8_t {
-  unresolved,     ///< not recorded, as in earlier releases; the state machine derives it
+  /// The command is from an earlier release, which recorded no rights; the state machine derives
+  /// them.
+  unresolved,
   system,         ///< the cluster itself, or one of its members
   administrator,  ///< a client of the Unix socket, or with an unrestricted certificate
   restricted,     ///< a client certificate that is restricted to projects

@@ -67,10 +67,11 @@ struct network {
   string_map config;
   spread across{};
   /// A number from which the name and the addresses of an overlay network's uplink interface are
-  /// derived. The state machine allocates it, starting at 1. It is 0 below format level 11.
+  /// derived. The state machine allocates it, starting at 1. It is 0 while the cluster's format
+  /// level is below 11.
   std::uint32_t uplink_number = 0;
-  /// The network was created below format level 11, so it isolates tenants only if
-  /// `security.isolation` asks for that.
+  /// The network was created while the cluster's format level was below 11, so it isolates tenants
+  /// only if `security.isolation` is enabled.
   bool predates_isolation = false;
   bool operator==(const network&) const = default;
 };

@@ -9,9 +9,10 @@ namespace muster {
 /// cluster state.
 inline constexpr const char* run_note = "run";
 inline constexpr const char* records_note = "records";
-/// The name prefix of a `vault_note` that stands for one outstanding step of a restore. The prefix
-/// is followed by "ORIGIN@DESTINATION". The fields `shown` and `owner` hold the destination, and
-/// `saved_ms` holds the time of the backup.
+/// The name prefix of a `vault_note` record that stands for one outstanding step of a restore. The
+/// prefix is followed by "ORIGIN@DESTINATION", where ORIGIN is the stable id of the saved object.
+/// The fields `shown` and `owner` hold the destination, and `saved_ms` holds the time of the
+/// backup.
 inline constexpr const char* restore_note_prefix = "restore:";
 /// The name prefix of a `vault_note` for a backed-up object that has been deleted. The field
 /// `tried_ms` says since when.
@@ -53,7 +54,7 @@ struct vault_plan {
   std::vector<std::string> excluded{};
   bool saves_records = true;
 };
-/// The vault keys that members with a format level below `levels::sixth` do not know.
+/// The vault keys that releases before the format level `levels::sixth` do not know.
 inline constexpr const char* newer_vault_keys[]{"at", "bandwidth", "exclude", "expire", "records"};
 /// Returns whether the vault backs up only selected projects, profiles or instances.
 bool is_scoped(const vault& v);

@@ -16,9 +16,9 @@ struct vault {
   std::string description;
   string_map config;
   string_map secrets;  ///< the repository's key and access credentials
-  /// The cluster's epoch when a user last started the vault. In any other epoch the vault is
-  /// paused: a restored cluster, perhaps only a trial, must not displace the real cluster's
-  /// backups.
+  /// The cluster's epoch when a user last started the vault. Restoring a cluster gives it a new
+  /// epoch, which pauses the vault. Otherwise the backups of a restored cluster, perhaps only a
+  /// trial, could make the retention policy delete the real cluster's backups.
   std::uint64_t epoch = 0;
   bool operator==(const vault&) const = default;
 };

@@ -39,7 +39,7 @@ std::string normalized_path(const std::string& path) {
 bool is_new_interface(std::string_view v) { return v != "lo" && is_interface_name(v); }
 
 /// Validates the name of a host-side interface. Names of the form that the server generates are
-/// refused, because the server treats such interfaces as its own even without an ownership mark.
+/// refused, because the server recognizes such interfaces as its own by the name alone.
 bool is_host_interface_name(std::string_view v) {
   return is_new_interface(v) && !instances::is_generated_name(std::string(v));
 }

@@ -10,7 +10,7 @@ namespace muster::http {
 namespace {
 
 /// The JSON fields that a POST, PUT or PATCH request may send to a path, grouped by type. Each
-/// member lists field names, separated by spaces.
+/// string after `path` lists field names, separated by spaces.
 struct body_fields {
   std::string_view path;
   std::string_view texts;

@@ -131,8 +131,11 @@ template <class T>
 bool is_written(const T&) {
   return true;
 }
-/// Returns whether to write a field that a later format level added. Such fields are omitted while
-/// they have their default value, except for two fields (`mark` is 0) that predate this rule.
+/// Returns whether to encode a field that was added after the first format level. Such a field is
+/// omitted while it has its default value. The exceptions, `instance::tree` and
+/// `instance::carried`, predate this rule and are always written.
+/// @param mark the number that the field's FIELDS_ entry gives it (see records.hpp); 0 for the two
+/// exceptions
 template <class T>
 bool is_written(const T& field, std::uint32_t, std::uint64_t mark) {
   return mark == 0 || !(field == T{});

@@ -1,17 +1,18 @@
 #pragma once
 #include <cstdint>
 
-/// The format levels of the cluster state, one for each release that changed the format. Members of
-/// an older build apply nothing after the log entry that raises the level, so the state machine may
-/// behave differently from that entry on. Levels between these constants were never released, and
-/// are treated as the next lower level.
+/// The format levels (version numbers) of the cluster state, one for each release that changed the
+/// format. A member that runs an older release applies nothing after the log entry that raises the
+/// cluster's level, so the state machine may behave differently from that entry on. Numbers between
+/// these constants were never released, and are treated as the next lower level.
 namespace muster::levels {
 
 /// The level of the first release, whose behaviour rules/first_level.hpp describes.
 inline constexpr std::uint32_t first = 1;
-/// From this level on, the state machine checks names, texts and project restrictions, and
-/// maintains default profiles and project lists. Instances move with their files, and have
-/// snapshots and backups. Custom volumes exist. Events are retained by count.
+/// From this level on, the state machine validates names and other texts, enforces project
+/// restrictions, and maintains default profiles and lists of projects. Instances move with their
+/// files, and have snapshots and backups. Custom volumes exist. The event history keeps a limited
+/// number of events.
 inline constexpr std::uint32_t second = 6;
 /// From this level on, the state machine validates user changes from any source, and refuses an
 /// entry that is based on a record that has since changed. Images record whether a restricted
@@ -20,13 +21,15 @@ inline constexpr std::uint32_t second = 6;
 inline constexpr std::uint32_t third = 8;
 /// This level adds records for replicas, for networks that span members, and for network rules.
 inline constexpr std::uint32_t fourth = 9;
-/// This level adds VMs (their devices, their keys in restricted projects, their count, and live
-/// migration), vaults, and application containers (their keys, their addresses on bridges, and load
-/// balancers that name them). Large clusters connect only through their hubs, and let spares idle.
+/// This level adds VMs (their devices, their keys in restricted projects, the limit on their
+/// number, and live migration), vaults, and application containers (their keys, their addresses on
+/// bridges, and load balancers that name them). In a large cluster, only the leader, voters and
+/// stand-bys connect to all members, and spare members may idle.
 inline constexpr std::uint32_t fifth = 10;
 /// From this level on, members report their hosts' addresses and routes, and the state machine
-/// checks networks against those reports. Network numbers are allocated. Commands carry the
-/// identity (principal) of their sender. Projects have quotas for network objects.
+/// checks networks against those reports. It also allocates the numbers from which internal network
+/// addresses are derived, such as `network::uplink_number`. Commands carry the identity and rights
+/// of their sender. Projects have quotas for network objects.
 inline constexpr std::uint32_t sixth = 11;
 inline constexpr std::uint32_t of_this_build = sixth;
 

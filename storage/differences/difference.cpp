@@ -18,7 +18,8 @@ using std::chrono::steady_clock;
 constexpr auto keepalive_interval = 5s;
 constexpr auto pause_time_max = 3s;
 constexpr std::uint64_t pause_bytes_max = 2ULL << 30;
-/// Changes below both of these limits are not worth another scan before the instance is paused.
+/// If fewer bytes and fewer files than these have changed, the instance is paused for the final
+/// scan without another scan while it runs.
 constexpr std::uint64_t little_bytes = 32U << 20;
 constexpr std::uint64_t few_files = 500;
 constexpr int passes_max = 4;
@@ -126,8 +127,8 @@ private:
   std::uint64_t written_bytes_ = 0;
 };
 
-/// Repeats the scan while each pass greatly reduces the unread changes. Returns an estimate of the
-/// changes that remain.
+/// Scans the directory trees again and again while they are in use, until few changes remain
+/// unread, or a pass no longer halves them. Returns an estimate of the changes that remain.
 result<unread_estimate> catch_up(const std::vector<scan_root>& trees, tree_list& list,
                                  const scan_options& how) {
   std::optional<unread_estimate> before;

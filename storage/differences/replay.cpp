@@ -117,7 +117,8 @@ private:
     const auto there = stat_current();
     if (!there || !steps_.is_good()) return false;
     const bool is_it = S_ISREG(there->st_mode) && there->st_nlink == 1;
-    errno = ESTALE;  // reported below if something else has modified the directory tree
+    // The error for the next check, which fails if something else has modified the directory tree.
+    errno = ESTALE;
     if (!is_new && !is_it && !how_.is_repeated) return false;
     if ((is_new || !is_it) && !remove_below(current_directory(), name_)) return false;
     open_path_.emplace_back(::openat(current_directory(), name_.c_str(),

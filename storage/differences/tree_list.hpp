@@ -27,7 +27,8 @@ struct listed_block {
 struct listed_file {
   file_metadata facts{};
   file_stamp stamp{};
-  /// For a hard-linked file: the path of its first name. Only that entry has metadata and blocks.
+  /// For a file with several hard links: the path under which the scan found the file first. Only
+  /// the entry for that path has metadata and blocks.
   std::string first_name{};
   std::uint64_t block_bytes = 0;
   /// The digests of the non-zero blocks, in file order. All other blocks contain zeros.
@@ -45,7 +46,7 @@ struct tree_list {
   std::map<std::string, listed_file> trees;
 };
 
-/// Returns an empty list with a new random id (`mark`) and digest seed.
+/// Returns an empty list with a new random id and a new seed for its block digests.
 tree_list new_list();
 std::string new_list_id();
 

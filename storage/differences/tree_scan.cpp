@@ -22,8 +22,9 @@ file_stamp stamp_of(const struct stat& about) {
   return {about.st_ino, static_cast<std::uint64_t>(nanoseconds_of(about.st_ctim))};
 }
 
-/// Returns the file's stamp, or an empty one if the file changed too recently: two changes within a
-/// tick of the file system's clock have the same timestamp.
+/// Returns the `file_stamp` by which a later scan detects changes of the file. Returns an empty
+/// stamp if the file changed too recently, because a second change within the same tick of the file
+/// system's clock would have the same timestamp.
 file_stamp stable_stamp(const struct stat& about) {
   const std::int64_t tick_ns = about.st_ctim.tv_nsec == 0 ? 1'100'000'000 : 20'000'000;
   timespec now{};
@@ -221,8 +222,8 @@ private:
   }
 
   /// Scans a file that has several hard links. If anything in the file differs, the receiver must
-  /// recreate it, because a repeated replay would otherwise write into an inode that belongs to
-  /// another file by then.
+  /// recreate the file rather than change it in place. Otherwise, if the stream of changes is
+  /// applied a second time, it could write into an inode that belongs to another file by then.
   status scan_linked(int fd, const struct stat& about, const std::string& name,
                      listed_file& listed) {
     const auto [at, is_first] =

@@ -25,8 +25,8 @@ constexpr std::string_view lineage_label = "Life ";
 
 std::int64_t ns_of(const timespec& t) { return t.tv_sec * 1'000'000'000 + t.tv_nsec; }
 
-/// Returns whether `path` is older than the current lineage (see provenance.hpp), judged by its
-/// ctime. Earlier releases used this test.
+/// Returns whether the ctime of `path` is before the last restore, recovery, reset or join of this
+/// server (see provenance.hpp). Earlier releases used this test.
 bool predates_lineage_by_ctime(const std::string& data_dir, const std::string& path) {
   struct stat since{};
   struct stat about{};

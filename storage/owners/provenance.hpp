@@ -20,13 +20,14 @@ std::string lineage_id_of(const std::string& data_dir);
 
 /// The content of the provenance file DIR/begun/NAME. The file shows that this server created the
 /// directory NAME of an instance or volume, or had a record for it, and exists until the directory
-/// is discarded. It is stored outside the directory, because a restored copy would have the same
-/// content.
+/// is discarded. The file is stored outside that directory, because a file inside would also appear
+/// in a copy of the directory that someone restores from a backup.
 struct provenance {
   std::string lineage_id;
   /// A random token from the directory's creation, which is also stored in the directory.
   std::string creation_token;
-  /// A random token that is set while the directory's sender is about to write its record.
+  /// A random token that is set after another member has sent the directory, while that member has
+  /// yet to commit the record that refers to the directory.
   std::string arrival_token{};
   /// Entries of the directory that are kept although they have no record.
   std::vector<std::string> spared{};

@@ -13,8 +13,8 @@ namespace {
 constexpr std::uint64_t stored_every_s = 300;
 constexpr const char* running_file = "/running-clock";
 
-/// A stored reading of the running clock: its value `at`, taken `steady` seconds into the boot
-/// `boot`.
+/// A stored reading of the running clock. The clock had the value `at` when the system's steady
+/// clock showed `steady` seconds, during the boot with the id `boot`.
 struct clock_reading {
   std::uint64_t at = 0;
   std::uint64_t steady = 0;

@@ -14,8 +14,8 @@ struct clock_jump {
   std::uint64_t by_ms = 0;
 };
 
-/// The current time for deciding whether objects have expired. An object that was created while the
-/// clock was behind expires that much later.
+/// The current time for deciding whether objects have expired. If an object was created while the
+/// wall clock was behind, its expiry is postponed by the amount that the clock was behind.
 struct settled_time {
   std::uint64_t ms;
   std::vector<clock_jump> jumps;

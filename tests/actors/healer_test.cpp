@@ -85,7 +85,7 @@ BOOST_AUTO_TEST_CASE(two_lost_members_are_failed_over_one_at_a_time) {
   BOOST_REQUIRE(c.begun.size() == 1U);
   const auto back = c.taken_back;
   c.pass(1s, {});
-  // No instances are returned to a lost member during a failover, or the two decisions could race.
+  // No instances are given back to a lost member during a failover, since the two could race.
   BOOST_TEST(c.taken_back == back);
   c.with_instances.erase(c.begun[0]);
   c.ends(ok());
@@ -105,8 +105,8 @@ BOOST_AUTO_TEST_CASE(failed_failover_is_retried_after_a_delay) {
   BOOST_TEST(c.begun.size() == 2U);
 }
 
-/// The previous leader may have renewed a member's lease by answering a read, so the timeout counts
-/// from the start of the new leadership.
+/// The previous leader may have renewed a member's lease by answering that member's read request,
+/// so the new leader counts the lease's timeout from the time of its own election.
 BOOST_AUTO_TEST_CASE(new_leader_waits_a_full_lease_before_it_starts_a_failover) {
   healed_cluster c;
   c.leads = false;

@@ -121,7 +121,8 @@ BOOST_AUTO_TEST_CASE(instance_that_is_fenced_during_its_start_is_restarted) {
   const auto i = k.make("a", power::running);
   for (int n = 0; n < 2; ++n) k.actors.pass(1s);  // the start begins but does not finish yet
   ++k.forced_ends;
-  k.actors.pass(1s);  // the fence is noticed before the start is reported
+  // The actor notices that fencing has killed the instance before the start job reports its result.
+  k.actors.pass(1s);
   k.finish();
   kill_and_expect_restart(k, i);
 }

@@ -110,10 +110,10 @@ BOOST_AUTO_TEST_CASE(failed_rollout_adds_missing_replicas_from_the_last_good_ver
   BOOST_TEST(next_rollout_step(3, all, failed).adds_last_good);
   all.push_back(good(3, false));  // the new replica is still starting
   BOOST_CHECK(next_rollout_step(3, all, failed) == rollout_step{});
-  all.push_back({{5}, {3}, true});  // a second replica of the failed version is back
+  all.push_back({{5}, {3}, true});  // a second replica of the failed version appears
   const auto retired = next_rollout_step(3, all, failed).retires;
   BOOST_CHECK(retired == object_id{4} || retired == object_id{5});
-  // The same replica is retired if no last good version exists.
+  // The same replica is retired if there is no earlier, working version to return to.
   BOOST_CHECK(next_rollout_step(3, all).retires == retired);
 }
 

@@ -21,7 +21,7 @@ BOOST_AUTO_TEST_CASE(concurrent_dials_are_limited_and_a_slow_peer_blocks_no_othe
   BOOST_TEST(!places.take(now + 4ms).has_value());
   const auto later = places.take(now + 1s);
   BOOST_REQUIRE(later);
-  places.release(*last);  // this slot expired long ago
+  places.release(*last);  // this slot has already expired, so releasing it frees nothing
   BOOST_TEST(places.take(now + 1s).has_value());
   BOOST_TEST(places.take(now + 1s).has_value());
   BOOST_TEST(!places.take(now + 1s).has_value());

@@ -40,7 +40,8 @@ BOOST_AUTO_TEST_CASE(clock_that_jumps_ahead_is_trusted_after_a_delay) {
   BOOST_TEST(clock.read(today + 40 * day + minute, steady += minute) == today + minute);
   // The clock jump was an error and is reverted: it has had no effect.
   BOOST_TEST(clock.read(today + 2 * minute, steady += minute) == today + 2 * minute);
-  // A jump may also mean that the server was off for that long.
+  // A jump may also be correct, if the server was off for that long: it is accepted after ten
+  // minutes.
   for (int n = 0; n < 10; ++n)
     BOOST_TEST(clock.read(today + 40 * day + n * minute, steady += minute) < today + day);
   BOOST_TEST(clock.read(today + 40 * day + 10 * minute, steady += minute) ==

@@ -35,7 +35,8 @@ struct filler {
   void fill(T& to, std::string_view) {
     to = T::last;
   }
-  // These two enums get the value that was their last when the golden file was written.
+  // These two enums have grown since the golden file was written, so they get the enumerator that
+  // was their last one at that time.
   void fill(table& to, std::string_view) { to = table::volume_snapshot; }
   void fill(member_state& to, std::string_view) { to = member_state::restoring; }
   template <class Tag>
@@ -91,7 +92,7 @@ struct filler {
   void fill(note_roles::change& to, std::string_view) { FIELDS_role_change(SET); }
 };
 
-/// Returns one filled value of each alternative of the variant.
+/// Returns one value of each alternative of the variant `Kinds`, with its fields set by `with`.
 template <class Kinds, std::size_t... I>
 std::vector<Kinds> all_filled(filler with, std::index_sequence<I...>) {
   std::vector<Kinds> all{Kinds{std::variant_alternative_t<I, Kinds>{}}...};
@@ -135,8 +136,8 @@ std::vector<codec::link_message> messages() {
   return all;
 }
 
-/// Returns `all` with every non-default field filled again. The result equals the input only if
-/// each field held the value derived from its own name.
+/// Returns `all` with every non-default field set again to the value that `filler` derives from the
+/// field's name. The result equals the input only if each field already held that value.
 template <class Kinds>
 Kinds refilled(Kinds all) {
   std::visit([](auto& value) { filler{true}.fill(value, ""); }, all);

@@ -130,7 +130,8 @@ BOOST_AUTO_TEST_CASE(only_changed_routes_are_updated) {
   };
   const auto before = wanted();
   BOOST_TEST(changes_to(before, before) == "");
-  // The instance has arrived on this member before its record: its route is kept.
+  // The instance already runs on this member, but its record still names the previous member. The
+  // route to its local NIC is kept.
   auto arrived = before;
   arrived.back() = {.destination = before.back().destination, .link_index = nic_index};
   BOOST_TEST(changes_to(arrived, before) == "");

@@ -129,7 +129,7 @@ BOOST_AUTO_TEST_CASE(unsafe_or_ambiguous_nic_filter_label_is_replaced_by_a_diges
   BOOST_TEST(instances::filter_label("web", "c1", "eth0", "ab") == "web_c1.eth0");
   BOOST_TEST(instances::filter_label("", "c1", "a;b", "ab") == "nic/ab");
   BOOST_TEST(instances::filter_label("", "c1", std::string(250, 'x'), "ab") == "nic/ab");
-  // The same text would result from the instance "b" with the device "x_c.e".
+  // The label "b.x_c.e" would be ambiguous: the instance "b" with the device "x_c.e" has it too.
   BOOST_TEST(instances::filter_label("b.x", "c", "e", "ab") == "nic/ab");
 }
 

@@ -37,7 +37,7 @@ BOOST_AUTO_TEST_CASE(owner_cannot_hold_a_replica_and_a_first_sync_is_recorded_on
   BOOST_TEST(!w.apply(place_replicas{w.key, 1, {{9}}}).done);
   BOOST_TEST(!w.apply(place_replicas{w.key, 2, {{2}}}).done);
   BOOST_TEST(w.apply(place_replicas{w.key, 1, {{2}, {3}}}).done);
-  // A replica of another version of the instance's files (another tree) is refused.
+  // A replica is refused if it is of another root directory ("tree-9") than the instance has.
   BOOST_TEST(!w.apply(seed_replica{w.key, 1, "tree-9", {2}}).done);
   for (int n = 0; n < 2; ++n) BOOST_TEST(w.apply(seed_replica{w.key, 1, "", {2}}).done);
   BOOST_CHECK(w.row().seeded == (ids{{2}}));

@@ -32,8 +32,9 @@ struct replica_rules {
   decltype(&may_drop_replica) may_drop = may_drop_replica;
 };
 
-/// An instance's files at one point in time: how much had been written, and in which history. Only
-/// the test knows these numbers, not the simulated servers.
+/// An instance's files at one point in time: how many writes they contain, and which of the
+/// diverging histories of the files they belong to. Only the test knows these numbers, not the
+/// simulated servers.
 struct file_version {
   int written = 0;
   int history = 0;

@@ -61,8 +61,8 @@ BOOST_AUTO_TEST_CASE(owner_keeps_the_snapshots_that_its_replica_members_have) {
                                       "round-2-9", "round-2-8", "snapshot-a", "snapshot-b"};
   BOOST_CHECK(unneeded_parts(have, {"a", "b"}, {{{2}, names{"round-3-2"}}}) ==
               (std::vector<std::string>{"round-3-3", "round-3-1", "round-2-9", "round-2-8"}));
-  // Member 3 has not reported its snapshots. As after a failover, it may have the last sync of the
-  // previous generation, so that snapshot is kept.
+  // Member 3 has not reported its snapshots. After a failover, it may still have the last sync of
+  // the instance's previous generation ("round-2-9"), so that snapshot is kept.
   BOOST_CHECK(unneeded_parts(have, {"a"}, {{{2}, names{"round-3-4"}}, {{3}, std::nullopt}}) ==
               (std::vector<std::string>{"snapshot-b", "round-3-1", "round-2-8"}));
 }

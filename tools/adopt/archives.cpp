@@ -129,7 +129,7 @@ status import_export_file(const adopt_context& with, const std::string& file,
     auto then = read_import_plan(shown, one.type);
     drop_unsupported(with, then);
     then.profiles = one.profiles;
-    // The instance's devices refer to objects that exist in this cluster.
+    // Give the snapshot the instance's devices, which refer to objects that exist in this cluster.
     then.devices = one.devices;
     write_fields(w.begin_object(), then);
     w.field("created_at", shown.text("created_at"))

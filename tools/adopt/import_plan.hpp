@@ -2,8 +2,9 @@
 #include "schemas/json/json_writer.hpp"
 #include "tools/adopt/api_server.hpp"
 
-/// `muster adopt`: imports instances from other systems. Every source first lists what would be
-/// imported and what would be left out, never modifies its input, and uses the API like any client.
+/// `muster adopt`: imports instances from other systems. The importer for each kind of source first
+/// lists what would be imported and what would be left out. It never modifies its input, and uses
+/// the API like any client.
 namespace muster::adopt {
 
 /// The configuration key of imported instances and volumes that names their source server or file,
@@ -51,8 +52,8 @@ void drop_unsupported_keys(const std::string& of, const std::string& kind, strin
                            std::vector<std::string>& left_out);
 /// Returns the local storage pool into which objects from the source's pool `name` are imported.
 std::string pool_for(const adopt_context& with, const std::string& name);
-/// Completes the plan for an instance that is imported from a file, without its profiles and
-/// networks. The instance keeps only the profiles and networks that exist in this cluster.
+/// Completes the plan for an instance that is imported from a file. Profiles and networks are not
+/// imported with such an instance, so it keeps only those that already exist in this cluster.
 void prepare_standalone(const adopt_context& with, import_plan& one);
 
 void print(const std::string& what, const std::vector<std::string>& left_out);

@@ -75,8 +75,9 @@ private:
     print("    failed: " + how.error().detail, {});
   }
 
-  /// Returns whether the object exists in this cluster, and prints a line if so. In a preview of a
-  /// new project the result is false, because the API might show the default project's objects.
+  /// Returns whether the object exists in this cluster, and prints a line if so. Returns false in a
+  /// run without `--yes` if the project does not exist here yet, because the API might then show
+  /// the default project's objects.
   [[nodiscard]] bool exists_locally(const std::string& collection, const std::string& name) const {
     if (is_new_ && !with_.is_confirmed) return false;
     const bool is = with_.local_server.show(path(collection + "/" + percent_encode(name))).ok();
@@ -312,7 +313,8 @@ private:
       const auto source = value_in(device, "source");
       const auto volume = source.substr(0, source.find('/'));
       if (value_in(device, "pool").empty() || source.empty()) continue;
-      // A profile may name a volume that only the projects of its instances have.
+      // A profile keeps a volume name that its own project lacks, because the volume may exist in
+      // the projects of the instances that use the profile.
       const auto becomes = local_volume_name(volume_home_, device, place)
                                .value_or(one.type.empty() ? volume : not_imported);
       if (becomes.empty()) return fail(errc::refused, "its volume " + volume + " was not adopted");
@@ -510,8 +512,8 @@ private:
   std::set<std::string> failed_profiles_;
   std::string server_;       ///< the fingerprint of the source server's certificate
   std::string volume_home_;  ///< the project that holds the volumes of the current project
-  /// Maps each PROJECT/POOL/VOLUME of the source, and then the source member that has it, to the
-  /// volume's local name. An empty name means that the import failed.
+  /// The local name of each source volume, indexed first by PROJECT/POOL/VOLUME, and then by the
+  /// source's cluster member that has the volume. An empty name means that the import failed.
   std::map<std::string, string_map> volume_names_;
   int failed_ = 0;
 };

@@ -91,7 +91,8 @@ finding own_port(const cluster_facts& seen) {
 
 void add_tunnel_findings(const cluster_facts& seen, findings& to) {
   const char* check = "port.udp";
-  // The tunnels of a stopped member keep their UDP port open, so that case is no conflict.
+  // The kernel's tunnel interfaces keep the UDP port open while musterd is stopped, so a used port
+  // is no conflict in that case.
   if (seen.port.is_udp_in_use && seen.daemon != daemon_state::stopped && seen.overlays.empty() &&
       seen.failed_queries.empty() &&
       (seen.port.tcp == port_facts::state::free || seen.port.tcp == port_facts::state::served))

@@ -33,7 +33,8 @@ std::vector<std::string> steps_for_members(const json_object& overview) {
   std::string unreachable;
   for (const auto& m : overview.objects("members").value_or(std::vector<json_object>{})) {
     const bool is_asked = m.text("name") == overview.text("seen_by");
-    if (m.flag("wrong_certificate") && is_asked && !has_quorum) return {};  // the reason says it
+    // No step is needed for a wrong certificate: the problem's own message names the remedy.
+    if (m.flag("wrong_certificate") && is_asked && !has_quorum) return {};
     if (is_asked && !has_quorum && has_moved(m))
       return {
           "The members' addresses have changed. Stop musterd on each member, and enter all new "

@@ -8,7 +8,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// Replaces the source's addresses in a snapshot's devices with those of the copy. Otherwise no
+/// In the devices `then` of a copied snapshot, replaces the MAC and IP addresses of the source
+/// instance `from` with those of the copy `to`. Otherwise the addresses would conflict, and no
 /// snapshot of the copy could be restored while the source exists.
 void replace_source_addresses(const instance& from, const instance& to, device_map& then) {
   for (auto& [name, device] : then) {

@@ -80,9 +80,10 @@ status create_with_files(const context& ctx, const caller& by, instance i,
     return ctx.order(by, key_of(i), orders::start{});
   if (done || done.error().code == errc::unknown_outcome) return done;
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
-  if (now && now->owner != i.owner) return done;  // the copy has moved, and only its start failed
-  // Delete the files only if the record could be erased. Otherwise the instance is in another
-  // project, or was already deleted with its files.
+  // If the new instance has another owner, the move succeeded and only the start failed.
+  if (now && now->owner != i.owner) return done;
+  // Delete the files only if the record could be erased. If erasing fails, the instance has moved
+  // to another project, or was already deleted with its files.
   if (!ctx.submit(by.for_rollback(), erase_object{key_of(i), {}})) return done;
   (void)ctx.order(by, key_of(i), orders::remove{i}).ok();
   return done;
@@ -108,7 +109,8 @@ status check_deletion(const context& ctx, const state_view& s, const instance& i
 status delete_instance(const context& ctx, const caller& by, const instance& i) {
   if (i.wanted != power::stopped)  // the instance is down, but was about to be restarted
     if (auto given_up = ctx.order(by, key_of(i), orders::stop{true, 0}); !given_up) return given_up;
-  log_index noted;  // save the record and its snapshots with the files, for `muster undelete`
+  // Write the instance's and its snapshots' records beside the files, for `muster undelete`.
+  log_index noted;
   const auto directory = instances::container_directory(ctx.server().data_dir(), i.head.id);
   instances::note_record(*ctx.server().local_view(), i, directory, noted);
   auto done = ctx.submit(by, erase_object{key_of(i), {}});
@@ -125,8 +127,9 @@ status apply_instance_devices(const context& ctx, const caller& by, const row_ke
   return fits ? ok() : ctx.order(by, key, orders::apply_devices{});
 }
 
-/// Returns whether all settings that a running VM failed to apply stem from earlier changes, such
-/// as changes of a profile. Those settings stay pending, and are no reason to revert this edit.
+/// Returns whether the running VM has failed to apply some settings, and none of them was changed
+/// by the edit from `before` to `written`. Such failures stem from earlier changes, for example of
+/// a profile. The settings stay pending, and are no reason to revert this edit.
 bool only_others_failed(const context& ctx, const instance& before, const instance& written) {
   namespace machines = instances::vms;
   const auto s = ctx.server().local_view();
@@ -146,7 +149,8 @@ bool only_others_failed(const context& ctx, const instance& before, const instan
   return !has_failed(was.devices, is.devices) && !has_failed(is.devices, was.devices);
 }
 
-/// Returns whether the configuration, devices and profiles are unchanged since the write.
+/// Returns whether the current record `now` still has the configuration, devices and profiles that
+/// this request has stored (`written`).
 bool is_unchanged_since_write(const instance& now, const instance& written) {
   return now.config == written.config && now.devices == written.devices &&
          now.profiles == written.profiles;
@@ -218,8 +222,8 @@ status apply_to_running_instance(const context& ctx, const caller& by, const ins
   return fitted;
 }
 
-/// The key is not set below levels::second, because builds of the first release would never remove
-/// it.
+/// Does nothing while the cluster's format level is below `levels::second`, because members that
+/// run the first release would never remove `due_templates_key`.
 void record_due_templates(const state_view& s, instance& i, const char* trigger) {
   if (s.only<cluster>().value_or(cluster{}).level >= levels::second)
     i.config[due_templates_key] = trigger;

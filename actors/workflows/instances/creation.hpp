@@ -4,7 +4,8 @@
 /// Creates and deletes instances on this member.
 namespace muster::workflows {
 
-/// Returns the scope under which the instance's child records are stored.
+/// Returns the key prefix of the instance's snapshot and backup records: the instance's id, which
+/// takes the place of a project id.
 inline project_id within(const instance& i) { return {i.head.id.value}; }
 
 /// Fetches the image of a new instance from another server.
@@ -15,8 +16,8 @@ using image_source = std::function<status(node::operations::handle&)>;
 status create_instance(const context& ctx, const caller& by, instance i, bool start,
                        const image_source& bring_image, node::operations::handle& h);
 
-/// Creates an instance on any member, from an image that the cluster has. An instance that fails to
-/// start is kept; if the creation fails, its owner retries it.
+/// Creates an instance on the member `owner`, from an image that the cluster has. An instance that
+/// fails to start is kept. If creating the instance's files fails, `owner` tries again.
 status create_on(const context& ctx, const caller& by, instance i, const member& owner, bool start);
 
 /// Creates an instance with its snapshots from the files that `how` names, then moves the instance
@@ -35,7 +36,7 @@ status check_deletion(const context& ctx, const state_view& s, const instance& i
 status delete_instance(const context& ctx, const caller& by, const instance& i);
 
 /// Applies a changed record to the running instance. The change is reverted if a device cannot be
-/// attached. A new limit that the instance already exceeds stays in the record.
+/// attached. It is not reverted if the instance already uses more than a new limit allows.
 status apply_to_running_instance(const context& ctx, const caller& by, const instance& before,
                                  const instance& written);
 

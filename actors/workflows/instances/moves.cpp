@@ -45,8 +45,8 @@ status check_volumes_on(const state_view& s, const instance& i, const member& to
   const auto own = volumes_of(s, i);
   auto there = i;
   there.owner = to.id();
-  // The target's volumes of the same names; `is_shared` means that another instance uses the
-  // volume.
+  // The volumes that the instance would use on the target, which are found by name. `is_shared`
+  // means that another instance on the target uses the volume.
   const auto others = volumes_of(s, there);
   go_along = go_along && (is_live || pool_sync_obstacle(s, root_pool).empty()) &&
              s.only<cluster>().value_or(cluster{}).level >= levels::fourth;
@@ -243,7 +243,8 @@ void remove_moved_files(const context& ctx, const caller& by, const instance& i)
 
 status move_stopped_instance(const context& ctx, const caller& by, const instance& i,
                              const member& to, bool start) {
-  // A move is retried because earlier requests may still change the instance's files.
+  // The move is retried if the instance changes during the transfer (errc::changed), because
+  // earlier requests may still be changing its files.
   constexpr int attempts_max = 3;
   for (int attempt = 1;; ++attempt) {
     const auto s = ctx.server().local_view();
@@ -257,8 +258,8 @@ status move_stopped_instance(const context& ctx, const caller& by, const instanc
     offer_log(ctx, by, *now, to);
     const bool by_sync = moves_by_sync(ctx, *now, to);
     auto sent = by_sync ? send_final_sync(ctx, by, *now, to, is_there) : ok();
-    // Fall back to a tarball, which can carry files that a sync refuses, such as very deep
-    // directories.
+    // Send the files as a tarball if the move does not use replica syncs, or if the final sync was
+    // refused. A tarball can carry files that a sync cannot, such as very deep directories.
     if (!by_sync || (!sent && sent.error().code == errc::refused && !moves_volumes(ctx, *now, to)))
       sent = send_instance_directories(ctx, by,
                                        {*now, *now, to, arrival_path(*now), "", true, to.id()});
@@ -266,8 +267,8 @@ status move_stopped_instance(const context& ctx, const caller& by, const instanc
     if (!sent) return sent;
     if (auto settled = complete_arrival_on(ctx, by, *now, to, start); !settled) return settled;
     remove_moved_files(ctx, by, *now);
-    // If the volumes' backups cannot be handed over, the move is still complete, and the task of
-    // `make_backup_cleaner` retries.
+    // If the volumes' backups cannot be sent to the new owner, the move is still complete. The
+    // periodic task that `make_backup_cleaner` returns sends them later.
     if (const auto passed = volumes_of(*s, *now).empty() ? ok() : hand_over_volume_backups(ctx);
         !passed)
       ctx.log("warning", passed.error().detail);
@@ -316,7 +317,7 @@ status shut_down_or_kill(const context& ctx, const caller& by, const instance& i
 }  // namespace
 
 status stop_for_move(const context& ctx, const caller& by, const instance& i, bool force) {
-  // If false and the instance still runs, an earlier stop may have been interrupted.
+  // An instance that is not meant to run may still be running, if an earlier stop was interrupted.
   const bool is_wanted = intent_of(i) != power::stopped;
   if (!is_wanted && ctx.driver().pid_of(i.head.id) == 0) return ok();
   if (is_wanted)
@@ -344,8 +345,8 @@ result<instance> movable_record(const context& ctx, const instance& asked, const
   return may ? result<instance>(*now) : may.error();
 }
 
-/// Resolves earlier warnings about restarts of the VM by a move. If `reason` is not empty, raises a
-/// warning on the new owner that the VM was restarted instead of moved live.
+/// Resolves earlier warnings that a move has restarted the VM. If `reason` is not empty, raises
+/// such a warning for the new owner `to`, saying why the VM was restarted instead of moved live.
 void record_restart(const context& ctx, const caller& by, const instance& i, const member& to,
                     const std::string& reason) {
   for (const auto& m : ctx.server().local_view()->all<member>())
@@ -355,7 +356,7 @@ void record_restart(const context& ctx, const caller& by, const instance& i, con
   const auto text = i.name + " was restarted on " + to.name + " and not moved live: " + reason;
   ctx.log("warning", text);
   (void)ctx.submit(by, raise_warning{restarted_by_move, to.id(), key_of(i), text, severity::low})
-      .ok();  // logged above
+      .ok();  // the text is already logged, so a failure is ignored
 }
 
 status move_running_vm(const context& ctx, const caller& by, const instance& i, const member& to,
@@ -371,8 +372,8 @@ status move_running_vm(const context& ctx, const caller& by, const instance& i, 
   return edit_config(ctx, by, key_of(i), after);
 }
 
-/// Moves the instance, live if possible, or else after stopping it.
-/// @param ran the value of `was_running_key` while the instance is stopped
+/// Moves the instance: live if possible, and otherwise after stopping it.
+/// @param ran the value to store in `was_running_key` while the instance is stopped for the move
 status stop_and_move(const context& ctx, const caller& by, const instance& asked, const member& to,
                      const string_map& notes, const char* ran, start_after_move start,
                      const move_policy& policy) {

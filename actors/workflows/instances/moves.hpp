@@ -25,8 +25,8 @@ struct move_policy {
 /// @errors errc::bad_request, errc::unavailable
 status check_move(const state_view& s, const instance& i, const member& to,
                   bool with_volumes = false);
-/// Refuses a target member that has a different volume with the same name as a volume that this VM
-/// writes to. A user may move a VM to such a member, but automatic moves never do.
+/// Fails if the VM writes to a volume, and the member `to` has a different volume of the same name.
+/// A user may move a VM to such a member, but automatic moves never do.
 /// @errors errc::bad_request
 status check_keeps_disks(const state_view& s, const instance& i, const member& to);
 /// Moves a stopped instance of this member to `to`. Blocks the calling thread.
@@ -35,8 +35,8 @@ status check_keeps_disks(const state_view& s, const instance& i, const member& t
 status move_stopped_instance(const context& ctx, const caller& by, const instance& i,
                              const member& to, bool start = false);
 /// Moves the instance to `to`, and starts it there if it was running. Idempotent.
-/// @param notes configuration keys: those with a value are set before the move, those without are
-/// removed after it
+/// @param notes changes to the instance's configuration: a key with a value is set before the move,
+/// and a key with an empty value is removed after the move
 status relocate(const context& ctx, const caller& by, const instance& i, const member& to,
                 const string_map& notes, start_after_move start = start_after_move::at_once,
                 const move_policy& policy = {});
@@ -53,8 +53,8 @@ status request_relocation(const context& ctx, const caller& by, const instance& 
 /// Stops the instance on this member, and records that it was running. Idempotent. Blocks the
 /// calling thread.
 status stop_for_move(const context& ctx, const caller& by, const instance& i, bool force);
-/// Ensures that the instance runs on this member. The instance may be running already, if the
-/// process that requested its start was killed afterwards. Blocks the calling thread.
+/// Starts the instance on this member unless it is already running. It may be running if an earlier
+/// attempt was killed after requesting the start. Blocks the calling thread.
 status ensure_running(const context& ctx, const caller& by, const instance& i);
 /// Finishes a move whose coordinator is gone: starts the instance on its new owner if it was
 /// running.
@@ -64,8 +64,9 @@ status start_on_new_owner(const context& ctx, const caller& by, const instance& 
 status edit_config(const context& ctx, const caller& by, const row_key& key,
                    const string_map& changes);
 
-/// Ensures that the target has the instance's image before the instance's files are sent. If the
-/// image was deleted, its unpacked files are sent from the local container `box`.
+/// Ensures that the member `to` has the instance's image before the instance's files are sent. If
+/// the image was deleted from the cluster, sends the unpacked copy that the local container `box`
+/// uses.
 status ensure_image_on_target(const context& ctx, const caller& by, const instance& i,
                               const member& to, const instances::container& box,
                               const transfer_kind_now& kind = {});
@@ -73,14 +74,16 @@ status ensure_image_on_target(const context& ctx, const caller& by, const instan
 /// A transfer of a local instance's files to another member.
 struct outgoing_transfer {
   instance of;
-  instance becomes;  ///< the instance that receives the files, whose image the target needs
+  /// The instance that the files will belong to. The target needs this instance's image.
+  instance becomes;
   member to;
   std::string path;        ///< URL path to which the files are sent
   std::string own_tree{};  ///< name of the instance's directory on the target; empty keeps the name
   bool with_snapshots = true;
   /// The new owner; unset if the instance stays on this member, where it may keep running.
   member_id owner{};
-  /// Path of the list of the target's files, if only differences are sent: see `transfer_request`.
+  /// If set, the path of a local file that lists the files which the target already has. Only the
+  /// differences from that list are sent: see `transfer_request`.
   std::string list{};
 };
 /// Sends the instance's files. Blocks the calling thread.

@@ -21,7 +21,7 @@ status order_remake(const context& ctx, const caller& by, const row_key& key, re
 }
 
 /// Applies one change to the instance, and returns the resulting record. A change that moves no
-/// files is a single log entry.
+/// files to another pool only needs to commit one Raft log entry.
 result<instance> remake_once(const context& ctx, const caller& by, const instance& i,
                              const remake& request) {
   const auto& next = std::get<instance>(request.what.value);
@@ -92,7 +92,8 @@ std::optional<remake> remake_for(const context& ctx, const state_view& s, const 
   const auto pool = root_pool_of(expand(s, next).devices);
   const bool is_another = asks_for_pool || pool != root_pool_of(expand(s, i).devices);
   if (is_another && pool != instances::pool_of(ctx.server().data_dir(), i.head.id)) {
-    ++next.generation;  // the files in the old pool keep the old generation
+    // A new generation number distinguishes the files in the new pool from those in the old pool.
+    ++next.generation;
     next.status = instance_status::creating;
     request.how = remake::files::in_another_pool;
   } else if (next == i && !drops_snapshots) {
@@ -136,7 +137,7 @@ status rebuild_instance(const context& ctx, const caller& by, const instance& i,
 
 namespace {
 
-/// Returns the change that refreshes `i` from `from`.
+/// Builds the request that gives `i` the files of the instance `from` (`incus copy --refresh`).
 /// @param own_tree name of the directory for the new files of `i`
 remake refreshed(const state_view& s, const instance& i, const instance& from, bool with_snapshots,
                  const std::string& own_tree) {

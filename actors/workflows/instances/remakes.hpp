@@ -6,12 +6,13 @@ namespace muster::workflows {
 
 /// Returns the name and the settings of the root disk device.
 std::pair<std::string, string_map> root_disk_of(const device_map& devices);
-/// If `i` is in another project than `like`, gives `i` the root disk of `like`, unless `i` has its
-/// own root disk or its profiles provide one in the same pool.
+/// Copies the root disk device of the instance `like` to `i`, if the two are in different projects.
+/// Does nothing if `i` has its own root disk, or if its profiles provide one in the same pool.
 void keep_root_disk(const state_view& s, const instance& like, instance& i);
 
-/// Returns the changes to make on the current member before a move, or nothing if there are none.
-/// @param asks_for_pool whether the request names a pool
+/// Returns the request that turns the record `i` into `next` on the instance's current member,
+/// before any move to another member. Returns nothing if nothing would change.
+/// @param asks_for_pool whether the client's request names a pool
 std::optional<instances::remake_request> remake_for(const context& ctx, const state_view& s,
                                                     const instance& i, instance next,
                                                     bool asks_for_pool, bool drops_snapshots);
@@ -49,7 +50,8 @@ struct refresh_notice {
   std::string image_was;  ///< fingerprint of the source instance's image
   std::string tree;       ///< directory of the instance's new files
   bool with_snapshots = false;
-  bool is_difference = false;  ///< only differences to `begin_refresh`'s list are sent
+  /// Whether only the differences from the file list that `begin_refresh` returned are sent.
+  bool is_difference = false;
 };
 /// Begins a refresh on the copy's member, and returns the list of the copy's current files. Blocks
 /// the calling thread.

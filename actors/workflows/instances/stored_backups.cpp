@@ -42,7 +42,7 @@ private:
     std::erase_if(files_, [&](const auto& one) {
       if (me->view->get(one.first)) return false;
       const auto of = me->view->referring<instance>(by_id(table::instance, one.first.project));
-      // The instance's owner removes the file as part of the deletion.
+      // If this member owns the instance, the request that deletes the backup removes the file.
       if (!of.empty() && of.front().owner == me->self) return true;
       if (!std::filesystem::exists(one.second, absent)) return true;
       const auto moved = instances::move_backup_to_trash(data_dir, one.second);

@@ -92,7 +92,8 @@ result<node::operation> evacuate(const context& ctx, const caller& by, const mem
   o.resources["cluster_members"] = {"/1.0/cluster/members/" + me.name};
   const auto held = std::make_shared<std::shared_ptr<void>>(std::move(reserved));
   return ctx.begin(std::move(o), [&ctx, by, mode, held](node::operations::handle& h) {
-    // Releases the reservation when the work ends; the operation's record lives longer.
+    // Release the reservation of `begin_maintenance` when this function returns, rather than when
+    // the operation is destroyed, which happens later.
     const auto until_the_end = std::move(*held);
     return carry_out_evacuation(ctx, by, mode, h);
   });

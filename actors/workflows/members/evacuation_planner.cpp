@@ -48,8 +48,9 @@ std::string local_device(const state_view& s, const instance& i) {
   return {};
 }
 
-/// Returns whether the instance is a VM with `migration.stateful` whose disks can all move. Such a
-/// VM takes its volumes along, but no writable file of this server.
+/// Returns whether the instance is a VM with `migration.stateful` whose disks can all move. Custom
+/// volumes move with such a VM. A disk whose source is a host path cannot move, unless it is an ISO
+/// file.
 bool has_movable_disks(const state_view& s, const instance& i) {
   const auto devices = expand(s, i).devices;
   return wants_live_move(s, i) && std::ranges::none_of(devices, [](const auto& device) {
@@ -120,7 +121,8 @@ result<failover::planned_start> plan_again(const context& ctx, const state_view&
                                            const std::map<member_id, std::string>& failed) {
   auto to_run = i;
   if (i.config.contains(was_running_key))
-    to_run.wanted = power::running;  // target hosts are checked only for instances that are to run
+    // The planner checks the candidate hosts only for instances that are meant to run.
+    to_run.wanted = power::running;
   auto planner = failover::start_planner::gather(ctx, s, {to_run}, {});
   if (!planner) return planner.error();
   return planner->choose(i, [&](const member& m) {

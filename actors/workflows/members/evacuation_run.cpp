@@ -71,8 +71,9 @@ private:
     return errors_.contains(i.head.id) ? errors_.at(i.head.id) : "";
   }
 
-  /// Waits for the successor of an application's replica, and returns whether the replica was
-  /// replaced. If not, the planned step applies.
+  /// If the instance is an application's replica that is to be replaced, waits for its replacement
+  /// on another member. Returns whether the instance was replaced. If not, the caller carries out
+  /// `step`.
   bool is_replaced(const instance& i, const evacuation_step& step) {
     if (!waits_for_successor(*ctx_.server().local_view(), i, step)) return false;
     report_progress(operation_, "Replacing \"" + i.name + "\" on another member");
@@ -90,8 +91,8 @@ private:
   }
 
   /// Returns how a move treats the instance if it is a running VM. With the mode "live-migrate", a
-  /// VM that has `migration.stateful` moves live or keeps running on this member. Every other
-  /// restart of a VM that was to move live is recorded.
+  /// VM that has `migration.stateful` either moves live or keeps running on this member. In all
+  /// other cases, a VM that should move live but cannot is restarted, and the reason is recorded.
   [[nodiscard]] move_policy policy_for(const instance& i) const {
     if (!is_machine(i) || ctx_.driver().pid_of(i.head.id) == 0) return {};
     const bool asks_live =
@@ -159,8 +160,8 @@ private:
   }
 
   /// Tries further members for an instance that has moved but does not start. If the instance
-  /// starts nowhere, its record still says that it was running, so that a restore starts it on its
-  /// original member.
+  /// starts nowhere, its record still says that it was running, so that `incus cluster restore`
+  /// starts it on its original member.
   void start_on_another(const evacuation_step& step, std::map<member_id, std::string> failed) {
     for (auto i = current(step.instance); i && step.was_running; i = current(step.instance)) {
       // The instance has started, and only the response was lost.

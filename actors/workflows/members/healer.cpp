@@ -32,8 +32,9 @@ clock::time_point last_heard(node::runtime& r, member_id id) {
 }
 
 /// Asks other members when they last heard from a lost member, without blocking the healer. A
-/// leader that has just started has never heard from that member, but the others may have. In that
-/// case the whole cluster did not lose power, and the usual threshold applies.
+/// leader whose daemon has just started has never heard from the lost member. If another member
+/// has, the silence is not due to a power failure of the whole cluster, and the usual failover
+/// threshold applies.
 class silence_reports {
 public:
   /// Returns when another member last heard from the member `id`, in the unit of `to_ms`; 0 while
@@ -79,7 +80,8 @@ member_silence measure_silence(const context& ctx, silence_reports& others) {
         units::number(value_in(m->own_config, fence::lease_key), threshold_s_max * 1000);
     auto last_ms = peer.level == 0 ? 0 : to_ms(peer.last_heard);  // 0 means never heard
     if (last_ms == 0 && lease && !is_lost(*m)) last_ms = others.last_heard_ms(ctx, peer.id);
-    // An earlier leader has already waited for this member.
+    // The member is already marked as lost, so an earlier leader has waited out the threshold. The
+    // time 1 makes the member count as silent for long enough.
     if (last_ms == 0 && is_lost(*m)) last_ms = 1;
     now.received.push_back({peer.id, last_ms, lease.value_or(0)});
   }
@@ -89,7 +91,8 @@ member_silence measure_silence(const context& ctx, silence_reports& others) {
 void find_lost_members(healer_pointer self, const std::shared_ptr<const healer_settings>& with) {
   auto& state = self->state;
   const auto now = with->listen();
-  // Not during a failover, or both would decide about the same member.
+  // Lost members that are back get their instances only while no failover runs. Otherwise both
+  // actions could decide about the same member at once.
   if (now.is_healing && !state.in_progress) with->return_instances();
   const auto at = with->now();
   for (const auto id :

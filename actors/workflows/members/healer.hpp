@@ -27,7 +27,8 @@ struct healer_settings {
   /// Starts the failover of a member's instances.
   /// @param then called once, from any thread, with the result
   std::function<void(member_id, std::function<void(status)> then)> heal;
-  std::function<void()> return_instances;  ///< gives returned members their instances back
+  /// Puts lost members that are online again back into service, with their remaining instances.
+  std::function<void()> return_instances;
   raft::stop_member stop;
   std::function<std::chrono::steady_clock::time_point()> now = std::chrono::steady_clock::now;
 };

@@ -39,8 +39,8 @@ status recreate_elsewhere(const context& ctx, const caller& by, const state_view
             ctx.submit(by, report_instance{key_of(i), i.generation, instance_status::creating, ""});
         !creating)
       return creating.error();
-  // The new owner starts the instance by itself, so an unresponsive owner holds up no other
-  // instance.
+  // Do not wait for the start: the new owner starts the instance by itself. An unresponsive owner
+  // therefore does not delay the failover of other instances.
   const auto moved = ctx.submit(by, move_instance{key_of(i), to->target.id(), i.generation});
   return moved ? ok() : status(moved.error());
 }
@@ -65,7 +65,8 @@ status mark_lost(const context& ctx, const caller& by, const member& lost) {
   return out ? ok() : status(out.error());
 }
 
-/// Carries out the verdicts about the instances of one lost member.
+/// Fails over the instances of one lost member, each in the way that its assessment has chosen: by
+/// promoting a replica, or by recreating the instance from its image.
 class member_failover {
 public:
   member_failover(const context& ctx, caller by, member lost, failover::promotion how)
@@ -107,8 +108,8 @@ private:
     }
   }
 
-  /// Raises a warning about a failover that failed although its verdict allowed it. The protection
-  /// monitor resolves the warning.
+  /// Raises a warning about a failover that was assessed as possible, but failed. The protection
+  /// monitor, which checks whether instances can fail over, resolves the warning later.
   void warn(const instance& i, const failure& why) const {
     const auto text = "its failover has failed, and is retried: " + why.detail;
     const auto raised = ctx_.submit(

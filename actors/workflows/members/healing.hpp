@@ -4,10 +4,11 @@
 /// Fails over the instances of a lost member.
 namespace muster::workflows {
 
-/// Returns whether the member has fenced instances that are to run elsewhere.
+/// Returns whether the lost member has an instance that is meant to run and may fail over. That
+/// requires a failover policy, and the member's confirmation that it fences the instance.
 bool is_healable(const state_view& s, const member& lost);
-/// Starts an operation that fails over each instance of the lost member whose verdict allows a
-/// failover.
+/// Starts an operation that fails over each instance of the lost member for which a failover is
+/// assessed as possible.
 /// @param is_back returns whether the member has come back, which ends the failover
 /// @param then called once, with the result
 void heal(const context& ctx, const member& lost, const std::function<bool()>& is_back,
@@ -27,9 +28,9 @@ struct promotion_request {
 result<node::operation> promote_at_request(const context& ctx, const caller& by, const instance& i,
                                            const promotion_request& asked);
 
-/// Returns a lost member that is online again to service, with the instances that have not failed
-/// over yet. Acts only while the cluster has members of an older release; newer members return by
-/// themselves.
+/// Puts a lost member that is online again back into service, with the instances that have not
+/// failed over yet. Acts only while some members run an older release, because a member that runs a
+/// newer release does this by itself.
 void return_instances_to_lost_member(const context& ctx);
 
 }  // namespace muster::workflows

@@ -7,7 +7,7 @@
 /// many instances.
 namespace muster::workflows {
 
-/// Returns the value of `lost_key` for a member that is lost in this state.
+/// Returns the text to store in `lost_key` for a member that was in `state` when it was lost.
 const char* name_of_state(member_state state);
 /// Returns the state that the value of the member's `lost_key` stands for.
 member_state state_before_loss(const member& m);
@@ -18,8 +18,9 @@ status clear_lost_state(const context& ctx, const caller& by);
 /// @errors errc::changed if the member is not in the state `from`
 status change_own_state(const context& ctx, const caller& by, member_state from, member_state to);
 
-/// Reserves this process for one evacuation or restore, until the returned pointer is released.
-/// Returns null if such an operation is running, or has ended since `me` was read.
+/// Ensures that only one evacuation or restore runs on this member: the caller may proceed as long
+/// as it holds the returned pointer. Returns null if such an operation is running, or has ended
+/// since the record `me` was read.
 std::shared_ptr<void> begin_maintenance(const context& ctx, const member& me);
 /// Returns a view of the cluster state that a quorum has confirmed. After the server starts, that
 /// can take minutes.
@@ -49,8 +50,9 @@ void in_stop_order(const state_view& s, const std::vector<instance>& all,
 /// @errors errc::refused if the operation is cancelled
 status in_start_order(const state_view& s, const std::vector<instance>& all,
                       const node::operations::handle& h, const instance_work& work);
-/// Returns the instances whose start must wait for `in_start_order`: those that ask for a position
-/// in the boot order, if there are at least two.
+/// Returns the instances that must be started by `in_start_order` rather than at once: those that
+/// are meant to run and have a position in the boot order. Returns none if there are fewer than
+/// two.
 std::set<object_id> ordered_starts(const state_view& s, const std::vector<instance>& all);
 
 }  // namespace muster::workflows

@@ -43,7 +43,7 @@ private:
   static status result_of(const result<node::operation>& begun) {
     return begun || begun.error().code == errc::conflict
                ? ok()
-               : status(begun.error());  // a conflict means it already runs
+               : status(begun.error());  // a conflict means that the operation is already running
   }
 
   status advance(const member& me) {

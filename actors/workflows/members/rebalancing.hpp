@@ -2,7 +2,7 @@
 #include "actors/scheduler/balance.hpp"
 #include "actors/workflows/context.hpp"
 
-/// Moves instances that allow it from heavily loaded members to others.
+/// Moves instances from heavily loaded members to others, if the instances allow rebalancing.
 namespace muster::workflows {
 
 /// The moves that a rebalancing would make now, with the data that they are based on.

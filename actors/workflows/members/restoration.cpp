@@ -103,8 +103,9 @@ status restore_instances(const context& ctx, const caller& by, node::operations:
                           : fail(errc::refused, failures.text());
 }
 
-/// Sets this member's state to "restoring". A member that was lost changes its state by itself when
-/// it is back, perhaps concurrently, so the change is then retried from that next state.
+/// Sets this member's state to "restoring". A member that was lost also advances its own state when
+/// it is back. If that happens concurrently and the change fails, the change is retried from the
+/// state that the member has advanced to.
 status enter_restore(const context& ctx, const caller& by, const member& me) {
   auto turned = change_own_state(ctx, by, me.state, member_state::restoring);
   if (!turned && turned.error().code == errc::changed &&
@@ -138,7 +139,8 @@ result<node::operation> restore(const context& ctx, const caller& by, const memb
   const auto held = std::make_shared<std::shared_ptr<void>>(std::move(reserved));
   return ctx.begin(
       std::move(o), [&ctx, by, only_state, on_failure, held](node::operations::handle& h) {
-        // Releases the reservation when the work ends; the operation's record lives longer.
+        // Release the reservation of `begin_maintenance` when this function returns, rather than
+        // when the operation is destroyed, which happens later.
         const auto until_the_end = std::move(*held);
         const auto back = only_state ? ok() : restore_instances(ctx, by, h);
         const auto turned = change_own_state(ctx, by, member_state::restoring,

@@ -152,8 +152,8 @@ bool read_snapshot(std::string_view message, std::vector<instance_snapshot>& all
   return is_whole && is_good;
 }
 
-/// Reads one entry of the id map of the source's disk. If the entry maps root, stores its host id
-/// in `first_id`; other entries are ignored.
+/// Reads one entry of the uid/gid map with which the source stores its files. If the entry maps the
+/// container's root user, stores the host id in `first_id`. Other entries are ignored.
 bool read_ids(std::string_view message, unsigned& first_id) {
   std::uint64_t inside = 0;
   std::uint64_t outside = 0;

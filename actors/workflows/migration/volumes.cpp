@@ -87,7 +87,7 @@ result<node::operation> receive_volume(const context& ctx, const caller& by, con
                                        bool with_snapshots,
                                        const std::function<status(const string_map&)>& is_good) {
   auto o = operation_on(ctx, s, v, "Copying storage volume");
-  // Record the requestor, because the sender fetches the operation's secrets again.
+  // The sender reads this operation again to get its secrets, so record who may see them.
   o.who = by.who;
   return begin_receiving(
       ctx, std::move(o), from, with_snapshots,

@@ -16,8 +16,8 @@ result<string_map> members_that_failed(const context& ctx, const std::vector<row
 /// change (`silent`), or has reported that it could not apply the change.
 status check_applied(const context& ctx, const std::vector<row_key>& about,
                      const std::vector<std::string>& silent);
-/// Waits until this member has reconciled its networks. Returns this member's name if it did not
-/// finish in time, and otherwise an empty list, like `context::wait_for_networks`.
+/// Waits until this member has reconciled its networks. Like `context::wait_for_networks`, returns
+/// the names of the members that did not finish in time: either this member, or none.
 std::vector<std::string> wait_for_local_networks(const context& ctx,
                                                  const networks::reconcile_scope& scope = {});
 /// Makes the online members report their hosts' addresses, routes and ports, so that the state

@@ -15,7 +15,7 @@ std::map<std::string, std::string> forwarded_headers(const caller& by);
 /// Returns the headers for a request that one member makes of another. They carry the original
 /// client's name, but not its restrictions.
 std::map<std::string, std::string> headers_of_member(const caller& by);
-/// Reads the kind and the certificate of `who` from the header that `headers_of_member` writes.
+/// Sets `who.kind` and `who.certificate_id` from the header that `headers_of_member` writes.
 /// Returns false if the header is missing or malformed.
 bool read_rights(const std::string& header, requestor& who);
 

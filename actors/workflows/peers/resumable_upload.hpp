@@ -10,9 +10,9 @@ namespace muster::workflows {
 inline constexpr int transfer_too_early = 425;
 
 /// Uploads a stream of chunks to another member, and buffers the data that may not have arrived, so
-/// that a new connection can resume a broken upload. The receiver is not contacted before the first
-/// chunk: by then the sender has locked its source, so no sender deletes files that another sender
-/// has delivered.
+/// that a new connection can resume a broken upload. The receiver is contacted only when the first
+/// chunk is written. By then the sender has locked the source files, so a new upload cannot make
+/// the receiver delete files that a concurrent upload has delivered.
 class resumable_upload {
 public:
   /// Creates an upload to the member `to`, without connecting yet.

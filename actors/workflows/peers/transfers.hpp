@@ -5,8 +5,8 @@
 /// Chooses the network address for bulk transfers between members, and limits their bandwidth.
 namespace muster::workflows {
 
-/// The purpose of a bulk transfer. Moves and syncs have separate bandwidth limits, so that neither
-/// waits for the other.
+/// The purpose of a bulk transfer. Moves of instances and syncs of replicas have separate bandwidth
+/// limits, so that neither waits for the other.
 enum class transfer_kind : unsigned char { move, sync };
 /// A function that returns the current kind of a running transfer. An empty function means that the
 /// transfer is a move.

@@ -1,9 +1,9 @@
 #pragma once
 #include "actors/workflows/placement/placement_messages.hpp"
 
-/// Encodes and parses a member's load in the JSON that members of the second format level exchange,
-/// so that all members know each other's load during an upgrade. Remove this file together with the
-/// support for that level.
+/// Encodes and parses a member's load in the JSON that the release with format level
+/// `levels::second` uses, so that all members know each other's load during an upgrade. Remove this
+/// file together with the support for that level.
 namespace muster::workflows {
 
 std::string legacy_text_of(const member_load& l);

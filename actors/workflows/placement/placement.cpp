@@ -47,7 +47,7 @@ bool is_supported_here(const std::string& architecture) {
 }
 
 /// Returns the member that the request names as its target. The member is accepted even if it is
-/// full, or takes only instances that target it by name.
+/// full, or if its `scheduler.instance` excludes it from automatic placement.
 /// @param allowed the cluster groups that the project may use; empty: all groups
 result<member> named_member(const state_view& s, const std::string& name, const strings& allowed,
                             const instance& what) {
@@ -143,9 +143,9 @@ result<std::optional<std::vector<member>>> members_with_volumes(const state_view
   return all;
 }
 
-/// Returns whether the instance may use any of several members' volumes that have the same name. An
-/// instance that writes to such a volume and is not part of an application always gets the volume
-/// of the first member.
+/// Returns whether the scheduler may choose among several members that each have a volume of the
+/// name that the instance uses. That is allowed for an application's replica, and for an instance
+/// that only reads its volumes. Any other instance is always placed on the first of those members.
 bool are_volumes_interchangeable(const state_view& s, const instance& i) {
   if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return false;
   return i.config.contains(replica_of_key) ||

@@ -17,7 +17,7 @@ struct placement_options {
   bool is_dry_run = false;     ///< dry run: nothing will be created
   std::string source = "{}";   ///< the instance's source as JSON, passed to the placement scriptlet
   bool start = false;  ///< whether the instance is to be started, passed to the placement scriptlet
-  /// The decision of another member that selected `target`, if there was one.
+  /// Set if another member has already chosen `target`, and has then forwarded the request.
   std::optional<prior_choice> made{};
   std::vector<member_id> unsuitable{};  ///< members that must not be chosen
 };

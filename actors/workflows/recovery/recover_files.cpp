@@ -89,8 +89,8 @@ void apply_pending_settings(instance& recovered, const instance& edited) {
 }
 
 /// Deletes the instance records `replaced`, which have no files, and creates the recovered record.
-/// Both steps are first tried on a copy of the state, because deleting a record also gives up its
-/// replicas.
+/// Both steps are first tried on a copy of the state, because deleting a record also discards the
+/// instance's replicas, which must not happen if the creation would be refused.
 result<outcome> replace_records(const context& ctx, const caller& by,
                                 const std::vector<instance>& replaced, const remake_object& next) {
   const auto s = ctx.server().local_view();
@@ -129,8 +129,8 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   i.owner = ctx.server().self();
   i.generation = 1;
   i.carried = 0;
-  // Disable autostart for a former instance of an application: at the next boot it would run beside
-  // its successor, on the same volumes.
+  // Disable autostart if the instance was an application's replica that has been replaced. At the
+  // next boot it would otherwise run beside its replacement, on the same volumes.
   if (const auto of = application_managing(s, i);
       of && replaced.empty() && !replicas_of(s, *of).empty())
     i.config["boot.autostart"] = "false";
@@ -150,7 +150,8 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   if (!made) return made.error();
   i.head.id = made->id;
   const auto next = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
-  // Check the directory as well as the process: the old id may belong to another instance.
+  // To tell whether the lost instance still runs, compare the directory too: a process under its
+  // old id may belong to another instance that has that id now.
   std::error_code none;
   const auto place = instances::container_directory(ctx.server().data_dir(), before);
   const bool runs =
@@ -165,7 +166,8 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
     return taken;
   }
   auto done = ctx.order(by, key_of(i), instances::orders::create{});
-  // Claim the files, since the record is committed.
+  // The record is committed, so mark the files as created by this server. From now on, the cleanup
+  // may delete them once they have no record.
   if (done) done = instances::own(next);
   return done && runs ? ctx.order(by, key_of(i), instances::orders::start{}) : done;
 }

@@ -5,13 +5,14 @@
 /// Thread-safe.
 namespace muster::workflows {
 
-/// Records that the replica from `sync` still matched the instance at `at_ms`, by this member's
-/// clock. The record survives a restart of the daemon. A power cut may set the time back by the
-/// kernel's writeback delay, which makes the replica look older, never newer.
+/// Records that the replica which `sync` describes still matched the instance at `at_ms`, by this
+/// member's clock. The record survives a restart of the daemon. After a power cut the stored time
+/// may be too early by up to the kernel's writeback delay, so the replica may look older, but never
+/// newer.
 status store_confirmation(const std::string& store, const instances::sync_manifest& sync,
                           std::uint64_t at_ms);
-/// Returns the time at which the owner last confirmed that `sync` is up to date, or the time of
-/// `sync` itself if there is no confirmation.
+/// Returns the time at which the owner last confirmed that the replica which `sync` describes is up
+/// to date. Without a confirmation, returns the time of that sync.
 std::uint64_t confirmed_at_ms(const std::string& store, const instances::sync_manifest& sync);
 
 }  // namespace muster::workflows

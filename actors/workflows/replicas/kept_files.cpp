@@ -36,8 +36,9 @@ bool warn_of_kept_files(const context& ctx, const char* type, const std::string&
 }
 
 /// Returns whether files kept after a failover must be deleted to free space. That is the case once
-/// half of the disk's reserve is used and the operator has had time to act on the warning. The time
-/// is short if the member is about to be unable to write its Raft log.
+/// half of the space that muster keeps in reserve on the disk is used, and the operator has had ten
+/// minutes to act on the warning. The operator gets only 30 seconds if the disk is so full that the
+/// member will soon be unable to write its Raft log.
 bool must_release(const storage::disk_space& disk, clock::duration warned_for) {
   using namespace std::chrono_literals;
   return (disk.free < disk.reserve / 2 && warned_for >= 10min) ||

@@ -18,9 +18,10 @@ namespace muster::workflows {
 
 namespace {
 
-/// Ensures that the file `list` describes the current contents of the replica on `to`. The
-/// replica's version identifier (mark) shows whether the last sync arrived. If the mark matches no
-/// local list, the replica member is asked to list its files.
+/// Ensures that the file `list` describes the current contents of the replica on `to`. The replica
+/// member reports the id (`mark`) of the file list that its replica matches, which shows whether
+/// the last sync arrived. If no local list has that id, the replica member is asked to list its
+/// files.
 status ensure_mirror_list(const context& ctx, const caller& by, const replication_source& r,
                           const sync_target& to, const std::string& list) {
   if (!to.has.mark)
@@ -35,8 +36,8 @@ status ensure_mirror_list(const context& ctx, const caller& by, const replicatio
   return theirs ? storage::write_passing_file(list, *theirs) : theirs.error();
 }
 
-/// Returns the snapshots that the replica lacks, each mapped to the replica's directory (part) for
-/// the root disk or volume that the snapshot was taken of.
+/// Returns the names of the snapshots that the replica lacks. Each is mapped to the name of the
+/// replica's directory for the root disk or volume that the snapshot was taken of.
 string_map new_snapshots(const replication_source& r, const described_replica& there) {
   string_map all;
   const auto parts = instances::mirror_parts(r.next);
@@ -54,9 +55,10 @@ string_map new_snapshots(const replication_source& r, const described_replica& t
   return all;
 }
 
-/// Asks the replica member to create new snapshots as copies of files that it already has, so that
-/// only their differences are sent. An older member answers with its whole file list instead, and
-/// receives the snapshots in full.
+/// Asks the replica member to create each missing snapshot by copying its own replica of the root
+/// disk or volume. The sync then sends only the differences between that copy and the snapshot. A
+/// member that runs an older release answers with its whole file list instead, and receives the
+/// snapshots in full.
 status seed_new_snapshots(const context& ctx, const caller& by, const replication_source& r,
                           const sync_target& to, const std::string& list) {
   constexpr std::size_t request_bytes_max = 4000;  // limited, because it is sent in a URL

@@ -24,8 +24,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// The longest wait for the lock on an instance's sync directory (store). It is longer than taking
-/// the snapshots for a sync may last.
+/// The longest wait for the lock on the directory in which an instance's syncs keep their
+/// snapshots. It exceeds the time for which another sync may hold the lock to take snapshots.
 constexpr std::chrono::minutes store_wait_max{15};
 constexpr std::chrono::minutes full_copy_pause{10};
 
@@ -138,8 +138,9 @@ private:
     return attempt(second);
   }
 
-  /// Returns whether a full copy may be tried, and if so, postpones the next attempt. A full copy
-  /// that keeps failing must not occupy the network at every sync interval.
+  /// Returns whether a sync that resends all files (a full copy) may be tried now, and if so,
+  /// postpones the next attempt. A full copy that keeps failing must not occupy the network at
+  /// every sync interval.
   [[nodiscard]] bool claim_full_copy() const {
     bool may = r_.is_requested || r_.purpose == move_sync_phase::final_sync;
     update([&](replica_progress& now) {

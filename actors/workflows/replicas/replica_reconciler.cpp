@@ -48,8 +48,9 @@ void maintain_if_due(replicas_pointer self, const replica_settings_pointer& with
   });
 }
 
-/// Appends one sync stream for each replica member of the instance. The stream's `trigger` encodes
-/// whether the member is online, and everything whose change makes the replica unusable.
+/// Appends one `sync_stream` for each member that holds a replica of the instance. The stream's
+/// `trigger` changes when that member goes online or offline, and when a change of the instance
+/// makes the replica unusable.
 void add_sync_streams(const context& ctx, const state_view& s, const instance& i,
                       const std::set<member_id>& online, std::vector<sync_stream>& all) {
   constexpr unsigned lasting_failure = 100;

@@ -42,9 +42,9 @@ std::vector<replica_report_entry> local_replica_report(const context& ctx) {
       shown.replica_member = s->row<member>({}, {id.value}).value_or(member{}).name;
       shown.why = why_not;
       if (const auto at = standings.find(id); at != standings.end()) {
-        // Report an age only if the record lists the replica as complete (seeded). Any other
-        // replica has outdated files, or dates from the instance's earlier stay on this member, and
-        // a failover would not use it.
+        // Report an age only if the instance's record lists the replica as complete (`seeded`). A
+        // failover would use no other replica, because such a replica has outdated files, or dates
+        // from an earlier period in which this member owned the instance.
         const bool counts = std::find(i.seeded.begin(), i.seeded.end(), id) != i.seeded.end();
         if (counts && at->second.as_of) shown.age_ms = ms_since(*at->second.as_of);
         if (shown.why.empty()) shown.why = at->second.failed;

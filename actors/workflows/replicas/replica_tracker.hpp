@@ -30,14 +30,15 @@ struct replica_progress {
   /// The version of the instance's files that `as_of` and `volumes` refer to.
   instances::file_lineage of{};
   unsigned failures = 0;  ///< consecutive failed syncs
-  /// The btrfs snapshots (parts) on the owner that the running sync reads, and that must be kept.
+  /// The names of the owner's btrfs snapshots that the running sync reads. They must not be
+  /// deleted.
   std::vector<std::string> in_use{};
   /// No full copy is tried before this time, because the last full copy failed.
   std::chrono::steady_clock::time_point next_full_copy{};
 };
 
-/// The state that all syncs of one instance share on the owner, for the directory (store) in which
-/// they keep their snapshots.
+/// The state that all syncs of one instance share on its owner. It coordinates their use of the
+/// directory in which they keep their snapshots.
 struct shared_store {
   /// Held while snapshots are taken or deleted; also guards the other fields.
   std::timed_mutex lock;
@@ -124,8 +125,9 @@ public:
                                                          : std::optional(at->second.second);
   }
 
-  /// Flushes a pool by calling `sync`, because writes show up as changes only once they are on
-  /// disk. The pool's instances share one flush. Returns the time of the last flush.
+  /// Flushes a pool by calling the function `sync`, because writes can be detected only once they
+  /// are on disk. A recent flush for another instance of the pool is reused. Returns the time of
+  /// the last flush.
   /// @param not_before a flush that began before this time is not reused
   clock::time_point flush_pool(const std::string& pool, clock::time_point not_before,
                                const std::function<void()>& sync) {

@@ -72,8 +72,8 @@ bool is_replica_member(const instance& i, member_id self) {
   return std::find(i.holders.begin(), i.holders.end(), self) != i.holders.end();
 }
 
-/// Returns the fingerprint of the replica's base image. Older owners do not send the fingerprint;
-/// it is then taken from the instance's record.
+/// Returns the fingerprint of the replica's base image. An owner that runs an older release does
+/// not send the fingerprint, which is then taken from the instance's record.
 std::string base_image_of(const context& ctx, object_id id, const instances::sync_manifest& sync) {
   if (!sync.image.empty() || sync.layout != "overlay") return sync.image;
   const auto rows = ctx.server().local_view()->referring<instance>(by_id(table::instance, id));
@@ -167,7 +167,8 @@ status receive_replica_sync(const context& ctx, const instance& i, const std::st
   const bool is_mirror = !has_subvolume_syncs(*ctx.server().local_view(), pool);
   auto bytes = sync.bytes;
   if (is_mirror && bytes != 0) {
-    // A seeded or interrupted first sync continues in place, so subtract the existing files.
+    // The directory may already hold copied files, or files from an interrupted first sync. The
+    // sync reuses them, so reserve space only for the rest.
     const auto present = measure_directories({*store});
     if (!present) return present.error();
     bytes -= std::min(bytes, present->front());
@@ -221,8 +222,8 @@ status open_replica(const context& ctx, const instance& i, std::uint64_t sync) {
   auto box = instances::container_of(*ctx.server().local_view(), next, data_dir);
   box.pool = store->pool;
   const auto directory = instances::container_directory(data_dir, i.head.id);
-  // `layout_for` links the instance's directory in the pool, which may hold files from before the
-  // server was reset.
+  // `layout_for` creates the link to the instance's directory in the pool. That directory may still
+  // hold files from before this server was reset, so check whose files they are.
   if (const auto linked = ctx.driver().layout_for(box); !linked) return linked.error();
   if (const auto who = instances::load_container_identity(directory)) {
     const auto carried = i.carried == 0 ? i.generation : i.carried;
@@ -278,8 +279,9 @@ bool is_needed(const context& ctx, const state_view& s, object_id id, member_id 
   return !instances::may_drop_replica(here);
 }
 
-/// Moves the volumes of a promoted replica out of its directory before that directory is deleted.
-/// This is needed if the instance was deleted before its files were taken out of the replica.
+/// Moves the volumes of a promoted replica out of the replica's directory, before that directory is
+/// deleted. The volumes are still there if the instance was deleted before the promotion had moved
+/// its files into place.
 status save_volumes(const context& ctx, const state_view& s, object_id id,
                     const std::string& store) {
   const auto opened = instances::load_sync_manifest(store, instances::opened_name);

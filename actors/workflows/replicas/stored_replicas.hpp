@@ -6,8 +6,9 @@
 namespace muster::workflows {
 
 /// Describes a replica as JSON: its last complete sync, the age of that sync, and all snapshots
-/// (parts) that this member stores for it.
-/// @param still the number of a sync that the owner confirms as up to date; 0: no confirmation
+/// that this member stores for the replica.
+/// @param still the sequence number of a sync after which, as the owner confirms, the instance has
+/// not changed; 0: no confirmation
 /// @param ago how long ago the confirmed sync matched the owner's files
 std::string describe_replica(const context& ctx, object_id id, std::uint64_t still = 0,
                              std::chrono::milliseconds ago = {});
@@ -18,19 +19,19 @@ struct described_replica {
   /// that it is a copy of.
   string_map parts{};
   string_map volumes{};  ///< the ids of the synced volumes, by their directory uuids on the owner
-  /// The version identifier of a plain-directory replica; absent if the member's build does not
-  /// support such replicas.
+  /// For a replica that is a plain directory: the id of the file list (`storage::tree_list`) that
+  /// its contents match. Absent if the member's release does not support such replicas.
   std::optional<std::string> mark{};
   /// Fingerprint of the replica's base image; empty if the replica needs no image.
   std::string image{};
-  /// Whether the replica member has the base image, unpacked or as a file. True for older members,
-  /// which do not report this.
+  /// Whether the replica member has the base image, unpacked or as a file. True for members that
+  /// run an older release, which do not report this.
   bool has_image = true;
 };
 std::optional<described_replica> read_description(const std::string& json, member_id on);
 
-/// The size and age that the owner announces before it sends a sync's data. Older owners announce
-/// nothing.
+/// The size and age that the owner announces before it sends a sync's data. An owner that runs an
+/// older release announces nothing.
 struct announced_sync {
   std::uint64_t bytes = 0;   ///< size of the whole replica, if the sync is a full copy
   std::uint64_t age_ms = 0;  ///< how long ago the owner captured the files

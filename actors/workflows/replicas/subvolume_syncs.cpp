@@ -22,7 +22,8 @@ bool is_unchanged(const std::string& kept, const storage::subvolume_facts& now) 
   return then && then->parent == now.uuid && then->changed == now.changed;
 }
 
-/// Returns whether two syncs are of the same files, snapshots and volumes.
+/// Returns whether two syncs cover the same version of the instance's files, and the same
+/// snapshots, volumes and base image.
 bool has_same_parts(const instances::sync_manifest& one, const instances::sync_manifest& other) {
   return one.of == other.of && one.snapshots == other.snapshots && one.volumes == other.volumes &&
          one.image == other.image;
@@ -107,9 +108,9 @@ status capture_state(const context& ctx, replication_source& r, const described_
   return ok();
 }
 
-/// Keeps all stored sync snapshots for replica members whose contents are unknown. After a restart
-/// of the daemon, a member that has not answered yet may need any of them as the base of its next
-/// sync.
+/// Prevents the deletion of all stored sync snapshots while it is unknown which of them a replica
+/// member has. After a restart of the daemon, a member that has not answered yet may need any of
+/// them as the base of its next incremental sync.
 void protect_unknown_bases(const context& ctx, const replication_source& r) {
   auto stored = instances::parts_in(r.store);
   std::erase_if(stored, [](const auto& name) { return !instances::number_of_part(name); });
@@ -129,7 +130,8 @@ status begin_subvolumes(const context& ctx, replication_source& r, const sync_ta
     progress.parts.emplace(1, instance_part(r.next));
     progress.in_use = parts_of(r.next);
     for (const auto& [name, origin] : to.has.parts) {
-      // If the sync gets no answer, the member has either the new snapshot or one of these.
+      // Keep the snapshots that the member already has too: if this sync gets no answer, the next
+      // sync may need either the new snapshot or an old one as its base.
       progress.parts->push_back(name);
       progress.in_use.push_back(name);
     }
@@ -196,9 +198,10 @@ result<sent_sync> send_subvolumes(const context& ctx, const caller& by, const re
   return sent;
 }
 
-/// Drops incomplete snapshots, and those that no replica member needs as the base of an incremental
-/// sync. Kept snapshots hold deleted files on disk, so if the disk is nearly full, an offline
-/// member gets a full copy instead.
+/// Deletes incomplete snapshots, and those that no replica member needs as the base of an
+/// incremental sync. Snapshots keep deleted files on disk. So if the disk is nearly full, no base
+/// is kept for a member whose last sync failed, such as an offline member, which later gets a full
+/// copy.
 void drop_unneeded_parts(const context& ctx, const replication_source& r,
                          const replica_tracker::progress_by_member& all) {
   const bool has_space = storage::check_room(r.directory, 0).ok();

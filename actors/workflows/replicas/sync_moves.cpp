@@ -17,7 +17,8 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr int presyncs_max = 6;
-/// Early syncs stop once a sync is this short, because the final sync will not be much shorter.
+/// Before a move, syncs of the running instance are repeated until one takes no longer than this.
+/// The final sync, for which the instance is stopped, will not be much shorter.
 constexpr auto short_sync = 700ms;
 
 /// Returns the custom volumes that move with the instance: those whose names are free on the

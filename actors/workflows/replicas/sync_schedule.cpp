@@ -52,8 +52,7 @@ bool sync_schedule::has_slot(const sync_stream& stream, time_point now) const {
          (!stream.is_first || first_there < first_syncs_per_member_max);
 }
 
-/// Starts the due syncs for which a slot is free, beginning with the stream that has waited
-/// longest.
+/// Starts the due syncs as far as the concurrency limits allow, the longest overdue first.
 std::vector<sync_stream> sync_schedule::start_due(std::vector<sync_stream> all, time_point now) {
   std::stable_sort(all.begin(), all.end(),
                    [this](const auto& a, const auto& b) { return due_at(a) < due_at(b); });

@@ -13,8 +13,8 @@ namespace muster::workflows {
 struct sync_stream {
   row_key instance;
   member_id to;
-  /// A fingerprint of the conditions of the sync. When it changes, the next sync starts without
-  /// waiting for the interval.
+  /// A text that summarizes the state of the instance and of the replica member. When the text
+  /// changes, the next sync starts without waiting for the interval.
   std::string trigger{};
   std::chrono::milliseconds interval{};
   /// Whether the member still lacks a complete replica of the current files.
@@ -32,7 +32,8 @@ std::chrono::milliseconds sync_delay(std::chrono::milliseconds interval, bool is
 class sync_schedule {
 public:
   using time_point = std::chrono::steady_clock::time_point;
-  /// Returns the streams whose sync starts now, and forgets those that are not in `all`.
+  /// Returns the entries of `all` whose next sync is to start now. Forgets the last start time of
+  /// any `sync_stream` that is not in `all`.
   std::vector<sync_stream> start_due(std::vector<sync_stream> all, time_point now);
   void ended(object_id instance_id, member_id to) { running_.erase({instance_id, to}); }
 

@@ -23,8 +23,8 @@ bool lacked_space_for(const std::string& store_name);
 class space_reservation {
 public:
   /// Reserves `bytes` on the disk of the replica directory `store`, in addition to other
-  /// reservations and the disk's own reserve. Empties ordinary trash early if that frees enough
-  /// space. Blocks the calling thread.
+  /// reservations and the space that muster always keeps free. If that frees enough space, empties
+  /// the trash early, except for files kept after a failover. Blocks the calling thread.
   /// @errors errc::unavailable: there is not enough space
   static result<space_reservation> reserve(const std::string& data_dir, const std::string& store,
                                            std::uint64_t bytes);

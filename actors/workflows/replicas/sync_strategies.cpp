@@ -29,9 +29,9 @@ status check_still_wanted(const context& ctx, const replication_source& r, const
               "The sync was cancelled because the instance or its replica members changed");
 }
 
-/// Translates local times into the clocks of replica members. A member has read its clock before
-/// its answer arrives, so a translated time is never too late, and a replica never looks newer than
-/// it is.
+/// Converts times of this member's clock to the clocks of replica members. A replica member reads
+/// its clock before its answer arrives here, so a converted time can only err towards the past, and
+/// a replica never looks newer than it is.
 class member_clocks {
 public:
   void record(member_id of, std::uint64_t its_ms) {

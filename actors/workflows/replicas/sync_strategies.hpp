@@ -22,7 +22,8 @@ struct replication_source {
   /// Why one of the instance's volumes cannot be replicated or moved; empty if all can.
   std::string volume_obstacle;
   clock::time_point as_of;  ///< the sync includes all writes up to this time
-  /// Whether an operator requested the sync, in which case `as_of` must not be moved back.
+  /// Whether an operator requested the sync. Such a sync must include all writes up to the request,
+  /// so it reuses no earlier flush of the pool.
   bool is_requested = false;
   std::shared_ptr<shared_store> shared{};
   clock::time_point deadline = clock::time_point::max();
@@ -62,7 +63,8 @@ transfer_kind_now transfer_kind_of(const context& ctx, const replication_source&
 std::string path_of_replica(const replication_source& r);
 status claim_store_of(const context& ctx, const replication_source& r);
 /// Asks a replica member to describe its replica.
-/// @param still the number of a sync to confirm as still matching the files at `r.as_of`; 0: none
+/// @param still if not 0, also tells the member that the sync with this number still matched the
+/// instance's files at `r.as_of`
 result<described_replica> query_replica_member(const context& ctx, const replication_source& r,
                                                const member& to, std::uint64_t still);
 

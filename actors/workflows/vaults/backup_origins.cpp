@@ -73,8 +73,8 @@ std::string describe_candidates(const found_backups& all) {
   return text + (all.size() > shown_max ? ", and more" : "");
 }
 
-/// Returns one backup for each instance or volume (origin) that has or had the name `shown`: its
-/// newest backup up to `at_ms`. If the object has lost the name, backups made under that name are
+/// Returns one backup for each instance or volume that has or had the name `shown`: its newest
+/// backup up to `at_ms`. If the object no longer has that name, backups made under that name are
 /// preferred.
 found_backups candidates_for(const found_backups& objects, const found_backups& current_objects,
                              const std::string& shown, std::uint64_t at_ms) {

@@ -42,9 +42,9 @@ result<std::vector<saved_backup>> of_one_cluster(std::vector<saved_backup> all,
 /// @errors errc::not_found; errc::bad_request, listing the candidates, if several objects match
 result<found_backup> resolve_backup(const state_view& s, const std::vector<saved_backup>& all,
                                     const backup_query& query);
-/// Returns the existing volumes that correspond to a saved volume (`origin`). A volume that was
-/// restored or recovered has a new id, and is recognized by its creation time and by its name in
-/// the project `in`.
+/// Returns the existing volumes that correspond to the backed-up volume whose `volume_origin` is
+/// `origin`. A volume that was restored or recovered has a new id, and is recognized by its
+/// creation time and by its name in the project `in`.
 std::vector<volume> volumes_of_origin(const state_view& s, const std::string& origin,
                                       const std::string& in, const std::string& name);
 /// Returns the current name of a saved object (`origin`), as PROJECT/INSTANCE or

@@ -61,7 +61,7 @@ public:
   [[nodiscard]] result<std::vector<saved_backup>> list() const;
   [[nodiscard]] result<std::string> read(const std::string& id, const std::string& file) const;
   /// Restores the backup `id` into the directories that `into` exposes to restic, or into the
-  /// directory that its option "written" names.
+  /// directory that `into.options["written"]` names.
   /// @param only the paths in the backup to restore; empty: all
   [[nodiscard]] status restore(const std::string& id, instances::helper_wish into,
                                const std::vector<std::string>& only) const;

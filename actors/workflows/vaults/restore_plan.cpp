@@ -229,7 +229,8 @@ private:
   }
 
   /// Gives the restored instance the disks that it had at the time of the backup, although its
-  /// profiles may have lost, changed or gained disks since. A copy gets no other writable volume.
+  /// profiles may have lost, changed or gained disks since. An instance that is restored as a copy
+  /// does not get the writable volumes that its profiles have gained.
   void keep_saved_disks() {
     const auto saved = saved_.devices();
     const auto has_same = [](const string_map& a, const string_map& b, const char* key) {

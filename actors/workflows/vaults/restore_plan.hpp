@@ -18,15 +18,15 @@ struct restore_plan {
   std::vector<profile> profiles{};
   std::vector<planned_volume> volumes{};
   std::optional<instance> next{};
-  /// The container description for which the files of `next` are restored.
+  /// The container that `next` will be. It determines the pool into which the files are restored.
   instances::container root{};
   /// Whether the instance `next` still has a record, and has only lost its files.
   bool has_record = false;
   /// Whether an earlier, interrupted attempt has already restored the object.
   bool is_complete = false;
   bool starts = false;
-  /// The application that has replaced the saved instance, which is then not restored; usually
-  /// empty.
+  /// If not empty, the saved instance is not restored, because the application of this name has
+  /// replaced it with another instance.
   std::string replaced_by{};
   /// Lines for the user that say what will be created, and how much space it needs.
   std::vector<std::string> actions{};

@@ -92,8 +92,9 @@ result<std::vector<saved_backup>> newest_of_project(const context& ctx, const va
                                    v.name);
 }
 
-/// Returns the ids (origins) of the instances and volumes that the project had, one per line, at
-/// the last backup run of this vault and at the last run of any vault in the repository.
+/// Returns the stable ids (`vault_note::name`) of the project's instances and volumes, one per
+/// line. Combines the lists that two backup runs have stored: the last run of this vault, and the
+/// last run of any vault in the repository.
 result<std::string> origins_at_last_run(const repository& repo, const vault& v,
                                         const std::vector<saved_backup>& newest) {
   std::string all;
@@ -135,8 +136,8 @@ std::optional<existing_object> existing_for(const state_view& s, const saved_bac
   return std::nullopt;
 }
 
-/// Adds a restore step for each volume in the backup of an existing instance that has been deleted
-/// since the backup.
+/// For the backup `b` of an instance that still exists, adds a restore step for each of its volumes
+/// that has been deleted since the backup.
 status add_deleted_volumes(const context& ctx, const state_view& s, const saved_backup& b,
                            const restore_selection& request, std::vector<restore_step>& steps) {
   for (const auto& v : b.volumes) {

@@ -41,7 +41,8 @@ struct saved_record {
 std::optional<saved_record> record_to_save(const state_view& s, const row_key& of,
                                            const std::string& data_dir);
 std::string text_of(const saved_record& r);
-/// Parses the text of record.json. The parsed records have empty heads: no ids or times.
+/// Parses the text of record.json. The field `head` of each parsed record is empty, so the records
+/// have no ids or times.
 /// @errors errc::corrupt
 result<saved_record> read_saved_record(const std::string& text);
 /// Reads and parses record.json from the backup `id`. Blocks the calling thread.

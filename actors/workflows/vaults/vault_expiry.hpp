@@ -5,9 +5,9 @@
 /// longer exist.
 namespace muster::workflows {
 
-/// Deletes the backup status records (notes) of objects that the vault does not save any more;
-/// their backups stay. For an object that was lost with its member, stores an outstanding restore
-/// step instead. Blocks the calling thread.
+/// Deletes the backup status records (`vault_note`) of objects that the vault does not save any
+/// more; their backups stay. If an object was lost together with its member, records instead that
+/// the object still has to be restored. Blocks the calling thread.
 void delete_outdated_status_records(const context& ctx, const caller& by, const state_view& s,
                                     const vault& v, const std::vector<vault_subject>& subjects);
 /// Records which saved objects have been deleted, and returns the ids of the backups of objects

@@ -102,7 +102,8 @@ private:
   }
 
   /// Returns whether an instance or volume is due for a backup. A retried run saves only the
-  /// objects that failed, so that it does not displace older backups of the other objects.
+  /// objects that failed, because extra backups of the other objects would make the retention
+  /// policy delete their older backups.
   [[nodiscard]] bool is_due(const vault_note& n) const {
     return is_asked_ || !n.error.empty() || n.tried_ms > began_ms_ ||
            is_backup_due(plan_, n.tried_ms, began_ms_);
@@ -237,8 +238,8 @@ status request_check(const context& ctx, const vault_job& job, const vault& v,
   if (it == all->end())
     return fail(errc::not_found, "the vault has no backup of the instance or volume");
   auto who = s->by_name<member>({}, n.owner);
-  // Verify on this member if the owner is unavailable, or may run an earlier release, which would
-  // restore the backup into a pool.
+  // Verify on this member if the owner is unavailable. Also do so if the owner may run an earlier
+  // release, because such a release verifies a backup by restoring it into a pool.
   if (!who || !ctx.online().contains(who->id()) ||
       s->only<cluster>().value_or(cluster{}).level < levels::sixth)
     who = s->row<member>({}, {ctx.server().self().value});

@@ -127,7 +127,8 @@ private:
   result<int> connect_to_target(const char* what, link::pump& carrier) const {
     const auto way = dial_for_transfer(ctx_, to_);
     if (!way) return way.error();
-    // QEMU's data does not pass through a `transfer_pace`, so the kernel enforces the limit.
+    // QEMU's data is not throttled by a `transfer_pace`, so let the kernel enforce the bandwidth
+    // limit on the socket.
     const auto limit = bandwidth_limit(*ctx_.server().local_view(), transfer_kind::move);
     if (limit != 0 &&
         ::setsockopt((*way)->fd(), SOL_SOCKET, SO_MAX_PACING_RATE, &limit, sizeof limit) != 0)
@@ -221,7 +222,8 @@ private:
   }
 
   /// Finds out whether the target has taken over the VM, after the handover had an unknown outcome.
-  /// Changes the record once more: after that, the target has either taken over or never will.
+  /// First commits a change of the VM's record. The target can take over only while the record is
+  /// unchanged, so afterwards it has either taken over or never will.
   status resolve_unknown_outcome() {
     const auto last = current_record().value_or(row_);
     auto patient = internal_caller(by_.trace);
@@ -366,7 +368,8 @@ status live_volumes::plan(const instance& i, const instances::vms::hardware& has
     const auto bytes = written_bytes(run, files, has);
     if (!bytes) return bytes.error();
     if (has_volume_with_same_name(*s, v.row, to_.id())) {
-      // A read-only volume stays behind; the target compares its own volume's contents.
+      // A volume that the VM only reads stays behind. The target checks that its own volume of the
+      // same name has the same contents.
       if (*bytes == 0) continue;
       return fail(errc::bad_request, "Cluster member " + in_quotes(to_.name) +
                                          " has another storage volume " + in_quotes(v.row.name) +

@@ -5,7 +5,7 @@
 /// Transfers the files of custom volumes to another member.
 namespace muster::workflows {
 
-/// Moves volume directories that have been replaced to the trash.
+/// Moves volume directories to the trash after other directories have replaced them.
 void discard(const volumes::places& all);
 /// Deletes volume directories that never had a record.
 void remove(const volumes::places& all);

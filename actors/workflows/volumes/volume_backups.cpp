@@ -109,8 +109,8 @@ status store_backup(const context& ctx, const std::string& directory, const volu
   return done;
 }
 
-/// Returns whether the backups in `directory` can belong to the volume. Another volume may have had
-/// the same id before, but no backup is older than its volume.
+/// Returns whether the backups in `directory` can belong to the volume. A backup that is older than
+/// the volume belongs to an earlier volume that had the same id.
 bool may_belong_to(const volume& v, const std::string& directory) {
   std::error_code none;
   for (const auto& entry : fs::directory_iterator(directory, none))

@@ -66,8 +66,8 @@ void mark_as_moving(const context& ctx, const volume_transfer& j, const volumes:
   for (std::size_t i = 0; i < from.size(); ++i) volumes::note_move(from[i], j.new_uuids[i]);
 }
 
-/// Transfers the files, then commits one log entry. The caller's lock on the volume keeps instances
-/// from starting with it, and its snapshots from changing.
+/// Transfers the files, then commits the Raft log entry that assigns them to the volume. The caller
+/// holds the volume's lock, so that no instance starts with the volume, and no snapshot changes.
 status transfer_and_commit(const context& ctx, const caller& by, const volume_transfer& j) {
   const auto from = places_of(ctx, j.from_pool, j.old_uuids);
   const auto to = places_of(ctx, j.to_pool, j.new_uuids);

@@ -104,9 +104,9 @@ volumes::places files_of(const context& ctx, const state_view& s, const volume& 
   return all;
 }
 
-/// Commits a snapshot's record while holding its volume's lock. Fails if the volume was moved after
-/// the files were copied, because that move left the snapshot's files behind. A later move finds
-/// the snapshot in the records.
+/// Commits a snapshot's record while holding the volume's lock. Fails if the volume has moved since
+/// the snapshot's files were created, because such a move leaves those files behind. A move that
+/// begins after the commit sees the record, and takes the snapshot along.
 result<outcome> record_snapshot(const context& ctx, const caller& by, const volume& v,
                                 const volume_snapshot& made) {
   const auto held =

@@ -97,7 +97,8 @@ result<workflows::image_query> image_query_of(api& a, const request& r, const js
 
 result<workflows::image_source> image_source_of(api& a, const request& r, const json_object& source,
                                                 const instance& i) {
-  // In these cases the command that creates the instance fetches any image itself.
+  // Without a remote server, or without an image, there is nothing to download. If the image is on
+  // another member, the command that creates the instance fetches it.
   if (!names_server(source) || i.image_fingerprint.empty()) return workflows::image_source{};
   auto quest = image_query_of(a, r, source);
   if (!quest) return quest.error();

@@ -24,8 +24,9 @@ std::uint64_t number_in(const request& r, const char* parameter) {
 }
 
 /// Returns the age of the data that the owner sends or confirms, as the greater of two estimates.
-/// The parameter "ago" omits the time that the request was in transit. The parameter "captured" is
-/// a time by this member's clock; older owners do not send it.
+/// The parameter "ago" is the age when the request was sent, and omits the time in transit. The
+/// parameter "captured" is the time of the data by this member's clock; an owner that runs an older
+/// release does not send it.
 std::uint64_t reported_age_ms(const request& r) {
   const auto captured_ms = number_in(r, "captured");
   const auto now_ms = wall_ms();

@@ -47,7 +47,8 @@ response receive_instance(api& a, const request& r, const instance& i, const jso
   if (source.flag("live")) return error(400, live_container_error);
   const auto from = source_in(a, r, source);
   if (!from) return error(from.error());
-  // Record the requestor, because the sender fetches the operation's secrets again.
+  // In push mode the sender reads this operation again to get its secrets, so record who may see
+  // them.
   if (!*from) o.who = api::requestor_of(r);
   const auto receive =
       i.head.id ? workflows::receive_instance_refresh : workflows::receive_instance;

@@ -17,7 +17,7 @@ namespace {
 
 constexpr auto report_interval = std::chrono::seconds(1);
 constexpr int times_silent_max = 10;
-/// The number of polls between two comparisons with the other members' operations.
+/// Once in this many polls, `compare` asks the other members about their operations.
 constexpr int compared_every = 5;
 constexpr std::size_t reported_max = 10'000;
 constexpr std::size_t ends_kept = 1'000;

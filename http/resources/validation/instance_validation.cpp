@@ -184,8 +184,8 @@ status keep_volatile_keys(const string_map& now, string_map& wanted, bool is_exp
     return (is_shown || state::volatile_scope_of(item.first) == volatile_scope::unknown) &&
            !now.contains(item.first);
   });
-  // Restore the server's keys. Pending templates stay pending even if a client omits all volatile
-  // keys.
+  // Put the server-managed keys back into `wanted`. The key that lists the image templates to apply
+  // at the next start is kept even if a client omits all volatile keys.
   for (const auto& item : now)
     if (is_kept(item) || (item.first == due_templates_key && !is_explicit)) wanted.insert(item);
   return ok();

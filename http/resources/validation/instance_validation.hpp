@@ -14,8 +14,8 @@ namespace muster::http {
 status check_instance(const state_view& s, const instance* before, const instance& i);
 status check_profile(const state_view& s, const profile* before, const profile& p);
 
-/// Refuses a change of an instance's uuid in a restricted project. In other projects the change is
-/// ignored, like other volatile keys that clients copy from another instance.
+/// Refuses a change of an instance's uuid in a restricted project. In other projects such a change
+/// is ignored, as are changes of the other volatile keys that clients copy from another instance.
 /// @param wanted the configuration as the client sent it
 status check_identity(const state_view& s, const instance& now, const string_map& wanted);
 

@@ -185,8 +185,8 @@ response show_screen(api& a, const request& r, const state_view& s, const instan
   screens().add(uuid, one);
   auto answer = a.start_operation(
       std::move(o), [&a, one, directory, id = i.head.id](node::operations::handle& h) {
-        // End the session when the VM is halted: when QEMU stops a guest, it waits 30 s for a
-        // viewer that does not read.
+        // End the session when the VM is halted. Otherwise a viewer that does not read would make
+        // QEMU wait 30 s when it stops the guest.
         one->run([&] {
           return !h.is_cancelled() && a.driver().pid_of(id) != 0 &&
                  !instances::vms::is_halted(directory);

@@ -1,8 +1,9 @@
 #pragma once
 #include "http/routing/api.hpp"
 
-/// The VGA console of a VM, over SPICE. The client opens several WebSockets with the secret "0";
-/// each is a plain pipe to QEMU. All close when the WebSocket with the secret "control" closes.
+/// The VGA console of a VM, over SPICE. The console's operation has two secrets, named "0" and
+/// "control". The client opens several WebSockets with the first secret, and each is a plain pipe
+/// to QEMU. They all close when the control WebSocket closes.
 namespace muster::http {
 
 /// Starts a VGA console operation for a VM that runs on this member.

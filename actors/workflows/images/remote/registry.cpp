@@ -28,7 +28,7 @@ namespace {
 
 using registry_arguments = std::vector<std::string>;
 constexpr std::size_t config_bytes_max = std::size_t{4} << 20;
-/// Hex digits of each layer's digest that the property oci.layers keeps.
+/// How many hex digits of each layer's digest are stored in the image property oci.layers.
 constexpr std::size_t layer_digits = 16;
 constexpr std::pair<std::string_view, const char*> architectures_of_oci[]{
     {"x86_64", "amd64"},    {"aarch64", "arm64"},      {"i686", "386"},
@@ -117,8 +117,8 @@ result<registry_name> registry_name_of(const image_origin& from) {
   return n;
 }
 
-/// Checks that the registry may be used. skopeo follows any redirect, so restricted clients may use
-/// only certain registries.
+/// Checks that the client may pull from the registry. Restricted clients may use only the
+/// registries in `images.registries`, because skopeo follows redirects to any host.
 status check_registry(const state_view& s, const image_query& query, const registry_name& n) {
   if (s.only<cluster>().value_or(cluster{}).level < levels::fifth)
     return fail(
@@ -160,15 +160,16 @@ failure tool_failure(const failure& why) {
               text.substr(0, 1000));
 }
 
-/// Returns whether every processor of the architecture can run this architecture variant.
+/// Returns whether the OCI platform variant, such as "v1" or "v8", runs on every processor of the
+/// architecture.
 bool is_baseline_variant(const std::string& architecture, const std::string& variant) {
   return variant.empty() || (architecture == "x86_64" && variant == "v1") ||
          (architecture == "aarch64" && variant == "v8") ||
          (architecture == "armv7l" && variant == "v7");
 }
 
-/// Returns the entries of an index that may lead to an image for the architecture, in the order of
-/// the index. Variants for later processors come last, the lowest first.
+/// Returns the entries of an OCI image index that may lead to an image for the architecture, in the
+/// order of the index. Variants that need newer processors come last, the least demanding first.
 std::vector<json_object> entries_for(const std::vector<json_object>& entries,
                                      const std::string& architecture) {
   std::vector<json_object> baseline;
@@ -209,7 +210,9 @@ public:
         blobs_(layer_cache_directory(ctx.server().data_dir()) + "/" + std::to_string(where.value)),
         architecture_(query.architecture.empty() ? node::machine() : query.architecture) {}
 
-  /// Resolves the name, and pins the pull to the result. Returns the image's identifier.
+  /// Fetches the manifest that the image name refers to, and replaces the name's tag by the
+  /// manifest's digest, so that the rest of the pull reads the same image. Returns the image's
+  /// identifier.
   result<std::string> look_up() {
     json_writer auths;
     auths.begin_object().key("auths").begin_object();
@@ -304,9 +307,10 @@ private:
   }
 
   /// Downloads the layers that the project's cache lacks, and returns the image's configuration.
-  /// Each run of skopeo costs a request for the manifest, which registries meter. An image in OCI
-  /// format is stored unchanged, with its configuration. Converting an image in Docker's format
-  /// drops the health check, so its configuration needs a further run.
+  /// skopeo is run as rarely as possible, because each run requests the manifest, and registries
+  /// limit such requests. An image in OCI format is stored unchanged, with its configuration. An
+  /// image in Docker's format loses its health check when it is converted, so an extra run fetches
+  /// the original configuration.
   result<std::string> download() const {
     const auto manifest = json_object::parse(manifest_);
     const auto digest = manifest ? manifest->object("config").text("digest") : "";
@@ -328,8 +332,8 @@ private:
                   : config;
   }
 
-  /// Converts zstd layers to gzip, because umoci cannot read zstd. The cache keeps the original
-  /// layers, so that the next image finds them, and this pull continues with the converted copy.
+  /// Converts zstd layers to gzip, because umoci cannot read zstd. This pull continues with the
+  /// converted copy. The cache keeps the original layers, so that later pulls find them there.
   status recompress_zstd() {
     if (manifest_.find("+zstd") == std::string::npos) return ok();
     if (::rename(in("oci").c_str(), in("zstd").c_str()) != 0 ||
@@ -396,7 +400,8 @@ private:
   [[nodiscard]] std::string metadata_of(const std::string& config) const {
     const auto architecture = incus_architecture(json_at(config, "architecture").value_or(""));
     auto properties = health_check_in(config);
-    properties["oci.name"] = asked_as_;  // each tag is a separate image with its own updates
+    // With the name in the metadata, each tag becomes a separate image that is updated separately.
+    properties["oci.name"] = asked_as_;
     json_writer w;
     w.begin_object().field("architecture", architecture.empty() ? architecture_ : architecture);
     w.field("properties", properties);
@@ -469,7 +474,7 @@ result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
   const auto find = [&] {
     return ctx.server().local_view()->by_name<image>(w.project, (*file)->finish());
   };
-  // A different manifest has produced an image that already exists.
+  // The cluster may already have this image, from an earlier pull of a different manifest.
   if (auto same = find()) return pulled_image{*std::move(same)};
   if (auto added = add_image(ctx, by, w, **file, h); !added) return added.error();
   const auto made = find();

@@ -2,8 +2,8 @@
 #include "actors/workflows/images/image_adding.hpp"
 #include "actors/workflows/images/remote/remote_image.hpp"
 
-/// Pulls images from OCI registries with skopeo and umoci. The fingerprint is known only after the
-/// pull, so the manifest digest identifies images that are already present.
+/// Pulls images from OCI registries with skopeo and umoci. An image's fingerprint is known only
+/// after the pull, so images that the cluster already has are recognized by their manifest digest.
 namespace muster::workflows {
 
 inline bool is_from_registry(const image_origin& from) { return from.protocol == "oci"; }
@@ -14,8 +14,9 @@ struct pulled_image {
   image row;
   bool is_new = false;
 };
-/// Pulls the image that the name currently refers to into the project of `w`. A member runs one
-/// pull per project at a time, and downloads no layer twice. Blocks the calling thread.
+/// Pulls the image that the name in `query` currently refers to, and adds it to `w.project`. A
+/// member runs one pull per project at a time, and downloads no layer twice. Blocks the calling
+/// thread.
 /// @errors errc::forbidden: restricted clients may not use that registry
 result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
                                         const image_query& query, image_request w,

@@ -93,8 +93,8 @@ result<remote_image> find_by_url(const web_server& at, const image_query& query)
   return found;
 }
 
-/// Always fails, because an image that is pulled again from an OCI registry would have another
-/// fingerprint. See registry.hpp.
+/// Always fails: the lost file of an image cannot be downloaded again from an OCI registry, because
+/// a new pull would have another fingerprint. See registry.hpp.
 result<remote_image> find_in_registry(const web_server&, const image_query&) {
   return fail(errc::unavailable,
               "no online member has the image's file: delete the image so that it is pulled again");
@@ -153,8 +153,9 @@ result<remote_image> find_remote_image(const image_query& query) {
   if (!found) return found;
   if (!storage::is_fingerprint(found->what.fingerprint))
     return fail(errc::unavailable, "the image server returned no fingerprint");
-  // Record an update source only for aliases, which may later name another image. An image that
-  // needs a secret gets none, because a secret works only once.
+  // Record the image's origin, for later updates, only if the image was requested by an alias,
+  // which may later name another image. Record no origin if the download needs a secret, because a
+  // secret works only once.
   if (query.secret.empty() && !found->what.fingerprint.starts_with(query.from.alias))
     found->what.origin = query.from;
   return found;

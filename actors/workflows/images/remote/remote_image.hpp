@@ -11,11 +11,13 @@ struct image_query {
   image_origin from;
   std::string secret;
   std::string project;
-  bool is_near = false;  ///< the server is allowed to be this host
+  /// Whether the image server may be on this host.
+  bool is_near = false;
   /// Used if the image's name has no architecture; empty for this host's architecture.
   std::string architecture{};
   web_proxy by{};
-  bool of_vm = false;  ///< selects the VM image if the name has both types
+  /// If the name refers to both a container image and a VM image, true selects the VM image.
+  bool of_vm = false;
 };
 /// Parses the "source" field of a request.
 /// @errors errc::bad_request

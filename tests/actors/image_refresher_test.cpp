@@ -64,7 +64,7 @@ caf::behavior asking(caf::event_based_actor* self, const refresher_handle& of, i
 
 BOOST_AUTO_TEST_SUITE(image_refresher_actor)
 
-BOOST_AUTO_TEST_CASE(image_update_starts_once_per_period_and_does_not_block_removals) {
+BOOST_AUTO_TEST_CASE(periodic_image_update_starts_once_per_interval_and_does_not_delay_the_deletion_of_unused_images) {
   refreshed r;
   r.add("unused", true, false);
   r.add("newer", false, true);

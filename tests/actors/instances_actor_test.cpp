@@ -127,7 +127,7 @@ BOOST_AUTO_TEST_CASE(instance_that_is_fenced_during_its_start_is_restarted) {
   kill_and_expect_restart(k, i);
 }
 
-BOOST_AUTO_TEST_CASE(running_instance_that_dies_after_fencing_was_noticed_is_restarted) {
+BOOST_AUTO_TEST_CASE(instance_that_dies_shortly_after_the_member_was_fenced_is_started_again) {
   instances_fixture k;
   const auto i = k.make("a", power::running);
   k.pass(3s);

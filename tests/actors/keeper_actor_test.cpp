@@ -178,7 +178,7 @@ BOOST_AUTO_TEST_CASE(no_pool_is_created_before_the_server_is_a_member) {
   BOOST_TEST(s.ready == 1);
 }
 
-BOOST_AUTO_TEST_CASE(failed_pool_is_reported_and_retried_at_every_third_poll) {
+BOOST_AUTO_TEST_CASE(pool_that_cannot_be_created_is_reported_and_retried_at_every_third_poll) {
   reconciler_fixture s;
   s.run();
   s.pools.error_text = "no disk";
@@ -198,7 +198,7 @@ BOOST_AUTO_TEST_CASE(failed_pool_is_reported_and_retried_at_every_third_poll) {
   BOOST_TEST(s.warnings().empty());
 }
 
-BOOST_AUTO_TEST_CASE(pool_change_is_applied_at_once_with_the_previous_configuration) {
+BOOST_AUTO_TEST_CASE(changed_pool_is_reconciled_at_once_and_the_driver_also_gets_the_previous_configuration) {
   reconciler_fixture s;
   s.want(a_pool());
   s.pass(seconds(1));

@@ -91,7 +91,7 @@ BOOST_AUTO_TEST_CASE(only_the_leader_places_instances) {
 }
 
 /// An instance's record replaces the reservation that was made for it.
-BOOST_AUTO_TEST_CASE(created_instance_replaces_its_reservation_in_the_load_of_its_member) {
+BOOST_AUTO_TEST_CASE(created_instance_is_not_counted_twice_in_the_load_of_its_member) {
   scheduled s;
   const auto first = s.choose("a")->chosen;
   auto i = an_instance(s.w, "a");

@@ -45,7 +45,7 @@ BOOST_AUTO_TEST_CASE(change_during_a_sync_starts_the_next_sync_as_soon_as_it_end
   BOOST_TEST(schedule.start_due(all, start + 3s).empty());
 }
 
-BOOST_AUTO_TEST_CASE(stalled_syncs_to_one_member_leave_slots_for_the_others) {
+BOOST_AUTO_TEST_CASE(stalled_syncs_to_one_member_do_not_block_syncs_to_other_members) {
   sync_schedule schedule;
   auto all = streams_to(2, 100, false);
   all.push_back(stream(1, 3));
@@ -56,7 +56,7 @@ BOOST_AUTO_TEST_CASE(stalled_syncs_to_one_member_leave_slots_for_the_others) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(long_first_syncs_leave_slots_for_incremental_syncs_to_the_same_member) {
+BOOST_AUTO_TEST_CASE(long_initial_syncs_do_not_block_incremental_syncs_to_the_same_member) {
   sync_schedule schedule;
   auto all = streams_to(2, 100, true);
   BOOST_TEST(schedule.start_due(all, start).size() == 4U);
@@ -66,7 +66,7 @@ BOOST_AUTO_TEST_CASE(long_first_syncs_leave_slots_for_incremental_syncs_to_the_s
   BOOST_TEST(next[0].instance.id.value == 101U);
 }
 
-BOOST_AUTO_TEST_CASE(failed_syncs_are_retried_before_a_long_interval_ends) {
+BOOST_AUTO_TEST_CASE(failed_sync_is_retried_early_if_the_sync_interval_is_long) {
   BOOST_TEST((sync_delay(1h, true, 0) == 1h));
   BOOST_TEST((sync_delay(1h, true, 1) == 30s));
   BOOST_TEST((sync_delay(1h, true, 3) == 5min));

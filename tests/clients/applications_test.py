@@ -232,7 +232,7 @@ class Applications(unittest.TestCase):
         self.assertIn("cannot be unpacked", self.refused("launch", "ours:bomb", "bomb"))
         self.assertEqual(glob.glob(f"{self.c.folder}/n?/stages"), [])
 
-    def test_an_image_cannot_pass_bash_env_to_an_lxc_hook(self) -> None:
+    def test_an_image_cannot_pass_the_bash_env_variable_to_an_lxc_hook_on_the_host(self) -> None:
         self.registry.make("steers", [], f"--config.env=BASH_ENV=$(touch {self.c.folder}/steered)", *command("echo runs" + KEEP_RUNNING))
         self.incus("init", "ours:steers", "steers", "-c", "raw.lxc=lxc.hook.mount=/bin/true", given="")
         self.addCleanup(self.incus.run, "delete", "-f", "steers")
@@ -240,7 +240,7 @@ class Applications(unittest.TestCase):
         self.incus("config", "unset", "steers", "environment.BASH_ENV")
         self.incus("start", "steers")
 
-    def test_each_tag_is_refreshed_separately_when_only_its_health_check_changes(self) -> None:
+    def test_each_image_tag_is_updated_when_only_the_health_check_of_its_image_has_changed(self) -> None:
         self.registry.make("tagged:moves", [], *command("true"), push=DOCKER)
         self.registry.make("tagged:stays", [], over="tagged-moves", push=DOCKER)
         self.registry.make("tagged", [], over="tagged-moves", push=DOCKER)

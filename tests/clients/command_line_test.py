@@ -36,7 +36,7 @@ class OnOneMember(unittest.TestCase):
         cls.cluster = cls.enterClassContext(Cluster(1))
         cls.local = Incus(cls.cluster.folder, cls.cluster[0].dir)
 
-    def test_list_commands_print_json_with_format_json(self) -> None:
+    def test_list_commands_print_json_when_the_format_option_is_json(self) -> None:
         for command, kind in (("status", dict), ("status images", list), ("status replicas", list), ("history", list), ("replica list", dict),
                               ("app status", list), ("vault list", list), ("undelete", list), ("log-level", dict)):
             done = self.cluster[0].muster(*command.split(), "--format", "json")

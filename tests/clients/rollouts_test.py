@@ -122,7 +122,7 @@ class Rollouts(WithApplications):
         self.incus("stop", second["name"])
         wait_for(lambda: [i["name"] != second["name"] for i in self.status("again")["instances"]] == [True], 60, 0.2)
 
-    def test_refresh_to_a_broken_image_keeps_the_previous_image_for_an_undo(self) -> None:
+    def test_refreshing_an_application_to_a_broken_image_keeps_the_previous_image_so_that_it_can_be_rolled_back(self) -> None:
         self.c.registry.make("tag", [], *command(SERVE), over="web")
         self.incus("image", "copy", "ours:tag", "local:", "--alias", "tag", "--auto-update")
         self.create("fresh", image="tag")
@@ -300,7 +300,7 @@ class RemovedMember(WithApplications):
 
 
 class LostMember(WithApplications):
-    def test_member_failure_during_a_failed_rollout_keeps_the_working_revision_at_full_size(self) -> None:
+    def test_member_failure_during_a_failed_rollout_is_compensated_by_replicas_of_the_working_revision(self) -> None:
         self.incus("config", "set", "cluster.offline_threshold=10")
         self.create("web", replicas=3)
         self.incus("profile", "set", "web", "environment.DELAY=4")

@@ -130,7 +130,7 @@ class Restores(OnVaultCluster):
         self.assertEqual(re.findall(r"\b[0-9a-f]{8}\b", c.vault("list", "reused", "renamed")), [first])
         self.assertIn("no backup of default/renamed from", c.vault("restore", "reused", "renamed", "--at", "6h", fails=True))
 
-    def test_other_clusters_backups_are_restored_only_with_the_cluster_option(self) -> None:
+    def test_other_cluster_must_be_named_with_the_cluster_option_to_restore_its_backups(self) -> None:
         c = self.c
         self.incus("project", "create", "both", *SHARED_PROJECT)
         both = ("--project", "both")
@@ -240,7 +240,7 @@ class Restores(OnVaultCluster):
         self.assertEqual(self.incus("profile", "get", "app", "application.replicas"), "0\n")
         self.assertEqual(self.incus.rows("list", "look", "-c", "s"), [["STOPPED"]])
 
-    def test_copy_from_a_backup_gets_the_backed_up_volume_despite_later_profile_changes(self) -> None:
+    def test_copy_from_a_backup_mounts_the_backed_up_volume_even_if_its_profile_has_changed_since(self) -> None:
         c = self.c
         for name in ("then", "now", "added"):
             self.incus("storage", "volume", "create", "default", name, "--target", "n1")
@@ -257,7 +257,7 @@ class Restores(OnVaultCluster):
         self.assertEqual(c.inside("user2", "cat /v/state; grep -c ' /w ' /proc/mounts; true"), "saved0\n")
         self.assertIn("is not a valid time", c.vault("restore", "changed", "user", "--as", "user3", "--at", "2026-02-30", fails=True))
 
-    def test_replaced_application_replica_is_not_restored_onto_the_volume_of_its_successor(self) -> None:
+    def test_replaced_application_replica_is_not_restored_onto_the_volume_that_the_new_replica_uses(self) -> None:
         c = self.c
         self.incus("storage", "volume", "create", "default", "rows", "--target", "n2")
         self.incus("profile", "create", "base")
@@ -337,7 +337,7 @@ class Settings(OnVaultCluster):
         self.assertRegex(c.vault(*words), "Created a new repository.*\nWarning: .* own disk")
         c.vault("delete", "nas")
 
-    def test_scoped_vault_backs_up_the_cluster_database_only_with_records_true(self) -> None:
+    def test_selecting_only_some_instances_excludes_the_cluster_database_from_the_vault_unless_records_is_set_to_true(self) -> None:
         c = self.c
         self.incus("project", "create", "shop", *SHARED_PROJECT)
         self.incus("init", "tiny", "web", "--project", "shop", given="")

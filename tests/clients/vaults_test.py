@@ -206,7 +206,7 @@ class Sftp(unittest.TestCase):
 
 
 class Losses(unittest.TestCase):
-    def test_whole_cluster_is_restored_including_a_backup_taken_from_a_replica(self) -> None:
+    def test_whole_cluster_is_restored_including_an_instance_that_was_backed_up_from_its_replica(self) -> None:
         """The member of c3 is down during the backup, so the member with its replica makes the backup."""
         with VaultCluster() as c:
             for target in [*(["--target", m.name, "size=400MiB"] for m in c.members), []]:

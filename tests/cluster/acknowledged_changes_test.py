@@ -84,7 +84,7 @@ class AcknowledgedChanges(unittest.TestCase):
         self.create("repaired", target="n2")
         self.assertEqual(hashlib.sha256(content(path)).hexdigest(), self.image)
 
-    def test_record_file_on_disk_contains_each_change_as_soon_as_it_is_acknowledged(self):
+    def test_recovery_record_on_disk_contains_each_instance_change_as_soon_as_the_change_is_acknowledged(self):
         record = self.create("recorded") + "/record"
         self.assertIn(b"recorded", content(record))
         self.api.done("PATCH", "/1.0/instances/recorded", {"description": "patched"})
@@ -112,7 +112,7 @@ class AcknowledgedChanges(unittest.TestCase):
         self.assertEqual(answer.status, 413)
         self.assertRegex(answer.json["error"], r"the limit is \d+ bytes")
 
-    def test_colour_escape_codes_are_accepted_in_user_keys_and_refused_in_raw_lxc(self):
+    def test_colour_escape_codes_are_accepted_in_user_keys_but_refused_in_the_raw_lxc_key(self):
         config = {"user.motd": "\x1b[31mred\x1b[0m", "cloud-init.user-data": "#cloud-config\n# \x1b[1m\n"}
         self.api.done("POST", "/1.0/profiles", {"name": "colours", "config": config})
         self.assertEqual(self.api.get("/1.0/profiles/colours").metadata["config"], config)

@@ -125,7 +125,7 @@ class MixedCluster(unittest.TestCase):
     def test_an_alias_with_one_architecture_is_placed_on_a_member_of_that_architecture(self):
         self.assertEqual(self.create("c1", "", self.remote(f"only-{FOREIGN}")), ("n3", FOREIGN))
 
-    def test_an_empty_instance_gets_the_requested_architecture_or_else_its_members_architecture(self):
+    def test_an_empty_instance_gets_the_requested_architecture_and_defaults_to_that_of_its_member(self):
         self.assertEqual(self.create("c1", "n3", {"type": "none"}), ("n3", FOREIGN))
         self.assertEqual(self.create("c2", "", {"type": "none"}, architecture=FOREIGN), ("n4", FOREIGN))
 
@@ -146,7 +146,7 @@ class MixedCluster(unittest.TestCase):
         self.assertEqual(self.create("c1", "@emulated", self.remote("both")), ("n3", FOREIGN))
         self.assertEqual(self.create("c2", "", self.remote("both"))[1], NATIVE)
 
-    def test_an_empty_rebuild_keeps_the_32_bit_architecture_of_the_instance(self):
+    def test_an_empty_rebuild_without_an_image_keeps_the_32_bit_architecture_of_the_instance(self):
         small = {"x86_64": "i686", "aarch64": "armv7l"}[NATIVE]
         self.create("c1", "n1", {"type": "none"}, architecture=small)
         self.api.done("POST", "/1.0/instances/c1/rebuild", {"source": {"type": "none"}})
@@ -266,7 +266,7 @@ class MixedCluster(unittest.TestCase):
         wait_for(lambda: any(one["on"] for one in self.replicas()), 40, 0.2)
         self.assertEqual({one["on"] for one in self.replicas() if one["on"]}, {"n4"})
 
-    def test_without_a_second_member_of_the_architecture_status_explains_the_missing_replica(self):
+    def test_without_a_second_member_of_the_same_architecture_muster_status_explains_why_there_is_no_replica(self):
         with Cluster(1) as small:
             small.env = self.foreign
             small.add("n2")

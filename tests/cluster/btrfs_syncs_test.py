@@ -102,7 +102,7 @@ class BtrfsSyncs(SyncHelperTest):
         for part in parts:
             run("diff", "--recursive", "--brief", f"{self.source}/{STORE}/{part}", f"{store}/{part}")
 
-    def test_received_sync_survives_a_power_cut(self) -> None:
+    def test_replica_survives_a_power_cut_right_after_a_completed_sync(self) -> None:
         store = f"{self.replica}/{STORE}"
         self.done("take-round", store, "1", data=self.make_sync(1))
         self.change()
@@ -118,7 +118,7 @@ class BtrfsSyncs(SyncHelperTest):
         self.addCleanup(run, "umount", place)
         self.check_like_source(f"{place}/replicas/i7", 2, alone=False)  # recently deleted subvolumes may reappear after the power cut
 
-    def test_truncated_sync_keeps_the_previous_sync_point(self) -> None:
+    def test_truncated_sync_stream_leaves_the_replica_at_its_previous_state(self) -> None:
         store = f"{self.replica}/{STORE}"
         self.done("take-round", store, "1", data=self.make_sync(1))
         self.change()
@@ -130,7 +130,7 @@ class BtrfsSyncs(SyncHelperTest):
         self.check_like_source(store, 2)
         self.assertNotEqual(self.box("take-round", store, "1", data=changes).returncode, 0)  # a sync that was already applied is refused
 
-    def test_nested_subvolume_fails_the_sync_and_keeps_the_last_sync_point(self) -> None:
+    def test_nested_subvolume_makes_the_sync_fail_and_leaves_the_replica_at_its_previous_state(self) -> None:
         store = f"{self.replica}/{STORE}"
         self.done("take-round", store, "1", data=self.make_sync(1))
         run("btrfs", "subvolume", "create", f"{self.live[0]}/within")
@@ -189,7 +189,7 @@ class BtrfsSyncs(SyncHelperTest):
             run("cp", "--reflink=always", f"{there}/large", f"{there}/clone")
         self.assertLess(self.sync(2, backwards=True), 100_000)
 
-    def test_opening_a_replica_yields_writable_copies_and_is_idempotent(self) -> None:
+    def test_opening_a_replica_for_a_failover_yields_writable_copies_and_can_be_repeated(self) -> None:
         store, there = f"{self.replica}/{STORE}", f"{self.replica}/containers/i7"
         self.done("take-round", store, "1", data=self.make_sync(1))
         for _ in range(2):  # a repeated open-round request must give the same result

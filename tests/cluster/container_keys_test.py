@@ -168,7 +168,7 @@ class ContainerKeys(unittest.TestCase):
             self.power(name, "restart")
             self.assertEqual(self.sh(name, show), before, name)
 
-    def test_the_writable_files_in_proc_are_all_namespaced(self):
+    def test_the_writable_files_in_proc_do_not_affect_the_host(self):
         """The container's root can open for writing only those files in /proc that belong to the container's namespaces."""
         self.launch("s3")
         opened = self.sh("s3", "find /proc/sys /proc/sysrq-trigger /proc/irq /proc/fs -type f 2>/dev/null | "
@@ -177,7 +177,7 @@ class ContainerKeys(unittest.TestCase):
         self.assertIn("/proc/sys/kernel/shmmax", opened)
         self.assertEqual([f for f in opened if not f.startswith(tuple("/proc/sys/" + name for name in own))], [])
 
-    def test_lxc_keys_in_raw_lxc_are_applied_and_invalid_keys_are_refused(self):
+    def test_lxc_settings_in_the_raw_lxc_key_are_applied_and_invalid_settings_are_refused(self):
         lines = ["lxc.cgroup2.devices.allow = c 10:200 rwm", "lxc.cgroup.devices.allow = c 10:200 rwm", "lxc.proc.oom_score_adj = 7",
                  "lxc.sysctl.net.ipv4.ip_forward = 1"]
         self.launch("r1", config={"raw.lxc": "\n".join(lines)})
@@ -364,7 +364,7 @@ class ContainerKeys(unittest.TestCase):
 
     # Tests of boot and snapshot keys.
 
-    def test_a_startup_schedule_takes_a_snapshot_at_each_start(self):
+    def test_a_startup_snapshot_schedule_takes_a_snapshot_at_each_start(self):
         names = lambda: [s["name"] for s in self.unix.get("/1.0/instances/b1/snapshots?recursion=1").metadata]
         self.launch("b1", config={"snapshots.schedule": "@startup, 10 5,6 1 1 *", "boot.autostart": "last-state"})
         self.assertEqual(names(), ["snap0"])

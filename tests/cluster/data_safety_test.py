@@ -94,7 +94,7 @@ class DataSafety(unittest.TestCase):
             self.assertEqual(run_in(n2.unix(60), "c1", "cat", "/root/f", "/data/file"), (0, "own\nin data\n"))
             n2.unix(60).done("PUT", "/1.0/instances/c1/state", {"action": "stop", "force": True})
 
-    def test_second_server_restored_on_the_same_host_leaves_the_original_volumes_alone(self) -> None:
+    def test_second_server_restored_from_a_backup_on_the_same_host_does_not_touch_the_volumes_of_the_original(self) -> None:
         with Cluster(1) as c:
             n1 = c[0]
             elsewhere = os.path.join(c.folder, "elsewhere")

@@ -47,7 +47,7 @@ class DirectorySyncs(SyncHelperTest):
         for n, part in enumerate(("own", "volume-12")):
             run("diff", "--recursive", "--brief", f"{self.folder}/was-{number}-{n}", f"{store}/{part}/files")
 
-    def test_received_sync_survives_a_power_cut(self) -> None:
+    def test_replica_survives_a_power_cut_right_after_a_completed_sync(self) -> None:
         self.change()
         changes = self.make_sync(2)
         self.assertLess(len(changes), 4.5 * 2**20)
@@ -56,7 +56,7 @@ class DirectorySyncs(SyncHelperTest):
         self.mount(f"{self.folder}/cut")
         self.check_sync_point(2, f"{self.folder}/cut/{STORE}")
 
-    def test_truncated_sync_keeps_the_previous_sync_point(self) -> None:
+    def test_truncated_sync_stream_leaves_the_replica_at_its_previous_state(self) -> None:
         self.change()
         changes, before = self.make_sync(2), set(os.listdir(self.store))
         for length in (0, 100, 400, len(changes) // 2, len(changes) - 1):
@@ -67,26 +67,26 @@ class DirectorySyncs(SyncHelperTest):
         self.check_sync_point(2)
         self.assertNotEqual(self.box("take-changes", self.store, "1", data=changes).returncode, 0)  # a sync that was already applied is refused
 
-    def test_interrupted_journal_replay_is_finished_before_the_replica_is_opened(self) -> None:
+    def test_interrupted_journal_replay_is_finished_before_the_replica_is_used_for_a_failover(self) -> None:
         self.change()
         write(f"{self.store}/journal", self.make_sync(2))
         write(f"{self.store}/own/files/new", b"half")
         self.assertIn(b"updated by another sync", self.box("open-mirror", self.store, self.there, "1").stderr)
         self.check_sync_point(2)
 
-    def test_sync_to_a_full_disk_keeps_the_previous_sync_point(self) -> None:
+    def test_sync_to_a_full_disk_leaves_the_replica_at_its_previous_state(self) -> None:
         write(f"{self.live[0]}/more", os.urandom(50 << 20))
         refused = self.box("take-changes", self.store, "1", data=self.make_sync(2))
         self.assertIn(b"disk", refused.stderr)
         self.check_sync_point(1)
 
-    def test_sync_without_enough_inodes_keeps_the_previous_sync_point(self) -> None:
+    def test_sync_without_enough_inodes_leaves_the_replica_at_its_previous_state(self) -> None:
         for n in range(os.statvfs(self.replica).f_favail + 1):
             write(f"{self.live[0]}/empty{n}", b"")
         self.assertIn(b"inodes", self.box("take-changes", self.store, "1", data=self.make_sync(2)).stderr)
         self.check_sync_point(1)
 
-    def test_former_owner_seeds_its_replica_from_local_files_only_if_the_disk_fits_both_copies(self) -> None:
+    def test_former_owner_reuses_its_old_files_for_the_new_replica_only_if_the_disk_has_space_for_both(self) -> None:
         store, former = f"{self.replica}/storage-pools/fast/replicas/i8", f"{self.replica}/containers/i8"
         for place in (store, f"{former}/upper"):
             os.makedirs(place)

@@ -96,7 +96,7 @@ class EverydayFeatures(WithImage):
                 self.unix.done("PUT", "/1.0/instances/part/state", {"action": "stop", "force": True})
             self.unix.done("DELETE", "/1.0/instances/part")
 
-    def test_disks_get_the_owner_mode_and_user_keys_given_by_their_initial_keys(self) -> None:
+    def test_disks_apply_the_owner_mode_and_user_settings_from_keys_with_the_prefix_initial(self) -> None:
         volumes = "/1.0/storage-pools/default/volumes"
         self.unix.done("POST", volumes + "/custom?target=n2", {"name": "parts"})
         disk = {"type": "disk", "pool": "default"}
@@ -175,7 +175,7 @@ class EverydayFeatures(WithImage):
                                f"/proc/{pid}/root/dev/incus", path, str(outside)], capture_output=True, text=True, check=True)
         return done.stdout
 
-    def test_cloud_metadata_and_config_from_the_guest_api_belong_to_the_calling_instance(self) -> None:
+    def test_cloud_init_metadata_and_configuration_from_the_guest_api_are_those_of_the_calling_instance(self) -> None:
         one = self.launch("g1", config={"user.role": "web", "limits.memory": "100MiB"})
         other = self.launch("g2", config={"user.role": "db"})
         self.assertEqual(self.ask_as_guest(one, "/1.0/config/user.role"), "web")

@@ -60,7 +60,7 @@ class Fencing(ProtectedCluster):
         wait_for(lambda: running([member]), 30)
         self.assertNotIn("Config updated; by muster", self.muster("history"))
 
-    def test_a_member_reclaims_its_address_record_from_a_clone_after_a_partition(self):
+    def test_a_member_restores_its_recorded_address_after_a_clone_has_changed_it_during_a_partition(self):
         member, copy = self.member("n3"), self.cluster.member("n3-copy")
 
         def recorded_address():

@@ -18,14 +18,14 @@ class History(WithImage):
         self.assertEqual(run.returncode, 0, run.stderr)
         return run.stdout
 
-    def test_1_successful_joins_write_no_failure_messages_to_the_log(self):
+    def test_step_1_successful_joins_write_no_failure_messages_to_the_log(self):
         logged(self.cluster[0], 'info: events: Cluster member "n3" added')
         for member in self.cluster.members:
             self.assertNotRegex(member.log_text(), "with 403|Connection to member|denied|offline|left alone")
         self.assertNotRegex(self.cluster[2].log_text(), "is now the leader.* via n3\n.*added")
         self.assertNotIn('"n2" added', self.cluster[2].log_text(), "a joiner logs only what happens after its join")
 
-    def test_2_every_member_logs_a_deletion_once_and_names_the_requesting_client(self):
+    def test_step_2_every_member_logs_a_deletion_once_and_names_the_requesting_client(self):
         first, _, third = self.cluster.members
         first.unix().done("POST", "/1.0/projects", {"name": "shop", "config": {"features.profiles": "false"}})
         pair = make_certificate(self.cluster.folder, "tenant")
@@ -45,7 +45,7 @@ class History(WithImage):
         self.assertEqual(tenant.get("/1.0/instances?project=default").status, 403)
         logged(first, 'Request "GET /1.0/instances\\?project=default" denied; by certificate')
 
-    def test_3_failover_and_fencing_are_logged_as_automatic_actions(self):
+    def test_step_3_failover_and_fencing_are_logged_as_automatic_actions(self):
         lost = self.cluster.leader()
         rest = [member for member in self.cluster.members if member is not lost]
         client = rest[0].unix(60)

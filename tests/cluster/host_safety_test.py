@@ -70,14 +70,14 @@ class OneServer(HostsTest):
         self.n1.run("nft", 'add rule inet filter forward iifname "br*" accept')
         self.eventually(is_warned, False)
 
-    def test_default_egress_allow_does_not_bypass_ingress_rules_of_containers_on_the_same_bridge(self):
+    def test_default_egress_action_allow_does_not_bypass_the_ingress_rules_of_containers_on_the_same_bridge(self):
         self.acl("web", ingress=[80])
         self.bridge({"security.acls": "web", "security.acls.default.egress.action": "allow"})
         a, b = self.launch("a", self.n1, "br0"), self.launch("b", self.n1, "br0", ports=[22, 80])
         self.eventually(lambda: a.reaches(b.address, 80), "b")
         self.assertIsNone(a.reaches(b.address, 22))
 
-    def test_a_shared_forward_address_does_not_expose_the_servers_own_ports(self):
+    def test_a_shared_listen_address_of_a_forward_does_not_expose_the_ports_of_the_host(self):
         self.overlay()
         web = self.launch("web", self.n1, "lan", ports=[80])
         self.serve(self.n1, 22)

@@ -85,7 +85,7 @@ class Identity(unittest.TestCase):
         self.cluster.restart(clone)
         self.assert_excluded(clone, "same identity")
 
-    def test_member_started_from_an_outdated_disk_cannot_vote_but_can_run_muster_recover(self):
+    def test_member_started_from_an_outdated_disk_cannot_vote_but_can_be_used_for_quorum_recovery(self):
         self.member.kill()
         copy = copy_disk(self.member, self.member.dir + ".copy")
         self.cluster.restart(self.member)

@@ -83,7 +83,7 @@ class LargeCluster(unittest.TestCase):
         member.process.send_signal(signal.SIGSTOP)
         self.addCleanup(member.process.send_signal, signal.SIGCONT)
 
-    def test_a_link_stays_open_while_idle_until_the_leader_reports_the_peer_unreachable(self) -> None:
+    def test_a_link_between_two_spare_members_stays_open_until_the_leader_reports_the_peer_unreachable(self) -> None:
         (hub, spare), leader = self.idle_link(), self.cluster.leader()
         closed = metric(hub, "muster_sessions_closed_total")
         wait_for(lambda: silence(hub, spare) < 3)

@@ -31,7 +31,7 @@ class LinkNames(Holding):
         nic = {"type": "nic", "nictype": "p2p", "name": "eth0", **more}
         return self.client().ask("PATCH", f"/1.0/instances/{instance}", {"devices": {"a": nic}})
 
-    def test_unrelated_interface_that_takes_the_former_host_name_of_a_nic_is_left_alone(self) -> None:
+    def test_unrelated_interface_that_reuses_the_former_host_interface_name_of_a_nic_is_left_alone(self) -> None:
         first, second = self.name(), self.name()
         nic = {"type": "nic", "nictype": "p2p", "name": "eth0", "host_name": first, "limits.ingress": "10Mbit"}
         before = self.launch("a1", devices={"a": nic})
@@ -50,7 +50,7 @@ class LinkNames(Holding):
         self.assertEqual(kind_of(first), "bridge")
         wait_for(lambda: kind_of(second) == "none")
 
-    def test_start_fails_if_the_host_name_of_a_nic_is_taken_by_an_existing_interface(self) -> None:
+    def test_start_fails_if_the_host_interface_name_of_a_nic_is_already_in_use(self) -> None:
         taken = self.name()
         self.make_link(taken)
         self.launch("a1")

@@ -101,7 +101,7 @@ class NicRules(HostsTest):
         a.set_nic({"security.ipv4_filtering": "true", "security.ipv6_filtering": "true", "ipv6.routes": "2001:db8:0:10::/60"})
         self.assertFalse(self.frame_arrives(a, b, EXPERIMENTAL_ETHER_TYPE, bytes(50)))
 
-    def test_a_nic_with_acl_keys_cannot_send_or_receive_with_a_spoofed_address(self):
+    def test_a_nic_with_acls_cannot_send_or_receive_with_a_spoofed_address(self):
         self.bridge({"ipv6.address": "fd42:20::1/64"})
         a = self.launch("a", self.n1, "br0", {"ipv4.address": "10.20.0.10", "ipv6.address": "fd42:20::10", **{
             f"security.acls.default.{direction}.action": "allow" for direction in ("ingress", "egress")}}, ports=[80])

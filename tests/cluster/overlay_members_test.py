@@ -39,7 +39,7 @@ class TwoServers(SeveralServers):
         self.assertEqual(self.members_with_address(f"{PUBLIC}.2"), ["n2"])
         self.assertEqual(self.outside.reaches(f"{PUBLIC}.2", 22), "n2")
 
-    def test_one_member_only_claims_a_shared_address_despite_strict_host_firewalls(self):
+    def test_one_member_alone_holds_a_shared_listen_address_despite_strict_host_firewalls(self):
         for host in self.cluster.hosts:
             host.run("nft", STRICT_FIREWALL)
             self.addCleanup(host.run, "nft", "delete", "table", "inet", "filter")

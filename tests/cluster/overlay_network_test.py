@@ -111,7 +111,7 @@ class Lan(unittest.TestCase):
         self.assertTrue(self.reaches("a", self.addresses["c"]))
         self.assertFalse(self.reaches("b", self.addresses["c"]))
 
-    def test_packets_from_a_container_to_the_tunnel_port_or_a_stopped_nics_routes_are_dropped(self) -> None:
+    def test_packets_from_a_container_to_the_tunnel_port_or_to_the_routes_of_a_stopped_instance_are_dropped(self) -> None:
         self.unix.done("POST", "/1.0/instances?target=n1", {"name": "off", "source": {"type": "image", "alias": "tiny"}, "devices": {
             "eth0": {"type": "nic", "network": "lan", "ipv4.routes": "203.0.113.0/24"}}})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/off")

@@ -58,7 +58,7 @@ class Removal(ProtectedCluster):
 
 
 class HealOnRequest(ProtectedCluster):
-    def test_manual_heal_moves_replicated_instances_and_names_those_without_a_replica(self):
+    def test_manual_failover_moves_replicated_instances_and_names_those_without_a_replica(self):
         self.configure({"cluster.healing_failback": "true"})
         self.launch("stopped", "n3", PROTECTED)
         self.launch("bare", "n3")

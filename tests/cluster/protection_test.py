@@ -70,7 +70,7 @@ class Protection(ProtectedCluster):
         for name in ("restarting", "moving"):
             wait_for(lambda one=name: run_in(self.api, one, "test", "-e", "/run/ending")[0] == 0, 60, 0.2)
 
-    def test_instances_fail_over_as_predicted_after_administrative_changes(self):
+    def test_instances_fail_over_as_muster_status_predicts_after_administrative_changes(self):
         """Also checks that the failed member returns to service, and that a restore moves its instances back."""
         self.launch("bound", "n3", PROTECTED, devices={"http": {**PORT["http"], "listen": "tcp:10.77.0.3:8080"}})
         self.launch("plain", "n3", {"boot.autostart": "true"})
@@ -123,7 +123,7 @@ class RestartedLeader(ProtectedCluster):
 
 
 class FailedFailover(ProtectedCluster):
-    def test_an_unpredicted_failover_failure_raises_a_warning_until_it_is_resolved(self):
+    def test_an_unexpected_failure_during_a_failover_raises_a_warning_until_the_failover_succeeds(self):
         self.launch("db", "n3", PROTECTED)
         target = self.member(self.wait_protected("db")["to"])
         place = os.path.basename(os.readlink(f"{self.member('n3').dir}/containers/db"))

@@ -23,7 +23,7 @@ class OnXfs(replicas_test.Replicas):
             os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(filler.name).free - (4 << 20))
         wait_for(lambda: self.has_complete_replica("f1") and self.replicas("f1")[0]["on"] != full, 60, 0.2)
 
-    def test_a_pause_left_behind_by_a_killed_sync_is_lifted_and_the_container_resumes(self) -> None:
+    def test_a_paused_container_resumes_after_the_sync_that_paused_it_was_killed(self) -> None:
         self.launch("p1", "n2", {"cluster.replicas": "1", "cluster.replicas.interval": "5s"})
         wait_for(lambda: self.has_complete_replica("p1"))
         place = os.path.realpath(f"{self.cluster[1].dir}/containers/p1")

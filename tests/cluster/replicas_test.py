@@ -146,7 +146,7 @@ class ReplicaCluster(unittest.TestCase):
 
 
 class Replicas(ReplicaCluster):
-    def test_a_replica_that_predates_a_move_away_and_back_is_not_listed(self) -> None:
+    def test_a_replica_from_before_its_instance_moved_away_and_back_is_not_listed_as_current(self) -> None:
         """Failover would not use such an outdated replica. The first sync after a move does not wait for the long sync interval."""
         self.launch("b1", "n2", {"cluster.replicas": "1", "cluster.replicas.interval": "1H"})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/b1")

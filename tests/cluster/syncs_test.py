@@ -235,7 +235,7 @@ class Syncs(ReplicaCluster):
         self.unix.done("POST", f"/1.0/instances/limited?target={'n2' if first['on'] == 'n3' else 'n3'}", {"migration": True, "live": True})
         self.assertGreater(time.monotonic() - begun, 2.6)
 
-    def test_a_sync_that_a_move_waits_for_uses_the_bandwidth_limit_for_moves(self) -> None:
+    def test_a_sync_that_delays_a_move_uses_the_bandwidth_limit_for_moves(self) -> None:
         self.set_key("cluster.sync_bandwidth", "1Mbit")
         self.begin("urgent", SELDOM, 20)  # at the sync bandwidth, this data would take longer than the move's timeout
         [on] = wait_for(lambda: [r["on"] for r in self.replicas("urgent") if r["on"]], 40, 0.1)

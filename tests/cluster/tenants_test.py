@@ -117,14 +117,14 @@ class Tenants(unittest.TestCase):
         self.assertFalse(self.import_around(pair, "leaving", "late", self.backup_with("late", {}),
                                             lambda: self.admin.done("DELETE", "/1.0/certificates/" + fingerprint_of(pair))))
 
-    def test_a_tenant_may_use_replicas_and_switch_off_the_guest_api(self):
+    def test_a_tenant_may_use_replicas_and_may_disable_the_guest_api(self):
         client = self.node.tls(*self.tenant("keys"))
         keys = {"cluster.replicas": "1", "cluster.replicas.interval": "30s", "security.guestapi": "false"}
         client.done("POST", "/1.0/profiles?project=keys", {"name": "p", "config": keys})
         refused = client.ask("PATCH", "/1.0/profiles/p?project=keys", {"config": {"application.replicas": "1001"}})
         self.assertIn("limit of 1000", refused.json["error"])
 
-    def test_all_projects_image_list_of_a_tenant_contains_only_its_own_images(self):
+    def test_all_projects_listing_of_images_shows_a_tenant_only_its_own_images(self):
         client = self.node.tls(*self.tenant("pictures", {"features.images": "true"}))
         own = upload_image(client, self.cluster.folder, "own", "2", "pictures")
         self.assertEqual([i["fingerprint"] for i in client.get("/1.0/images?all-projects=true&recursion=1").metadata], [own])
@@ -204,7 +204,7 @@ class Tenants(unittest.TestCase):
         self.assertEqual(sharing.get("/1.0/network-acls/web/log?project=sharing").status, 403)
         self.assertEqual(owning.get("/1.0/network-acls/web/log?project=owning").status, 200)
 
-    def test_listings_of_acls_and_address_sets_include_used_by(self):
+    def test_listings_of_acls_and_address_sets_include_the_used_by_field(self):
         client = self.node.tls(*self.tenant("listing", {"features.networks": "true"}))
         client.done("POST", "/1.0/network-address-sets?project=listing", {"name": "office", "addresses": ["192.0.2.1"]})
         client.done("POST", "/1.0/network-acls?project=listing", {"name": "db"})

@@ -113,7 +113,7 @@ class Undelete(Holding):
         client.done("PUT", "/1.0/instances/c1/state", {"action": "start"})
         self.check_file("c1")
 
-    def test_undelete_refused_for_a_quota_or_missing_project_succeeds_once_that_is_fixed(self) -> None:
+    def test_undelete_that_was_refused_for_a_quota_or_a_missing_project_succeeds_after_the_cause_is_removed(self) -> None:
         client = self.client()
         client.done("POST", "/1.0/projects", {"name": "small", "config": {"limits.disk": "300MiB"}})
         for name, size in (("v", "200MiB"), ("w", "190MiB")):

@@ -120,7 +120,7 @@ class UnsetKeys(unittest.TestCase):
     def test_container_keys_leave_no_trace_in_a_privileged_container_after_being_unset(self):
         self.check_container("true")
 
-    def test_every_live_updatable_key_is_listed_in_this_test_file(self):
+    def test_every_key_that_applies_to_a_running_container_is_covered_by_these_tests(self):
         live = {key for key in self.live_keys("instance", "instance") if not key.startswith(NOT_APPLIED_LIVE)}
         self.assertEqual(live, set(INSTANCE))
         for kind, tried in (("disk", DISK), ("nic", NIC)):

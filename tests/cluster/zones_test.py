@@ -38,7 +38,7 @@ class Zones(HostsTest):
         self.n1.power_cycle()
         self.assert_served("one.good.example")
 
-    def test_a_key_name_that_collides_with_a_peer_key_of_another_zone_is_refused(self):
+    def test_a_key_name_for_tsig_that_another_zone_already_uses_is_refused(self):
         self.zone("k.example", {"peers.a_b.key": SECRET})
         created = self.api.ask("POST", "/1.0/network-zones", {"name": "k.example_a", "config": {"peers.b.key": SECRET}})
         self.assertEqual(created.status, 400, created)

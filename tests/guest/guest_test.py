@@ -114,7 +114,7 @@ class PackageInGuest(unittest.TestCase):
     def test_container_can_create_user_namespaces(self) -> None:
         self.assertEqual(self.inside("systemd-run --quiet --wait --pipe -p PrivateUsers=yes cat /proc/self/uid_map").split(), ["0", "0", "1"])
 
-    def test_daemon_has_the_userns_profile_only_with_apparmor_4(self) -> None:
+    def test_daemon_runs_under_the_user_namespace_profile_only_with_apparmor_4(self) -> None:
         has_abi_4 = self.guest.attempt("test -f /etc/apparmor.d/abi/4.0")[0] == 0
         self.assertEqual(self.guest.run("cat /proc/$(systemctl show -P MainPID muster)/attr/current"),
                          "muster-userns (unconfined)" if has_abi_4 else "unconfined")
@@ -157,7 +157,7 @@ class PackageInGuest(unittest.TestCase):
         self.assertEqual(self.state()["pid"], pid)
         self.assertEqual(self.inside("systemctl is-system-running"), "running")
 
-    def test_z_host_shutdown_stops_the_container_cleanly_and_unmounts_all_file_systems(self) -> None:
+    def test_shutdown_of_the_host_stops_the_container_cleanly_and_unmounts_all_file_systems(self) -> None:
         # A unit in the container leaves a file when it is stopped. A unit of the host that stops
         # right after muster's units reports that file.
         self.inside("systemd-run --remain-after-exit -p 'ExecStop=/bin/touch /root/stopped-in-order' true")

@@ -12,9 +12,9 @@ muster_server_test(kvm_probe_test kvm_probe_test TIER extended PROPERTIES RUN_SE
 # CI runs one case of each of these modules. The long tier runs them whole, as their cases build on each other.
 set(run_cases python3 -W ignore ${CMAKE_SOURCE_DIR}/tests/support/run_cases.py)
 muster_add_test(vm_devices_test TIER extended NEEDS test_programs
-  COMMAND ${run_cases} vm_devices_test --only Devices.test_4_snapshot_of_a_running_vm_includes_unflushed_writes_on_all_disks)
+  COMMAND ${run_cases} vm_devices_test --only Devices.test_step_4_snapshot_of_a_running_vm_includes_unflushed_writes_on_all_disks)
 muster_add_test(live_moves_test TIER extended NEEDS test_programs
-  COMMAND ${run_cases} live_moves_test --only LiveMoves.test_1_move_to_a_member_without_the_bridge_is_refused_and_the_vm_keeps_running)
+  COMMAND ${run_cases} live_moves_test --only LiveMoves.test_step_1_move_to_a_member_without_the_bridge_is_refused_and_the_vm_keeps_running)
 muster_server_test(vm_devices_test_all vm_devices_test TIER long)
 muster_server_test(live_moves_test_all live_moves_test TIER long PROPERTIES RUN_SERIAL TRUE)
 set_tests_properties(vm_devices_test live_moves_test vm_devices_test_all live_moves_test_all

@@ -199,7 +199,7 @@ class AdoptInputs(unittest.TestCase):
             self.assertIn(why, self.adopt(backup, *more, fails=True))
         self.assertIn("aarch64", self.adopt(self.write("arm.vma", vma("arch: aarch64\n", {"drive-scsi0": DISK})), fails=True))
 
-    def test_a_second_import_from_a_server_transfers_changes_but_never_overwrites_used_copies(self) -> None:
+    def test_a_second_import_from_a_server_transfers_changes_but_never_overwrites_instances_that_have_run_here(self) -> None:
         """Also checks that a local volume with the same name is left alone."""
         old = self.cluster.member("old")
         self.cluster.members.append(old)
@@ -241,14 +241,14 @@ class AdoptInputs(unittest.TestCase):
         self.incus("start", "ours")
         self.assertEqual(self.cluster.inside("ours", "cat /v/whose /root/whose").split(), ["here"] * 2)
 
-    def test_a_volume_loses_its_unused_marker_when_a_profile_attaches_it_to_a_running_instance(self) -> None:
+    def test_a_volume_imported_by_adopt_counts_as_used_once_a_profile_attaches_it_to_a_running_instance(self) -> None:
         for step in ("storage volume create default brief user.adopted.unused=true", "profile create brief", "launch box user -p default -p brief",
                      "profile device add brief v disk pool=default source=brief path=/v", "profile device remove brief v"):
             self.incus(*step.split(), given="")
         self.assertEqual(self.incus("storage", "volume", "get", "default", "brief", "user.adopted.unused").strip(), "")
         self.incus("delete", "-f", "user")
 
-    def test_restoring_a_snapshot_from_before_the_first_start_does_not_mark_an_instance_as_unused(self) -> None:
+    def test_restoring_an_early_snapshot_does_not_let_a_repeated_adopt_overwrite_an_instance_that_has_run(self) -> None:
         for step in ("init box early -c user.adopted.unused=true", "snapshot create early before", "start early", "stop -f early",
                      "snapshot restore early before"):
             self.incus(*step.split(), given="")

@@ -54,7 +54,7 @@ class LiveMoves(unittest.TestCase):
         there = next(m for m in self.cluster.members if m.name == member)
         Incus(self.cluster.folder, there.dir)("storage", "volume", "import", "fast", path, name, "--type", "iso")
 
-    def test_1_move_to_a_member_without_the_bridge_is_refused_and_the_vm_keeps_running(self) -> None:
+    def test_step_1_move_to_a_member_without_the_bridge_is_refused_and_the_vm_keeps_running(self) -> None:
         subprocess.run([*self.cluster[0].prefix, "ip", "link", "add", "up0", "up", "type", "bridge"], check=True)
         self.incus("config", "device", "add", "v1", "uplink", "nic", "nictype=bridged", "parent=up0")
         self.assert_move_refused("up0")
@@ -62,7 +62,7 @@ class LiveMoves(unittest.TestCase):
         self.assert_move_refused('device "uplink"')
         self.incus("config", "device", "remove", "v1", "uplink")
 
-    def test_2_network_change_and_pending_disk_option_do_not_prevent_a_live_move(self) -> None:
+    def test_step_2_network_change_and_pending_disk_option_do_not_prevent_a_live_move(self) -> None:
         index = self.inside("cat /sys/class/net/eth0/ifindex")
         self.incus("network", "set", "lan", "ipv6.address=fd42:1::1/64")
         self.incus("config", "device", "set", "v1", "root", "io.bus=virtio-blk")
@@ -73,7 +73,7 @@ class LiveMoves(unittest.TestCase):
         self.assertEqual(self.inside("cat /sys/class/net/eth0/ifindex"), index)
         self.inside("ping -c 1 -w 20 10.92.0.1")
 
-    def test_3_after_a_move_with_a_snapshot_replicas_receive_only_the_changes(self) -> None:
+    def test_step_3_after_a_move_with_a_snapshot_replicas_receive_only_the_changes(self) -> None:
         def sent_bytes() -> int:
             return next((r["bytes"] or 0 for r in self.cluster[0].unix(60).get("/internal/overview").metadata["replicas"]), 0)
         self.incus("config", "set", "v1", "cluster.replicas=1", "cluster.replicas.interval=5s")
@@ -81,7 +81,7 @@ class LiveMoves(unittest.TestCase):
         wait_for(sent_bytes, 90, 0.3)
         wait_for(lambda: self.inside("date >>/root/t; sync; echo done") and sent_bytes() < 2_000_000, 90, 1)
 
-    def test_4_block_volumes_with_snapshots_and_isos_move_with_the_vm(self) -> None:
+    def test_step_4_block_volumes_with_snapshots_and_isos_move_with_the_vm(self) -> None:
         here = self.cluster.owner("v1").name
         self.import_iso("cd", b"a CD-ROM", here)
         self.incus("storage", "volume", "create", "default", "data", "--type=block", "size=32MiB", "--target", here)
@@ -99,14 +99,14 @@ class LiveMoves(unittest.TestCase):
             self.assertEqual(volume["location"], self.cluster.owner("v1").name)
         self.incus("storage", "volume", "copy", "default/data/early", "default/of-early")
 
-    def test_5_the_default_evacuation_moves_the_vm_live_with_its_volumes(self) -> None:
+    def test_step_5_the_default_evacuation_moves_the_vm_live_with_its_volumes(self) -> None:
         here, there = self.cluster.owner("v1").name, self.other()
         self.incus("cluster", "evacuate", here, "--force")
         self.assert_runs_on(there)
         self.incus("cluster", "restore", here, "--force")
         self.assert_runs_on(here)
 
-    def test_5_vm_is_stopped_instead_of_evacuated_if_the_target_has_a_volume_of_the_same_name(self) -> None:
+    def test_step_5_vm_is_stopped_instead_of_evacuated_if_the_target_has_a_volume_of_the_same_name(self) -> None:
         here, there = self.cluster.owner("v1").name, self.other()
         self.incus("storage", "volume", "create", "default", "data", "--type=block", "size=32MiB", "--target", there)
         self.addCleanup(self.incus, "storage", "volume", "delete", "default", "data", "--target", there)
@@ -117,12 +117,12 @@ class LiveMoves(unittest.TestCase):
         self.cluster.wait_agent("v1")
         type(self).boot = self.cluster.boot_id("v1")
 
-    def test_6_move_is_refused_if_the_target_has_a_different_iso_of_the_same_name(self) -> None:
+    def test_step_6_move_is_refused_if_the_target_has_a_different_iso_of_the_same_name(self) -> None:
         self.import_iso("cd", b"another one", self.other())
         self.assert_move_refused("different contents")
         self.incus("config", "device", "remove", "v1", "cd")
 
-    def test_7_vm_that_cannot_move_live_is_restarted_by_default_evacuation_but_not_by_live_migrate(self) -> None:
+    def test_step_7_vm_that_cannot_move_live_is_restarted_by_default_evacuation_but_not_by_live_migrate(self) -> None:
         here, there = self.cluster.owner("v1").name, self.other()
         self.incus("config", "device", "remove", "v1", "data")
         self.incus("config", "device", "set", "v1", "eth0", "hwaddr=02:00:00:00:00:42")

@@ -39,7 +39,7 @@ class Moves(unittest.TestCase):
         self.cluster.wait_agent("v1")
         wait_for(lambda: self.incus.run("move", "v1", "--target", self.others()[1].name, timeout=120) and not member.is_running(), 60, 0.5)
 
-    def test_0_vm_snapshots_copied_to_another_member_become_btrfs_subvolumes(self) -> None:
+    def test_step_0_vm_snapshots_copied_to_another_member_become_btrfs_subvolumes(self) -> None:
         """Uses a copy, which transfers snapshots in the same manner as a live move but needs no boot."""
         for member in self.cluster.members:
             self.incus("storage", "create", "fast", "btrfs", "size=400MiB", "--target", member.name)
@@ -52,7 +52,7 @@ class Moves(unittest.TestCase):
         self.incus("snapshot", "restore", "copied", "first")
         self.incus("delete", "blank", "copied")
 
-    def test_1_live_move_keeps_snapshots_hardware_and_address(self) -> None:
+    def test_step_1_live_move_keeps_snapshots_hardware_and_address(self) -> None:
         upload_image(self.cluster[0].unix(60), self.cluster.folder, "box")
         self.incus("launch", "box", "c1", "-n", "lan", "--target", "n1", given="")
         self.incus("snapshot", "create", "v1", "first")
@@ -65,14 +65,14 @@ class Moves(unittest.TestCase):
         self.incus("copy", "v1/first", "of-first")
         self.incus("delete", "-f", "of-first", "c1")
 
-    def test_2_evacuation_and_restore_move_the_vm_live(self) -> None:
+    def test_step_2_evacuation_and_restore_move_the_vm_live(self) -> None:
         here, _ = self.others()
         self.incus("cluster", "evacuate", here.name, "--force")
         self.assertIsNot(self.cluster.owner("v1"), here)
         self.incus("cluster", "restore", here.name, "--force")
         self.assert_runs_on(here)
 
-    def test_3_vm_stays_on_the_source_when_the_target_dies_before_the_commit(self) -> None:
+    def test_step_3_vm_stays_on_the_source_when_the_target_dies_before_the_commit(self) -> None:
         here, there = self.others()
         self.dies_in_a_move(there, "live.before_record")
         self.cluster.wait_agent("v1", 60)
@@ -80,19 +80,19 @@ class Moves(unittest.TestCase):
         self.assert_runs_on(here)
         wait_for(lambda: not self.cluster.qemus(there), 60, 0.2)
 
-    def test_4_vm_runs_on_the_target_when_the_target_dies_after_the_commit(self) -> None:
+    def test_step_4_vm_runs_on_the_target_when_the_target_dies_after_the_commit(self) -> None:
         _, there = self.others()
         self.dies_in_a_move(there, "live.after_record")
         self.cluster.restart(there)
         self.assert_runs_on(there)
 
-    def test_5_vm_stays_on_the_source_when_the_source_dies_before_the_handover(self) -> None:
+    def test_step_5_vm_stays_on_the_source_when_the_source_dies_before_the_handover(self) -> None:
         here, _ = self.others()
         self.dies_in_a_move(here, "live.before_wake")
         self.cluster.restart(here)
         self.assert_runs_on(here)
 
-    def test_6_vm_fails_over_to_its_replica_when_its_member_is_lost(self) -> None:
+    def test_step_6_vm_fails_over_to_its_replica_when_its_member_is_lost(self) -> None:
         here, _ = self.others()
         self.incus("config", "set", "cluster.healing_threshold=4", "cluster.offline_threshold=10")
         known = len(self.cluster.lines("v1"))

@@ -105,7 +105,7 @@ class Devices(unittest.TestCase):
         self.assertEqual(self.pending(), {})
         self.assert_guest_works(hardware)
 
-    def test_1_changing_any_device_key_of_a_running_vm_does_not_disturb_the_guest(self) -> None:
+    def test_step_1_changing_any_device_key_of_a_running_vm_does_not_disturb_the_guest(self) -> None:
         documented = self.cluster[0].unix().get("/1.0/metadata/configuration").metadata["configs"]["devices"]
         for kind, table in (("disk", DISK_KEYS), ("nic", NIC_KEYS)):
             keys = {next(iter(row)) for row in documented[kind]["keys"]}
@@ -126,7 +126,7 @@ class Devices(unittest.TestCase):
         with self.subTest(nic="routed"):
             self.change_and_change_back("eth0", {"network": None, "nictype": "routed", "ipv4.address": "192.0.2.9"}, "nictype", APPLIED)
 
-    def test_2_ip_filter_applies_immediately_although_other_changes_are_pending_or_failed(self) -> None:
+    def test_step_2_ip_filter_applies_immediately_although_other_changes_are_pending_or_failed(self) -> None:
         def forges() -> bool:
             return self.inside(f"ping -c 1 -W 3 -I 10.91.0.250 {GATEWAY} >/dev/null && echo passes; true") == "passes"
         self.inside("ip addr add 10.91.0.250/24 dev eth0")
@@ -142,7 +142,7 @@ class Devices(unittest.TestCase):
         self.incus("profile", "device", "unset", "default", "root", "io.cache")
         wait_for(lambda: self.pending() == {}, 30, 0.3)
 
-    def test_3_nic_is_plugged_in_again_if_the_guest_releases_it_after_the_removal_timed_out(self) -> None:
+    def test_step_3_nic_is_plugged_in_again_if_the_guest_releases_it_after_the_removal_timed_out(self) -> None:
         def nics() -> list[str]:
             return self.inside("cat /sys/class/net/eth*/ifindex").split()
         self.incus("config", "device", "add", "v1", "second", "nic", "nictype=p2p")
@@ -176,7 +176,7 @@ class Devices(unittest.TestCase):
         volume, = (path for path in new if os.path.getsize(path) == 32 << 20)
         self.assertEqual([self.read_from_disk(root, 32, f"/root/{mark}"), self.read_from_disk(volume, 0, f"/{mark}")], [mark, mark])
 
-    def test_4_snapshot_of_a_running_vm_includes_unflushed_writes_on_all_disks(self) -> None:
+    def test_step_4_snapshot_of_a_running_vm_includes_unflushed_writes_on_all_disks(self) -> None:
         self.assert_copies_have_unsynced_files("snapped", lambda: self.incus("snapshot", "create", "v1", "all"))
         self.assertEqual(self.cluster.shown("v1", "/snapshots/all")["config"]["volatile.snapshot.frozen"], "true")
         self.assertIn("v1-all", self.incus("storage", "volume", "snapshot", "list", "default", "data"))
@@ -185,7 +185,7 @@ class Devices(unittest.TestCase):
         self.incus("snapshot", "delete", "v1", "all")
         self.assertNotIn("v1-all", self.incus("storage", "volume", "snapshot", "list", "default", "data"))
 
-    def test_5_a_volume_snapshot_includes_the_unflushed_writes_of_the_running_guest(self) -> None:
+    def test_step_5_a_volume_snapshot_includes_the_unflushed_writes_of_the_running_guest(self) -> None:
         before = self.disks("storage-pools/default/custom/*/files/disk")
         self.inside("echo alone >/mnt/alone")
         self.incus("storage", "volume", "snapshot", "create", "default", "data", "alone")
@@ -193,7 +193,7 @@ class Devices(unittest.TestCase):
         self.assertEqual(self.read_from_disk(copy, 0, "/alone"), "alone")
         self.incus("storage", "volume", "snapshot", "delete", "default", "data", "alone")
 
-    def test_5_a_volume_stays_in_use_until_a_pending_change_of_the_disk_source_is_applied(self) -> None:
+    def test_step_5_a_volume_stays_in_use_until_a_pending_change_of_the_disk_source_is_applied(self) -> None:
         self.incus("config", "device", "set", "v1", "data", "source=spare")
         self.addCleanup(self.incus, "config", "device", "set", "v1", "data", "source=data")
         self.assertIn("still in use by a running virtual machine", self.incus.run("storage", "volume", "delete", "default", "data").stderr)
@@ -201,7 +201,7 @@ class Devices(unittest.TestCase):
         self.assertIn("v1-pending", self.incus("storage", "volume", "snapshot", "list", "default", "data"))
         self.incus("snapshot", "delete", "v1", "pending")
 
-    def test_6_vault_backup_of_a_vm_with_a_volume_and_an_iso_includes_unflushed_writes(self) -> None:
+    def test_step_6_vault_backup_of_a_vm_with_a_volume_and_an_iso_includes_unflushed_writes(self) -> None:
         def muster(*arguments: str) -> None:
             done = self.cluster[0].muster("vault", *arguments, timeout=300)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
@@ -214,7 +214,7 @@ class Devices(unittest.TestCase):
         muster("create", "nas", "--to", os.path.join(self.cluster.folder, "vault"), "--every", "never", "--check", "never")
         self.assert_copies_have_unsynced_files("saved", lambda: muster("run", "nas"), lambda: muster("restore", "nas", "v1", "--as", "restored"))
 
-    def test_7_a_guest_survives_a_reboot_after_its_memory_was_raised_and_lowered(self) -> None:
+    def test_step_7_a_guest_survives_a_reboot_after_its_memory_was_raised_and_lowered(self) -> None:
         def memory_mib() -> int:
             return int(self.inside("grep MemTotal /proc/meminfo").split()[1]) >> 10
         first, boot = memory_mib(), self.cluster.boot_id("v1")
@@ -225,7 +225,7 @@ class Devices(unittest.TestCase):
         wait_for(lambda: self.incus.run("exec", "v1", "cat", "/proc/sys/kernel/random/boot_id", given="").stdout.strip() not in ("", boot), 180, 0.5)
         wait_for(lambda: abs(memory_mib() - first - 128) < 16, 60, 0.3)
 
-    def test_8_snapshot_with_a_hung_agent_succeeds_and_warns_that_file_systems_were_not_frozen(self) -> None:
+    def test_step_8_snapshot_with_a_hung_agent_succeeds_and_warns_that_file_systems_were_not_frozen(self) -> None:
         """Also checks that exec fails with a timeout."""
         self.inside("setsid sh -c 'sleep 1; killall -STOP incus-agent' >/dev/null 2>&1 </dev/null &")
         time.sleep(5)
@@ -236,7 +236,7 @@ class Devices(unittest.TestCase):
         self.assertEqual(self.cluster.shown("v1", "/snapshots/hung")["config"]["volatile.snapshot.frozen"], "false")
         self.assertIn("Virtual machine was copied without a freeze", [w["type"] for w in json.loads(self.incus("warning", "list", "-f", "json"))])
 
-    def test_9_member_on_which_kvm_worked_before_refuses_to_fall_back_to_emulation(self) -> None:
+    def test_step_9_member_on_which_kvm_worked_before_refuses_to_fall_back_to_emulation(self) -> None:
         marker = f"{self.cluster[0].dir}/kvm-has-worked"
         has_kvm = self.cluster[0].unix(60).get("/internal/machines").json["kvm"]
         self.assertEqual(os.path.exists(marker), has_kvm)

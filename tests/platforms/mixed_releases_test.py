@@ -54,7 +54,7 @@ class MixedReleases(unittest.TestCase):
         upload_image(cls.cluster[0].unix(60), cls.cluster.folder, "box")
         cls.incus("cluster", "set", "n1", "scheduler.instance=manual")  # with n1 excluded, replicas are placed on the member of the other release
 
-    def test_1_each_member_reports_the_liblxc_and_qemu_of_its_release(self):
+    def test_step_1_each_member_reports_the_liblxc_and_qemu_of_its_release(self):
         def major_versions(member):
             versions = member.unix().get("/1.0").metadata["environment"]["driver_version"]
             return [int(major) for major in re.findall(r"(?:^|\| )(\d+)\.", versions)]
@@ -73,10 +73,10 @@ class MixedReleases(unittest.TestCase):
         wait_for(lambda: len(self.cluster.lines(name)) > len(lines), 30, 0.5)
         self.incus("delete", "-f", name)
 
-    def test_2_vm_with_bios_moves_live_to_the_newer_qemu(self):
+    def test_step_2_vm_with_bios_moves_live_to_the_newer_qemu(self):
         self.check_live_move("bios", *BIOS, "-n", "lan")
 
-    def test_3_vm_with_uefi_moves_live_to_the_newer_qemu(self):
+    def test_step_3_vm_with_uefi_moves_live_to_the_newer_qemu(self):
         self.check_live_move("uefi", *SMALL, "-c", "security.secureboot=false", "-n", "lan")
 
     def check_failover(self, name, owner, replica_member):
@@ -93,8 +93,8 @@ class MixedReleases(unittest.TestCase):
         self.cluster.restart(owner)
         wait_for(lambda: self.incus.run("cluster", "restore", owner.name, "--force").returncode == 0, 60, 1)
 
-    def test_4_container_fails_over_to_the_newer_release(self):
+    def test_step_4_container_fails_over_to_the_newer_release(self):
         self.check_failover("forward", self.older, self.newer)
 
-    def test_5_container_fails_over_to_the_older_release(self):
+    def test_step_5_container_fails_over_to_the_older_release(self):
         self.check_failover("back", self.newer, self.older)

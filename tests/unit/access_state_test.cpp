@@ -115,13 +115,13 @@ BOOST_AUTO_TEST_CASE(rights_gained_after_a_request_was_admitted_do_not_apply_to_
   BOOST_TEST(is_forbidden(w.add_profile(w.shop, "raw", raw_lxc_config, w.tenant)));
 }
 
-BOOST_AUTO_TEST_CASE(the_cluster_and_its_members_are_not_restricted) {
+BOOST_AUTO_TEST_CASE(requests_by_the_cluster_itself_and_by_its_members_are_not_restricted) {
   const tenant_world w;
   for (const auto& who : {requestor{}, requestor{"root", "unix", "@"}, requestor{"f1", "tls", ""}})
     BOOST_TEST(!state::is_restricted_client(w.state, who), who.username);
 }
 
-BOOST_AUTO_TEST_CASE(before_the_upgrade_client_rights_are_checked_by_the_proposing_member) {
+BOOST_AUTO_TEST_CASE(client_rights_are_checked_by_the_receiving_member_until_all_members_are_upgraded) {
   tenant_world w(levels::fifth, low_level_allowed);
   w.renew_client();
   BOOST_TEST(
@@ -156,7 +156,7 @@ BOOST_AUTO_TEST_CASE(restricted_project_accepts_exactly_the_keys_that_the_key_ta
              "security.privileged security.syscalls.deny_default security.syscalls.x ");
 }
 
-BOOST_AUTO_TEST_CASE(newly_allowed_keys_are_refused_in_restricted_projects_before_the_upgrade) {
+BOOST_AUTO_TEST_CASE(keys_that_this_release_allows_in_restricted_projects_are_refused_until_all_members_are_upgraded) {
   tenant_world w(levels::fifth);
   BOOST_TEST(!w.add_profile(w.shop, "a", {{"cluster.replicas", "1"}}).done);
   BOOST_TEST(!w.add_profile(w.shop, "b", {{"security.guestapi", "false"}}).done);
@@ -197,7 +197,7 @@ BOOST_AUTO_TEST_CASE(exceeding_a_project_quota_fails_with_an_error_that_names_it
   }
 }
 
-BOOST_AUTO_TEST_CASE(default_quotas_apply_only_to_restricted_projects_after_the_upgrade) {
+BOOST_AUTO_TEST_CASE(default_quotas_apply_only_to_restricted_projects_and_only_after_all_members_are_upgraded) {
   for (const auto level : {levels::fifth, levels::sixth}) {
     tenant_world w(level);
     for (const auto in : {w.shop, a_profile(w, "").head.project}) {
@@ -229,7 +229,7 @@ BOOST_AUTO_TEST_CASE(warnings_are_deleted_with_their_object_and_cannot_be_raised
   BOOST_TEST(w.state.all<warning>().empty());
 }
 
-BOOST_AUTO_TEST_CASE(the_upgrade_removes_warnings_about_deleted_objects) {
+BOOST_AUTO_TEST_CASE(cluster_upgrade_removes_warnings_about_deleted_objects) {
   tenant_world w(levels::fifth);
   BOOST_REQUIRE(w.apply(raise_warning{"orphan", {}, {table::profile, w.shop, {999}}, ""}).done);
   BOOST_REQUIRE(w.apply(raise_warning{"server", {}, {}, ""}).done);
@@ -333,7 +333,7 @@ BOOST_AUTO_TEST_CASE(project_that_floods_the_history_loses_its_own_oldest_events
   BOOST_TEST(counted == w.kept_bytes());
 }
 
-BOOST_AUTO_TEST_CASE(events_kept_for_a_quiet_project_still_expire) {
+BOOST_AUTO_TEST_CASE(events_of_a_project_with_few_events_still_expire_by_age) {
   flooded_world w;
   BOOST_REQUIRE(w.apply(set_config{{{"cluster.events_expiry", "1H"}}, {}}).done);
   w.now_ms += 7'200'000;
@@ -341,7 +341,7 @@ BOOST_AUTO_TEST_CASE(events_kept_for_a_quiet_project_still_expire) {
   BOOST_TEST(w.kept_bytes() == 0U);
 }
 
-BOOST_AUTO_TEST_CASE(events_kept_for_a_project_are_deleted_with_the_project) {
+BOOST_AUTO_TEST_CASE(stored_events_of_a_project_are_deleted_with_the_project) {
   flooded_world w;
   w.churn(w.shop, 1200);
   BOOST_REQUIRE(!w.state.all<event>(w.busy).empty());

@@ -83,7 +83,7 @@ BOOST_AUTO_TEST_CASE(rollout_never_retires_a_needed_replica) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(surplus_replica_is_retired_once_the_replica_of_a_returned_member_serves) {
+BOOST_AUTO_TEST_CASE(surplus_replica_is_deleted_once_the_replica_on_a_member_that_came_back_is_serving) {
   std::vector<application_replica> all{
       {{1}, {1}, true, true}, {{2}, {2}, true, true}, {{3}, {3}, true}, {{4}, {1}, true, true}};
   BOOST_CHECK(next_rollout_step(3, all) == rollout_step{});
@@ -91,7 +91,7 @@ BOOST_AUTO_TEST_CASE(surplus_replica_is_retired_once_the_replica_of_a_returned_m
   BOOST_CHECK(next_rollout_step(3, all).retires == object_id{4});
 }
 
-BOOST_AUTO_TEST_CASE(rollout_waits_for_the_replicas_of_a_returned_member_until_they_are_overdue) {
+BOOST_AUTO_TEST_CASE(rollout_waits_for_the_replicas_of_a_member_that_came_back_but_only_until_the_timeout) {
   std::vector<application_replica> all;
   for (std::uint64_t n = 0; n < 6; ++n) all.push_back({{n + 1}, {n % 2 + 1}, true, true});
   all.push_back({{7}, {3}, true});

@@ -28,7 +28,7 @@ instance instance_of(const std::string& architecture) {
 
 BOOST_AUTO_TEST_SUITE(architecture_rules)
 
-BOOST_AUTO_TEST_CASE(a_host_runs_its_own_architecture_and_its_personalities) {
+BOOST_AUTO_TEST_CASE(a_host_runs_its_own_architecture_and_the_matching_32_bit_architectures) {
   BOOST_TEST(architectures::can_run("aarch64", "aarch64"));
   BOOST_TEST(architectures::can_run("aarch64", "armv7l"));
   BOOST_TEST(architectures::can_run("aarch64", ""));
@@ -56,13 +56,13 @@ BOOST_AUTO_TEST_CASE(a_virtual_machine_is_refused_on_aarch64_even_with_an_aarch6
   BOOST_TEST(refused.error().detail.ends_with("virtual machines run on x86_64 only"));
 }
 
-BOOST_AUTO_TEST_CASE(image_alias_without_a_target_tries_architectures_in_member_order) {
+BOOST_AUTO_TEST_CASE(image_alias_is_resolved_for_the_architectures_of_all_members_if_no_target_is_given) {
   const std::vector ranked{member_of("aarch64"), member_of("x86_64"), member_of("aarch64")};
   BOOST_TEST(scheduler::image_architectures(ranked, {}, "") == (names{"aarch64", "x86_64"}));
   BOOST_TEST(scheduler::image_architectures(ranked, {}, "x86_64") == names{"x86_64"});
 }
 
-BOOST_AUTO_TEST_CASE(target_member_overrides_a_default_architecture_that_it_cannot_run) {
+BOOST_AUTO_TEST_CASE(configured_default_architecture_is_ignored_if_the_target_member_cannot_run_it) {
   const std::vector ranked{member_of("aarch64"), member_of("x86_64")};
   BOOST_TEST(scheduler::image_architectures(ranked, ranked[1], "") == names{"x86_64"});
   BOOST_TEST(scheduler::image_architectures(ranked, ranked[1], "aarch64") == names{"x86_64"});

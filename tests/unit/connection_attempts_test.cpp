@@ -9,7 +9,7 @@ using namespace std::chrono_literals;
 
 BOOST_AUTO_TEST_SUITE(dials)
 
-BOOST_AUTO_TEST_CASE(concurrent_dials_are_limited_and_a_slow_peer_blocks_no_other) {
+BOOST_AUTO_TEST_CASE(concurrent_connection_attempts_are_limited_and_a_slow_peer_does_not_block_other_peers) {
   handshake_slots places;
   const handshake_slots::time now{100s};
   for (int i = 0; i < 3; ++i) BOOST_TEST(places.take(now).has_value());

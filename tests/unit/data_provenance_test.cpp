@@ -83,7 +83,7 @@ BOOST_AUTO_TEST_CASE(small_and_backward_clock_steps_are_accepted_at_once) {
   BOOST_TEST(clock.read(today - day, 3 * minute) == today - day);
 }
 
-BOOST_AUTO_TEST_CASE(copied_directory_or_one_from_before_a_restore_does_not_count_as_created_here) {
+BOOST_AUTO_TEST_CASE(copied_or_restored_directory_does_not_count_as_created_by_this_server) {
   const folders at;
   const auto data_dir = at.make("d");
   const auto volume = at.make("d/v");
@@ -98,7 +98,7 @@ BOOST_AUTO_TEST_CASE(copied_directory_or_one_from_before_a_restore_does_not_coun
       storage::is_created_here(data_dir, volume, storage::record_creation(data_dir, volume)));
 }
 
-BOOST_AUTO_TEST_CASE(directory_whose_provenance_was_removed_does_not_count_as_created_here) {
+BOOST_AUTO_TEST_CASE(directory_without_a_creation_record_does_not_count_as_created_by_this_server) {
   const folders at;
   const auto data_dir = at.make("d");
   const auto volume = at.make("d/v");
@@ -108,14 +108,14 @@ BOOST_AUTO_TEST_CASE(directory_whose_provenance_was_removed_does_not_count_as_cr
   BOOST_TEST(!storage::is_created_here(data_dir, volume, creation_token));
 }
 
-BOOST_AUTO_TEST_CASE(copied_data_directory_keeps_the_provenance_of_its_volumes) {
+BOOST_AUTO_TEST_CASE(copied_data_directory_keeps_the_creation_records_of_its_volumes) {
   const folders at;
   const auto creation_token = storage::record_creation(at.make("d"), at.make("d/v"));
   fs::copy(at.top / "d", at.top / "new", fs::copy_options::recursive);
   BOOST_TEST(storage::is_created_here(at.top / "new", at.top / "new/v", creation_token));
 }
 
-BOOST_AUTO_TEST_CASE(provenance_for_directories_of_an_earlier_release_is_created_only_once) {
+BOOST_AUTO_TEST_CASE(creation_records_for_directories_of_an_earlier_release_are_written_only_once) {
   const folders at;
   const auto data_dir = at.make("d");
   const auto volume = at.make("d/v");
@@ -127,7 +127,7 @@ BOOST_AUTO_TEST_CASE(provenance_for_directories_of_an_earlier_release_is_created
   BOOST_TEST(!storage::is_created_here(data_dir, volume, ""));
 }
 
-BOOST_AUTO_TEST_CASE(running_clock_does_not_go_back_after_a_reboot) {
+BOOST_AUTO_TEST_CASE(clock_that_measures_uptime_across_reboots_never_goes_back) {
   const folders at;
   const auto data_dir = at.make("d");
   std::ofstream(data_dir + "/running-clock") << "1800000000 0 of-another-boot";
@@ -138,7 +138,7 @@ BOOST_AUTO_TEST_CASE(running_clock_does_not_go_back_after_a_reboot) {
   BOOST_TEST(storage::running_s(data_dir) >= storage::running_since_s);
 }
 
-BOOST_AUTO_TEST_CASE(pool_is_owned_only_by_the_data_directory_that_marked_it) {
+BOOST_AUTO_TEST_CASE(pool_belongs_only_to_the_server_whose_marker_it_carries) {
   const folders at;
   const auto one = at.make("one");
   const auto other = at.make("other");

@@ -76,7 +76,7 @@ BOOST_AUTO_TEST_CASE(a_missing_module_is_an_error_only_if_it_is_required) {
   BOOST_TEST(level_of(seen, "kernel.8021q") == "note");
 }
 
-BOOST_AUTO_TEST_CASE(unloaded_module_is_reported_as_unchecked_without_a_module_list) {
+BOOST_AUTO_TEST_CASE(unloaded_kernel_module_is_reported_as_unchecked_if_the_kernel_has_no_module_list) {
   seen.kernel.on_disk.reset();
   seen.kernel.loaded = {"veth"};
   BOOST_TEST(level_of(seen, "kernel.vxlan") == "unchecked");
@@ -97,7 +97,7 @@ BOOST_AUTO_TEST_CASE(a_refused_user_namespace_is_an_error_for_root_and_unchecked
   BOOST_TEST(level_of(seen, "kernel.user-namespaces") == "unchecked");
 }
 
-BOOST_AUTO_TEST_CASE(the_apparmor_restriction_of_ubuntu_is_a_note_because_root_is_exempt) {
+BOOST_AUTO_TEST_CASE(ubuntu_user_namespace_restriction_is_only_informational_because_root_is_exempt) {
   seen.kernel.sysctls["kernel.apparmor_restrict_unprivileged_userns"] = "1";
   BOOST_TEST(level_of(seen, "kernel.apparmor_restrict_unprivileged_userns") == "note");
   seen.apparmor.is_userns_profile_loaded = true;

@@ -177,7 +177,7 @@ const std::vector<step> steps{
 
 /// During an upgrade, members of the first release apply the same log entries as this build, so
 /// both must reach the same state.
-BOOST_AUTO_TEST_CASE(log_entries_at_the_first_format_level_yield_the_digests_of_the_first_release) {
+BOOST_AUTO_TEST_CASE(log_entries_in_the_format_of_the_first_release_yield_the_same_state_checksums_as_in_that_release) {
   world w;
   for (const auto& s : steps) {
     w.apply(s.does(w), {{1}, {1}, w.index + 1});

@@ -4,7 +4,7 @@
 using namespace muster;
 
 /// A restricted project without images of its own shares the images of the default project.
-BOOST_AUTO_TEST_CASE(image_origin_is_untrusted_if_a_restricted_project_may_have_set_it) {
+BOOST_AUTO_TEST_CASE(image_update_source_is_not_trusted_if_a_restricted_client_may_have_set_it) {
   auto w = cluster_of_one(levels::of_this_build);
   image i;
   i.head.project = {w.state.by_name<project>({}, "default")->head.id.value};

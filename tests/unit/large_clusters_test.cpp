@@ -70,7 +70,7 @@ struct five_cores {
 
 BOOST_AUTO_TEST_SUITE(large_clusters)
 
-BOOST_AUTO_TEST_CASE(only_hub_members_are_connected_to_all_other_members) {
+BOOST_AUTO_TEST_CASE(only_voters_and_stand_bys_are_connected_to_all_other_members) {
   auto in_log = five_members();
   in_log.standbys = {{6}};
   const auto plan = link::large_topology(in_log, five_members(), {7});
@@ -83,7 +83,7 @@ BOOST_AUTO_TEST_CASE(only_hub_members_are_connected_to_all_other_members) {
   BOOST_TEST((leaderless.is_witness({1}) && !leaderless.is_witness({5})));
 }
 
-BOOST_AUTO_TEST_CASE(member_that_reaches_no_hub_dials_all_other_members_in_turn) {
+BOOST_AUTO_TEST_CASE(member_that_reaches_no_voter_or_stand_by_tries_all_other_members_in_turn) {
   std::vector<member_id> all;
   for (std::uint64_t id = 1; id <= 20; ++id) all.push_back({id});
   const auto narrow = link::large_topology(five_members(), {}, {});
@@ -97,7 +97,7 @@ BOOST_AUTO_TEST_CASE(member_that_reaches_no_hub_dials_all_other_members_in_turn)
   BOOST_TEST(!asked.contains({9}));
 }
 
-BOOST_AUTO_TEST_CASE(released_handshake_slot_goes_to_the_next_waiter) {
+BOOST_AUTO_TEST_CASE(next_waiting_connection_starts_its_tls_handshake_when_another_handshake_ends) {
   link::handshake_slots places;
   const link::handshake_slots::time now{std::chrono::seconds(1)};
   const auto mine = places.take(now);
@@ -129,7 +129,7 @@ BOOST_FIXTURE_TEST_CASE(spare_does_not_suspect_its_leader_when_heartbeats_are_sl
   BOOST_TEST(cores.at({5}).ticks_silent() == 0U);
 }
 
-BOOST_FIXTURE_TEST_CASE(spare_receives_all_writes_of_a_tick_in_one_batch, five_cores) {
+BOOST_FIXTURE_TEST_CASE(spare_member_receives_the_writes_of_one_heartbeat_interval_in_one_batch, five_cores) {
   for (int i = 0; i < 10; ++i) write();
   BOOST_TEST(got[{5}] == 0);
   tick();
@@ -137,7 +137,7 @@ BOOST_FIXTURE_TEST_CASE(spare_receives_all_writes_of_a_tick_in_one_batch, five_c
   BOOST_TEST(got[{5}] <= 2);
 }
 
-BOOST_FIXTURE_TEST_CASE(request_on_a_spare_does_not_wait_for_the_next_tick, five_cores) {
+BOOST_FIXTURE_TEST_CASE(request_on_a_spare_member_does_not_wait_for_the_next_heartbeat, five_cores) {
   write({5});
   BOOST_TEST(is_current({5}));
   write();

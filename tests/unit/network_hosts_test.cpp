@@ -111,7 +111,7 @@ BOOST_AUTO_TEST_CASE(a_listen_address_or_port_that_a_member_needs_is_refused) {
       has_text(w.refused(create_object{hosts_world::forward(lan, "2001:DB8:0::1")}), "overlaps"));
 }
 
-BOOST_AUTO_TEST_CASE(tenant_can_forward_only_within_its_subnets_and_cannot_disable_isolation) {
+BOOST_AUTO_TEST_CASE(tenant_can_create_forwards_only_within_its_subnets_and_cannot_disable_isolation) {
   hosts_world w;
   project_id shop;
   const auto tenant = w.add_tenant(shop);
@@ -161,7 +161,7 @@ BOOST_AUTO_TEST_CASE(a_subnet_may_not_cover_the_listen_address_of_another_projec
   BOOST_TEST(has_text(w.refused(create_object{covering}), "overlaps with another network"));
 }
 
-BOOST_AUTO_TEST_CASE(the_upgrade_separates_colliding_uplinks_and_keeps_reachability) {
+BOOST_AUTO_TEST_CASE(cluster_upgrade_gives_networks_with_the_same_uplink_address_distinct_uplinks) {
   hosts_world w(levels::fifth);
   auto numbers = *w.state.only<counters>();
   numbers.next_object = w.lan.value + state::uplink_count;
@@ -273,7 +273,7 @@ BOOST_AUTO_TEST_CASE(tenant_cannot_weaken_the_acls_of_a_shared_network_or_claim_
   BOOST_TEST(model.ports[0].derived_address.has_value());
 }
 
-BOOST_AUTO_TEST_CASE(lease_blocks_a_subnet_change_until_its_nic_is_removed) {
+BOOST_AUTO_TEST_CASE(leased_address_blocks_a_subnet_change_until_its_nic_is_removed) {
   hosts_world w;
   const auto id = w.must(create_object{w.on_lan("a", {{"ipv4.address", "10.7.0.5"}})});
   BOOST_TEST(w.address_of(id) == "10.7.0.5");

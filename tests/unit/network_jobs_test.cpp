@@ -199,7 +199,7 @@ BOOST_AUTO_TEST_CASE(project_with_many_network_jobs_does_not_delay_another_proje
   BOOST_CHECK((answered == std::vector<std::pair<job_queue::waiter_id, bool>>{{2, true}}));
 }
 
-BOOST_AUTO_TEST_CASE(request_is_not_answered_by_a_job_that_began_before_it) {
+BOOST_AUTO_TEST_CASE(reconcile_request_is_not_answered_by_a_job_that_started_before_the_request) {
   job_queue queue;
   queue.request(network_of(0, 1), {});
   BOOST_TEST(queue.start_due().size() == 1U);

@@ -65,7 +65,7 @@ struct random_values {
 
 BOOST_FIXTURE_TEST_SUITE(network_values, random_values)
 
-BOOST_AUTO_TEST_CASE(mutated_text_is_refused_or_satisfies_all_parser_properties) {
+BOOST_AUTO_TEST_CASE(randomly_mutated_input_is_either_refused_or_parsed_consistently) {
   for (int iteration = 0; iteration < 10 * iterations; ++iteration) {
     const auto text = mutated(valid_text());
     const auto violated = fuzz::violated_property(text);

@@ -51,7 +51,7 @@ using names = std::vector<std::string>;
 
 BOOST_AUTO_TEST_SUITE(upkeep)
 
-BOOST_AUTO_TEST_CASE(cleanup_spares_only_directories_that_existed_before_a_cluster_restore) {
+BOOST_AUTO_TEST_CASE(cleanup_keeps_directories_without_a_record_only_if_they_predate_a_cluster_restore) {
   const instance_directory_fixture k;
   k.hold("tree-1");
   BOOST_CHECK(k.left() == names{"tree-1"});
@@ -61,7 +61,7 @@ BOOST_AUTO_TEST_CASE(cleanup_spares_only_directories_that_existed_before_a_clust
   BOOST_CHECK(k.left() == names{"tree-2"});
 }
 
-BOOST_AUTO_TEST_CASE(directory_that_returns_from_the_trash_is_not_cleaned_up) {
+BOOST_AUTO_TEST_CASE(directory_that_was_restored_from_the_trash_is_not_deleted_again) {
   const instance_directory_fixture k;
   k.hold("snapshots/s");
   BOOST_CHECK(k.left() == names{"snapshots/s"});
@@ -146,7 +146,7 @@ BOOST_AUTO_TEST_CASE(files_of_a_moved_volume_are_kept_until_its_new_owner_has_th
   BOOST_CHECK(k.left_volumes().empty());
 }
 
-BOOST_AUTO_TEST_CASE(taking_ownership_of_a_received_volume_clears_its_arrival_token) {
+BOOST_AUTO_TEST_CASE(received_volume_is_no_longer_marked_as_incoming_once_its_record_exists) {
   const pool_of_volumes k;
   BOOST_REQUIRE(volumes::make(k.at("v"), "u").ok());
   BOOST_REQUIRE(volumes::keep_waiting({k.at("v")}).ok());

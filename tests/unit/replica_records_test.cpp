@@ -31,7 +31,7 @@ struct replicated_world : world {
 
 BOOST_AUTO_TEST_SUITE(replica_records)
 
-BOOST_AUTO_TEST_CASE(owner_cannot_hold_a_replica_and_a_first_sync_is_recorded_once) {
+BOOST_AUTO_TEST_CASE(member_cannot_store_a_replica_of_its_own_instance_and_the_first_sync_is_recorded_once) {
   replicated_world w;
   BOOST_TEST(!w.apply(place_replicas{w.key, 1, {{1}}}).done);
   BOOST_TEST(!w.apply(place_replicas{w.key, 1, {{9}}}).done);

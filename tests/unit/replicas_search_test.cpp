@@ -320,7 +320,7 @@ std::string search(unsigned histories, const replica_rules& by, int* healed = nu
 
 BOOST_AUTO_TEST_SUITE(replicas_search)
 
-BOOST_AUTO_TEST_CASE(a_thousand_random_histories_keep_all_invariants) {
+BOOST_AUTO_TEST_CASE(replication_invariants_hold_in_a_thousand_random_event_sequences) {
   int healed = 0;
   BOOST_TEST(search(1000, {}, &healed) == "");
   BOOST_TEST(healed > 200);

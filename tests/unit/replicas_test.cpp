@@ -48,7 +48,7 @@ BOOST_AUTO_TEST_CASE(snapshot_name_encodes_the_generation_and_number_of_its_sync
     BOOST_TEST(!number_of_part(name));
 }
 
-BOOST_AUTO_TEST_CASE(only_a_later_sync_may_replace_the_stored_sync) {
+BOOST_AUTO_TEST_CASE(replica_is_never_overwritten_by_an_older_sync) {
   BOOST_TEST(may_follow({}, manifest_of(1, 1)));
   BOOST_TEST(may_follow(manifest_of(3, 40), manifest_of(3, 41)));
   BOOST_TEST(may_follow(manifest_of(3, 40), manifest_of(4, 1)));
@@ -56,7 +56,7 @@ BOOST_AUTO_TEST_CASE(only_a_later_sync_may_replace_the_stored_sync) {
   BOOST_TEST(!may_follow(manifest_of(3, 40), manifest_of(2, 90)));
 }
 
-BOOST_AUTO_TEST_CASE(owner_keeps_the_snapshots_that_its_replica_members_have) {
+BOOST_AUTO_TEST_CASE(source_member_keeps_the_snapshots_that_replicas_need_as_the_base_of_an_incremental_sync) {
   const std::vector<std::string> have{"round-3-1", "round-3-2", "round-3-3",  "round-3-4",
                                       "round-2-9", "round-2-8", "snapshot-a", "snapshot-b"};
   BOOST_CHECK(unneeded_parts(have, {"a", "b"}, {{{2}, names{"round-3-2"}}}) ==
@@ -67,7 +67,7 @@ BOOST_AUTO_TEST_CASE(owner_keeps_the_snapshots_that_its_replica_members_have) {
               (std::vector<std::string>{"snapshot-b", "round-3-1", "round-2-8"}));
 }
 
-BOOST_AUTO_TEST_CASE(volume_snapshots_of_an_unneeded_sync_are_deleted_with_it) {
+BOOST_AUTO_TEST_CASE(volume_snapshots_of_an_obsolete_sync_are_deleted_with_the_instance_snapshot) {
   const names have{"round-3-1",     "round-3-2",  "round-3-3",  "volume-12-3-1", "volume-12-3-2",
                    "volume-12-3-3", "snapshot-a", "snapshot-v", "volume-x"};
   BOOST_CHECK(unneeded_parts(have, {"a", "v"}, {{{2}, names{"round-3-2"}}}) ==

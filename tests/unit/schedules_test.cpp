@@ -18,7 +18,7 @@ instance_snapshot taken(const instance& of, std::string name) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(scheduled_snapshot_is_taken_despite_other_snapshots) {
+BOOST_AUTO_TEST_CASE(scheduled_snapshot_is_taken_even_if_another_snapshot_was_created_in_the_same_minute) {
   auto w = cluster_of_one();
   auto i = an_instance(w, "c1");
   i.config = {{"snapshots.schedule", "* * * * *"}, {"snapshots.pattern", "auto%d"}};

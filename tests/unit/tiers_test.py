@@ -50,13 +50,13 @@ class Tiers(unittest.TestCase):
             done = subprocess.run([sys.executable, RUN_CASES, "sample", *options], cwd=directory, capture_output=True, text=True, check=False)
         return done.returncode, done.stdout.split()
 
-    def test_run_cases_options_only_and_except_select_complementary_cases(self):
+    def test_run_cases_script_selects_complementary_tests_with_its_only_and_except_options(self):
         self.assertEqual(self.run_cases(), (1, ["a", "ab", "c"]))
         self.assertEqual(self.run_cases("--only", "First.test_a"), (0, ["a"]))
         self.assertEqual(self.run_cases("--except", "First.test_a"), (1, ["ab", "c"]))
         self.assertEqual(self.run_cases("--except", "Second"), (0, ["a", "ab"]))
 
-    def test_run_cases_fails_for_an_unknown_case_or_an_empty_selection(self):
+    def test_run_cases_script_fails_for_an_unknown_test_or_an_empty_selection(self):
         self.assertEqual(self.run_cases("--only", "First.test_a", "First.test_renamed"), (1, []))
         self.assertEqual(self.run_cases("--except", "First", "Second"), (1, []))
 

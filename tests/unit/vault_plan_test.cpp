@@ -40,7 +40,7 @@ BOOST_AUTO_TEST_CASE(retention_policy_always_keeps_the_newest_backup) {
     BOOST_CHECK_MESSAGE(!plan_with({{"keep", bad}}).ok(), bad);
 }
 
-BOOST_AUTO_TEST_CASE(backup_is_due_on_schedule_an_hour_after_a_failure_and_after_a_clock_reset) {
+BOOST_AUTO_TEST_CASE(backup_is_due_at_its_scheduled_time_or_an_hour_after_a_failure_or_after_the_clock_was_set_back) {
   const auto plan = *plan_with({});
   vault_note run;
   run.tried_ms = run.saved_ms = 1000 * hour_ms;

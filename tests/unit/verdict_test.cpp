@@ -64,14 +64,14 @@ struct protected_world : world {
 
 BOOST_FIXTURE_TEST_SUITE(verdict, protected_world)
 
-BOOST_AUTO_TEST_CASE(newest_replica_is_chosen_and_time_since_the_outage_is_not_counted_as_loss) {
+BOOST_AUTO_TEST_CASE(newest_replica_is_chosen_and_the_estimated_data_loss_excludes_the_time_since_the_outage) {
   BOOST_CHECK(judged().is_protected && judged().target == second_member);
   BOOST_TEST(failover::loss_seconds(judged().loss_ms) == 2U);
   BOOST_TEST(judged({.silent_ms = 1000}).loss_ms == 500U);
 }
 
 BOOST_AUTO_TEST_CASE(
-    replica_of_an_earlier_owner_or_of_other_files_is_not_preferred_for_being_newer) {
+    replica_of_outdated_instance_files_is_not_preferred_even_if_it_was_synced_later) {
   row.generation = 3;
   row.carried = 2;
   row.config[fence::guarded_key] = "3";
@@ -110,7 +110,7 @@ BOOST_AUTO_TEST_CASE(only_replicas_usable_for_failover_count_towards_the_replica
   }
 }
 
-BOOST_AUTO_TEST_CASE(failover_uses_the_next_member_if_the_best_one_has_an_obstacle) {
+BOOST_AUTO_TEST_CASE(failover_uses_the_next_member_if_the_best_member_cannot_start_the_instance) {
   const std::pair<const char*, std::function<void(protected_world&)>> cases[]{
       {"it does not answer", [](auto& w) { w.known.silent.insert(second_member); }},
       {"it lacks the base image", [](auto& w) { w.replica(second_member).has_image = false; }},
@@ -153,7 +153,7 @@ BOOST_AUTO_TEST_CASE(failover_uses_the_next_member_if_the_best_one_has_an_obstac
   }
 }
 
-BOOST_AUTO_TEST_CASE(missing_precondition_makes_failover_impossible_and_is_given_as_the_reason) {
+BOOST_AUTO_TEST_CASE(each_missing_precondition_of_a_failover_is_reported_as_the_reason_why_it_is_impossible) {
   const std::pair<const char*, std::function<void(protected_world&)>> cases[]{
       {"cluster.healing is not set", [](auto& w) { w.row.config.erase("cluster.healing"); }},
       {"it is stopped", [](auto& w) { w.row.wanted = power::stopped; }},
@@ -189,7 +189,7 @@ BOOST_AUTO_TEST_CASE(member_that_returned_after_an_outage_can_be_a_failover_targ
   BOOST_CHECK(judged().target == second_member);
 }
 
-BOOST_AUTO_TEST_CASE(replica_from_before_the_previous_owner_is_used_only_on_request) {
+BOOST_AUTO_TEST_CASE(replica_from_before_the_last_two_moves_is_used_only_for_a_manual_promotion) {
   row.carried = 1;
   row.generation = 2;
   row.config[fence::guarded_key] = "2";
@@ -201,7 +201,7 @@ BOOST_AUTO_TEST_CASE(replica_from_before_the_previous_owner_is_used_only_on_requ
   BOOST_CHECK(judged({.is_requested = true}).target == second_member);
 }
 
-BOOST_AUTO_TEST_CASE(replica_that_is_too_old_or_lacks_a_volume_is_used_only_on_request) {
+BOOST_AUTO_TEST_CASE(replica_that_is_too_old_or_lacks_a_volume_is_used_only_for_a_manual_promotion) {
   row.config["cluster.replicas.oldest"] = "1S";
   BOOST_TEST(judged().reason.starts_with("n2: the replica is older than cluster.replicas.oldest"));
   row.config.erase("cluster.replicas.oldest");

@@ -178,7 +178,7 @@ BOOST_AUTO_TEST_CASE(vms_are_placed_on_members_with_kvm) {
              "n3: the only remaining candidate; n1: cannot run virtual machines; n2: no KVM");
 }
 
-BOOST_AUTO_TEST_CASE(stalled_agent_connection_blocks_no_other_and_loses_no_data) {
+BOOST_AUTO_TEST_CASE(stalled_connection_to_the_vm_agent_does_not_block_other_connections_or_lose_data) {
   both_ends ends;
   const int deaf = ends.open(1);
   const std::string piece(1U << 16, 'x');

@@ -63,8 +63,7 @@ outcome apply(transaction& tx, const command& c) {
     return refused(fail(errc::refused, "the member that sent this request has restarted since"));
   if (window.current < id.started) restart_window(tx, window, id);
   if (id.sequence <= window.low)
-    return refused(fail(errc::unknown_outcome,
-                        "the request is too old to check whether it was already applied"));
+    return refused(fail(errc::unknown_outcome, "the request is older than what is remembered"));
   if (id.sequence <= window.high)
     if (auto seen = tx.row<seen_request>({id.member.value}, place_of(id.sequence));
         seen && seen->sequence == id.sequence)

@@ -166,8 +166,7 @@ outcome handle(transaction& tx, const requestor& who, const put_group& b) {
   if (old && b.expected && old->head.modified != b.expected)
     return refuse(errc::changed, "ETag doesn't match: the object was changed meanwhile");
   if (b.is_new && tx.all<cluster_group>().size() >= log_rules::groups_max)
-    return refuse(errc::too_large,
-                  "The cluster has reached its limit of cluster groups: delete one first");
+    return refuse(errc::too_large, "The cluster has as many groups as it may");
   std::vector<member> changed;
   if (b.sets_members) {
     auto wanted = changed_members(tx, b, tx.level());

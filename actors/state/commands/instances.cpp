@@ -118,7 +118,7 @@ outcome handle(transaction& tx, const requestor& who, const report_instance& b) 
   auto row = find_instance(tx, b.key);
   if (!row) return no_instance();
   if (row->generation != b.generation)
-    return refuse(errc::changed, "the status report comes from a former owner of the instance");
+    return refuse(errc::changed, "the report is of an older owner of the instance");
   row->status = b.status;
   if (b.status != instance_status::creating) row->operation.clear();
   if (b.status == instance_status::running && tx.level() >= levels::second)

@@ -174,8 +174,7 @@ outcome handle(transaction& tx, const requestor& who, const replace_object& b) {
   if (!old || rules.collection.empty()) return missing(key.where);
   if (is_changed(*old, b.expected)) return changed_since();
   if (name_of(*old) != name_of(next))
-    return refuse(errc::bad_request,
-                  "an update cannot change the object's name: rename the object instead");
+    return refuse(errc::bad_request, "a name is changed by a rename, not by an update");
   if (rules.keep) rules.keep(*old, next);
   if (auto good = check_said(tx, next, false); !good) return refuse(good.error());
   if (rules.may_replace)
@@ -234,7 +233,7 @@ outcome handle(transaction& tx, const requestor& who, const rename_object& b) {
         return false;
       },
       row);
-  if (!renamed) return refuse(errc::bad_request, "objects of this kind cannot be renamed");
+  if (!renamed) return refuse(errc::bad_request, "objects of this kind have no name to change");
   if (tx.level() >= levels::third && std::holds_alternative<instance>(row))
     if (auto tied = check_instance_references(tx, old.get(), row); !tied)
       return refuse(tied.error());

@@ -59,9 +59,7 @@ outcome handle(transaction& tx, const requestor& who, const set_cluster_certific
   for (auto& t : tokens) {
     const auto sealed = b.sealed.find(t.uuid);
     if (sealed == b.sealed.end())
-      return refuse(
-          errc::changed,
-          "a token was created while the cluster certificate was being changed; try again");
+      return refuse(errc::changed, "a token was made meanwhile; try again");
     t.sealed_secret = sealed->second;
     t.fingerprint = b.fingerprint;
   }

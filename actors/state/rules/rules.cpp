@@ -326,10 +326,10 @@ void keep_warning(const object& old, object& next) {
 }
 
 status refuse_direct(const state_view&, const object&) {
-  return fail(errc::bad_request, "objects of this kind cannot be created or deleted directly");
+  return fail(errc::bad_request, "rows of this table are not made or removed directly");
 }
 status refuse_replace(const state_view&, const object&, const object&) {
-  return fail(errc::bad_request, "objects of this kind cannot be updated directly");
+  return fail(errc::bad_request, "rows of this table are not replaced directly");
 }
 
 table_rules pool_rules() {

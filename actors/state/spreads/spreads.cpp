@@ -131,8 +131,7 @@ void forget_parts(transaction& tx, member_id gone) {
 outcome handle(transaction& tx, const requestor&, const report_part& b) {
   if (b.key.where == table::leftover) return report_leftover(tx, b);
   const auto found = tx.get(b.key);
-  if (!found || !spread_of(*found))
-    return refuse(errc::not_found, "the storage pool or network was deleted");
+  if (!found || !spread_of(*found)) return refuse(errc::not_found, "the object is gone");
   object row = *found;
   auto& across = *spread_of(row);
   const auto at = across.parts.find(b.on);
@@ -140,8 +139,7 @@ outcome handle(transaction& tx, const requestor&, const report_part& b) {
     if (!tx.row<member>({}, {b.on.value}))
       return refuse(errc::not_found, "Cluster member not found");
   } else if (b.version < at->second.version) {
-    return refuse(errc::changed,
-                  "the status report refers to an older version of the storage pool or network");
+    return refuse(errc::changed, "the report is on an older version");
   }
   auto& p = across.parts[b.on];
   p.version = std::min(b.version, across.version);

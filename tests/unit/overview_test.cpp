@@ -69,4 +69,13 @@ BOOST_AUTO_TEST_CASE(without_a_quorum_only_who_is_missing_is_named) {
   BOOST_TEST(v.reasons.size() == 2U);
 }
 
+BOOST_AUTO_TEST_CASE(unreachable_member_is_listed_before_lesser_problems_of_other_members) {
+  auto c = three();
+  c.members[0].has_full_disk = true;
+  c.members[2].is_reachable = false;
+  const auto v = judge(c);
+  BOOST_REQUIRE(v.reasons.size() == 2U);
+  BOOST_TEST(v.reasons[0] == "n3: cannot be reached");
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -20,6 +20,9 @@ constexpr warning_remedy warning_remedies[]{
     {"Failed to autostart instance",
      "Remove the cause of the failed start, which is retried automatically. For details: incus "
      "info --show-log NAME"},
+    {"Storage pool does not hold sizes",
+     "Unset the size limits in that storage pool, or move the instances and volumes to a pool with "
+     "quotas, such as btrfs"},
     {"Instance cannot fail over",
      "See which instances cannot fail over, and why: muster replica list"}};
 
@@ -58,6 +61,7 @@ std::vector<std::string> steps_for_members(const json_object& overview) {
 
 std::vector<std::string> next_steps(const json_object& overview) {
   auto steps = steps_for_members(overview);
+  if (overview.text("state") == "no quorum") return steps;  // the other steps need a quorum
   const auto warnings = overview.objects("warnings").value_or(std::vector<json_object>{});
   for (const auto& remedy : warning_remedies)
     if (std::ranges::any_of(warnings, [&](const json_object& w) {

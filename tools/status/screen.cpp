@@ -78,11 +78,12 @@ std::string work_of(const json_object& seen) {
 bool is_among_reasons(const json_object& seen, const json_object& warning) {
   const auto reasons = seen.list("reasons").value_or(std::vector<std::string>{});
   const auto location = warning.text("location");
-  const auto stated = ": " + warning.text("type") + ": " + warning.text("last_message");
+  const auto message = ": " + warning.text("last_message");
   return std::ranges::any_of(reasons, [&](const std::string& reason) {
     return warning.text("type") == "Offline cluster member"
                ? reason == location + ": cannot be reached"
-               : (": " + reason).ends_with(location + stated);
+               : reason.ends_with(message) &&
+                     (location.empty() || reason.find(location + ": ") != std::string::npos);
   });
 }
 

@@ -107,6 +107,20 @@ std::string own_part(api& a) {
   return w.end_array().end_object().take();
 }
 
+/// Ranks warnings by severity. A possible loss of data comes before others of its severity.
+int urgency_of(const warning& w) {
+  return 2 * static_cast<int>(w.weight) + (w.type == "Instance went on from a replica" ? 1 : 0);
+}
+
+/// Returns the type of a warning as the reasons show it. Stored types are part of the API, and
+/// cannot be reworded.
+std::string title_of(const warning& w) {
+  static const string_map titles{
+      {"Instance went on from a replica", "Instance failed over"},
+      {"Storage pool does not hold sizes", "Storage pool cannot enforce size limits"}};
+  return titles.contains(w.type) ? titles.at(w.type) : w.type;
+}
+
 /// As this member sees the cluster: whole on the leader, which knows who lags.
 class look {
 public:
@@ -199,15 +213,24 @@ private:
     return m ? m->name : "";
   }
 
+  /// Returns whether the warning only repeats that a member cannot be reached.
+  bool follows_from_outage(const warning& w) const {
+    const bool has_outage =
+        std::ranges::any_of(found_.members, [](const seen_member& m) { return !m.is_reachable; });
+    return w.type == state::member_offline || (has_outage && w.type == state::few_copies);
+  }
+
   /// Adds the warnings that affect the cluster's health to the reasons, and lists them first.
   void add_warnings() {
     const auto others = std::stable_partition(open_.begin(), open_.end(), [this](const warning& w) {
       return state::affects_cluster_health(*state_, w);
     });
+    std::stable_sort(open_.begin(), others, [](const warning& a, const warning& b) {
+      return urgency_of(a) > urgency_of(b);
+    });
     std::size_t count = 0;
     for (auto w = open_.begin(); w != others; ++w)
-      if (w->status == warning_status::fresh && w->type != state::member_offline &&
-          ++count <= reasons_max)
+      if (w->status == warning_status::fresh && !follows_from_outage(*w) && ++count <= reasons_max)
         found_.warnings.push_back(told_of(*w));
     if (count > reasons_max)
       found_.warnings.push_back("and " + std::to_string(count - reasons_max) +
@@ -229,6 +252,10 @@ private:
       for (const auto& r : part.objects("replicas").value_or(std::vector<json_object>{})) {
         if (!r.flag("late") || is_unplaceable_for_tenant(r) || said++ >= said_max) continue;
         const auto on = r.text("on");
+        if (std::ranges::any_of(found_.members, [&](const seen_member& m) {
+              return m.name == on && !m.is_reachable;
+            }))
+          continue;  // the reasons already name that member
         auto text = r.text("name") + " on " + name + ": ";
         if (on.empty())
           text += "it has no replica";
@@ -254,7 +281,7 @@ private:
         name += " in project " + in;
       where = name + (where.empty() ? "" : " on ") + where;
     }
-    return (where.empty() ? "" : where + ": ") + w.type + ": " + w.message;
+    return (where.empty() ? "" : where + ": ") + title_of(w) + ": " + w.message;
   }
 
   seen_member standing_of(const member& m) const {

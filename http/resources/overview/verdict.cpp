@@ -70,8 +70,9 @@ verdict judge(const seen_cluster& c) {
     if (m.is_voter && m.is_reachable && !m.is_stalled) ++v.reachable;
     if (auto why = wrong_with(m, c.has_quorum); !why.empty())
       v.reasons.push_back(m.name + ": " + why);
-    for (const auto& worry : worries(m)) v.reasons.push_back(m.name + ": " + worry);
   }
+  for (const auto& m : c.members)
+    for (const auto& worry : worries(m)) v.reasons.push_back(m.name + ": " + worry);
   v.needed = v.voters / 2 + 1;
   if (c.has_quorum && v.reachable > v.needed) v.may_fail = v.reachable - v.needed;
   for (const auto& w : c.warnings) v.reasons.push_back(w);

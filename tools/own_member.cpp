@@ -15,7 +15,9 @@ std::optional<std::string> remote_in_use;
 
 }  // namespace
 
-void use_remote(const std::string& name) { remote_in_use = name; }
+void use_remote(const std::string& name) {
+  remote_in_use = name.ends_with(':') ? name.substr(0, name.size() - 1) : name;  // as in "prod:"
+}
 
 bool uses_remote() { return remote_in_use.has_value(); }
 

@@ -263,6 +263,10 @@ std::vector<std::string> json_object::names() const {
   return all;
 }
 
+std::string json_object::json() const {
+  return impl_->is_empty ? "{}" : simdjson::minify(impl_->object);
+}
+
 std::optional<string_map> json_object::texts() const {
   return impl_->is_empty ? string_map{} : strings_of(impl_->object);
 }

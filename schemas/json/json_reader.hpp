@@ -31,6 +31,8 @@ public:
   [[nodiscard]] json_object object(std::string_view field) const;
   [[nodiscard]] bool has(std::string_view field) const;
   [[nodiscard]] std::vector<std::string> names() const;
+  /// Returns the object as JSON text.
+  [[nodiscard]] std::string json() const;
   /// Returns all fields as a map of strings, or nothing if any field is not a string.
   [[nodiscard]] std::optional<string_map> texts() const;
   /// Returns the error for the first field of the wrong type, if there was one.

@@ -38,7 +38,8 @@ class OnOneMember(unittest.TestCase):
 
     def test_list_commands_print_json_when_the_format_option_is_json(self) -> None:
         for command, kind in (("status", dict), ("status images", list), ("status replicas", list), ("history", list), ("replica list", dict),
-                              ("app status", list), ("vault list", list), ("undelete", list), ("log-level", dict)):
+                              ("app status", list), ("vault list", list), ("undelete", list), ("log-level", dict),
+                              ("what-if --evacuate n1", dict), ("what-if --lose n1", dict), ("rebalance --dry-run", dict)):
             done = self.cluster[0].muster(*command.split(), "--format", "json")
             self.assertIsInstance(json.loads(done.stdout or "null"), kind, (command, done.stderr))
 
@@ -52,6 +53,7 @@ class OnOneMember(unittest.TestCase):
         self.assertEqual(json.loads(remotely("status", "--json").stdout)["leader"], "n1")
         workstation("profile", "create", "prod:from-laptop")
         self.assertIn('Profile "from-laptop" created', remotely("history").stdout)
+        self.assertEqual(remotely("vault", "list", "--json", remote="prod:").stdout, "[]\n")
         self.assertEqual(remotely("vault", "list", "--json").stdout, "[]\n")
         self.assertIn('The remote "typo" is not in', remotely("status", remote="typo").stderr)
         self.assertIn("--remote excludes --data-dir", remotely("status", "--data-dir", self.cluster[0].dir).stderr)

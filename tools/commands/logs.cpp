@@ -99,9 +99,10 @@ private:
     const auto now = ask_member_text(with_.data_dir, "GET", path_of(name, "/console"), "");
     if (!now) return now.error();
     if (with_.has_timestamps)
-      return fail(errc::bad_request,
-                  "The log of \"" + name +
-                      "\" has no timestamps: only that of an application container has them");
+      return fail(
+          errc::bad_request,
+          "The log of \"" + name +
+              "\" has no timestamps: only the logs of application containers have timestamps");
     read.has_console_only = true;
     const auto before = std::exchange(read.console, *now);
     const auto end = before.substr(before.size() - std::min<std::size_t>(before.size(), 1024));

@@ -19,6 +19,7 @@ void add_explain(CLI::App& app, ended& how) {
   to->add_option("-p,--profile", what->profiles, "Apply this profile")->needs(dry);
   to->add_option("-c,--config", what->config, "Set KEY=VALUE on the instance")->needs(dry);
   add_remote(to);
+  add_format(to, what->as_json);
   to->callback([what, &how] { how = end_of(explain(*what)); });
 }
 
@@ -65,10 +66,12 @@ void add_what_if(CLI::App& app, ended& how) {
           ->excludes(lose);
   to->add_option("--action", *mode, "Plan with this --action of incus cluster evacuate")
       ->needs(evacuate);
-  to->callback([data_dir, lost, evacuated, mode, &how] {
+  const auto as_json = std::make_shared<bool>();
+  add_format(to, *as_json);
+  to->callback([data_dir, lost, evacuated, mode, as_json, &how] {
     if (lost->empty() && evacuated->empty()) throw CLI::RequiredError("--lose or --evacuate");
-    how = evacuated->empty() ? what_if_lost(*data_dir, *lost)
-                             : what_if_evacuated(*data_dir, *evacuated, *mode);
+    how = evacuated->empty() ? what_if_lost(*data_dir, *lost, *as_json)
+                             : what_if_evacuated(*data_dir, *evacuated, *mode, *as_json);
   });
 }
 
@@ -79,7 +82,9 @@ void add_rebalance(CLI::App& app, ended& how) {
       "rebalance", "Move instances that have cluster.rebalance away from the fullest member");
   add_data_dir(to, *data_dir);
   to->add_flag("--dry-run", *only_look, "Show the moves, and change nothing");
-  to->callback([=, &how] { how = end_of(rebalance(*data_dir, *only_look)); });
+  const auto as_json = std::make_shared<bool>();
+  add_format(to, *as_json);
+  to->callback([=, &how] { how = end_of(rebalance(*data_dir, *only_look, *as_json)); });
 }
 
 }  // namespace muster::tools

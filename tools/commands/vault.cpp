@@ -192,11 +192,14 @@ status list_vaults(const vault_options& with) {
       "", std::chrono::minutes(15));
   const auto answer = text ? json_object::parse(*text, text->size()) : text.error();
   if (!answer) return answer.error();
+  const auto all = answer->objects("metadata").value_or(std::vector<json_object>{});
   if (with.as_json) {
-    std::cout << json_at(*text, "metadata").value_or("[]") << "\n";
+    json_writer w;
+    w.begin_array();
+    for (const auto& one : backups_named(all, with.asked.at("name"))) w.raw(one.json());
+    std::cout << w.end_array().take() << "\n";
     return ok();
   }
-  const auto all = answer->objects("metadata").value_or(std::vector<json_object>{});
   std::cout << (with.name.empty() ? vaults_screen(all)
                                   : backups_screen(all, with.asked.at("name")));
   return ok();
@@ -262,7 +265,7 @@ status restore_from_vault(const vault_options& with) {
 
 void add_location_options(CLI::App* to, vault_options& with) {
   to->add_option("--key-file", with.secret_files[vault_key],
-                 "Read the repository's key from this file. Without it, create generates a key");
+                 "Read the repository's key from this file");
   to->add_option(
       "--ssh-key", with.secret_files[ssh_key],
       "Log in to SFTP with this private key, which has no passphrase. Default: root's key");
@@ -398,9 +401,8 @@ void add_vault(CLI::App& app, ended& how) {
       ->add_option("--key-file", with->secret_files[vault_key],
                    "Use this key instead of a new random one");
   to = add("list", "List all vaults, or the backups in one vault", list_vaults);
-  auto* only = to->add_option("WHAT", with->asked["name"],
-                              "List only the backups of this instance or volume");
-  for (auto* format : add_format(to, with->as_json)) format->excludes(only);
+  to->add_option("WHAT", with->asked["name"], "List only the backups of this instance or volume");
+  add_format(to, with->as_json);
   to =
       add("show", "Show the settings of a vault, and the last backup of each instance", show_vault);
   auto* key =

@@ -39,6 +39,13 @@ result<std::string> wish_of(const explain_options& with) {
   return w.end_object().take();
 }
 
+status print_json(const std::string& location, const std::string& reasons) {
+  json_writer w;
+  w.begin_object().field("location", location).field("placement", reasons);
+  std::puts(w.end_object().take().c_str());
+  return ok();
+}
+
 status explain_new(const explain_options& with) {
   const auto body = wish_of(with);
   if (!body) return body.error();
@@ -48,6 +55,9 @@ status explain_new(const explain_options& with) {
                      "&target=" + http::percent_encode(with.target),
                  *body);
   if (!answer) return answer.error();
+  if (with.as_json)
+    return print_json(json_at(*answer, "location").value_or(""),
+                      json_at(*answer, "placement").value_or(""));
   std::printf("the instance would be placed on %s\n",
               json_at(*answer, "location").value_or("").c_str());
   print_reasons(json_at(*answer, "placement").value_or(""));
@@ -68,6 +78,7 @@ status explain(const explain_options& with) {
   if (!i) return i.error();
   const auto config = i->map("config").value_or(string_map{});
   const auto location = i->text("location");
+  if (with.as_json) return print_json(location, value_in(config, "volatile.placement"));
   std::printf("%s is on %s\n", with.name.c_str(), location.c_str());
   if (const auto group = value_in(config, "volatile.cluster.group"); !group.empty())
     std::printf("  it was requested in the cluster group %s\n", group.c_str());
@@ -136,13 +147,11 @@ status try_scriptlet(const explain_options& with, const scriptlet_options& what)
   return ok();
 }
 
-status rebalance(const std::string& data_dir, bool only_look) {
-  const auto answer = ask_member(data_dir, "GET", "/internal/balance", "");
-  if (!answer) return answer.error();
-  const auto plan = json_object::parse(*answer);
-  if (!plan) return plan.error();
+namespace {
+
+void print_balance_plan(const json_object& plan) {
   const auto all = [&](const char* name) {
-    return plan->objects(name).value_or(std::vector<json_object>{});
+    return plan.objects(name).value_or(std::vector<json_object>{});
   };
   const auto percent = [](const json_object& o, const char* name) {
     return static_cast<double>(o.number(name)) / 10;
@@ -155,8 +164,21 @@ status rebalance(const std::string& data_dir, bool only_look) {
                 percent(m, "to_score"));
   if (all("moves").empty())
     std::printf("nothing to move: %lld instances have cluster.rebalance=restart\n",
-                static_cast<long long>(plan->number("movable")));
-  if (only_look || all("moves").empty()) return ok();
+                static_cast<long long>(plan.number("movable")));
+}
+
+}  // namespace
+
+status rebalance(const std::string& data_dir, bool only_look, bool as_json) {
+  const auto answer = ask_member(data_dir, "GET", "/internal/balance", "");
+  if (!answer) return answer.error();
+  const auto plan = json_object::parse(*answer);
+  if (!plan) return plan.error();
+  if (as_json)
+    std::puts(answer->c_str());
+  else
+    print_balance_plan(*plan);
+  if (only_look || plan->objects("moves").value_or(std::vector<json_object>{}).empty()) return ok();
   auto begun = ask_member(data_dir, "POST", "/internal/balance", "");
   return begun ? ok() : status(begun.error());
 }

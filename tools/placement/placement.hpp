@@ -10,6 +10,7 @@ struct explain_options {
   std::string data_dir;
   std::string name;
   std::string project = "default";
+  bool as_json = false;
   // Of an instance that is not there:
   bool is_dry_run = false;
   std::string image;   ///< alias
@@ -31,6 +32,6 @@ status try_scriptlet(const explain_options& with, const scriptlet_options& what)
 status try_on_all(explain_options with, scriptlet_options what);
 
 /// Prints how full the members are and which instances go elsewhere, and has that begun.
-status rebalance(const std::string& data_dir, bool only_look);
+status rebalance(const std::string& data_dir, bool only_look, bool as_json);
 
 }  // namespace muster::tools

@@ -65,7 +65,8 @@ std::string vaults_screen(const std::vector<json_object>& all) {
                      : table_of(rows);
 }
 
-std::string backups_screen(const std::vector<json_object>& all, const std::string& only) {
+std::vector<json_object> backups_named(std::vector<json_object> all, const std::string& name) {
+  if (name.empty()) return all;
   const auto objects_of = [](const json_object& b) {
     auto objects = b.objects("volumes").value_or(std::vector<json_object>{});
     objects.push_back(b);
@@ -76,17 +77,20 @@ std::string backups_screen(const std::vector<json_object>& all, const std::strin
   for (const auto& b : all)
     for (const auto& one : objects_of(b))
       for (const char* field : {"name", "current_name"})
-        if (("/" + one.text(field)).ends_with("/" + only)) origins.insert(one.text("origin"));
+        if (("/" + one.text(field)).ends_with("/" + name)) origins.insert(one.text("origin"));
+  std::erase_if(all, [&](const json_object& b) {
+    return std::ranges::none_of(objects_of(b),
+                                [&](auto& one) { return origins.contains(one.text("origin")); });
+  });
+  return all;
+}
+
+std::string backups_screen(const std::vector<json_object>& all, const std::string& only) {
   std::vector<std::vector<std::string>> rows{{"NAME", "TIME", "WAS ON", "ID", "CLUSTER"}};
-  for (const auto& b : all) {
-    const auto objects = objects_of(b);
-    if (only.empty() || std::any_of(objects.begin(), objects.end(), [&](auto& one) {
-          return origins.contains(one.text("origin"));
-        }))
-      rows.push_back({one_line(b.text("name")), local_time(b, "created_at"),
-                      one_line(b.text("location")), b.text("id").substr(0, 8),
-                      b.flag("own_cluster") ? "this" : one_line(b.text("cluster").substr(0, 8))});
-  }
+  for (const auto& b : backups_named(all, only))
+    rows.push_back({one_line(b.text("name")), local_time(b, "created_at"),
+                    one_line(b.text("location")), b.text("id").substr(0, 8),
+                    b.flag("own_cluster") ? "this" : one_line(b.text("cluster").substr(0, 8))});
   if (std::all_of(all.begin(), all.end(), [](auto& b) { return b.flag("own_cluster", true); }))
     for (auto& row : rows) row.pop_back();
   std::sort(rows.begin() + 1, rows.end());

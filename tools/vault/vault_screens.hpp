@@ -8,6 +8,8 @@ namespace muster::tools {
 std::string vault_sentence(const json_object& vault);
 std::string vault_screen(const json_object& vault);
 std::string vaults_screen(const std::vector<json_object>& all);
+/// Returns the backups of the instance or volume with this name, or all if the name is empty.
+std::vector<json_object> backups_named(std::vector<json_object> all, const std::string& name);
 /// Formats a list of backups as a table.
 /// @param only the INSTANCE or PROJECT/INSTANCE whose backups are listed; empty for all backups
 std::string backups_screen(const std::vector<json_object>& all, const std::string& only);

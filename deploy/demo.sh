@@ -12,7 +12,7 @@ say() { printf '\n%s\n' "$*"; }
 status_of() { at "$1" muster status --json; }
 until_true() {
   for _ in $(seq 120); do "$@" && return; sleep 0.5; done
-  echo "not true within a minute: $*" >&2
+  echo "Timed out after one minute waiting for: $*" >&2
   return 1
 }
 is_well() { at n1 muster status >/dev/null 2>&1; }
@@ -43,14 +43,14 @@ say "2. A container on $other"
 at n1 incus image import /usr/share/muster/tiny.tar.gz --alias tiny
 at n1 incus launch tiny hello --target "$other"
 
-say "3. docker kill of $leader, which leads, while somebody writes through $other"
+say "3. Kill the leader $leader while a client writes through $other"
 worst=$(mktemp)
 write_on "$other" >"$worst" &
 writer=$!
 sleep 1
 docker kill "$(compose ps -q "$leader")" >/dev/null
 wait "$writer"
-echo "150 writes, none failed; the longest time between two of them was $(cat "$worst") ms"
+echo "150 writes, none failed; the longest pause between two writes was $(cat "$worst") ms"
 rm "$worst"
 
 say "4. The container is still there"

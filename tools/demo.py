@@ -69,8 +69,8 @@ def tell(cluster):
     pid = launch(cluster, through, leader)
     kill_leader(leader, others)
     assert os.path.exists(f"/proc/{pid}"), "the container is gone"
-    say(f"4. {cluster.leader(others).name} leads now; the container on {leader.name} goes on: "
-        f"pid {pid} still runs")
+    say(f"4. {cluster.leader(others).name} is the new leader; the container on {leader.name} keeps running: "
+        f"pid {pid}")
     cluster.restart(leader)
     loopback.wait_for(lambda: all(m["status"] == "Online" for m in through.get(
         "/1.0/cluster/members?recursion=1").metadata), 40)
@@ -115,7 +115,7 @@ On real servers: docs/start/install.md. Ctrl-C stops everything and removes {FOL
 
 def main():
     options = argparse.ArgumentParser(prog="tools/dev demo")
-    options.add_argument("--once", action="store_true", help="end after the story instead of waiting for Ctrl-C")
+    options.add_argument("--once", action="store_true", help="Exit after the demo instead of waiting for Ctrl-C")
     wanted = options.parse_args()
     if os.path.exists(FOLDER) and subprocess.run(
             ["pgrep", "-f", f"musterd --data-dir {FOLDER}/"], stdout=subprocess.DEVNULL).returncode == 0:

@@ -21,7 +21,8 @@ public:
 
 private:
   std::string data_dir_;
-  std::optional<std::uint32_t> generation_;  ///< ruleset generation before the last comparison
+  /// The kernel's counter of nftables changes when the stored rules were last checked against it.
+  std::optional<std::uint32_t> generation_;
   /// By instance: a digest of its stored rules and of their form in the kernel after loading.
   std::map<row_key, std::string> digests_;
   std::map<row_key, std::string> errors_;

@@ -216,7 +216,7 @@ std::string difference(const verdict& first, const verdict& second, bool of_firs
   if (first.instances != second.instances)
     return of_first ? "fewest instances"
                     : std::to_string(second.instances - first.instances) + " more";
-  return of_first ? "first among equals" : "equally suitable";
+  return of_first ? "chosen among equally suitable members" : "equally suitable";
 }
 
 }  // namespace

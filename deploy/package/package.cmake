@@ -36,7 +36,7 @@ function(install_muster units settings)
   install(FILES ${from}/muster.completion DESTINATION share/bash-completion/completions RENAME muster ${ARGN})
   install(FILES ${made}/changelog.gz ${from}/copyright DESTINATION share/doc/muster ${ARGN})
   install_manual_page(muster 1 "set up, inspect and maintain a muster cluster" ${ARGN})
-  install_manual_page(musterd 8 "one server of a cluster that runs containers" ${ARGN})
+  install_manual_page(musterd 8 "run a member of a muster cluster" ${ARGN})
 endfunction()
 
 file(CREATE_LINK ../libexec/muster/musterd ${made}/musterd SYMBOLIC)

@@ -144,7 +144,7 @@ using texts = std::vector<std::string>;
 
 }  // namespace
 
-BOOST_AUTO_TEST_SUITE(keeper_at_work)
+BOOST_AUTO_TEST_SUITE(pool_reconciler)
 
 BOOST_AUTO_TEST_CASE(new_pool_is_created_once_and_its_status_is_reported) {
   reconciler_fixture s;
@@ -198,7 +198,8 @@ BOOST_AUTO_TEST_CASE(pool_that_cannot_be_created_is_reported_and_retried_at_ever
   BOOST_TEST(s.warnings().empty());
 }
 
-BOOST_AUTO_TEST_CASE(changed_pool_is_reconciled_at_once_and_the_driver_also_gets_the_previous_configuration) {
+BOOST_AUTO_TEST_CASE(
+    changed_pool_is_reconciled_at_once_and_the_driver_also_gets_the_previous_configuration) {
   reconciler_fixture s;
   s.want(a_pool());
   s.pass(seconds(1));

@@ -64,7 +64,7 @@ def of_client(path):
                                                         "PYTHONPATH": os.path.join(ROOT, "tools")})
         commands = os.path.getsize(f"{home}/commands")
     ran = int(re.search(r"^Ran (\d+) tests", done.stderr, re.M)[1])
-    return row(f"`incus` {version}, driven by our tests ({commands} commands)", ran,
+    return row(f"`incus` {version}, driven by our tests ({commands} calls)", ran,
                re.findall(r"^(?:FAIL|ERROR): (\w+)", done.stderr, re.M))
 
 

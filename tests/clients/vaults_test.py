@@ -41,7 +41,8 @@ class Vaults(unittest.TestCase):
         c = self.c
         files = c.fill("web", "n2", "-c", "user.note=a secret of ours")
         place = self.create("nas", "--keep", "5", "web")
-        self.assertIn("default/web is saved, by n2", c.vault("run", "nas", on=c[2]))
+        self.assertIn("Backed up default/web on n2", c.vault("run", "nas", on=c[2]))
+        self.assertEqual({b["name"] for b in json.loads(c.vault("list", "nas", "web", "--format", "json"))}, {"default/web"})
         self.assertEqual(subprocess.run(["grep", "-rq", "a secret of ours", place]).returncode, 1)
         then = c.backups("nas", "default/web")[0]["created_at"]
         later = c.inside("web", "echo more >>/root/d/noise; rm /v/soft; echo later >/v/d/new") or c.files("web")
@@ -113,7 +114,7 @@ class Vaults(unittest.TestCase):
         subprocess.run(["mount", "-o", "remount,size=200M", disk], check=True)
 
         subprocess.run(["mount", "-t", "tmpfs", "away", disk], check=True)
-        fails("is it mounted")
+        fails("check that it is mounted")
         self.assertEqual(os.listdir(disk), [])
         subprocess.run(["umount", disk], check=True)
 
@@ -219,7 +220,7 @@ class Losses(unittest.TestCase):
             place = c.create("nas")
             kill_server(c[2])
             c.leader()
-            self.assertRegex(c.vault("run", "nas"), "default/c3 is saved, by n[12]")
+            self.assertRegex(c.vault("run", "nas"), "Backed up default/c3 on n[12]")
             self.assertIn("its replica has nothing new", c.vault("run", "nas", fails=True))
             c.restart(c[2])
 

@@ -218,7 +218,7 @@ class EverydayFeatures(WithImage):
 
     def test_proxy_protocol_from_a_trusted_proxy_sets_the_requestor_address(self) -> None:
         key = "core.https_trusted_proxy"
-        self.assertIn("no IP address", self.unix.ask("PATCH", "/1.0", {"config": {key: "127.0.0.0/8"}}).json["error"])
+        self.assertIn("is not an IP address", self.unix.ask("PATCH", "/1.0", {"config": {key: "127.0.0.0/8"}}).json["error"])
         self.unix.done("PATCH", "/1.0", {"config": {key: "2001:DB8:0::1, 127.0.0.1"}})
         self.addCleanup(self.unix.done, "PATCH", "/1.0", {"config": {key: ""}})
         self.assertEqual(self.unix.get("/1.0").metadata["config"][key], "2001:db8::1,127.0.0.1")

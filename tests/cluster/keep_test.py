@@ -251,7 +251,7 @@ class OfARemovedMember(Holding):
         file = os.path.join(directory_of(n2), "upper/root/file")
         self.assertEqual(self.client().ask("DELETE", "/1.0/cluster/members/n2?force=1").status, 200)
         wait_for(lambda: n2.unix().get("/1.0").status == 503)
-        wait_for(lambda: "containers here are left alone" in n2.log_text() or not is_alive(pid))
+        wait_for(lambda: "containers of its former identity are left untouched" in n2.log_text() or not is_alive(pid))
         self.assertTrue(is_alive(pid))
         n2.kill()
         self.cluster.restart(n2)

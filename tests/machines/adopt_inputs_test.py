@@ -156,7 +156,7 @@ class AdoptInputs(unittest.TestCase):
 
     def test_a_descriptor_that_is_malformed_or_refers_outside_its_directory_is_refused(self) -> None:
         os.symlink(self.write("elsewhere.raw", DISK), os.path.join(self.cluster.folder, "link.vmdk"))
-        for text, why in ((OVF % "../elsewhere.raw", "beside the descriptor"), (OVF % "link.vmdk", "beside the descriptor"),
+        for text, why in ((OVF % "../elsewhere.raw", "in the descriptor's directory"), (OVF % "link.vmdk", "in the descriptor's directory"),
                           (OVF[:300], "Cannot read the OVF"), ("<Envelope>" + "<a>" * 10_000, "more than 4096 tags")):
             self.assertIn(why, self.adopt(self.write("bad.ovf", text.encode()), fails=True))
 

@@ -112,7 +112,7 @@ class Adopt(unittest.TestCase):
             f.write(bytes(1 << 20))
         with open(file, "w") as f:
             f.write(f'# Disk DescriptorFile\nversion=1\nCID=1\nparentCID=ffffffff\ncreateType="monolithicFlat"\nRW 2048 FLAT "{other}" 0\n')
-        self.assertIn("no .vmdk file beside it", self.adopt(file, "--yes", fails=True))
+        self.assertIn("not a .vmdk file in the same directory", self.adopt(file, "--yes", fails=True))
 
     def test_a_disk_of_each_format_is_imported(self) -> None:
         for form in ("raw", "qcow2", "vmdk", "vhdx"):

@@ -51,7 +51,8 @@ using names = std::vector<std::string>;
 
 BOOST_AUTO_TEST_SUITE(upkeep)
 
-BOOST_AUTO_TEST_CASE(cleanup_keeps_directories_without_a_record_only_if_they_predate_a_cluster_restore) {
+BOOST_AUTO_TEST_CASE(
+    cleanup_keeps_directories_without_a_record_only_if_they_predate_a_cluster_restore) {
   const instance_directory_fixture k;
   k.hold("tree-1");
   BOOST_CHECK(k.left() == names{"tree-1"});
@@ -70,7 +71,7 @@ BOOST_AUTO_TEST_CASE(directory_that_was_restored_from_the_trash_is_not_deleted_a
   BOOST_CHECK(k.left().empty());
 }
 
-BOOST_AUTO_TEST_CASE(directory_whose_deletion_was_interrupted_is_removed_with_the_trash) {
+BOOST_AUTO_TEST_CASE(interrupted_deletion_of_a_directory_is_completed_when_the_trash_is_emptied) {
   const instance_directory_fixture k;
   const auto trash = k.data_dir + "/trash";
   k.hold("upper/file");

@@ -149,7 +149,8 @@ void check_reaction(const referring_world& w, const state::declared_reference& r
 
 BOOST_AUTO_TEST_SUITE(reference_table)
 
-BOOST_AUTO_TEST_CASE(renaming_an_object_updates_or_keeps_each_reference_to_it_as_the_reference_table_specifies) {
+BOOST_AUTO_TEST_CASE(
+    renaming_an_object_updates_or_keeps_each_reference_to_it_as_the_reference_table_specifies) {
   for (const auto& reference : state::declared_references()) BOOST_TEST_CONTEXT(reference.name) {
       if (reference.to == table::image || reference.to == table::storage_pool)
         continue;  // these objects cannot be renamed
@@ -163,7 +164,7 @@ BOOST_AUTO_TEST_CASE(renaming_an_object_updates_or_keeps_each_reference_to_it_as
     }
 }
 
-BOOST_AUTO_TEST_CASE(deleting_an_object_is_refused_or_updates_each_reference_to_it_as_the_reference_table_specifies) {
+BOOST_AUTO_TEST_CASE(deletion_of_a_referenced_object_follows_the_rule_in_the_reference_table) {
   for (const auto& reference : state::declared_references()) BOOST_TEST_CONTEXT(reference.name) {
       referring_world w;
       BOOST_TEST(!state::is_image_pinned(w.state, "base"));

@@ -48,7 +48,9 @@ BOOST_AUTO_TEST_CASE(fewest_instances_then_the_lowest_id) {
   const auto f = of({online(1), online(2), online(3), online(4)}, {2, 1, 1, 4});
   const auto p = place(f, {});
   BOOST_CHECK(p.chosen == member_id{2});
-  BOOST_TEST(told(p) == "n2: first among equals; n3: equally suitable; n1: 1 more; n4: 3 more");
+  BOOST_TEST(
+      told(p) ==
+      "n2: chosen among equally suitable members; n3: equally suitable; n1: 1 more; n4: 3 more");
   BOOST_CHECK(!place({}, {}).chosen);
 }
 
@@ -68,10 +70,7 @@ const std::vector<row>& rows() {
       {"by group only", [](host& h, wish&) { h.takes = "group"; }, "scheduler.instance=group",
        false},
       {"other group", [](host&, wish& w) { w.group = "gpu"; }, "not in the group", false},
-      {"other groups of the project",
-       [](host&, wish& w) {
-         w.allowed_groups = {"a", "b"};
-       },
+      {"other groups of the project", [](host&, wish& w) { w.allowed_groups = {"a", "b"}; },
        "not in a group of the project", true},
       {"architecture", [](host& h, wish& w) { w.architecture = "x86_64", h.architecture = "arm"; },
        "architecture", false},
@@ -464,9 +463,8 @@ BOOST_AUTO_TEST_CASE(plans_for_many_are_quick) {
   std::mt19937_64 chance(12);
   const auto all = some(10'000, 100, chance);
   const auto f = loaded(100, all);
-  timed("10 moves among 100 members with 10,000 instances", [&] {
-    BOOST_TEST(balance(f, all, {10, 10}).size() == 10U);
-  });
+  timed("10 moves among 100 members with 10,000 instances",
+        [&] { BOOST_TEST(balance(f, all, {10, 10}).size() == 10U); });
   std::vector<stranded> lost;
   for (int i = 0; i < 1000; ++i) lost.push_back({"i" + std::to_string(i), {1}, {}});
   timed("1,000 instances leave one of 100 members",

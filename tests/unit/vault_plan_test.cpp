@@ -40,7 +40,8 @@ BOOST_AUTO_TEST_CASE(retention_policy_always_keeps_the_newest_backup) {
     BOOST_CHECK_MESSAGE(!plan_with({{"keep", bad}}).ok(), bad);
 }
 
-BOOST_AUTO_TEST_CASE(backup_is_due_at_its_scheduled_time_or_an_hour_after_a_failure_or_after_the_clock_was_set_back) {
+BOOST_AUTO_TEST_CASE(
+    backup_is_due_at_its_scheduled_time_or_an_hour_after_a_failure_or_after_the_clock_was_set_back) {
   const auto plan = *plan_with({});
   vault_note run;
   run.tried_ms = run.saved_ms = 1000 * hour_ms;
@@ -86,7 +87,7 @@ BOOST_AUTO_TEST_CASE(invalid_times_rates_and_exclusions_are_refused) {
     BOOST_CHECK_MESSAGE(!plan_with(config).ok(), config.begin()->second);
 }
 
-BOOST_AUTO_TEST_CASE(key_files_are_decoded_as_restic_does_or_refused) {
+BOOST_AUTO_TEST_CASE(text_key_files_are_decoded_like_in_restic_and_binary_files_are_refused) {
   using namespace std::string_view_literals;
   for (const auto text :
        {"\xEF\xBB\xBF k\xF0\x9F\x94\x91\r\n"sv, "\xFF\xFEk\0\x3D\xD8\x11\xDD\n\0"sv,

@@ -31,8 +31,8 @@ void configure_addresses(const state_view& s, const instance& row, const device_
         gateway != "none" && !std::exchange(has_uplink, true))
       n.gateway = gateway;
     const auto domain = set("dns.domain", "incus");
-    c.config.try_emplace(told_name_servers_key, set("dns.nameservers", own));
-    c.config.try_emplace(told_search_key, set("dns.search", domain));
+    c.config.try_emplace(dhcp_name_servers_key, set("dns.nameservers", own));
+    c.config.try_emplace(dhcp_search_key, set("dns.search", domain));
     for (auto& r : c.reservations)
       if (r.device == n.device && n.type != wire_type) r.domain = domain;
   }

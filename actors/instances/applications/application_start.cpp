@@ -37,9 +37,9 @@ std::string resolver_text(const string_map& config) {
     return units::words(value_in(config, config.contains(key) ? key : otherwise));
   };
   std::string text;
-  for (const auto& server : said("oci.dns.nameservers", told_name_servers_key))
+  for (const auto& server : said("oci.dns.nameservers", dhcp_name_servers_key))
     text += "nameserver " + server + "\n";
-  auto domains = said("oci.dns.search", told_search_key);
+  auto domains = said("oci.dns.search", dhcp_search_key);
   if (const auto own = value_in(config, "oci.dns.domain"); !own.empty())
     domains.insert(domains.begin(), own);
   for (const auto& domain : domains)

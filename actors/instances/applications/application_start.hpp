@@ -8,8 +8,8 @@ namespace muster::instances {
 
 /// Configuration keys that musterd passes to the helper process: the comma-separated name servers
 /// and search domains that the container's networks would provide by DHCP.
-inline constexpr const char* told_name_servers_key = "volatile.dns.nameservers";
-inline constexpr const char* told_search_key = "volatile.dns.search";
+inline constexpr const char* dhcp_name_servers_key = "volatile.dns.nameservers";
+inline constexpr const char* dhcp_search_key = "volatile.dns.search";
 
 result<std::vector<std::string>> first_process_of(const container& c);
 /// Writes the host name and the name servers to the container's /etc. The root file system must be

@@ -122,7 +122,8 @@ result<std::string> external_output(const std::string& command, const helper_wis
     if (!has_begun) {
       const auto now = std::chrono::steady_clock::now();
       if (part.find_first_not_of(' ') != std::string_view::npos) last_progress = now;
-      if (now - last_progress > silence) return fail(errc::timed_out, "no progress");
+      if (now - last_progress > silence)
+        return fail(errc::timed_out, "timed out: the external program makes no progress");
       const auto dots = part.find('\n');
       has_begun = dots != std::string_view::npos;
       part.remove_prefix(has_begun ? dots + 1 : part.size());

@@ -14,11 +14,11 @@ std::string written_source(const string_map& device);
 /// The resources that a replica cannot share. The fields `volume`, `directory`, `port` and
 /// `address` each name the device or key that uses such a resource, and are empty if there is none.
 struct exclusive_resources {
-  /// A writable storage volume, which allows one replica on each member that has the volume.
+  /// A writable storage volume. Each member that has the volume can run at most one replica.
   std::string volume;
-  std::string directory;  ///< a writable path of the host, which allows one replica on each member
-  std::string port;  ///< a port or interface of the host, which allows one replica on each member
-  std::string address;  ///< a fixed address, which allows one replica in the cluster
+  std::string directory;  ///< a writable host path; each member can run at most one replica
+  std::string port;       ///< a host port or interface; each member can run at most one replica
+  std::string address;    ///< a fixed address; the cluster can run at most one replica
   /// All exclusive volumes and paths, as `written_source` returns them.
   std::set<std::string> sources;
 

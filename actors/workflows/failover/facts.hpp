@@ -40,8 +40,8 @@ struct facts {
   std::set<member_id> silent{};  ///< the members that were asked and have not answered
   /// The scheduler's view of the members; filled only if an instance needs a placement.
   scheduler::fleet fleet{};
-  /// The failover targets that were already chosen for other instances. Only instances are listed
-  /// whose ports or placement group can keep another instance off the same member.
+  /// The failover targets that were already chosen for other instances. An instance is listed only
+  /// if its ports or placement group can keep another instance off the same member.
   std::vector<std::pair<row_key, member_id>> reserved{};
 };
 

@@ -171,8 +171,8 @@ private:
       n.saved_ms = out.time_ms;
       n.bytes = out.bytes;
       n.saved_by = saver;
-      job_.add_output(shown + " is saved, by " + saver + ": " + std::to_string(out.bytes >> 10) +
-                      " KiB are new");
+      job_.add_output("Backed up " + shown + " on " + saver + ": " +
+                      std::to_string(out.bytes >> 10) + " KiB of new data");
     } else {
       if (!out.id.empty()) n.flawed.push_back(out.id);
       record_problem(shown + " is not saved: " + n.error);

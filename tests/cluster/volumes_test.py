@@ -154,7 +154,10 @@ class Volumes(WithImage):
     def test_a_snapshot_that_ends_while_a_move_waits_goes_along(self):
         self.unix.done("POST", self.path("default", target="n2"), {"name": "v"})
         self.inside("v", "default", "dd if=/dev/urandom of=/v/f bs=1M count=150")
+        above = os.path.join(self.cluster[1].dir, "storage-pools/default/custom")
+        before = set(os.listdir(above))
         begun = self.unix.ask("POST", self.path("default", "v/snapshots"), {"name": "s"})
+        wait_for(lambda: set(os.listdir(above)) - before)  # the snapshot has locked the volume
         with contextlib.suppress(AssertionError):  # it may be refused for it
             self.unix.done("POST", self.path("default", "v"), {"name": "v", "pool": "other"})
         self.assertEqual(self.unix.get(begun.json["operation"] + "/wait?timeout=60").metadata["status"], "Success")

@@ -62,11 +62,12 @@ std::optional<instances::container> vm_writing_to(const context& ctx, const volu
 }
 
 status copy_consistently(const context& ctx, const caller& by, const volume& v,
-                         const volumes::place& to) {
+                         const volumes::place& to, std::optional<volumes::volume_lock>* kept_lock) {
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     const auto users = running_users(ctx, v);
     if (users.empty()) {
-      const auto rests = lock_unused_volume(ctx, v);
+      auto rests = lock_unused_volume(ctx, v);
+      if (rests && kept_lock) kept_lock->emplace(*std::move(rests));
       if (rests)
         return volumes::copy(place_of(ctx, *ctx.server().local_view(), v), to,
                              cluster_of(*ctx.server().local_view()));

@@ -5,8 +5,11 @@
 namespace muster::workflows {
 
 /// Copies the volume's files at one point in time. Instances that use it are paused meanwhile.
+/// @param kept_lock receives the lock of a volume that no running instance uses, instead of its
+/// release after the copy
 status copy_consistently(const context& ctx, const caller& by, const volume& v,
-                         const volumes::place& to);
+                         const volumes::place& to,
+                         std::optional<volumes::volume_lock>* kept_lock = nullptr);
 
 /// Gives access to files of a volume that do not change while this object lives: either the locked
 /// volume itself, or a temporary copy that is deleted with this object.

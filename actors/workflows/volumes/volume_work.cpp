@@ -108,9 +108,12 @@ volumes::places files_of(const context& ctx, const state_view& s, const volume& 
 /// the snapshot's files were created, because such a move leaves those files behind. A move that
 /// begins after the commit sees the record, and takes the snapshot along.
 result<outcome> record_snapshot(const context& ctx, const caller& by, const volume& v,
-                                const volume_snapshot& made) {
+                                const volume_snapshot& made,
+                                std::optional<volumes::volume_lock> copy_lock) {
   const auto held =
-      volumes::volume_lock::take(place_of(ctx, *ctx.server().local_view(), v).directory());
+      copy_lock
+          ? result<volumes::volume_lock>(*std::move(copy_lock))
+          : volumes::volume_lock::take(place_of(ctx, *ctx.server().local_view(), v).directory());
   const auto now = ctx.server().local_view()->row<volume>(v.head.project, v.head.id);
   if (!now || now->uuid != v.uuid || now->owner != v.owner)
     return fail(errc::conflict, "Cannot create a snapshot of storage volume \"" + v.name +
@@ -199,11 +202,14 @@ status snapshot_volume(const context& ctx, const caller& by, const volume& v,
   const auto from = place_of(ctx, *now, v);
   const volumes::place to{from.data_dir, from.pool, made.uuid};
   if (auto there = ctx.driver().check_pool(from.pool); !there) return there;
-  const auto copied = copy_consistently(ctx, by, v, to);
+  std::optional<volumes::volume_lock>
+      held;  // kept until the commit, so that a waiting move follows it
+  const auto copied = copy_consistently(ctx, by, v, to, &held);
   fault_point("volume.before_snapshot");
   return handle_commit_result(
-      ctx, copied ? record_snapshot(ctx, by, v, made) : result<outcome>(copied.error()), key_of(v),
-      {to});
+      ctx,
+      copied ? record_snapshot(ctx, by, v, made, std::move(held)) : result<outcome>(copied.error()),
+      key_of(v), {to});
 }
 
 /// Copies the snapshot's files to a new directory, commits one log entry, then discards the old

@@ -60,7 +60,7 @@ class Addresses(unittest.TestCase):
 
             c.name_third("10.77.0.33")
             c.give(third, "10.77.0.33")
-            wait_for(lambda: "it is found at third.test" in third.log_text(), 40)
+            wait_for(lambda: "which now uses third.test" in third.log_text(), 40)
             self.assertEqual(third.tls().get("/1.0").status, 200)
 
             # Both are reached by each other, and by nobody else.

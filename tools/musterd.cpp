@@ -166,7 +166,10 @@ int cluster_main(int argc, char** argv, std::string data_dir) {
   list->add_option("-f,--format", format, "Print in this format")
       ->check(CLI::IsMember({"table", "csv", "json", "yaml", "compact"}));
   auto* show = app.add_subcommand("show", "Print the cluster configuration as YAML");
-  auto* edit = app.add_subcommand("edit", "Edit the addresses of members");
+  auto* edit =
+      app.add_subcommand("edit",
+                         "Edit the addresses of members in $EDITOR. Without a terminal, read the "
+                         "edited output of the subcommand show from standard input");
   auto* remove = app.add_subcommand("remove-raft-node", "Remove the Raft role of a member");
   std::string address;
   remove->add_option("ADDRESS", address, "HOST:PORT of the member")->required();

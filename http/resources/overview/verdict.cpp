@@ -27,17 +27,23 @@ std::vector<std::string> worries(const seen_member& m) {
     all.push_back("its disk is full, so it gets no new instances: free some space there" +
                   (m.data_dir.empty() ? "" : ", on the file system of " + m.data_dir));
   if (m.times_lost > losses_usual)
-    all.push_back("was lost " + std::to_string(m.times_lost) +
-                  " times in the last ten minutes: it stalls, or its network drops packets. Check "
-                  "its load, swap and disk, and whether musterd is being paused. Until it is "
-                  "repaired, move its instances away: incus cluster evacuate " +
-                  m.name);
+    all.push_back(
+        "was lost " + std::to_string(m.times_lost) +
+        " times in the last ten minutes: it stalls, or its network drops packets. Check "
+        "its load, swap and disk, and whether musterd is being paused" +
+        (m.status == "Evacuated"
+             ? ""
+             : ". While it is online, move its instances away: incus cluster evacuate " + m.name));
   if (m.without_files != 0)
-    all.push_back(std::to_string(m.without_files) +
-                  " of its instances have no files there, as after a join with an empty disk "
-                  "(incus list status=error). Restore each from a replica (muster replica list), "
-                  "a vault (muster vault list) or the old disk (incus admin recover). Without a "
-                  "copy, delete it: incus delete --force " +
+    all.push_back("the files of " + std::to_string(m.without_files) +
+                  " of its instances are missing, as after a join with an empty disk "
+                  "(incus list status=error). If the old disk exists, copy each instance's "
+                  "directory, such as "
+                  "containers/i13, back to the same path in " +
+                  (m.data_dir.empty() ? "the data directory" : m.data_dir) +
+                  ", and run incus admin recover on " + m.name +
+                  ". Otherwise look for a copy: muster replica list; "
+                  "muster vault list. If there is none: incus delete --force " +
                   m.one_without_files);
   all.push_back(ends_soon("its server.crt", m.days_left,
                           "evacuate it, and let it join again (muster token NAME --replace)"));

@@ -78,4 +78,15 @@ BOOST_AUTO_TEST_CASE(unreachable_member_is_listed_before_lesser_problems_of_othe
   BOOST_TEST(v.reasons[0] == "n3: cannot be reached");
 }
 
+BOOST_AUTO_TEST_CASE(reason_for_missing_files_names_the_instance_and_its_directory) {
+  auto c = three();
+  c.members[1].without_files = 1;
+  c.members[1].one_without_files = "db";
+  c.members[1].its_directory = "containers/i7";
+  c.members[1].data_dir = "/srv/muster";
+  const auto reason = judge(c).reasons.at(0);
+  BOOST_TEST(reason.find("(db: containers/i7 in /srv/muster), run incus admin recover on n2") !=
+             std::string::npos);
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,3 +1,4 @@
+#include "actors/instances/container.hpp"
 #include "actors/raft/core/quorum.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
@@ -9,6 +10,7 @@
 #include "http/resources/resources.hpp"
 #include "http/resources/vaults/vault_json.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/texts/version.hpp"
 #include "storage/disk/disk_room.hpp"
@@ -322,6 +324,9 @@ private:
       if (i.status == instance_status::error && s.without_files++ == 0) {
         const auto in = project_name(*state_, i.head.project);
         s.one_without_files = i.name + (in == default_project ? "" : " --project " + in);
+        const auto pool = root_pool_of(expand(*state_, i).devices);
+        s.its_directory = (pool.empty() || pool == "default" ? "" : "storage-pools/" + pool + "/") +
+                          "containers/" + instances::container_name(i.head.id);
       }
     s.recorded_address = m.address;
     s.days_left = days_left(m.certificate);

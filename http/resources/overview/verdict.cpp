@@ -38,11 +38,11 @@ std::vector<std::string> worries(const seen_member& m) {
     all.push_back("the files of " + std::to_string(m.without_files) +
                   " of its instances are missing, as after a join with an empty disk "
                   "(incus list status=error). If the old disk exists, copy each instance's "
-                  "directory, such as "
-                  "containers/i13, back to the same path in " +
+                  "directory back with cp -a (" +
+                  m.one_without_files + ": " + m.its_directory + " in " +
                   (m.data_dir.empty() ? "the data directory" : m.data_dir) +
-                  ", and run incus admin recover on " + m.name +
-                  ". Otherwise look for a copy: muster replica list; "
+                  "), run incus admin recover on " + m.name +
+                  ", and start the instances. Otherwise look for a copy: muster replica list; "
                   "muster vault list. If there is none: incus delete --force " +
                   m.one_without_files);
   all.push_back(ends_soon("its server.crt", m.days_left,

@@ -22,6 +22,7 @@ struct seen_member {
   bool has_full_disk = false;
   std::uint64_t without_files = 0;  ///< instances whose files are not there
   std::string one_without_files{};  ///< arguments of the incus client that name such an instance
+  std::string its_directory{};      ///< where that instance's files belong, in the data directory
   std::string data_dir{};           ///< empty if the member has not reported it
   std::string recorded_address{};   ///< the address in the cluster's records
   std::string actual_address{};     ///< the address that it listens on; empty if not reported

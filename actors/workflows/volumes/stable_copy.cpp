@@ -67,10 +67,12 @@ status copy_consistently(const context& ctx, const caller& by, const volume& v,
     const auto users = running_users(ctx, v);
     if (users.empty()) {
       auto rests = lock_unused_volume(ctx, v);
-      if (rests && kept_lock) kept_lock->emplace(*std::move(rests));
-      if (rests)
-        return volumes::copy(place_of(ctx, *ctx.server().local_view(), v), to,
-                             cluster_of(*ctx.server().local_view()));
+      if (rests) {
+        const auto now = ctx.server().local_view();
+        auto copied = volumes::copy(place_of(ctx, *now, v), to, cluster_of(*now));
+        if (kept_lock) kept_lock->emplace(*std::move(rests));
+        return copied;
+      }
       if (running_users(ctx, v).empty()) return rests.error();
       continue;
     }

@@ -36,8 +36,6 @@ void write_volume_record(const context& ctx, const row_key& v) {
   if (row) instances::note_record(*now, *row, place_of(ctx, *now, *row).directory(), noted);
 }
 
-namespace {}  // namespace
-
 status check_closed(const context& ctx, const volume& v) {
   const auto s = ctx.server().local_view();
   if (instances::vms::vms_with_open(*s, v, ctx.server().data_dir()).empty()) return ok();

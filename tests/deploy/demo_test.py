@@ -1,4 +1,4 @@
-"""Runs the README's first command, with the programs that the fixture demo_build compiles with clang."""
+"""Runs the README's first command, with the programs in MUSTER_BIN."""
 import os
 import subprocess
 import sys
@@ -9,8 +9,7 @@ from loopback import ROOT
 
 class Demo(unittest.TestCase):
     def test_demo_runs_to_completion_and_cleans_up(self) -> None:
-        done = subprocess.run([sys.executable, "tools/demo.py", "--once"], cwd=ROOT, env={**os.environ, "MUSTER_BIN": os.path.join(ROOT, "build/demo/bin")},
-                              capture_output=True, text=True, timeout=300, check=False)
+        done = subprocess.run([sys.executable, "tools/demo.py", "--once"], cwd=ROOT, capture_output=True, text=True, timeout=300, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("has caught up and found its container", done.stdout)
         self.assertEqual(done.stdout.count("Online"), 3, done.stdout)

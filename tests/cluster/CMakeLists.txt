@@ -53,3 +53,5 @@ foreach(name IN LISTS tests)
   muster_server_test(cluster_${name}_test ${name}_test TIER ${tier} LAUNCHER "${launcher_of_${name}}"
     CORE_CASES ${core_of_${name}} PROPERTIES ${properties})
 endforeach()
+
+muster_server_test(trial_crowd_latency crowd_latency TIER long PROPERTIES RUN_SERIAL TRUE)

@@ -4,7 +4,6 @@ import json
 import os
 import resource
 import socket
-import time
 import unittest
 
 from clients import answer_of, make_certificate, threads_of, trust
@@ -12,11 +11,16 @@ from loopback import Cluster, Member, tls_context, wait_for
 
 CROWD = 1000
 WRITES = 100
-NOISE_S = 0.1  # a pause of the host's own
+BLOCKED_S = 2  # less than the server's shortest timeout, so a write cannot succeed by waiting until the crowd is dropped
+TCP_ESTABLISHED = 1
 
 
 def descriptors_of(member):
     return len(os.listdir(f"/proc/{member.process.pid}/fd"))
+
+
+def is_established(sock):
+    return sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1)[0] == TCP_ESTABLISHED
 
 
 def resident_mib(member):
@@ -39,42 +43,38 @@ class Crowds(unittest.TestCase):
         cls.trusted = make_certificate(cls.cluster.folder, "trusted")
         assert trust(cls.node, "trusted", cls.trusted).status == 201
         cls.context = tls_context(*cls.trusted)
-        cls.p99_of_writes()  # nothing is done for the first time afterwards
+        for n in range(WRITES):  # nothing is done for the first time afterwards
+            cls.write(n)
 
     @classmethod
     def tearDownClass(cls):
         cls.cluster.__exit__(None, None, None)
 
     @classmethod
-    def p99_of_writes(cls):
-        """Of writes on one connection each, with its handshake."""
-        took = []
-        for n in range(WRITES):
-            body = json.dumps({"description": str(n)})
-            began = time.monotonic()
-            with cls.shake() as s:
-                s.sendall(f"PATCH /1.0/profiles/default HTTP/1.1\r\nHost: m\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
-                assert answer_of(s)[0] == 200
-            took.append(time.monotonic() - began)
-        return sorted(took)[WRITES * 99 // 100]
+    def write(cls, number):
+        """Sends a write that must succeed, on a new connection."""
+        body = json.dumps({"description": str(number)})
+        with cls.shake(BLOCKED_S) as s:
+            s.sendall(f"PATCH /1.0/profiles/default HTTP/1.1\r\nHost: m\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+            assert answer_of(s)[0] == 200
 
     @classmethod
-    def shake(cls):
-        return cls.context.wrap_socket(socket.create_connection(("127.0.0.1", cls.node.port), timeout=10))
+    def shake(cls, timeout=10):
+        return cls.context.wrap_socket(socket.create_connection(("127.0.0.1", cls.node.port), timeout=timeout))
 
     @contextlib.contextmanager
     def crowd(self, what):
-        """Others write as quickly as before while the block's sockets are held, and nothing stays of them."""
-        before = self.p99_of_writes()
+        """Others can write while the block's sockets are held, and nothing stays of them."""
         descriptors = descriptors_of(self.node)
         held = []
         yield held
-        during = self.p99_of_writes()
+        self.write(0)
+        self.assertTrue(any(map(is_established, held)), f"the write was served only after the server had dropped all {what}")
+        for n in range(1, WRITES):
+            self.write(n)
         with contextlib.suppress(OSError):
             for s in held:
                 s.close()
-        print(f"p99 of a write: {before * 1000:.1f} ms alone, {during * 1000:.1f} ms beside {len(held)} {what}")
-        self.assertLess(during, 2 * before + NOISE_S)
         wait_for(lambda: descriptors_of(self.node) <= descriptors + 5)
         self.assertTrue(self.node.is_running(), self.node.log_text()[-500:])
 

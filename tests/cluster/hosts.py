@@ -208,11 +208,18 @@ class Host(Namespace, Member):
             if link["ifname"].endswith(f".{self.number}"):
                 run("ip", "link", "delete", link["ifname"])
         os.kill(self.init, signal.SIGKILL)
-        self.power.communicate(timeout=60)
+        groups = "muster/" + self.dir.replace("/", "-")
+
+        def has_ended():
+            for state in glob.glob(f"/sys/fs/cgroup/freezer/{groups}/*/container/freezer.state"):  # under cgroup v1, frozen processes ignore SIGKILL
+                with contextlib.suppress(OSError), open(state, "w", encoding="ascii") as file:
+                    file.write("THAWED")
+            return self.power.poll() is not None
+        wait_for(has_ended, 60)
+        self.power.communicate()
         if self.process:
             self.process.wait(20)
         self.power = None
-        groups = "muster/" + self.dir.replace("/", "-")
         for tree in glob.glob(f"/sys/fs/cgroup/{groups}") + glob.glob(f"/sys/fs/cgroup/*/{groups}"):
             for group, _, _ in os.walk(tree, topdown=False):
                 with contextlib.suppress(OSError):  # the kernel may still be releasing the cgroup, and muster can reuse a leftover cgroup

@@ -1,0 +1,1 @@
+"""The randomized test of the whole product. docs/development/trial.md explains how to run and extend it."""

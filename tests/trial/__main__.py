@@ -1,0 +1,161 @@
+"""Runs random operations and faults against real clusters. Exits with 0 only if every check held. Needs root."""
+import argparse
+import concurrent.futures
+import dataclasses
+import itertools
+import json
+import math
+import os
+import pathlib
+import random
+import shlex
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+
+from loopback import BIN, ROOT
+
+from .coverage import Coverage
+from .images import Images
+from .plan import FEATURES, draw_plan, parse, shrink
+
+# Each process and mount of a run ends with the run. tini passes Ctrl-C on to the run, and reaps orphans.
+ISOLATED = ["setpriv", "--pdeathsig=KILL", "unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "tini", "--"]
+DEFAULT_STEPS = 70
+DEADLINE_S = 120  # muster retries a failed start once a minute
+
+
+def program_directory(text):
+    if not all(os.access(os.path.join(text, program), os.X_OK) for program in ("musterd", "muster", "muster-box")):
+        raise argparse.ArgumentTypeError(f"{text} does not contain the programs musterd, muster and muster-box")
+    return os.path.abspath(text)
+
+
+def stored_plan(path):
+    try:
+        return parse(pathlib.Path(path).read_text(encoding="utf-8-sig"))
+    except (OSError, ValueError) as error:
+        raise argparse.ArgumentTypeError(f"cannot read the steps in {path}: {error}") from error
+
+
+def between(lowest, highest):
+    def number(text):
+        if not lowest <= int(text) <= highest:
+            raise argparse.ArgumentTypeError(f"{text} is not between {lowest} and {highest}")
+        return int(text)
+    return number
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(prog="tools/dev trial", description=__doc__)
+    add = parser.add_argument
+    add("--minutes", type=between(1, 100_000), metavar="N", help="run one seed after another for this long (default: one seed per job)")
+    add("--seed", type=between(0, 1 << 62), metavar="S", help="begin with this seed (default: a random seed)")
+    add("--bin", type=program_directory, default=BIN, metavar="DIR", help="test the programs in this directory (default: the release build)")
+    add("--jobs", type=between(1, 32), metavar="N", help="run this many clusters at once (default: 1)")
+    add("--steps", type=between(1, 10_000), metavar="N", help=f"draw this many steps from each seed (default: {DEFAULT_STEPS})")
+    add("--features", nargs="*", choices=FEATURES, metavar="NAME", help=f"enable these features instead of a random subset of: {', '.join(FEATURES)}")
+    add("--upgrade-from", type=program_directory, metavar="DIR", help="start the members with the release in this directory, and upgrade them")
+    add("--replay", type=stored_plan, metavar="FILE", help="run the steps in this file")
+    add("--deadline", type=between(1, 3600), default=DEADLINE_S, metavar="S", help=f"give the cluster this many seconds to settle (default: {DEADLINE_S})")
+    add("--keep-going", action="store_true", help="continue after a failed check")
+    add("--shrink-minutes", type=between(0, 100_000), default=15, metavar="N", help="shrink the steps of the first failure for this long (default: 15)")
+    add("--output", type=pathlib.Path, default=pathlib.Path(ROOT, "build/trial"), metavar="DIR", help="store the logs here (default: build/trial)")
+    options = parser.parse_args()
+    for name in ("minutes", "seed", "jobs", "steps", "features"):
+        if options.replay and getattr(options, name) is not None:
+            parser.error(f"--{name} cannot be combined with --replay")
+    if os.geteuid() != 0:
+        parser.error("the trial creates namespaces and needs root")
+    return options
+
+
+class Campaign:
+    def __init__(self, options):
+        self.options, self.results, self.lock, self.is_interrupted = options, [], threading.Lock(), False
+        self.seeds = itertools.count(random.randrange(1 << 30) if options.seed is None else options.seed)
+        self.end_time = time.time() + 60 * (options.minutes or math.inf)
+        self.upgrade_option = ["--upgrade-from", options.upgrade_from] if options.upgrade_from else []
+        options.output.mkdir(parents=True, exist_ok=True)
+
+    def run(self, plan, name, end_time=math.inf):
+        """Runs a plan in its own process. The plan in the result ends with the last step that was started."""
+        if "vms" in plan.features:
+            with self.lock:
+                Images.vm()  # downloads a kernel, which a run cannot do from its network namespace
+        directory, started = pathlib.Path(tempfile.mkdtemp(prefix=f"{name.replace(' ', '-')}.", dir=self.options.output)), time.monotonic()
+        (directory / "steps.txt").write_text(str(plan))
+        print(f"{name}: {plan.members} members with {' '.join(plan.features) or 'no optional feature'}; see {directory}/log.txt", flush=True)
+        with open(directory / "log.txt", "wb") as log:
+            code = subprocess.call([*ISOLATED, sys.executable, "-m", "trial.single_run", str(directory), f"--end-time={end_time}", *self.upgrade_option,
+                                    f"--deadline={self.options.deadline}", *["--keep-going"] * self.options.keep_going],
+                                   stdin=subprocess.DEVNULL, stdout=log, stderr=log, env={**os.environ, "MUSTER_BIN": self.options.bin})
+        result = json.loads((directory / "result.json").read_text()) if code == 0 else {
+            "failures": [["fixture", (directory / "log.txt").read_text()[-3000:]]], "step_count": len(plan.steps), "steps": []}
+        plan = dataclasses.replace(plan, steps=plan.steps[:result["step_count"]])
+        (directory / "steps.txt").write_text(str(plan))
+        return {**result, "name": name, "plan": plan, "directory": directory, "seconds": time.monotonic() - started}
+
+    def failed(self):
+        return [result for result in self.results if result["failures"]]
+
+    def run_seeds(self):
+        options = self.options
+        while True:
+            seed = next(self.seeds)
+            plan = options.replay or draw_plan(seed, options.steps or DEFAULT_STEPS, options.features, bool(options.upgrade_from))
+            result = self.run(plan, "replay" if options.replay else f"seed {seed}", self.end_time)
+            self.results.append(result)
+            outcome = "".join(f"\n  FAILED {text}" for _, text in result["failures"]) or (
+                f" passed with {result['instances']} instances, {result['records']} records and {result['failovers']} failovers")
+            print(f"{result['name']}: {result['step_count']} steps in {result['seconds']:.0f} s{outcome}", flush=True)
+            if self.is_interrupted or not options.minutes or time.time() > self.end_time or (self.failed() and not options.keep_going):
+                return
+
+    def print_steps(self, title, result):
+        command = ["tools/dev", "trial", "--replay", f"{result['directory']}/steps.txt", *["--bin", self.options.bin] * (self.options.bin != BIN)]
+        print(f"\n{title}:\n{result['plan']}Repeat these steps with: {shlex.join(command + self.upgrade_option)}", flush=True)
+
+    def explain(self, failure):
+        self.print_steps(f"The steps of {failure['name']}", failure)
+        check, end_time, reproductions = failure["failures"][0][0], time.time() + 60 * self.options.shrink_minutes, []
+
+        def still_fails(plan):
+            if time.time() >= end_time:
+                return False
+            result = self.run(plan, f"shrinking to {sum(map(len, plan.steps))} draws", end_time)
+            fails = check in dict(result["failures"])
+            reproductions.extend([result] * fails)
+            return fails
+        if self.options.shrink_minutes and check != "fixture":
+            shrink(failure["plan"], still_fails)
+            if reproductions:
+                self.print_steps(f"The shortest steps found that fail the check of {check}", reproductions[-1])
+            else:
+                print(f"No shorter list of steps failed the check of {check}.")
+
+
+def main():
+    campaign = Campaign(parse_options())
+    jobs = campaign.options.jobs or 1
+    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+        try:
+            for job in [pool.submit(campaign.run_seeds) for _ in range(jobs)]:
+                job.result()
+        except KeyboardInterrupt:
+            campaign.is_interrupted = True
+            return 130
+    coverage, table = Coverage(result["steps"] for result in campaign.results), campaign.options.output / "coverage.csv"
+    coverage.write_table(table)
+    print(f"\n{coverage.summary()}\nEach pair is listed in {table}.")
+    failed = campaign.failed()
+    if failed:
+        campaign.explain(failed[0])
+    print(f"{len(failed)} of {len(campaign.results)} runs failed; {sum(result['seconds'] for result in campaign.results) / 60:.0f} minutes in total")
+    return int(bool(failed))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

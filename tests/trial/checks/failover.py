@@ -1,0 +1,105 @@
+"""Checks that predicted failovers happen, and collects the data losses that muster announces."""
+import contextlib
+import datetime
+import json
+import time
+import typing
+
+from loopback import WebSocket
+
+from ..cluster import HEALING_THRESHOLD_S
+from ..objects import is_replica, key_of
+from ..requests import Unavailable, execute, read
+
+CLOCK_MARGIN_S = 1
+
+
+class Failover(typing.NamedTuple):
+    instance: tuple
+    lost_since: float  # later writes may be missing
+
+
+class Failovers:
+    """Reads the failovers of the current step from the cluster's events."""
+
+    def __init__(self, cluster):
+        self.cluster, self.last_event, self.recent, self.count, self.fault_times = cluster, 1, [], 0, {}
+
+    def step_starts(self):
+        self.recent, self.fault_times = [], {}
+
+    def fault_starts(self, server):
+        self.fault_times[server] = time.time()
+
+    def poll(self):
+        try:
+            events = WebSocket.unix(self.cluster[0].socket, f"/1.0/events?type=lifecycle&all-projects=true&since={self.last_event}")
+        except (OSError, EOFError, AssertionError) as error:
+            raise Unavailable(f"the events cannot be read: {error}") from error
+        with contextlib.closing(events), contextlib.suppress(TimeoutError):
+            events.sock.settimeout(0.1)
+            while True:
+                self.add(json.loads(events.read()[1]))
+
+    def add(self, event):
+        self.last_event, details = event.get("number", self.last_event), event.get("metadata", {})
+        if "lost_seconds" in (details.get("context") or {}):
+            # An overloaded member can lose its lease without an injected fault.
+            lease_start = datetime.datetime.fromisoformat(event["timestamp"]).timestamp() - 2 * HEALING_THRESHOLD_S
+            silent_since = next((at for server, at in self.fault_times.items() if details["context"]["from"] in server.names), lease_start)
+            instance = key_of("instance", event["project"], details["source"].partition("?")[0].rpartition("/")[2])
+            self.recent.append(Failover(instance, silent_since - int(details["context"]["lost_seconds"]) - CLOCK_MARGIN_S))
+            self.count += 1
+
+
+def overview(trial):
+    return read(trial.cluster.api, "/internal/overview")
+
+
+def instance_of(row):
+    return key_of("instance", row["project"], row["name"])
+
+
+def protected_instances(inventory):
+    return {key for key, shown in inventory.of("instance").items() if shown["expanded_config"].get("cluster.healing") and shown["status"] == "Running"}
+
+
+def replicated_instances(trial, server):
+    """Returns the instances of the server for which the status shows a complete replica."""
+    return {instance_of(row) for row in overview(trial)["replicas"] if row["member"] == server.name and row["age_ms"] is not None and not row["why"]}
+
+
+def promised_failovers(trial, server):
+    """Maps the instances that would fail over, according to the status, to the time before which all their writes would survive."""
+    asked, status = time.time(), overview(trial)
+    if "failover" in status:
+        return {instance_of(row): asked - row["loss_seconds"] - CLOCK_MARGIN_S
+                for row in status["failover"] if row["member"] == server.name and row["protected"] and row["possible"]}
+    guarded = {key for key in protected_instances(trial.inventory) if "volatile.healing.guarded" in trial.inventory[key]["config"]}
+    return dict.fromkeys(replicated_instances(trial, server) & guarded, 0)  # releases without verdicts show only the replicas
+
+
+def unreported_risks(trial):
+    """A protected instance can fail over, or muster reports that the instance cannot."""
+    inventory = trial.read_inventory()
+    promised = {key for server in trial.cluster.members for key in promised_failovers(trial, server)}
+    late = {instance_of(row) for row in overview(trial)["replicas"] if row["late"]}
+    for key in protected_instances(inventory) - promised - late:
+        if not any("fail over" in warning["type"] for warning in inventory.warnings_about(key)):
+            yield f"{key} is protected and cannot fail over, but neither the status nor a warning says so"
+
+
+def missing_failovers(trial, lost, promised, accepts_warning):
+    """`accepts_warning` is for verdicts that concurrent operations may have changed."""
+    client = next(server for server in trial.cluster.members if server is not lost).client()
+    warned = {warning["entity_url"].partition("?")[0] for warning in read(client, "/1.0/warnings?recursion=1&all-projects=true")
+              if accepts_warning and warning["status"] != "resolved"}
+    for key in promised:
+        if not is_replica(key) and f"/1.0/{key.path}" not in warned:
+            shown = read(client, key.url())
+            if accepts_warning and "cluster.healing" not in shown["expanded_config"]:
+                continue
+            if f"https://{lost.address}" == read(client, f"/1.0/cluster/members/{shown['location']}")["url"]:
+                yield f"{key} did not fail over, although the status had promised a failover"
+            elif shown["status"] != "Frozen" and not execute(client, key, "true"):
+                yield f"{key} failed over, but does not run"

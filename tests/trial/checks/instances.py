@@ -1,0 +1,68 @@
+"""Checks that instances and applications run as their users asked, and that disks hold their records."""
+import math
+import time
+
+from ..cluster import SERVICE_PORT
+from ..images import CRASHING_VERSION
+from ..model import Records
+from ..objects import is_application, key_of
+from ..requests import execute
+from ..workload import is_accessible, read_records
+
+# These warnings do not explain why an instance is down.
+UNRELATED_WARNINGS = ("went on from a replica", "cannot fail over", "restarted by a move", "hold", "emulat")
+
+
+def is_explained(inventory, key):
+    return any(not any(words in warning["type"] for words in UNRELATED_WARNINGS) for warning in inventory.warnings_about(key))
+
+
+def power_states(trial, keys):
+    """`keys` selects the instances in which a command must succeed if they are shown as running."""
+    inventory, evacuated = trial.inventory, {server.name for server in trial.evacuated}
+    for key, shown in inventory.of("instance").items():
+        if key not in trial.state:
+            continue
+        expected = trial.state[key].power
+        is_down = shown["status"] in ("Stopped", "Error")
+        if shown["status"] not in expected and not (is_down and (is_explained(inventory, key) or shown["location"] in evacuated)):
+            yield f"{key} is {shown['status']} on {shown['location']} instead of {' or '.join(sorted(expected))}, and no warning says why"
+        elif shown["status"] == "Running" and key in keys and not (result := execute(trial.cluster.api, key, "true")):
+            yield f"{key} is shown as running, but a command in the instance {result}"
+
+
+def records(trial, keys):
+    for key in keys & trial.inventory.keys() & trial.state.keys():
+        if is_accessible(key, trial.inventory[key]):
+            found, expected = read_records(trial.cluster.api, key, trial.inventory[key]), trial.state[key].records
+            if problem := expected.allowing(trial.workload.unanswered).problem(found):
+                yield f"{key} {problem}"
+            else:
+                stored = {number: min(expected.required.get(number, math.inf), time.time()) for number in found - trial.workload.unanswered}
+                trial.state.change(key, records=Records(stored, frozenset(found)))
+
+
+def applications(trial):
+    inventory = trial.inventory
+    for key, profile in inventory.of("profile").items():
+        if not is_application(profile):
+            continue
+        replicas, wanted, version = inventory.replicas_of(key), int(profile["config"]["application.replicas"]), profile["config"]["environment.VERSION"]
+        probe = f'[ "$VERSION" = {version} ] && [ "$(nc 127.0.0.1 {SERVICE_PORT} </dev/null)" = "$(hostname)" ]'
+        serving = [replica for replica, shown in replicas.items() if shown["status"] == "Running" and execute(trial.cluster.api, replica, probe)]
+        if len(serving) == len(replicas) == wanted:
+            continue
+        reasons = [warning["last_message"] for subject in (key, *replicas) for warning in inventory.warnings_about(subject)]
+        if not wanted or not reasons or not (has_obstacle(trial, key, profile) or version == CRASHING_VERSION):
+            yield f"{key} has {len(replicas)} replicas, of which {len(serving)} serve version {version}, instead of {wanted}; warnings: {sorted(set(reasons))}"
+
+
+def has_obstacle(trial, key, profile):
+    """Returns whether users may have made the application impossible to run. A warning is acceptable only then."""
+    inventory, image = trial.inventory, profile["config"]["application.image"]
+    project = inventory[key_of("project", "", key.project)]["config"]
+    proxies = [shown for shown in inventory.values() if "proxy" in (shown.get("devices") or {})]
+    has_image = any(key_of(kind, key.project, image) in inventory for kind in ("alias", "image"))
+    is_whole = all(member["status"] == "Online" for member in inventory.of("member").values())
+    return (trial.has_had_faults or not has_image or not is_whole or "data" in profile["devices"] or ("proxy" in profile["devices"] and len(proxies) > 1)
+            or bool(project.keys() & {"limits.instances", "restricted.cluster.groups"}))

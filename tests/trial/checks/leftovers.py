@@ -1,0 +1,62 @@
+"""Lists what muster has put on a server, from the kernel's view."""
+import contextlib
+import glob
+import os
+import pathlib
+import re
+
+from ..cluster import PUBLIC_LINK, PUBLIC_LINK_6
+
+# The member's own state, and the files that the manual says are kept for a time.
+KEPT_FILES = re.compile(r"(raft|state|vault-cache|(.*/)?trash)(/|$)")
+PERMANENT_FILES = {"file begun/old-ones-are-noted", "file guestapi/sock", "file made/pool-4", "file storage-pools/default/.muster-pool"}
+LISTINGS = {
+    "interface": "ip -br link | cut -d' ' -f1 | cut -d@ -f1",
+    "address": "ip -o addr show scope global | awk '{ print $2, $4 }'",
+    "route": "ip -4 route show table all; ip -6 route show table all | grep -Ev 'fe80::|^anycast|^multicast'",
+    "routing rule": "ip rule; ip -6 rule",
+    # The empty table "incus" may stay, because Incus uses the same table if it runs on the server.
+    "firewall rule": "nft list ruleset | grep -Ev '^(table inet incus .|.)$'",
+    "mount": "cut -d' ' -f2 /proc/self/mounts"}
+
+
+def files(server):
+    """An unpacked image stays for as long as a deleted instance in the trash needs the image."""
+    in_trash = b"".join(path.read_bytes() for path in pathlib.Path(server.dir).glob("trash/*/record"))
+    for directory, subdirectories, names in os.walk(server.dir):
+        relative = os.path.relpath(directory, server.dir)
+        if KEPT_FILES.match(relative):
+            subdirectories.clear()
+        elif re.fullmatch(r"i\d+.*|[0-9a-f-]{32,}.*", name := os.path.basename(directory)):
+            subdirectories.clear()
+            yield from [] if "/images/" in relative and name.encode() in in_trash else [relative]
+        elif relative != ".":
+            yield from (f"{relative}/{name}" for name in names)
+
+
+def footprint(server):
+    found = {f"{kind} {line.strip()}" for kind, script in LISTINGS.items() for line in server.run("sh", "-c", script, check=False).splitlines()}
+    found |= {f"process {line}" for line in server.command_lines("") if not re.match(r"\S*(musterd|muster-box (container-guard|waits))", line)}
+    found |= {f"file {path}" for path in files(server)}
+    found |= {f"cgroup {path}" for root in ("", "/*") for path in glob.glob(f"/sys/fs/cgroup{root}/muster/{server.dir.replace('/', '-')}/*/")}
+    for path in glob.glob("/sys/block/loop*/loop/backing_file"):
+        with contextlib.suppress(OSError), open(path, encoding="utf-8") as backing_file:  # another run has released its device
+            found |= {f"loop device of {name}" for name in backing_file.read().splitlines() if name.startswith(f"{server.dir}/")}
+    return found
+
+
+def shared_addresses(server):
+    own = (server.public_address, f"{PUBLIC_LINK_6}{server.number}")
+    return [f"the removed member {server.name} keeps the address {address}" for address in server.addresses()
+            if address.startswith((PUBLIC_LINK, PUBLIC_LINK_6)) and address not in own]
+
+
+def leftovers(trial):
+    for server in trial.cluster.members:
+        now = footprint(server)
+        yield from (f"{server.name} keeps the {item}" for item in sorted(now - server.empty_footprint - PERMANENT_FILES)
+                    if not (item.startswith("mount ") and f"{server.dir}/" not in item))
+        yield from (f"{server.name} has lost its {item}" for item in server.empty_footprint - now if item.startswith(("route ", "address ")))
+    inventory = trial.read_inventory()
+    yield from (f"the warning \"{warning['type']}: {warning['last_message']}\" remains" for warning in inventory.warnings)
+    yield from (f"{key} remains {member['status']}" for key, member in inventory.of("member").items() if member["status"] != "Online")

@@ -1,0 +1,98 @@
+"""Tests the parts of the trial that need no cluster, above all that the model rejects wrong results."""
+import unittest
+
+from trial import coverage, model, plan
+from trial.checks.reachability import Endpoint, may_connect
+from trial.objects import key_of
+from trial.user import OPERATIONS
+
+WEB, SHOP = key_of("instance", "default", "web"), key_of("instance", "default", "shop")
+EDIT, RENAME = [model.updates(WEB, {"description": "new"})], [model.renames(WEB, SHOP)]
+
+
+def initial_state(in_flight=frozenset()):
+    return model.State({WEB: model.Entry({"description": "old"}, records=model.Records({1: 10, 2: 20}, frozenset({1, 2, 3})))}, in_flight)
+
+
+def accepts(observed, certain=(), uncertain=()):
+    definitions = {key: {"description": description} for key, description in observed.items()}
+    return any(not model.differences(state, definitions) for state in model.possible_states(initial_state(), list(certain), list(uncertain)))
+
+
+class Effects(unittest.TestCase):
+    def test_a_successful_operation_must_have_its_effect(self):
+        self.assertEqual([accepts({WEB: text}, [EDIT]) for text in ("old", "new")], [False, True])
+
+    def test_without_a_successful_operation_nothing_may_change(self):
+        self.assertEqual(list(map(accepts, ({WEB: "old"}, {WEB: "new"}, {}, {WEB: "old", SHOP: "old"}))), [True, False, False, False])
+
+    def test_a_rename_with_an_unknown_outcome_leaves_exactly_one_name(self):
+        results = ({WEB: "old"}, {SHOP: "old"}, {}, {WEB: "old", SHOP: "old"})
+        self.assertEqual([accepts(observed, uncertain=[RENAME]) for observed in results], [True, True, False, False])
+
+    def test_a_concurrent_rename_must_not_lose_an_edit(self):
+        self.assertEqual([accepts({SHOP: text}, [RENAME, EDIT]) for text in ("old", "new")], [False, True])
+
+
+class Records(unittest.TestCase):
+    def accepted(self, records, *contents):
+        return [not records.problem(found) for found in contents]
+
+    def test_acknowledged_records_are_required_and_foreign_records_are_rejected(self):
+        self.assertEqual(self.accepted(initial_state()[WEB].records, {1, 2}, {1, 2, 3}, {1}, {1, 2, 4}), [True, True, False, False])
+
+    def test_a_failover_excuses_only_the_announced_loss(self):
+        state = initial_state()
+        state.lose_writes(WEB, since=15)
+        self.assertEqual(self.accepted(state[WEB].records, {1}, {2}), [True, False])
+
+    def test_a_copy_may_lack_a_concurrent_write_but_a_moved_instance_may_not(self):
+        copied, moved = (model.possible_states(initial_state({2}), [effects], [])[0] for effects in ([model.creates(SHOP, source=WEB)], RENAME))
+        self.assertEqual(self.accepted(copied[SHOP].records, {1}, set()) + self.accepted(moved[SHOP].records, {1}), [True, False, False])
+
+
+class Reachability(unittest.TestCase):
+    @staticmethod
+    def endpoint(project="default", **config):
+        acl = {"ingress": [{"action": "allow", "destination_port": "80"}], "egress": []}
+        return Endpoint(WEB._replace(project=project), "n1", key_of("network", project, "lan"), False,
+                        {f"security.acls.default.{direction}.action": action for direction, action in config.items()}, [acl], {}, ("10.20.0.2",))
+
+    def test_both_ends_must_allow_a_connection(self):
+        cases = (({}, 80), ({"egress": "allow"}, 22), ({"egress": "reject"}, 80))
+        self.assertEqual([may_connect(self.endpoint(**config), self.endpoint(), port) for config, port in cases], [True, False, False])
+
+    def test_tenants_must_not_reach_each_other(self):
+        self.assertIs(may_connect(self.endpoint("amber"), self.endpoint("blue"), 80), False)
+
+
+class Plans(unittest.TestCase):
+    def test_a_seed_determines_the_plan_and_the_printed_plan_can_be_read_back(self):
+        for seed in range(20):
+            self.assertEqual(plan.parse(str(plan.draw_plan(seed, 50)).replace("\n", "\r\n")), plan.draw_plan(seed, 50))
+            self.assertNotEqual(plan.draw_plan(seed, 50), plan.draw_plan(seed + 1, 50))
+
+    def test_an_unknown_operation_is_named_in_the_error(self):
+        with self.assertRaisesRegex(ValueError, "instance-fly:1:2"):
+            plan.parse("members 3\nfeatures\ninstance-fly:1:2\n")
+
+    def test_shrinking_keeps_exactly_the_draws_that_cause_the_failure(self):
+        drawn = plan.draw_plan(7, 60)
+        causes = [drawn.steps[11][0], drawn.steps[59][0]]
+        shrunk = plan.shrink(drawn, lambda candidate: set(causes) <= {draw for step in candidate.steps for draw in step})
+        self.assertEqual(shrunk.steps, [[cause] for cause in causes])
+
+
+class Coverage(unittest.TestCase):
+    def test_each_mutating_endpoint_has_an_operation_or_a_stated_reason(self):
+        self.assertEqual(coverage.unaccounted(coverage.mutating_endpoints()), [], "add an operation, or a reason to ENDPOINTS_WITHOUT_OPERATION")
+
+    def test_a_new_endpoint_is_reported(self):
+        self.assertEqual(coverage.unaccounted({"POST /1.0/networks/*/uplinks", "POST /1.0/networks"}), ["POST /1.0/networks/*/uplinks"])
+
+    def test_operations_declare_only_existing_endpoints(self):
+        self.assertEqual({endpoint for operation in OPERATIONS.values() for endpoint in operation.endpoints} - coverage.mutating_endpoints(), set())
+
+    def test_a_pair_in_one_run_needs_two_successes(self):
+        counted = coverage.Coverage([[(None, [("a", True), ("b", False)]), ("partition", [])], [(None, [("b", True)])]])
+        self.assertEqual((set(counted.same_run), set(counted.same_step)), ({frozenset(("a", "partition"))}, {frozenset("ab")}))

@@ -1,0 +1,238 @@
+"""Operations on containers, virtual machines, their snapshots, backups and replicas, and profiles."""
+from .. import model
+from ..cluster import ROOT_DISK, SERVICE_PORT
+from ..objects import TENANTS, is_application, is_vm
+from ..requests import execute, fetch
+from ..user import Action, operation
+from .images import BINARY, image_source
+from .networks import new_nic
+
+INSTANCE = "/1.0/instances/*"
+VM_CONFIG = {"limits.memory": "192MiB", "security.csm": "true", "security.secureboot": "false", "migration.stateful": "true"}
+
+
+def protection(user):
+    return {"cluster.healing": "replica", "cluster.replicas": user.choose("1", "1", "2"), "cluster.replicas.interval": user.choose("5s", "5s", "10M")}
+
+
+def new_proxy(user, address="0.0.0.0"):
+    return {"type": "proxy", "listen": f"tcp:{address}:{user.choose(8080, 8081)}", "connect": f"tcp:127.0.0.1:{SERVICE_PORT}"}
+
+
+def plain_profile(user):
+    return user.need("profile", lambda key, shown: key.name != "default" and not is_application(shown))
+
+
+@operation("instance-create", "", "POST /1.0/instances", weight=3)
+def launch(user, as_vm=False):
+    source, records = image_source(user, as_vm)
+    key = user.new_key("instance")
+    body = {"name": key.name, "source": source, "start": True, "type": "virtual-machine" if as_vm else "container",
+            "config": {}, "devices": {"root": {**ROOT_DISK, "pool": user.pool()}}}
+    if as_vm:
+        body["config"].update(VM_CONFIG)
+        body["devices"]["root"]["size"] = "160MiB"
+    if user.has("networks") and user.chance(0.85):
+        body["devices"]["eth0"] = new_nic(user)
+    if user.has("replicas") and user.chance(0.6):
+        body["config"].update(protection(user))
+    target = user.server().name if user.chance(0.6) else ""
+    return user.request("POST", key.collection_url(target=target), body, model.creates(key, {**body, "location": target}, records),
+                        model.powers(key, "Running"), may_stop_halfway=True)
+
+
+@operation("vm-create", "vms", "POST /1.0/instances")
+def launch_vm(user):
+    return launch(user, as_vm=True)
+
+
+def register_power_change(action, status, weight):
+    operation(f"instance-{action}", "", f"PUT {INSTANCE}/state", weight=weight)(
+        lambda user: user.change_power(user.instance(status), action, force=user.chance(0.5)))
+
+
+for power_change in (("start", "Stopped", 2), ("stop", "Running", 1), ("restart", "Running", 2), ("freeze", "Running", 1), ("unfreeze", "Frozen", 1)):
+    register_power_change(*power_change)
+
+
+@operation("instance-start-all", "", "PUT /1.0/instances", weight=2, is_exclusive=True)
+def start_all(user):
+    user.instance("Stopped")
+    instances = user.existing("instance")
+    action = user.request("PUT", f"/1.0/instances?project={user.project}", {"state": {"action": "start"}}, may_stop_halfway=True)
+    action.effects = [model.powers(key, "Running", only_from={"Stopped"}) for key in instances]
+    action.effects += [model.powers(key, "Running", "Frozen", only_from={"Frozen"}) for key in instances]
+    return action
+
+
+@operation("instance-configure", "", f"PUT {INSTANCE}")
+def configure(user):
+    name, values = user.choose(("limits.memory", ("64MiB", "128MiB")), ("limits.processes", ("200",)), ("environment.NOTE", ("a b",)),
+                               ("cluster.evacuate", ("migrate", "stop")), ("boot.stop.priority", ("1", "5")))
+    return user.update(user.container(), {"config": {name: user.choose(None, *values)}})
+
+
+@operation("instance-add-files", "", f"POST {INSTANCE}/exec")
+def add_files(user):
+    """Makes copies and moves of the container slow enough to overlap with other operations."""
+    key = user.container("Running")
+    client, script = user.client(key.url()), "mkdir -p /files && cd /files && seq 1500 | xargs touch && head -c 2000000 /dev/urandom >noise"
+    return Action(f"POST {key.url('/exec')} {script}", lambda: execute(client, key, script), [model.updates(key, {})])
+
+
+@operation("instance-replace-file", "", f"POST {INSTANCE}/files", f"DELETE {INSTANCE}/files")
+def replace_file(user, key=None):
+    key = key or user.container()
+    url, content = key.url("/files", path="/pushed"), user.random.randbytes(50_000)
+
+    def stored():
+        return fetch(user.trial.cluster.api, url, (200, 404))
+    push = user.request("POST", url, content, model.updates(key, {}), headers={"X-Incus-type": "file"},
+                        verify=lambda: [] if stored().body == content else [f"{url} differs from the pushed file"])
+    if user.chance(0.5):
+        return push
+    user.do(push)
+    return user.request("DELETE", url, None, model.updates(key, {}), verify=lambda: [] if stored().status == 404 else [f"{url} was not deleted"])
+
+
+@operation("instance-proxy", "proxies", f"PUT {INSTANCE}", weight=3)
+def set_proxy(user):
+    key = user.container()
+    address = user.choose("0.0.0.0", user.trial.cluster.named(user.inventory[key]["location"]).host_address)
+    return user.update(key, {"devices": {"proxy": None if "proxy" in user.inventory[key]["devices"] else new_proxy(user, address)}})
+
+
+@operation("instance-copy", "", "POST /1.0/instances")
+def copy(user, source=None):
+    source, key, with_snapshots = source or user.instance(), user.new_key("instance"), user.chance(0.6)
+    name = f"{source.parent.name}/{source.name}" if source.parent else source.name
+    target = user.choose("", user.server().name)
+    body = {"name": key.name, "type": user.inventory[source.parent or source]["type"],
+            "source": {"type": "copy", "source": name, "instance_only": not with_snapshots}}
+    return user.request("POST", key.collection_url(target=target), body, model.creates(key, {"location": target}, source, with_snapshots=with_snapshots))
+
+
+@operation("instance-refresh", "", "POST /1.0/instances")
+def refresh(user):
+    source = user.container()
+    key = user.in_state(user.need("instance", lambda other, shown: other != source and not is_vm(shown)), "Stopped")
+    body = {"name": key.name, "source": {"type": "copy", "source": source.name, "refresh": True, "instance_only": True}}
+    return user.request("POST", key.collection_url(), body, model.redefines(key), model.restores(key, source))
+
+
+@operation("instance-move", "", f"POST {INSTANCE}", weight=3)
+def move(user, key=None):
+    key = key or user.instance(user.choose("", "", "", "Running", "Frozen"))
+    target = user.server(other_than=user.inventory[key]["location"]).name
+    return user.request("POST", key.url(target=target), {"migration": True, "live": user.inventory[key]["status"] != "Stopped"},
+                        model.updates(key, {"location": target}), side_effects=("volume location",), may_stop_halfway=True)
+
+
+@operation("vm-move", "vms", f"POST {INSTANCE}")
+def move_vm(user):
+    return move(user, user.in_state(user.need("instance", lambda key, shown: is_vm(shown), "vm-create"), "Running"))
+
+
+@operation("instance-move-to-pool", "pools", f"POST {INSTANCE}", weight=2)
+def move_to_pool(user):
+    key = user.instance("Stopped")
+    root = user.inventory[key]["expanded_devices"]["root"]
+    pool = user.need("pool", lambda other, shown: other.name != root["pool"]).name
+    return user.request("POST", key.url(), {"migration": True, "pool": pool}, model.updates(key, {"devices": {"root": {**root, "pool": pool}}}))
+
+
+@operation("instance-move-to-project", "tenants", f"POST {INSTANCE}")
+def move_to_project(user):
+    user.project, user.is_tenant = "default", False
+    key = user.instance("Stopped")
+    if user.chance(0.7):
+        user.do(user.update(key, {"profiles": ["default"], "devices": dict.fromkeys(user.inventory[key]["devices"].keys() - {"root"})}))
+    user.project = user.choose(*TENANTS)
+    new = user.new_key("instance")
+    return user.request("POST", key.url(), {"migration": True, "name": new.name, "project": new.project}, model.renames(key, new))
+
+
+@operation("instance-rebuild", "images", f"POST {INSTANCE}/rebuild")
+def rebuild(user):
+    key = user.container("Stopped")
+    source, records = image_source(user)
+    return user.request("POST", key.url("/rebuild"), {"source": source}, model.restores(key, records))
+
+
+@operation("instance-undelete", "")
+def undelete(user, key=None):
+    key = key or user.instance("Stopped")
+    records, children = user.trial.state[key].records, {child: user.trial.state[child].records for child in user.trial.state.children(key)}
+    user.do(user.delete(key))
+    return user.command(["undelete", key.name, "--project", key.project], model.creates(key, source=records),
+                        *(model.creates(child, source=saved) for child, saved in children.items()))
+
+
+@operation("snapshot-create", "snapshots", f"POST {INSTANCE}/snapshots", weight=2)
+def create_snapshot(user):
+    key = user.instance()
+    return user.create(key.child("snapshot", user.new_name("snapshot")), source=key)
+
+
+@operation("snapshot-restore", "snapshots", f"PUT {INSTANCE}", weight=2)
+def restore_snapshot(user):
+    snapshot = user.need("snapshot")
+    key = snapshot.parent
+    return user.request("PUT", key.url(), {"restore": snapshot.name}, model.powers(key, "Running", "Frozen", only_from={"Frozen"}),
+                        model.redefines(key), model.restores(key, snapshot), may_stop_halfway=user.inventory[key]["status"] != "Stopped")
+
+
+@operation("snapshot-copy", "snapshots", "POST /1.0/instances")
+def copy_snapshot(user):
+    return copy(user, user.need("snapshot"))
+
+
+@operation("backup-create", "backups", f"POST {INSTANCE}/backups")
+def create_backup(user):
+    key = user.instance()
+    return user.create(key.child("backup", user.new_name("backup")), {"instance_only": True, "compression_algorithm": "zstd"}, source=key)
+
+
+@operation("backup-import", "backups", "POST /1.0/instances")
+def import_backup(user):
+    backup, key = user.need("backup"), user.new_key("instance")
+    return user.request("POST", key.collection_url(), fetch(user.trial.cluster.api, backup.url("/export")).body,
+                        model.creates(key, source=user.trial.state[backup].records), headers={**BINARY, "X-Incus-name": key.name})
+
+
+@operation("replica-enable", "replicas", f"PUT {INSTANCE}", weight=2)
+def enable_replicas(user):
+    return user.update(user.instance("Running"), {"config": protection(user)})
+
+
+def protected_instance(user):
+    return user.need("instance", lambda key, shown: "cluster.replicas" in shown["config"], "replica-enable")
+
+
+@operation("replica-disable", "replicas", f"PUT {INSTANCE}")
+def disable_replicas(user):
+    return user.update(protected_instance(user), {"config": dict.fromkeys(protection(user))})
+
+
+@operation("replica-sync", "replicas")
+def sync_replicas(user):
+    key = protected_instance(user)
+    return user.command(["replica", "sync", key.name, "--project", key.project], model.updates(key, {}))
+
+
+@operation("profile-create", "profiles", "POST /1.0/profiles")
+def create_profile(user):
+    devices = {"eth0": new_nic(user)} if user.has("networks") and user.chance(0.5) else {}
+    return user.create(user.new_key("profile"), {"config": {"limits.processes": "300"}, "devices": devices})
+
+
+@operation("profile-configure", "profiles", "PUT /1.0/profiles/*")
+def configure_profile(user):
+    config = protection(user) if user.has("replicas") and user.chance(0.5) else {"limits.processes": user.choose("250", None)}
+    return user.update(plain_profile(user), {"config": config, "devices": {"eth0": new_nic(user) if user.has("networks") and user.chance(0.5) else None}})
+
+
+@operation("profile-assign", "profiles", f"PUT {INSTANCE}", weight=2)
+def assign_profile(user):
+    key, profile = user.container(), plain_profile(user)
+    return user.update(key, {"profiles": ["default"] if profile.name in user.inventory[key]["profiles"] else ["default", profile.name]})

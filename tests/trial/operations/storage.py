@@ -1,0 +1,120 @@
+"""Operations on storage pools and custom volumes."""
+from .. import model
+from ..objects import is_vm, route_of, volumes_of
+from ..requests import fetch, send
+from ..user import Action, operation
+from .images import BINARY
+from .instances import replace_file, undelete
+
+VOLUMES = route_of("volume")
+
+
+@operation("pool-create", "pools", "POST /1.0/storage-pools", weight=2)
+def create_pool(user):
+    key, names = user.new_key("pool"), [server.name for server in user.trial.cluster.members]
+    client, body = user.client(key.url()), {"name": key.name, "driver": user.choose("dir", "btrfs", "btrfs")}
+
+    def perform():
+        for name in names:
+            result = send(client, "POST", key.collection_url(target=name), {**body, "config": {"size": "2GiB"} if body["driver"] == "btrfs" else {}})
+            if not result:
+                return result
+        return send(client, "POST", key.collection_url(), body)
+    return Action(f"POST {key.collection_url()} {body}", perform, [model.creates(key)], may_stop_halfway=True)
+
+
+@operation("volume-create", "volumes", f"POST {VOLUMES}", "POST /1.0/storage-pools/*/volumes")
+def create_volume(user, pool="", target="", content_type="filesystem"):
+    key, target = user.new_key("volume", pool or user.pool()), target or user.server().name
+    body = {"name": key.name, "type": "custom", "content_type": content_type, "config": {"size": "8MiB"} if content_type == "block" else {}}
+    url = key.collection_url(target=target)
+    return user.request("POST", user.choose(url, url.replace("/custom", "")), body, model.creates(key, {"location": target}))
+
+
+def unused_volume(user):
+    return user.need("volume", lambda key, shown: not shown["used_by"] and shown["content_type"] == "filesystem")
+
+
+@operation("volume-attach", "volumes", "PUT /1.0/instances/*", weight=3)
+def attach(user):
+    instance = user.instance()
+    shown = user.inventory[instance]
+    pool = shown["expanded_devices"]["root"]["pool"] if user.chance(0.8) else user.pool()
+    wanted = (pool, shown["location"], "block" if is_vm(shown) else "filesystem")
+    volume = user.need("volume", lambda key, found: not found["used_by"] and (key.pool, found["location"], found["content_type"]) == wanted,
+                       pool=pool, target=wanted[1], content_type=wanted[2])
+    name = user.choose("data1", "data2")
+    return user.update(instance, {"devices": {name: {"type": "disk", "pool": pool, "source": volume.name, **({} if is_vm(shown) else {"path": f"/{name}"})}}},
+                       model.updates(volume, {}))
+
+
+@operation("volume-detach", "volumes", "PUT /1.0/instances/*")
+def detach(user):
+    instance = user.need("instance", lambda key, shown: volumes_of(key.project, shown["devices"]), "volume-attach")
+    return user.update(instance, {"devices": {"data1": None, "data2": None}})
+
+
+@operation("volume-resize", "volumes", f"PUT {VOLUMES}/*")
+def resize(user):
+    return user.update(user.need("volume"), {"config": {"size": user.choose("32MiB", "64MiB")}})
+
+
+@operation("volume-replace-file", "volumes", f"POST {VOLUMES}/*/files", f"DELETE {VOLUMES}/*/files")
+def replace_volume_file(user):
+    return replace_file(user, user.need("volume", lambda key, shown: shown["content_type"] == "filesystem"))
+
+
+@operation("volume-copy", "volumes", f"POST {VOLUMES}")
+def copy(user):
+    source, target = user.need("volume"), user.server().name
+    key, shown = user.new_key("volume", user.pool()), user.inventory[source]
+    body = {"name": key.name, "content_type": shown["content_type"],
+            "source": {"type": "copy", "name": source.name, "pool": source.pool, "location": shown["location"]}}
+    return user.request("POST", key.collection_url(target=target), body, model.creates(key, {"location": target}, source, with_snapshots=True))
+
+
+@operation("volume-move", "volumes", f"POST {VOLUMES}/*", weight=2)
+def move(user):
+    key = unused_volume(user) if user.chance(0.7) else user.need("volume")
+    location = user.inventory[key]["location"]
+    target = user.server(other_than=location).name
+    return user.request("POST", key.url(target=target), {"name": key.name, "pool": key.pool, "migration": True, "source": {"location": location}},
+                        model.updates(key, {"location": target}))
+
+
+@operation("volume-move-to-pool", "volumes pools", f"POST {VOLUMES}/*")
+def move_to_pool(user):
+    key = unused_volume(user) if user.chance(0.7) else user.need("volume")
+    new = user.new_key("volume", user.need("pool", lambda pool, shown: pool.name != key.pool).name)
+    effect = model.renames(key, new)
+    return user.request("POST", key.url(), {"name": new.name, "pool": new.pool}, effect._replace(renames=(*effect.renames, (key.pool, new.pool))))
+
+
+@operation("volume-undelete", "volumes")
+def undelete_volume(user):
+    return undelete(user, unused_volume(user))
+
+
+@operation("volume-snapshot-create", "volumes snapshots", f"POST {VOLUMES}/*/snapshots", weight=2)
+def create_snapshot(user):
+    key = user.need("volume")
+    return user.create(key.child("volume-snapshot", user.new_name("snapshot")), source=key)
+
+
+@operation("volume-snapshot-restore", "volumes snapshots", f"PUT {VOLUMES}/*")
+def restore_snapshot(user):
+    snapshot = user.need("volume-snapshot")
+    return user.request("PUT", snapshot.parent.url(), {"restore": snapshot.name}, model.restores(snapshot.parent, snapshot))
+
+
+@operation("volume-backup-create", "volumes backups", f"POST {VOLUMES}/*/backups")
+def create_backup(user):
+    key = user.need("volume")
+    return user.create(key.child("volume-backup", user.new_name("backup")), {"volume_only": True}, source=key)
+
+
+@operation("volume-backup-import", "volumes backups", f"POST {VOLUMES}")
+def import_backup(user):
+    backup, key = user.need("volume-backup"), user.new_key("volume", user.pool())
+    return user.request("POST", key.collection_url(), fetch(user.trial.cluster.api, backup.url("/export")).body,
+                        model.creates(key, source=user.trial.state[backup].records), headers={**BINARY, "X-Incus-name": key.name})

@@ -1,0 +1,111 @@
+"""Draws the steps of a run from a seed, stores the steps as text, and shrinks the steps of a failed run."""
+import dataclasses
+import random
+import typing
+
+from . import operations  # noqa: F401
+from .faults import FAULTS
+from .user import OPERATIONS
+
+FEATURES = sorted({feature for operation in OPERATIONS.values() for feature in operation.features} | {"host-names"})
+FEATURE_PROBABILITIES = {"networks": 0.8, "replicas": 0.75, "volumes": 0.75, "vms": 0.25, "vaults": 0.4, "host-names": 0.3}
+FAULT_PROBABILITY = 0.22
+
+
+class Draw(typing.NamedTuple):
+    """An operation or a fault. `seed` decides its arguments and timing, and `focus` decides its objects."""
+    name: str
+    seed: int
+    focus: int
+
+    def __str__(self):
+        return f"{self.name}:{self.seed}:{self.focus}"
+
+
+@dataclasses.dataclass
+class Plan:
+    members: int
+    features: list
+    steps: list  # each step is a list of draws that run concurrently, with at most one fault
+
+    def __str__(self):
+        lines = [f"members {self.members}", " ".join(["features", *self.features]), *(" ".join(map(str, step)) for step in self.steps)]
+        return "\n".join(lines) + "\n"
+
+
+def parse(text):
+    lines = [line.split() for line in text.splitlines() if line.strip()]
+    if [words[0] for words in lines[:2]] != ["members", "features"] or lines[0][1:] not in (["3"], ["4"], ["5"]):
+        raise ValueError('the first lines must be "members N" with N from 3 to 5, and "features NAME ..."')
+    for feature in set(lines[1][1:]) - set(FEATURES):
+        raise ValueError(f'"{feature}" is not a feature')
+    steps = [[parse_draw(word) for word in words] for words in lines[2:]]
+    for step in steps:
+        if sum(draw.name in FAULTS for draw in step) > 1 or (len(step) > 1 and any(map(is_exclusive, step))):
+            raise ValueError(f"{', '.join(draw.name for draw in step)} cannot run in one step")
+    return Plan(int(lines[0][1]), lines[1][1:], steps)
+
+
+def parse_draw(word):
+    name, *numbers = word.split(":")
+    if (name not in OPERATIONS and name not in FAULTS) or len(numbers) != 2 or not all(map(str.isdecimal, numbers)):
+        raise ValueError(f'"{word}" is not NAME:SEED:FOCUS with the name of an operation or fault')
+    return Draw(name, *map(int, numbers))
+
+
+def is_exclusive(draw):
+    return draw.name in OPERATIONS and OPERATIONS[draw.name].is_exclusive
+
+
+def shuffled_forever(rng, names):
+    """Yields every name once before any name repeats, so that even a short run covers most names."""
+    while True:
+        yield from rng.sample(names, len(names))
+
+
+def draw_plan(seed, step_count, features=None, upgrades=False):
+    rng = random.Random(seed)
+    drawn = [feature for feature in FEATURES if rng.random() < FEATURE_PROBABILITIES.get(feature, 0.6)]
+    plan = Plan(rng.choice((3, 3, 4, 5)), drawn if features is None else features, [])
+    names = shuffled_forever(rng, [name for name, operation in sorted(OPERATIONS.items())
+                                   if operation.features <= set(plan.features) for _ in range(operation.weight)])
+    faults = shuffled_forever(rng, sorted(FAULTS))
+    while len(plan.steps) < step_count:
+        focus = rng.randrange(1000)
+        if len(plan.steps) < 2:
+            chosen = ["instance-create"] * 2
+        elif upgrades and len(plan.steps) >= 4 and sum(draw.name == "upgrade" for step in plan.steps for draw in step) < plan.members:
+            chosen = ["upgrade", "instance-create", rng.choice(("instance-restart", "instance-copy", "instance-edit"))]
+        elif upgrades and len(plan.steps) < 4:  # the earlier release has known faults, so it only creates objects
+            chosen = rng.choices([name for name, operation in sorted(OPERATIONS.items()) if operation.features <= set(plan.features)
+                                  and name.removesuffix("-create") in ("instance", "snapshot", "volume", "pool", "acl", "record", "backup", "vault")], k=4)
+        elif rng.random() < FAULT_PROBABILITY:
+            chosen = [next(faults), *(next(names) for _ in range(rng.choice((0, 3, 6, 9))))]
+        else:
+            chosen = [next(names) for _ in range(rng.choice((1, 1, 2, 2, 3)))]
+        draws = [Draw(name, rng.randrange(100_000), focus if rng.random() < 0.6 else rng.randrange(1000)) for name in chosen]
+        plan.steps += filter(None, [[draw for draw in draws if not is_exclusive(draw)], *([draw] for draw in draws if is_exclusive(draw))])
+    del plan.steps[step_count:]
+    return plan
+
+
+def shrink(plan, still_fails):
+    """Removes draws for as long as `still_fails(plan)` holds. Each operation creates the objects that it needs, so every subset can run."""
+    def reduced(kept):
+        steps = [[draw for position, draw in enumerate(step) if (number, position) in kept] for number, step in enumerate(plan.steps)]
+        return dataclasses.replace(plan, steps=list(filter(None, steps)))
+    kept = [(number, position) for number, step in enumerate(plan.steps) for position in range(len(step))]
+    last_step = [place for place in kept if place[0] == len(plan.steps) - 1]
+    if last_step != kept and still_fails(reduced(last_step)):
+        kept = last_step
+    size = len(kept) // 2
+    while size:
+        start = 0
+        while start < len(kept):
+            candidate = kept[:start] + kept[start + size:]
+            if candidate and still_fails(reduced(candidate)):
+                kept = candidate
+            else:
+                start += size
+        size //= 2
+    return reduced(kept)

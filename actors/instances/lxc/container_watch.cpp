@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <fstream>
 #include <poll.h>
+#include <sstream>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -17,15 +18,31 @@ namespace muster::instances {
 
 namespace {
 
+/// Returns whether the process has called execve since it was forked.
+bool has_called_exec(pid_t pid) {
+  constexpr unsigned forked_without_exec = 0x40;  // the kernel's PF_FORKNOEXEC
+  constexpr int fields_before_flags = 6;          // counted from the end of the process name
+  std::ifstream file("/proc/" + std::to_string(pid) + "/stat");
+  std::string text;
+  std::getline(file, text, '\0');
+  std::istringstream fields(text.substr(text.rfind(')') + 1));
+  for (int n = 0; n < fields_before_flags; ++n) fields >> text;
+  unsigned flags = 0;
+  return fields >> flags && (flags & forked_without_exec) == 0;
+}
+
 /// Returns the monitor's child that is the first process of a PID namespace. Hooks are children of
-/// the monitor too, and run in the host's namespaces.
+/// the monitor too, and run in the host's namespaces. The child counts only after it has executed
+/// the container's init: until then, it may still have the host's network namespace and root
+/// directory.
 std::optional<process_mark> container_init_of(pid_t monitor) {
   const auto id = std::to_string(monitor);
   std::ifstream children("/proc/" + id + "/task/" + id + "/children");
   for (pid_t child = 0; children >> child;) {
     std::ifstream status("/proc/" + std::to_string(child) + "/status");
     for (std::string line; std::getline(status, line);)
-      if (line.starts_with("NSpid:") && line.ends_with("\t1")) return mark_of(child);
+      if (line.starts_with("NSpid:") && line.ends_with("\t1") && has_called_exec(child))
+        return mark_of(child);
   }
   return std::nullopt;
 }

@@ -263,6 +263,25 @@ class Lan(unittest.TestCase):
         self.unix.done("PUT", "/1.0/instances/led/state", {"action": "stop", "force": True})
         wait_for(lambda: "10.77.0.50" not in known(), 5)
 
+    def test_patch_keeps_omitted_fields_and_put_resets_them(self) -> None:
+        self.unix.done("POST", "/1.0/network-zones", {"name": "patch.test"})
+        self.addCleanup(self.unix.done, "DELETE", "/1.0/network-zones/patch.test")
+        port, target = {"protocol": "tcp", "listen_port": "8099"}, {"target_address": "10.7.0.99"}
+        for collection, key, name, lists in (
+                ("networks/lan/forwards", "listen_address", "10.77.0.1", {"ports": [{**port, **target}]}),
+                ("networks/lan/load-balancers", "listen_address", "10.77.0.2", {
+                    "backends": [{"name": "web", **target}], "ports": [{**port, "target_backend": ["web"]}]}),
+                ("network-address-sets", "name", "patched", {"addresses": ["10.7.0.99"]}),
+                ("network-zones/patch.test/records", "name", "web", {"entries": [{"type": "A", "value": "10.7.0.99"}]})):
+            path = f"/1.0/{collection}/{name}"
+            self.unix.done("POST", f"/1.0/{collection}", {key: name, **lists})
+            self.addCleanup(self.unix.done, "DELETE", path)
+            for method, body, description, length in (("PATCH", {"description": "new"}, "new", 1), ("PATCH", dict.fromkeys(lists, []), "new", 0),
+                                                      ("PATCH", lists, "new", 1), ("PUT", {}, "", 0)):
+                self.unix.done(method, path, body)
+                shown = self.unix.get(path).metadata
+                self.assertEqual((shown["description"], {len(shown[field]) for field in lists}), (description, {length}), (path, body))
+
     def test_projects_with_identical_networks_are_isolated(self) -> None:
         """Both projects have a network with the same name, subnet and addresses."""
         made = []

@@ -73,7 +73,7 @@ const object_kind<network_acl> acl_kind{
           write_rules(w, "egress", acl.egress);
         },
     .read =
-        [](const json_object& body, network_acl& acl) {
+        [](const json_object& body, network_acl& acl, bool) {
           acl.ingress = read_rules(body, "ingress");
           acl.egress = read_rules(body, "egress");
         },
@@ -87,8 +87,9 @@ const object_kind<address_set> set_kind{
     .scope = scope_of_rules,
     .write = [](json_writer& w, const address_set& set) { w.field("addresses", set.addresses); },
     .read =
-        [](const json_object& body, address_set& set) {
-          set.addresses = body.list("addresses").value_or(std::vector<std::string>{});
+        [](const json_object& body, address_set& set, bool keeps_omitted) {
+          if (!keeps_omitted || body.has("addresses"))
+            set.addresses = body.list("addresses").value_or(std::vector<std::string>{});
         },
     .write_more =
         [](json_writer& w, const state_view& s, const address_set& set, const caller& who) {

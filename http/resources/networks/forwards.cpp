@@ -48,8 +48,8 @@ void write_ports(json_writer& w, const network_forward& f) {
   w.end_array();
 }
 
-void read_ports(const json_object& body, network_forward& f) {
-  f.ports.clear();
+void read_ports(const json_object& body, network_forward& f, bool keeps_omitted) {
+  if (!keeps_omitted || body.has("ports")) f.ports.clear();
   for (const auto& one : body.objects("ports").value_or(std::vector<json_object>{}))
     f.ports.push_back({one.text("protocol"), one.text("listen_port"), one.text("target_address"),
                        one.text("target_port"), one.text("description"), one.flag("snat")});
@@ -97,9 +97,9 @@ void write_balancer(json_writer& w, const load_balancer& b) {
   w.end_array();
 }
 
-void read_balancer(const json_object& body, load_balancer& b) {
-  b.backends.clear();
-  b.ports.clear();
+void read_balancer(const json_object& body, load_balancer& b, bool keeps_omitted) {
+  if (!keeps_omitted || body.has("backends")) b.backends.clear();
+  if (!keeps_omitted || body.has("ports")) b.ports.clear();
   for (const auto& one : body.objects("backends").value_or(std::vector<json_object>{}))
     b.backends.push_back({one.text("name"), one.text("description"), one.text("target_address"),
                           one.text("target_port")});

@@ -22,7 +22,9 @@ struct object_kind {
   result<object_scope> (*scope)(const state_view&, const request&);
   /// `write` serializes and `read` parses the user-writable fields that are specific to this kind.
   void (*write)(json_writer&, const Row&) = [](json_writer&, const Row&) {};
-  void (*read)(const json_object&, Row&) = [](const json_object&, Row&) {};
+  /// If `keeps_omitted` is set, `read` changes only the fields that the body contains.
+  void (*read)(const json_object&, Row&, bool keeps_omitted) = [](const json_object&, Row&, bool) {
+  };
   /// Returns the part of the configuration that the caller may see.
   string_map (*shown_config)(const state_view&, const Row&, const caller&) =
       [](const state_view&, const Row& row, const caller&) { return row.config; };
@@ -136,16 +138,17 @@ response show(api& a, const object_kind<Row>& k, const request& r, const state_v
   return answer;
 }
 
-/// Applies a request body to the record. As in Incus, PATCH merges the configuration and replaces
-/// all other fields, even those that it omits.
+/// Applies a request body to the record. PATCH merges the configuration, and keeps the other fields
+/// that the body omits. As in Incus, a PATCH of an ACL resets the omitted fields instead.
 template <class Row>
 status apply_fields(const object_kind<Row>& k, const json_object& body, Row& row, bool is_patch) {
   auto config = body.map("config").value_or(string_map{});
   if (is_patch) config.merge(string_map(row.config));
   std::erase_if(config, [](const auto& item) { return item.second.empty(); });
   row.config = std::move(config);
-  row.description = body.text("description");
-  k.read(body, row);
+  const bool keeps_omitted = is_patch && Row::where != table::network_acl;
+  if (!keeps_omitted || body.has("description")) row.description = body.text("description");
+  k.read(body, row, keeps_omitted);
   return body.good();
 }
 

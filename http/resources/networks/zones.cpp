@@ -53,8 +53,8 @@ const object_kind<zone_record> record_kind{
           w.end_array();
         },
     .read =
-        [](const json_object& body, zone_record& r) {
-          r.entries.clear();
+        [](const json_object& body, zone_record& r, bool keeps_omitted) {
+          if (!keeps_omitted || body.has("entries")) r.entries.clear();
           for (const auto& one : body.objects("entries").value_or(std::vector<json_object>{}))
             r.entries.push_back(
                 {one.text("type"), one.text("value"),

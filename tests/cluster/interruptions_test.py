@@ -28,6 +28,17 @@ class Interruptions(Holding):
         for shared in ("ns/net", "root"):
             self.assertFalse(os.path.samefile(f"/proc/{pid}/{shared}", f"/proc/self/{shared}"), shared)
 
+    def test_failing_command_never_reports_success_during_a_forced_stop(self):
+        self.launch("c1")
+        client, command = self.client(), {"command": ["false"], "record-output": True}
+        for _ in range(10):
+            stop = client.ask("PUT", "/1.0/instances/c1/state", {"action": "stop", "force": True})
+            for asked in [client.ask("POST", "/1.0/instances/c1/exec", command) for _ in range(6)] + [stop]:
+                if asked.status == 202:
+                    ended = client.get(asked.json["operation"] + "/wait?timeout=50").metadata or {}
+                    self.assertNotEqual((ended.get("metadata") or {}).get("return"), 0)
+            self.assertIsNone(self.change("c1", "start"))
+
 
 if __name__ == "__main__":
     unittest.main()

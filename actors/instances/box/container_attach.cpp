@@ -1,5 +1,6 @@
 #include "actors/instances/box/container_attach.hpp"
 
+#include "actors/instances/box/process.hpp"
 #include "actors/instances/container_files.hpp"
 #include "actors/instances/lxc/lxc_config.hpp"
 #include "actors/instances/lxc/mounts.hpp"
@@ -134,7 +135,8 @@ int run_in_container(helper_wish& w) {
   auto cwd = w.option("cwd", "/");
   how.initial_cwd = cwd.data();
   install_signal_forwarding();
-  if (lxc->attach(lxc.get(), run_command, &line, &how, &attached) != 0)
+  // If the container is stopping, liblxc can return 0 without having created a process.
+  if (lxc->attach(lxc.get(), run_command, &line, &how, &attached) != 0 || attached <= 0)
     return report_not_runnable("the command could not be started in the container");
   if (received_early != 0) ::kill(attached, received_early);
   // Kill a health check's process group before reaping the check, while the group's id cannot be
@@ -146,10 +148,7 @@ int run_in_container(helper_wish& w) {
     }
     ::kill(-attached, SIGKILL);
   }
-  int state = 0;
-  while (::waitpid(attached, &state, 0) < 0 && errno == EINTR) {
-  }
-  return WIFEXITED(state) ? WEXITSTATUS(state) : 128 + WTERMSIG(state);
+  return wait_for_end(attached);
 }
 
 int attach_console(const helper_wish& w) {

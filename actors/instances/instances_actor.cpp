@@ -14,6 +14,7 @@
 #include "actors/instances/trees/shown_names.hpp"
 #include "actors/instances/trees/upkeep.hpp"
 #include "actors/instances/vms/vm_files.hpp"
+#include "actors/instances/vms/vm_warnings.hpp"
 #include "actors/instances/volumes/volume_maintenance.hpp"
 #include "actors/instances/worker.hpp"
 #include "actors/state/restrictions/instance_references.hpp"
@@ -544,6 +545,7 @@ void look(self_pointer self) {
   }
   write_changed_records(state, *me, now.rows);
   resume_interrupted(*state.with, *me, now);
+  vms::resolve_emulation_without_vms(*state.with, *me, now.rows);
   tend(self, *me, now);
   sweep(self);
 }

@@ -1,5 +1,6 @@
 #include "actors/instances/instances_actor.hpp"
 
+#include "actors/state/spreads/warnings.hpp"
 #include "tests/actors/fake_driver.hpp"
 #include "tests/actors/stepped.hpp"
 
@@ -191,6 +192,15 @@ BOOST_AUTO_TEST_CASE(missing_instance_cannot_be_started) {
   const auto how = answer.get();
   BOOST_REQUIRE(!how);
   BOOST_CHECK(how.error().code == errc::not_found);
+}
+
+BOOST_AUTO_TEST_CASE(emulation_warning_is_resolved_on_a_member_without_vms) {
+  constexpr const char* type = "Virtual machines are emulated";
+  instances_fixture k;
+  k.make("container", power::running);
+  BOOST_REQUIRE(k.w.apply(raise_warning{type, {1}, {}, "no KVM", severity::moderate}).done);
+  k.pass(2s);
+  BOOST_TEST(!state::is_raised(k.w.state, type, {1}, {}));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -36,7 +36,14 @@ void report_emulation(const instances_settings& with, const acting_member& me, c
   auto how = has->base.has_kvm ? ok() : check_kvm();
   if (how && !has->base.has_kvm)
     how = fail(errc::refused, "KVM did not work with the processor and firmware of " + c.host_name);
-  note(with, me, "Virtual machines are emulated", {}, how);
+  note(with, me, vms_emulated, {}, how);
+}
+
+void resolve_emulation_without_vms(const instances_settings& with, const acting_member& me,
+                                   const std::map<object_id, instance>& rows) {
+  for (const auto& [id, row] : rows)
+    if (row.owner == me.self && is_machine(row)) return;
+  note(with, me, vms_emulated, {}, ok());
 }
 
 }  // namespace muster::instances::vms

@@ -7,6 +7,7 @@ namespace muster::instances::vms {
 
 constexpr const char* changes_not_applied = "Virtual machine lacks configured changes";
 constexpr const char* copy_not_frozen = "Virtual machine was copied without a freeze";
+constexpr const char* vms_emulated = "Virtual machines are emulated";
 /// Configuration key of a snapshot of a running VM: whether the guest's file systems were frozen.
 constexpr const char* snapshot_frozen_key = "volatile.snapshot.frozen";
 
@@ -14,5 +15,8 @@ constexpr const char* snapshot_frozen_key = "volatile.snapshot.frozen";
 void update_vm_warnings(const instances_settings& with, const instance& row, const container& c);
 /// Raises or resolves the warning about emulation after a start.
 void report_emulation(const instances_settings& with, const acting_member& me, const container& c);
+/// Resolves the warning about emulation if `rows` contains no VM of this member.
+void resolve_emulation_without_vms(const instances_settings& with, const acting_member& me,
+                                   const std::map<object_id, instance>& rows);
 
 }  // namespace muster::instances::vms

@@ -282,6 +282,14 @@ class Lan(unittest.TestCase):
                 shown = self.unix.get(path).metadata
                 self.assertEqual((shown["description"], {len(shown[field]) for field in lists}), (description, {length}), (path, body))
 
+    def test_new_profile_can_use_a_network_of_its_own_project(self) -> None:
+        self.unix.done("POST", "/1.0/projects", {"name": "team", "config": {"features.networks": "true", "features.profiles": "true"}})
+        self.addCleanup(self.unix.done, "DELETE", "/1.0/projects/team")
+        self.unix.done("POST", "/1.0/networks?project=team", {"name": "own", "config": {"ipv4.address": "10.9.0.1/24"}})
+        self.addCleanup(self.unix.done, "DELETE", "/1.0/networks/own?project=team")
+        self.unix.done("POST", "/1.0/profiles?project=team", {"name": "web", "devices": {"eth0": {"type": "nic", "network": "own"}}})
+        self.unix.done("DELETE", "/1.0/profiles/web?project=team")
+
     def test_projects_with_identical_networks_are_isolated(self) -> None:
         """Both projects have a network with the same name, subnet and addresses."""
         made = []

@@ -49,8 +49,9 @@ response create_profile(api& a, const request& r) {
     create_object wanted{p};
     const auto where = api::project_of(s, q, "profiles");
     if (!where) return error(404, "Project not found");
-    if (auto good = check_profile(s, nullptr, p); !good) return error(good.error());
-    std::get<profile>(wanted.value).head.project = where;
+    auto& row = std::get<profile>(wanted.value);
+    row.head.project = where;
+    if (auto good = check_profile(s, nullptr, row); !good) return error(good.error());
     return {std::move(wanted), created("/1.0/profiles/" + percent_encode(p.name))};
   });
 }

@@ -1,8 +1,10 @@
 """Tests what muster reports and repairs when a container's reboot, stop, command or move is interrupted."""
+import contextlib
+import fcntl
 import os
 import unittest
 
-from holding import Holding, state
+from holding import Holding, content, directory_of, state
 from loopback import Cluster, upload_image, wait_for
 
 
@@ -21,6 +23,20 @@ class Interruptions(Holding):
     def wait_for_new_init(self, old):
         return wait_for(lambda: (pid := state(self.client(), "c1")["pid"]) > 0 and pid != old and pid)
 
+    @contextlib.contextmanager
+    def blocked_helper(self, method, path, body):
+        """Sends a request, and blocks its helper process on the lock of c1. Yields the operation and the helper's pid."""
+        with open(os.path.join(directory_of(self.member), "lock")) as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            operation = self.client().ask(method, path, body).json["operation"]
+            inode = f":{os.fstat(lock.fileno()).st_ino} "
+            waiters = wait_for(lambda: [line for line in content("/proc/locks").splitlines() if "->" in line and inode in line])
+            yield operation, int(waiters[0].split()[5])
+
+    def error_of(self, operation):
+        ended = self.client().get(operation + "/wait?timeout=50")
+        return ended.json.get("error") or ended.metadata["err"]
+
     def test_pid_of_a_rebooting_container_is_reported_only_after_its_setup(self):
         old = self.launch("c1", config={"raw.lxc": "lxc.hook.pre-mount = /bin/sh -c '/bin/sleep 0.3'"})
         self.run_in("c1", "reboot", "-f")
@@ -38,6 +54,19 @@ class Interruptions(Holding):
                     ended = client.get(asked.json["operation"] + "/wait?timeout=50").metadata or {}
                     self.assertNotEqual((ended.get("metadata") or {}).get("return"), 0)
             self.assertIsNone(self.change("c1", "start"))
+
+    def test_move_to_a_pool_that_is_deleted_during_the_copy_fails(self):
+        for target in ("?target=n1", "?target=n2", ""):
+            self.client().done("POST", "/1.0/storage-pools" + target, {"name": "other", "driver": "dir"})
+        self.launch("c1")
+        self.write_file("c1")
+        self.stop("c1")
+        with self.blocked_helper("POST", "/1.0/instances/c1", {"migration": True, "name": "c1", "pool": "other"}) as (move, _):
+            self.client().ask("DELETE", "/1.0/storage-pools/other")
+            self.assertEqual(self.client().get("/1.0/storage-pools/other").status, 404)
+        self.assertIn("was deleted during the copy", self.error_of(move))
+        self.assertIsNone(self.change("c1", "start"))
+        self.check_file("c1")
 
 
 if __name__ == "__main__":

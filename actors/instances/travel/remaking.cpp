@@ -84,6 +84,19 @@ void give_up(const subject& of, const remake_request& wish, const container& nex
   (void)of.with.driver->drop(of.box, made).ok();  // else `tend` does, and what was gathered
 }
 
+/// Checks that the pool which had this name in the state `before` still exists. A new pool of the
+/// same name does not contain the copied files.
+status check_same_pool(const instances_settings& with, const state_view& before,
+                       const std::string& pool) {
+  if (auto fresh = with.readable(); !fresh) return fresh;
+  const auto me = with.acting();
+  if (!me) return fail(errc::unavailable, "this server is not currently an active cluster member");
+  const auto id = before.find(table::storage_pool, {}, pool);
+  if (id && me->view->row<storage_pool>({}, *id)) return ok();
+  return fail(errc::conflict, "Cannot move the instance: storage pool \"" + pool +
+                                  "\" was deleted during the copy. Choose another pool");
+}
+
 }  // namespace
 
 status remake(const subject& of, const remake_request& wish) {
@@ -103,7 +116,10 @@ status remake(const subject& of, const remake_request& wish) {
       std::filesystem::exists(
           std::filesystem::symlink_status(container_directory(of.with.data_dir, next.id), none)))
     next.pool = pool_of(of.with.data_dir, next.id);
-  if (auto ready = prepare(of, wish, next, *me->view); !ready) {
+  auto ready = prepare(of, wish, next, *me->view);
+  if (ready && wish.how == files_from::in_another_pool)
+    ready = check_same_pool(of.with, *me->view, next.pool);
+  if (!ready) {
     give_up(of, wish, next);
     return ready;
   }

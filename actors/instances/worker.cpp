@@ -32,7 +32,8 @@ public:
   /// Nobody waits for the creation that follows a failover, so its failure needs a warning.
   status operator()(const orders::create& how) {
     auto made = create(how);
-    if (!made && what_.is_own && row_.wanted != power::stopped) warn_of_failed_start(made.error());
+    if (!made && what_.is_own && intent_of(row_) != power::stopped)
+      warn_of_failed_start(made.error());
     return made;
   }
   status create(const orders::create& how) {
@@ -392,8 +393,11 @@ private:
   /// Nothing is wrong with it any more.
   void settle() {
     const auto me = with_.acting();
-    if (me && state::is_raised(*me->view, start_failed, self_, key_of(row_)))
-      (void)with_.write(settle_warning{start_failed, self_, key_of(row_)}, {}, what_.trace).ok();
+    if (!me) return;
+    // A former owner of the instance may have raised the warning.
+    for (const auto& w : me->view->referring<warning>(by_subject(key_of(row_))))
+      if (w.status != warning_status::resolved && w.type == start_failed)
+        (void)with_.write(settle_warning{w.type, w.location, w.about}, {}, what_.trace).ok();
   }
   /// An ephemeral instance does not outlive its stop.
   status end_ephemeral() {

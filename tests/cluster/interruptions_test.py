@@ -37,6 +37,9 @@ class Interruptions(Holding):
         ended = self.client().get(operation + "/wait?timeout=50")
         return ended.json.get("error") or ended.metadata["err"]
 
+    def open_warnings(self, kind):
+        return [w["entity_url"] for w in self.warnings(kind) if w["status"] != "resolved"]
+
     def test_pid_of_a_rebooting_container_is_reported_only_after_its_setup(self):
         old = self.launch("c1", config={"raw.lxc": "lxc.hook.pre-mount = /bin/sh -c '/bin/sleep 0.3'"})
         self.run_in("c1", "reboot", "-f")
@@ -67,6 +70,19 @@ class Interruptions(Holding):
         self.assertIn("was deleted during the copy", self.error_of(move))
         self.assertIsNone(self.change("c1", "start"))
         self.check_file("c1")
+
+    def test_failed_start_after_an_evacuation_raises_a_warning_until_the_next_start(self):
+        source = os.path.join(self.cluster.folder, "required")
+        os.mkdir(source)
+        self.launch("c1", "n2", config={"cluster.evacuate": "migrate", "boot.host_shutdown_timeout": "1",
+                                        "raw.lxc": f"lxc.hook.pre-start = /bin/sh -c 'test -d {source}'"})
+        os.rmdir(source)
+        self.addCleanup(self.client().done, "POST", "/1.0/cluster/members/n2/state", {"action": "restore", "mode": "skip"})
+        self.assertTrue(self.error_of(self.client().ask("POST", "/1.0/cluster/members/n2/state", {"action": "evacuate"}).json["operation"]))
+        self.assertEqual(self.open_warnings("Failed to autostart instance"), ["/1.0/instances/c1"])
+        os.mkdir(source)
+        self.assertIsNone(self.change("c1", "start"))
+        self.assertEqual(self.open_warnings("Failed to autostart instance"), [])
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 #include "actors/workflows/instances/moves.hpp"
 
+#include "actors/instances/instances_actor.hpp"
 #include "actors/instances/trees/upkeep.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/state/spreads/warnings.hpp"
@@ -89,6 +90,17 @@ instance arriving(const context& ctx, instance i) {
   return i;
 }
 
+/// Raises a warning about an instance that stays stopped although it ran before a move.
+void warn_of_failed_resume(const context& ctx, const instance& i, const failure& why) {
+  const auto text = i.name +
+                    " was stopped for a move or an evacuation, and needs `incus start` because it "
+                    "failed to start again: " +
+                    why.detail;
+  if (!ctx.submit(internal_caller("move"),
+                  raise_warning{instances::start_failed, i.owner, key_of(i), text, severity::low}))
+    ctx.log("warning", text);
+}
+
 }  // namespace
 
 status ensure_running(const context& ctx, const caller& by, const instance& i) {
@@ -100,6 +112,9 @@ status ensure_running(const context& ctx, const caller& by, const instance& i) {
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   const bool is_so = now && now->owner == ctx.server().self() && now->wanted != power::stopped &&
                      ctx.driver().pid_of(i.head.id) != 0;
+  if (!started && now && now->owner == ctx.server().self() && now->wanted == power::stopped &&
+      before.config.contains(was_running_key))
+    warn_of_failed_resume(ctx, *now, started.error());
   if (!is_so) return started;
   return was_paused ? ctx.order(by, key_of(i), instances::orders::freeze{}) : ok();
 }

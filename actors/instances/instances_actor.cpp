@@ -2,6 +2,7 @@
 
 #include "actors/instances/applications/program_exit.hpp"
 #include "actors/instances/boot/boot_intent.hpp"
+#include "actors/instances/boot/exit_causes.hpp"
 #include "actors/instances/limits/disk_size.hpp"
 #include "actors/instances/limits/holding.hpp"
 #include "actors/instances/lost/lost.hpp"
@@ -214,6 +215,8 @@ void abandon(const instances_settings& with, const instance& row) {
 /// It is not wanted any more; an ephemeral one goes, and with its record its files.
 void report_ended(self_pointer self, const instance& row) {
   const auto& with = *self->state.with;
+  if (::access(pending_restart_file(with.data_dir, row.head.id).c_str(), F_OK) == 0)
+    return take_order(self, own_order(orders::start{}, key_of(row)));
   const auto me = with.acting();
   const auto config = me ? expand(*me->view, row).config : string_map{};
   auto& known = self->state.known[row.head.id];

@@ -1,6 +1,7 @@
 #include "actors/instances/worker.hpp"
 
 #include "actors/host/net/netns.hpp"
+#include "actors/instances/boot/exit_causes.hpp"
 #include "actors/instances/devices/reservations.hpp"
 #include "actors/instances/limits/holding.hpp"
 #include "actors/instances/lost/lost.hpp"
@@ -19,6 +20,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
+#include "storage/identity.hpp"
 
 namespace muster::instances {
 
@@ -95,6 +97,7 @@ public:
     if (!is_running)  // it was to be tried again
       return has_files ? report(instance_status::stopped, action) : ok();
     auto stopped = driver().stop(box_, how.force, how.timeout_s);
+    set_restart_pending(is_restart && !stopped);
     if (!stopped) {
       // A move goes on by force, and must still know that the instance was paused.
       (void)want(how.keeps_record && resume == power::frozen ? resume : power::running).ok();
@@ -215,6 +218,14 @@ public:
   }
 
 private:
+  void set_restart_pending(bool is_pending) const {
+    const auto file = pending_restart_file(with_.data_dir, row_.head.id);
+    if (!is_pending)
+      ::unlink(file.c_str());
+    else if (auto written = storage::write_passing_file(file, ""); !written)
+      with_.log("Failed to record the pending restart of " + row_.name + ": " +
+                written.error().detail);
+  }
   /// But for those that somebody has paused. @param still gets those that go on later
   status freeze_all(const std::vector<row_key>& others, std::vector<container>& still) {
     std::vector<instance> all{row_};
@@ -281,6 +292,7 @@ private:
     keep_before_start(*me);
     if (auto has = take_addresses(); !has) return has;
     if (auto ruled = with_.await_nic_rules(row_); !ruled) return ruled;
+    set_restart_pending(false);
     auto started = driver().start(box_);
     if (started && box_.is_machine) vms::report_emulation(with_, *me, box_);
     return started;

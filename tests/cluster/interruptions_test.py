@@ -2,6 +2,7 @@
 import contextlib
 import fcntl
 import os
+import signal
 import unittest
 
 from holding import Holding, content, directory_of, state
@@ -83,6 +84,15 @@ class Interruptions(Holding):
         os.mkdir(source)
         self.assertIsNone(self.change("c1", "start"))
         self.assertEqual(self.open_warnings("Failed to autostart instance"), [])
+
+    def test_restart_that_timed_out_is_completed_when_the_container_exits(self):
+        pid = self.launch("c1", config={"raw.lxc": "lxc.signal.halt = SIGWINCH"})
+        self.assertIn("has not stopped within", self.change("c1", "restart", timeout=1))
+        # Like a reconciliation pass, these operations make the server record that the container is running.
+        self.assertIsNone(self.change("c1", "freeze"))
+        self.assertIsNone(self.change("c1", "unfreeze"))
+        os.kill(pid, signal.SIGKILL)
+        self.wait_for_new_init(pid)
 
 
 if __name__ == "__main__":

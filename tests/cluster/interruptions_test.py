@@ -94,6 +94,12 @@ class Interruptions(Holding):
         os.kill(pid, signal.SIGKILL)
         self.wait_for_new_init(pid)
 
+    def test_stop_is_repeated_after_its_helper_was_killed(self):
+        self.launch("c1", config={"raw.lxc": "lxc.signal.halt = SIGKILL"})
+        with self.blocked_helper("PUT", "/1.0/instances/c1/state", {"action": "stop", "timeout": 30}) as (stop, helper):
+            os.kill(helper, signal.SIGKILL)
+        self.assertEqual((self.error_of(stop), self.status("c1")), ("", "Stopped"))
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -269,9 +269,18 @@ status lxc_driver::stop(const container& c, bool force, int timeout_s) {
   const auto directory = container_directory(data_dir_, c.id);
   if (force && !container_lock::take(directory, container_lock::when_held::refuse))
     kill(c.id);  // who works on it may wait for its end, of an earlier run, too
-  return run("stop", c,
-             {{"force", force ? "true" : "false"}, {"timeout", std::to_string(timeout_s)}},
-             quick_time_max + std::chrono::seconds(force ? 0 : timeout_s));
+  const helper_wish request{
+      c, {{"force", force ? "true" : "false"}, {"timeout", std::to_string(timeout_s)}}, {}, {}};
+  const auto deadline = quick_time_max + std::chrono::seconds(force ? 0 : timeout_s);
+  // A stop is idempotent, so it is repeated if a signal has killed the helper process.
+  constexpr int helpers_max = 3;
+  constexpr int signal_code_base = 128;
+  for (int helpers = 1;; ++helpers) {
+    const auto ended = run_box(arguments_of("stop", c), deadline, encode(request));
+    watch_.forget(c.id);
+    if (!ended) return ended.error();
+    if (ended->code <= signal_code_base || helpers == helpers_max) return outcome_of(*ended);
+  }
 }
 
 status lxc_driver::freeze(const container& c, bool on) {

@@ -283,6 +283,11 @@ BOOST_AUTO_TEST_CASE(instance_starting_on_the_failover_target_reserves_its_port_
 }
 
 BOOST_AUTO_TEST_CASE(failover_by_recreation_chooses_a_member_that_can_start_the_instance) {
+  image base;
+  base.head.project = row.head.project;
+  base.fingerprint = row.image_fingerprint = "base";
+  base.locations = {second_member};
+  put(base, {902});
   row.config = {{"cluster.healing", "recreate"}, {fence::guarded_key, "1"}};
   row.holders.clear();
   known.fleet.set_hosts(scheduler::hosts_of(state, known.online, {}));
@@ -291,6 +296,14 @@ BOOST_AUTO_TEST_CASE(failover_by_recreation_chooses_a_member_that_can_start_the_
   BOOST_CHECK(judged().target == third_member);
   row.image_fingerprint = "deleted";
   BOOST_TEST(judged().reason == "no other online member has its image");
+}
+
+BOOST_AUTO_TEST_CASE(instance_without_a_base_image_is_not_recreated) {
+  row.config = {{"cluster.healing", "recreate"}, {fence::guarded_key, "1"}};
+  row.holders.clear();
+  known.fleet.set_hosts(scheduler::hosts_of(state, known.online, {}));
+  BOOST_TEST(!judged().is_possible());
+  BOOST_TEST(judged().reason.starts_with("it has no base image"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

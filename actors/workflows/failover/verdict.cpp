@@ -173,7 +173,6 @@ void choose_replica(const state_view& s, const instance& i, const outage& assume
 
 bool is_image_available(const state_view& s, const instance& i, const facts& known,
                         const outage& assumed) {
-  if (i.image_fingerprint.empty()) return true;
   const auto file = s.by_name<image>(home_of(s, i.head.project, "images"), i.image_fingerprint);
   return file && std::ranges::any_of(file->locations, [&](member_id on) {
            return on != i.owner && known.online.contains(on) && !assumed.lost.contains(on);
@@ -184,6 +183,10 @@ void choose_recreation(const state_view& s, const instance& i, const facts& know
                        const outage& assumed, verdict& v) {
   if (!fence::wants_healing(s, i)) {
     v.reason = "it has snapshots, which cluster.healing=recreate would lose";
+    return;
+  }
+  if (i.image_fingerprint.empty()) {
+    v.reason = "it has no base image to be recreated from: use cluster.healing=replica";
     return;
   }
   if (!is_image_available(s, i, known, assumed)) {

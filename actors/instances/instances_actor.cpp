@@ -227,6 +227,11 @@ void report_ended(self_pointer self, const instance& row) {
       take_order(self, own_order(orders::start{}, key_of(row)));
     return;
   }
+  if (me && was_monitor_killed(container_directory(with.data_dir, row.head.id)))
+    note(with, *me, monitor_killed, key_of(row),
+         fail(errc::unavailable,
+              row.name + " stopped because its LXC monitor process was killed: run incus start " +
+                  row.name));
   if (!with.write(want_instance{key_of(row), power::stopped, {}}, {}, "reconcile")) return;
   if (!row.ephemeral) return report(with, row, instance_status::stopped, "shutdown");
   note_last_record(with, row);

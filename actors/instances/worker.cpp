@@ -408,7 +408,8 @@ private:
     if (!me) return;
     // A former owner of the instance may have raised the warning.
     for (const auto& w : me->view->referring<warning>(by_subject(key_of(row_))))
-      if (w.status != warning_status::resolved && w.type == start_failed)
+      if (w.status != warning_status::resolved &&
+          (w.type == start_failed || w.type == monitor_killed))
         (void)with_.write(settle_warning{w.type, w.location, w.about}, {}, what_.trace).ok();
   }
   /// An ephemeral instance does not outlive its stop.

@@ -5,7 +5,7 @@ import os
 import signal
 import unittest
 
-from holding import Holding, content, directory_of, state
+from holding import Holding, content, directory_of, monitor_of, state
 from loopback import Cluster, upload_image, wait_for
 
 
@@ -99,6 +99,14 @@ class Interruptions(Holding):
         with self.blocked_helper("PUT", "/1.0/instances/c1/state", {"action": "stop", "timeout": 30}) as (stop, helper):
             os.kill(helper, signal.SIGKILL)
         self.assertEqual((self.error_of(stop), self.status("c1")), ("", "Stopped"))
+
+    def test_killed_monitor_raises_a_warning_and_a_poweroff_does_not(self):
+        os.kill(monitor_of(self.launch("c1")), signal.SIGKILL)
+        wait_for(lambda: self.open_warnings("Container monitor was killed") == ["/1.0/instances/c1"])
+        self.assertIsNone(self.change("c1", "start"))
+        self.run_in("c1", "poweroff", "-f")
+        wait_for(lambda: self.client().get("/1.0/instances/c1").metadata["config"].get("volatile.last_state.power") != "RUNNING")
+        self.assertEqual(self.open_warnings("Container monitor was killed"), [])
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@
 #include "actors/instances/applications/image_volumes.hpp"
 #include "actors/instances/applications/registry_commands.hpp"
 #include "actors/instances/applications/shared_files.hpp"
+#include "actors/instances/boot/exit_causes.hpp"
 #include "actors/instances/box/container_attach.hpp"
 #include "actors/instances/box/external_program.hpp"
 #include "actors/instances/box/process.hpp"
@@ -201,6 +202,7 @@ status begin(container c, opened& o) {
   auto configured = is_application(c.config) ? seed_volumes(c, who->how) : ok();
   if (configured) configured = configure(lxc, c, who->how);
   if (configured && is_application(c.config)) configured = write_hostname_and_resolver(c, who->how);
+  lxc->pidfile = ::strdup(monitor_pid_file(directory).c_str());  // liblxc takes ownership
   lxc->want_daemonize(lxc, true);
   lxc->want_close_all_fds(lxc, true);
   // It would look there for newuidmap, and ask it by four more processes for what root may do.

@@ -1,3 +1,4 @@
+#include "actors/networks/host/tunnel_results.hpp"
 #include "actors/networks/job_queue.hpp"
 #include "actors/networks/networks_actor.hpp"
 #include "actors/networks/warning_types.hpp"
@@ -208,6 +209,23 @@ BOOST_AUTO_TEST_CASE(reconcile_request_is_not_answered_by_a_job_that_started_bef
   BOOST_TEST(queue.finish(network_of(0, 1), {}).empty());
   BOOST_TEST(queue.start_due().size() == 1U);
   BOOST_TEST(queue.finish(network_of(0, 1), {}).size() == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(tunnel_failures_during_an_outage_are_not_reported_when_the_member_returns) {
+  const auto at = [](int s) {
+    return networks::tunnel_results::time_point{std::chrono::seconds(s)};
+  };
+  const member_id peer{2};
+  networks::tunnel_results results;
+  results.set_online({peer}, at(0));
+  results.record(peer, at(10), "failed before the outage was detected");
+  results.set_online({}, at(20));
+  results.set_online({peer}, at(30));
+  results.record(peer, at(19), "failed during the outage");
+  results.record(peer, at(31), "failed while the member set up its routes");
+  BOOST_TEST(results.problems().empty());
+  results.record(peer, at(40), "blocked");
+  BOOST_TEST(results.problems().at(peer) == "blocked");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

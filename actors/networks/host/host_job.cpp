@@ -147,11 +147,12 @@ private:
             is_encrypted(row),
             tunnel_probe{router_of(row),
                          net::parse_network_config(row.config).mtu.value_or(default_overlay_mtu)});
-    tunnels_.start_test_if_due(
-        probes, probes.empty() ? std::vector<state::member_host>{} : state::member_hosts(*me.view),
-        me.self);
+    auto online =
+        probes.empty() ? std::vector<state::member_host>{} : state::member_hosts(*me.view);
+    std::erase_if(online, [&](const state::member_host& m) { return !access_.is_online(m.id); });
+    tunnels_.start_test_if_due(probes, online, me.self);
     for (const auto& [id, why] : tunnels_.problems())
-      if (access_.is_online(id)) found[{route_missing, {table::member, {}, {id.value}}}] = why;
+      found[{route_missing, {table::member, {}, {id.value}}}] = why;
   }
 
   void reconcile_instances(const acting_member& me, const job_request& request,

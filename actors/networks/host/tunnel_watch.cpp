@@ -10,9 +10,6 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr auto test_interval = 15s;
-/// The delay before the first tunnel test. After a network or member is added, all members need a
-/// moment to set up their routes.
-constexpr auto first_test_after = 5s;
 constexpr std::uint64_t headers = 28;  ///< IPv4 and ICMP header bytes
 
 /// Pings the address three times, and returns whether any ping was answered.
@@ -50,17 +47,23 @@ void tunnel_watch::start_test_if_due(const tunnel_probes& by,
                                      const std::vector<state::member_host>& members,
                                      member_id self) {
   const auto now = std::chrono::steady_clock::now();
-  if (by.empty() || last_ == decltype(last_){}) last_ = now - test_interval + first_test_after;
-  if (by.empty()) {  // no tunnel is needed
+  std::set<member_id> online;
+  for (const auto& p : members)
+    if (!by.empty() && p.tunnel_address) online.insert(p.id);
+  {
     const std::lock_guard guard(lock_);
-    for (auto& [id, why] : found_) why.clear();
+    found_.set_online(online, now);
+  }
+  if (by.empty()) {  // no tunnel is needed
+    last_ = {};
     return;
   }
+  if (last_ == decltype(last_){}) last_ = now - test_interval + tunnel_results::setup_time;
   if (is_busy_ || now - last_ < test_interval || !instances::has_program("ping")) return;
   last_ = now;
   is_busy_ = true;
   if (test_thread_.joinable()) test_thread_.join();
-  test_thread_ = std::thread([this, by, members, self] {
+  test_thread_ = std::thread([this, by, members, self, now] {
     std::map<member_id, std::string> all;
     for (const auto& p : members)
       for (const auto& [is_within, probe] : by)
@@ -68,7 +71,7 @@ void tunnel_watch::start_test_if_due(const tunnel_probes& by,
           all[p.id] = tunnel_problem(probe, p, is_within);
     {
       const std::lock_guard guard(lock_);
-      found_ = std::move(all);
+      for (const auto& [id, problem] : all) found_.record(id, now, problem);
     }
     is_busy_ = false;
   });
@@ -76,7 +79,7 @@ void tunnel_watch::start_test_if_due(const tunnel_probes& by,
 
 std::map<member_id, std::string> tunnel_watch::problems() const {
   const std::lock_guard guard(lock_);
-  return found_;
+  return found_.problems();
 }
 
 }  // namespace muster::networks

@@ -1,5 +1,6 @@
 #pragma once
 #include "actors/host/net/netns.hpp"
+#include "actors/networks/host/tunnel_results.hpp"
 #include "actors/state/networks/host_reports.hpp"
 
 #include <atomic>
@@ -27,6 +28,7 @@ public:
   ~tunnel_watch();
 
   /// Starts a test if one is due and the previous test has finished.
+  /// @param members the members that are online
   void start_test_if_due(const tunnel_probes& by, const std::vector<state::member_host>& members,
                          member_id self);
   /// Returns the problem that the last test found with the tunnel to each member. The text is empty
@@ -35,7 +37,7 @@ public:
 
 private:
   mutable std::mutex lock_;
-  std::map<member_id, std::string> found_;
+  tunnel_results found_;
   std::atomic<bool> is_busy_{false};
   std::atomic<bool> ends_{false};
   std::chrono::steady_clock::time_point last_{};

@@ -1,7 +1,9 @@
 #include "actors/keeper/keeper_actor.hpp"
 
 #include "actors/instances/container.hpp"
+#include "actors/keeper/pools/mount_table.hpp"
 #include "actors/keeper/pools/pool_places.hpp"
+#include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
@@ -46,6 +48,7 @@ public:
   void run(bool is_first) {
     const auto now = situation_now(is_first);
     for (const auto& t : plan(now)) carry_out(t, now);
+    report_read_only_pools(now);
   }
 
 private:
@@ -53,6 +56,29 @@ private:
   void write(command_body what) {
     if (auto said = with_.write(std::move(what)); !said)
       with_.log("Failed to report the status of storage pools: " + said.error().detail);
+  }
+
+  /// Raises or resolves the warning about each pool whose file system has become read-only.
+  void report_read_only_pools(const situation& now) {
+    constexpr const char* type = "Storage pool is read-only";
+    const mount_table mounts;
+    for (const auto& row : now.wanted) {
+      const auto key = key_of(row);
+      if (!now.made.contains(key)) continue;
+      const std::string name(name_of(row));
+      const auto source = value_in(config_on(row, self_), "source");
+      // A block device is writable even if /dev is mounted read-only.
+      const bool is_read_only = mounts.is_read_only(pool_place(with_.data_dir, name)) ||
+                                (!source.starts_with("/dev/") && mounts.is_read_only(source));
+      if (is_read_only == state::is_raised(view_, type, self_, key)) continue;
+      const auto text = "The file system of storage pool \"" + name +
+                        "\" is read-only, usually because its disk is full or faulty: check the "
+                        "kernel log, remove the cause, and mount the file system again";
+      if (is_read_only)
+        write(raise_warning{type, self_, key, text, severity::high});
+      else
+        write(settle_warning{type, self_, key});
+    }
   }
 
   situation situation_now(bool is_first) {

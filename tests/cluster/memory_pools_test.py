@@ -34,6 +34,11 @@ class MemoryPools(Holding):
         self.assertFalse(os.path.exists(self.place))
         self.assertNotIn(self.place, mounts_below(self.member.dir))
 
+    def test_read_only_pool_has_a_warning_until_it_is_writable(self):
+        for mode, status in (("ro", "new"), ("rw", "resolved")):
+            wait_for(lambda mode=mode: subprocess.run(["mount", "-o", f"remount,{mode}", self.place], check=False).returncode == 0)
+            wait_for(lambda status=status: [w["status"] for w in self.warnings("Storage pool is read-only")] == [status])
+
     def test_tmpfs_pool_is_refused_over_a_non_empty_directory(self):
         place = os.path.join(self.member.dir, "storage-pools/other")
         os.makedirs(place)

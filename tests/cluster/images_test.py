@@ -73,6 +73,7 @@ class Copies(unittest.TestCase):
             c.add("n3")
             wait_for(lambda: holders(c, fingerprint) == {"n1", "n2", "n3"})
             c.add("n4")
+            c.wait_voters(3)
             victim = next(m for m in c.members[1:3] if m is not c.leader())
             victim.kill()
             wait_for(lambda: len(holders(c, fingerprint) - {victim.name}) == 3)
@@ -149,6 +150,7 @@ class Copies(unittest.TestCase):
 
     def test_where_all_copies_are_off_the_error_names_them(self):
         with Cluster(3) as c:
+            c.wait_voters(3)
             unix = c[0].unix(60)
             unix.done("PATCH", "/1.0", {"config": {"cluster.images_minimal_replica": "1"}})
             fingerprint = upload_image(c[2].unix(60), c.folder)
@@ -182,8 +184,7 @@ class Full(unittest.TestCase):
             ended = c[0].unix(60).get(operation + "/wait?timeout=60").metadata
             self.assertEqual(ended["status"], "Success")
             fingerprint = ended["metadata"]["fingerprint"]
-            wait_for(lambda: files(c, fingerprint) == {m.name for m in c.members} - {full.name})
-            self.assertEqual(holders(c, fingerprint), files(c, fingerprint))
+            wait_for(lambda: holders(c, fingerprint) == files(c, fingerprint) == {m.name for m in c.members} - {full.name}, 60)
 
     def test_it_gets_its_copy_when_there_is_room(self):
         with Cluster(3) as c:
@@ -209,16 +210,16 @@ class Broken(unittest.TestCase):
 
     def killed(self, whom):
         with Cluster(4) as c:
+            c.wait_voters(3)
             c[0].unix().done("PATCH", "/1.0", {"config": {"cluster.images_minimal_replica": "-1"}})
             leader = c.leader()
             source = next(m for m in c.members if m is not leader)
             begin_import(source, big_image(c.folder, 200))
             coming = lambda m: [f for f in unfinished(m) if f.startswith(".coming.")]
             targets = [m for m in c.members if m is not source]
-            wait_for(lambda: any(coming(m) for m in targets if m is not leader))
-            victim = {"source": source, "leader": leader,
-                      "target": next(m for m in targets if m is not leader and coming(m))}[whom]
-            fingerprint = next(f for m in targets for f in coming(m)).split(".")[2]
+            target, file = wait_for(lambda: next(((m, f) for m in targets if m is not leader for f in coming(m)), None), 60)
+            victim = {"source": source, "leader": leader, "target": target}[whom]
+            fingerprint = file.split(".")[2]
             victim.kill()
             victim.start().wait_ready()
             wait_for(lambda: files(c, fingerprint) == {m.name for m in c.members}, 60)

@@ -230,10 +230,12 @@ class Rights(unittest.TestCase):
                                                "secret": "5" * 64, "expires_at": "0001-01-01T00:00:00Z"}).encode()).decode()
         before = self.node.status()["last"]
         c = self.node.tls(*stranger)
-        answers = [c.ask("POST", "/1.0/certificates", {"trust_token": made_up}) for _ in range(60)]
-        self.assertEqual({a.status for a in answers} - {403, 503}, set())
-        self.assertIn(403, [a.status for a in answers])
-        self.assertIn(503, [a.status for a in answers], "there is no budget")
+        # The requests are sent in one burst, because the budget refills while a client waits for an answer.
+        body = json.dumps({"trust_token": made_up})
+        burst = [self.enterContext(raw_tls(self.node, *stranger)) for _ in range(50)]
+        for s in burst:
+            s.sendall(f"POST /1.0/certificates HTTP/1.1\r\nHost: m\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+        self.assertEqual({answer_of(s)[0] for s in burst}, {403, 503})
         self.assertLess(self.node.status()["last"] - before, 20)
         self.assertEqual(c.ask("POST", "/1.0/certificates", {"trust_token": "x" * 70000}).status, 413)
 

@@ -46,8 +46,10 @@ def inits_of(name, folder):
                 continue
             with open(f"/proc/{pid}/status") as f:
                 ids = next(line for line in f if line.startswith("NSpid:")).split()
+            if ids[-1] != "1" or folder not in content(f"/proc/{pid}/mountinfo"):
+                continue
             seen = subprocess.run(["nsenter", "--uts", "-t", pid, "hostname"], capture_output=True, text=True)
-            if ids[-1] == "1" and seen.stdout.strip() == name and folder in content(f"/proc/{pid}/mountinfo"):
+            if seen.stdout.strip() == name:
                 found.append(int(pid))
         except (OSError, StopIteration):
             continue

@@ -1,4 +1,5 @@
 """Clients that write without end, and what they were told."""
+import collections
 import http.client
 import threading
 import time
@@ -64,5 +65,5 @@ def profiles_on(member):
 
 def missing_or_doubled(acknowledged, found):
     """What was acknowledged and is not there, and what is there twice."""
-    return ([n for n in acknowledged if n not in set(found)],
-            [n for n in set(found) if found.count(n) > 1] if len(set(found)) != len(found) else [])
+    counts = collections.Counter(found)
+    return [n for n in acknowledged if n not in counts], [n for n, count in counts.items() if count > 1]

@@ -1,4 +1,4 @@
-"""Keeps the number of objects small during a run, and ends a run by restoring a backup and deleting everything."""
+"""Keeps the objects few and active during a run, and ends a run by restoring a backup and deleting everything."""
 import contextlib
 
 from .checks import failover, leftovers
@@ -35,6 +35,15 @@ def delete_surplus(trial):
         for key in sorted(keys, key=lambda key: (trial.inventory[key].get("status") != "Running", key.name[::-1]))[limit:]:
             with contextlib.suppress(NotApplicable):  # the end of the run reports an object that cannot be deleted
                 delete(trial, key)
+
+
+def start_an_instance(trial):
+    """Many operations stop an instance first, but most checks need running instances."""
+    idle = [key for key, shown in sorted(trial.inventory.of("instance").items()) if key in trial.state and shown["status"] != "Running"]
+    if len(idle) > 1:
+        key = idle[trial.step_number % len(idle)]
+        with contextlib.suppress(NotApplicable):
+            operator_of(trial, key).in_state(key, "Running")
 
 
 def succeeds(trial, check, attempt):

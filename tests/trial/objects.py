@@ -94,7 +94,7 @@ def is_replica(key):
 
 
 def is_vm(instance):
-    return instance["type"] == "virtual-machine"
+    return instance.get("type") == "virtual-machine"
 
 
 def volumes_of(project, devices):
@@ -113,9 +113,9 @@ def is_listed_by_owner(key, shown):
 class Inventory(dict):
     """Maps the key of each object to the object as the API shows it."""
 
-    def __init__(self, client):
+    def __init__(self, client, with_tenants):
         super().__init__()
-        self.duplicates = []
+        self.duplicates, self.projects = [], PROJECTS if with_tenants else ("default",)
         for kind, description in KINDS.items():
             for collection in self.collections(kind):
                 for shown in read(client, collection.collection_url(recursion=1)) or []:
@@ -132,7 +132,7 @@ class Inventory(dict):
             return [key.child(kind, "") for key, shown in self.of(parent).items()
                     if not is_replica(key) and (parent != "network" or shown["type"] == "ovn" or kind == "forward")]
         pools = [key.name for key in self.of("pool")] if kind == "volume" else [""]
-        return [key_of(kind, project, "", pool) for project in (PROJECTS if parent else [""]) for pool in pools]
+        return [key_of(kind, project, "", pool) for project in (self.projects if parent else [""]) for pool in pools]
 
     def of(self, kind):
         return {key: shown for key, shown in self.items() if key.kind == kind}

@@ -9,7 +9,6 @@ from .user import OPERATIONS
 
 FEATURES = sorted({feature for operation in OPERATIONS.values() for feature in operation.features} | {"host-names"})
 FEATURE_PROBABILITIES = {"networks": 0.8, "replicas": 0.75, "volumes": 0.75, "vms": 0.25, "vaults": 0.4, "host-names": 0.3}
-FAULT_PROBABILITY = 0.22
 
 
 class Draw(typing.NamedTuple):
@@ -69,17 +68,17 @@ def draw_plan(seed, step_count, features=None, upgrades=False):
     plan = Plan(rng.choice((3, 3, 4, 5)), drawn if features is None else features, [])
     names = shuffled_forever(rng, [name for name, operation in sorted(OPERATIONS.items())
                                    if operation.features <= set(plan.features) for _ in range(operation.weight)])
-    faults = shuffled_forever(rng, sorted(FAULTS))
+    faults, fault_probability = shuffled_forever(rng, sorted(FAULTS) + ["power-loss"] * 2 * ("replicas" in plan.features)), rng.choice((0.15, 0.25, 0.4))
     while len(plan.steps) < step_count:
         focus = rng.randrange(1000)
         if len(plan.steps) < 2:
-            chosen = ["instance-create"] * 2
+            chosen = ["instance-create"] * 3
         elif upgrades and len(plan.steps) >= 4 and sum(draw.name == "upgrade" for step in plan.steps for draw in step) < plan.members:
             chosen = ["upgrade", "instance-create", rng.choice(("instance-restart", "instance-copy", "instance-edit"))]
         elif upgrades and len(plan.steps) < 4:  # the earlier release has known faults, so it only creates objects
             chosen = rng.choices([name for name, operation in sorted(OPERATIONS.items()) if operation.features <= set(plan.features)
                                   and name.removesuffix("-create") in ("instance", "snapshot", "volume", "pool", "acl", "record", "backup", "vault")], k=4)
-        elif rng.random() < FAULT_PROBABILITY:
+        elif rng.random() < fault_probability:
             chosen = [next(faults), *(next(names) for _ in range(rng.choice((0, 3, 6, 9))))]
         else:
             chosen = [next(names) for _ in range(rng.choice((1, 1, 2, 2, 3)))]

@@ -1,5 +1,6 @@
 """Runs the steps of a plan against a cluster, and checks the cluster after each step."""
 import random
+import re
 import threading
 import time
 
@@ -7,14 +8,19 @@ from . import model
 from .checks import failover, instances, reachability, references
 from .checks.processes import ProcessWatch
 from .faults import FAULTS
-from .objects import Inventory, is_vm, volumes_of
+from .objects import Inventory, is_replica, is_vm, volumes_of
 from .requests import FAILED, TIMED_OUT, UNKNOWN, Unavailable, read
 from .user import OPERATIONS, NotApplicable, User
-from .workload import Workload, is_accessible
+from .workload import Workload, is_accessible, read_records
 
 OVERLAP_MAX = 4  # the model tries every order of the operations on one object
 FULL_CHECK_INTERVAL = 6  # steps
 NETWORK_KINDS = {"network", "acl", "address-set", "forward", "load-balancer", "zone", "record"}
+
+
+def without_numbers(problem):
+    """With --keep-going, a problem is reported for the first object only."""
+    return re.sub(r"[0-9a-f]*\d[0-9a-f]*", "", problem)
 
 
 class CheckFailed(Exception):
@@ -39,7 +45,7 @@ class Trial:
         print(f"{time.strftime('%T', time.gmtime())} {text}", flush=True)
 
     def read_inventory(self):
-        self.inventory = Inventory(self.cluster[self.step_number % len(self.cluster.members)].client())
+        self.inventory = Inventory(self.cluster[self.step_number % len(self.cluster.members)].client(), "tenants" in self.plan.features)
         self.cluster.follow_renames(self.inventory)
         return self.inventory
 
@@ -49,7 +55,7 @@ class Trial:
         started, deadline_s = time.monotonic(), self.deadline_s if deadline_s is None else deadline_s
         while True:
             try:
-                problems, limit_s = [problem for problem in check() if problem not in self.reported], deadline_s
+                problems, limit_s = [problem for problem in check() if without_numbers(problem) not in self.reported], deadline_s
             except Unavailable as error:
                 problems, limit_s = [str(error)], self.deadline_s
             waited_s = time.monotonic() - started
@@ -64,7 +70,7 @@ class Trial:
         if not self.keeps_going or name == "members":
             raise CheckFailed(name, problems)
         self.failures.append(CheckFailed(name, problems))
-        self.reported.update(problems)
+        self.reported.update(map(without_numbers, problems))
         self.log(f"FAILED {self.failures[-1]}")
 
     def run_step(self, draws):
@@ -77,7 +83,8 @@ class Trial:
         rng = random.Random(draws[0].seed)
         roots = model.roots_of(effect for action in actions for effect in action.effects)
         disks = self.with_volumes(self.state.keys() if fault else roots)
-        self.settle(set())  # waits for the VMs that the preparation has started
+        if "vms" in self.plan.features:
+            self.settle(set())  # waits for the VMs that the preparation has started
         for key in sorted(disks):
             if is_accessible(key, self.inventory[key]):
                 self.workload.write(self.cluster.api, key)
@@ -88,6 +95,8 @@ class Trial:
                 self.finish(self.start(actions, [rng.choice((0, 0.02, 0.2)) * rng.random() for _ in actions]))
         self.check_effects(actions, bool(fault))
         self.history.append((fault and fault.name, [(action.name, bool(action.result)) for action in actions]))
+        if any(key.kind == "member" for key in roots):
+            self.expect("failover verdicts", lambda: failover.unreported_risks(self))
         self.check_cluster(bool(fault) or self.step_number % FULL_CHECK_INTERVAL == 0, any(key.kind in NETWORK_KINDS for key in roots))
 
     def with_volumes(self, keys):
@@ -190,7 +199,9 @@ class Trial:
         before, entries = self.inventory, {}
 
         def compare():
-            self.read_inventory()
+            for key, shown in self.read_inventory().items():
+                if uncertain and key not in before and not is_replica(key) and not is_vm(shown) and is_accessible(key, shown):
+                    read_records(self.cluster.api, key, shown)  # fails until muster has completed or deleted an interrupted copy
             problems = self.compare_with_model(actions, uncertain, entries)
             if problems or had_fault:
                 self.failovers.poll()
@@ -234,10 +245,10 @@ class Trial:
 
     def settle(self, keys=None):
         """Waits until the instances are in their expected states. Without `keys`, also waits for the applications."""
-        def check():
-            vms = {key for key, shown in self.read_inventory().of("instance").items() if is_vm(shown)}
+        def check(trial):
+            vms = {key for key, shown in trial.inventory.of("instance").items() if is_vm(shown)}
             return instances.power_states(self, (keys or set()) | (vms & self.unchecked))
-        self.expect("instances", check, self.deadline_s * (3 if "vms" in self.plan.features else 1))
+        self.expect("instances", self.refreshing(check), self.deadline_s * (3 if "vms" in self.plan.features else 1))
         if keys is None:
             self.expect("applications", self.refreshing(instances.applications))
 

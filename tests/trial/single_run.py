@@ -32,6 +32,7 @@ def run(trial, end_time):
                 break
             trial.run_step(step)
             housekeeping.delete_surplus(trial)
+            housekeeping.start_an_instance(trial)
         housekeeping.finish(trial)
     except Exception as error:
         trial.failures.append(error if isinstance(error, CheckFailed) else CheckFailed("unexpected error", [traceback.format_exc()]))

@@ -10,6 +10,8 @@ from .objects import is_vm, volumes_of
 from .requests import execute, fetch, output_of, send
 
 WRITE_INTERVAL_S = 0.15
+FILE_COUNT = 1500
+ADD_FILES = f"mkdir -p /files && cd /files && seq {FILE_COUNT} | xargs touch && head -c 2000000 /dev/urandom >last"
 
 
 def is_accessible(key, shown):
@@ -26,6 +28,13 @@ def read_records(client, key, shown):
         answer = fetch(client, key.url("/files", path="/records"), (200, 404))
         text = answer.body.decode(errors="replace") if answer.status == 200 else ""
     return set(map(int, re.findall(r"<(\d+)>", text)))
+
+
+def missing_files(client, container):
+    """The last file that ADD_FILES writes proves that the script had written the other files."""
+    answer = fetch(client, container.url("/files", path="/files"), (200, 404))
+    names = set(answer.metadata or [])
+    return set(map(str, range(1, FILE_COUNT + 1))) - names if "last" in names else set()
 
 
 class Workload:

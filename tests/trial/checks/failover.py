@@ -99,7 +99,11 @@ def missing_failovers(trial, lost, promised, accepts_warning):
             shown = read(client, key.url())
             if accepts_warning and "cluster.healing" not in shown["expanded_config"]:
                 continue
-            if f"https://{lost.address}" == read(client, f"/1.0/cluster/members/{shown['location']}")["url"]:
+            member = read(client, f"/1.0/cluster/members/{shown['location']}")
+            group = trial.inventory[key_of("project", "", key.project)]["config"].get("restricted.cluster.groups")
+            if member["url"] == f"https://{lost.address}":
                 yield f"{key} did not fail over, although the status had promised a failover"
+            elif group and group not in member["groups"] and not accepts_warning:
+                yield f"{key} failed over to {shown['location']}, which its project may not use"
             elif shown["status"] != "Frozen" and not execute(client, key, "true"):
                 yield f"{key} failed over, but does not run"

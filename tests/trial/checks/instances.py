@@ -7,7 +7,7 @@ from ..images import CRASHING_VERSION
 from ..model import Records
 from ..objects import is_application, key_of
 from ..requests import execute
-from ..workload import is_accessible, read_records
+from ..workload import is_accessible, missing_files, read_records
 
 # These warnings do not explain why an instance is down.
 UNRELATED_WARNINGS = ("went on from a replica", "cannot fail over", "restarted by a move", "hold", "emulat")
@@ -34,6 +34,8 @@ def power_states(trial, keys):
 def records(trial, keys):
     for key in keys & trial.inventory.keys() & trial.state.keys():
         if is_accessible(key, trial.inventory[key]):
+            if trial.inventory[key]["type"] == "container" and (missing := missing_files(trial.cluster.api, key)):
+                yield f"{key} lacks {len(missing)} of its files"
             found, expected = read_records(trial.cluster.api, key, trial.inventory[key]), trial.state[key].records
             if problem := expected.allowing(trial.workload.unanswered).problem(found):
                 yield f"{key} {problem}"
@@ -61,8 +63,9 @@ def has_obstacle(trial, key, profile):
     """Returns whether users may have made the application impossible to run. A warning is acceptable only then."""
     inventory, image = trial.inventory, profile["config"]["application.image"]
     project = inventory[key_of("project", "", key.project)]["config"]
-    proxies = [shown for shown in inventory.values() if "proxy" in (shown.get("devices") or {})]
+    own = {key, *inventory.replicas_of(key)}
+    has_rival = any("proxy" in (shown.get("devices") or {}) for other, shown in inventory.items() if other not in own)
     has_image = any(key_of(kind, key.project, image) in inventory for kind in ("alias", "image"))
     is_whole = all(member["status"] == "Online" for member in inventory.of("member").values())
-    return (trial.has_had_faults or not has_image or not is_whole or "data" in profile["devices"] or ("proxy" in profile["devices"] and len(proxies) > 1)
+    return (not has_image or not is_whole or "data" in profile["devices"] or ("proxy" in profile["devices"] and (has_rival or trial.has_had_faults))
             or bool(project.keys() & {"limits.instances", "restricted.cluster.groups"}))

@@ -3,7 +3,7 @@ import ipaddress
 import re
 import typing
 
-from hosts import OUTSIDE, in_parallel
+from hosts import OUTSIDE, in_parallel, run
 
 from ..cluster import PRIVATE_PORT, PUBLIC_LINK, PUBLIC_LINK_6, SERVICE_PORT
 from ..images import LISTENERS
@@ -75,7 +75,10 @@ def with_addresses(trial, endpoint):
 def connections_from(trial, sender, endpoints):
     probes = [(receiver.addresses[0], port, receiver.instance.name, may_connect(sender, receiver, port))
               for receiver in endpoints for port in PORTS if receiver is not sender]
-    if sender.config.get("ipv4.nat") == "true":
+    is_routed = sender.config["ipv4.nat"] != "true" and not sender.is_bridged
+    if is_routed:  # the router may send the overlay's subnet to any member
+        run("ip", "route", "replace", str(ipaddress.ip_interface(sender.config["ipv4.address"]).network), "via", trial.cluster[0].host_address)
+    if is_routed or sender.config["ipv4.nat"] == "true":
         probes.append((OUTSIDE, SERVICE_PORT, "outside", sender.allows("egress", OUTSIDE, SERVICE_PORT)))
     is_exempt = trial.cluster.is_earlier_release() or any("not isolated" in warning["type"] for warning in trial.inventory.warnings_about(sender.network))
     if sender.instance.project in TENANTS and not is_exempt:

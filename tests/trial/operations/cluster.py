@@ -7,7 +7,7 @@ from clients import der_of, make_certificate
 from .. import model
 from ..checks import failover, leftovers
 from ..objects import TENANTS, key_of, volumes_of
-from ..requests import SUCCEEDED, Result, send
+from ..requests import SUCCEEDED, Result, read, send
 from ..user import Action, NotApplicable, operation
 
 MEMBER = "/1.0/cluster/members/*"
@@ -22,6 +22,12 @@ def member_key(server):
 def hosted_on(user, server):
     return {key: shown for key, shown in user.inventory.items()
             if key.kind in ("instance", "volume") and key in user.trial.state and shown["location"] == server.name}
+
+
+def server_with_instance(user):
+    instance = user.instance()
+    location = user.inventory[instance]["location"]
+    return user.trial.cluster.named(location) if user.inventory[key_of("member", "", location)]["status"] == "Online" else user.server()
 
 
 def change_state(user, server, action, verify):
@@ -39,9 +45,7 @@ def change_state(user, server, action, verify):
 def evacuate(user, server=None):
     for evacuated in list(user.trial.evacuated):  # one member at a time, so that the other operations still find members in service
         user.do(restore(user, evacuated))
-    if not server:
-        instance = user.instance()
-        server = user.trial.cluster.named(user.inventory[instance]["location"])
+    server = server or server_with_instance(user)
     return change_state(user, server, "evacuate", lambda: [
         f"{key} still runs on the evacuated member" for key, shown in hosted_on(user, server).items() if shown.get("status") == "Running"])
 
@@ -77,7 +81,7 @@ def join(user):
 
 
 def removable_server(user):
-    server = user.server()
+    server = server_with_instance(user) if user.chance(0.7) else user.server()
     if len(user.trial.cluster.members) <= MEMBERS_MIN:
         user.do(join(user))
     return server
@@ -118,7 +122,7 @@ def lose(user):
         trial.failovers.fault_starts(server)
         server.power_off()
         trial.cluster.members.remove(server)
-        trial.expect("members", lambda: [f"{key} is shown as online without power"] if server.name in trial.cluster.online() else [])
+        trial.expect("members", lambda: [f"{key} is not shown as offline"] if read(client, key.url())["status"] not in ("Offline", "Evacuated") else [])
         trial.log(f"    healing {send(client, 'POST', key.url('/state'), {'action': 'evacuate', 'mode': 'heal'})}")
         result = send(client, "DELETE", key.url(force=1))
         if not result:

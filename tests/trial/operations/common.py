@@ -50,6 +50,8 @@ def edit(user, kind):
         changes = {"expires_at": f"{user.random.randrange(2100, 2200)}-01-01T00:00:00Z"}
     else:
         changes = {"properties": {"note": text}} if kind == "image" else {"description": text}
+    if kind == "acl":  # as in Incus, a PATCH replaces the rules
+        changes.update({direction: user.inventory[key][direction] for direction in ("ingress", "egress")})
     return user.update(key, changes) if user.chance(0.5) else user.request("PATCH", key.url(), changes, model.updates(key, changes))
 
 

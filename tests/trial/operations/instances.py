@@ -4,6 +4,7 @@ from ..cluster import ROOT_DISK, SERVICE_PORT
 from ..objects import TENANTS, is_application, is_vm
 from ..requests import execute, fetch
 from ..user import Action, operation
+from ..workload import ADD_FILES
 from .images import BINARY, image_source
 from .networks import new_nic
 
@@ -76,8 +77,8 @@ def configure(user):
 def add_files(user):
     """Makes copies and moves of the container slow enough to overlap with other operations."""
     key = user.container("Running")
-    client, script = user.client(key.url()), "mkdir -p /files && cd /files && seq 1500 | xargs touch && head -c 2000000 /dev/urandom >noise"
-    return Action(f"POST {key.url('/exec')} {script}", lambda: execute(client, key, script), [model.updates(key, {})])
+    client = user.client(key.url())
+    return Action(f"POST {key.url('/exec')} {ADD_FILES}", lambda: execute(client, key, ADD_FILES), [model.updates(key, {})])
 
 
 @operation("instance-replace-file", "", f"POST {INSTANCE}/files", f"DELETE {INSTANCE}/files")

@@ -157,8 +157,14 @@ class Starting(Holding):
         """As after a start that timed out: it runs, and the wish is that it does not."""
         self.launch("k1")
         self.stop("k1")
+        # A running daemon could stop the container before its pid is read. The suspended daemon must not hold the lock.
+        with open(os.path.join(directory_of(self.member), "lock")) as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            self.member.process.send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, self.member.process.pid, os.WSTOPPED)
         subprocess.run(self.helper("start", "k1"), check=True, stdin=subprocess.DEVNULL)
         pid, = inits_of("k1", self.cluster.folder)
+        self.member.process.send_signal(signal.SIGCONT)
         wait_for(lambda: not is_alive(pid))
         self.assertEqual(self.status("k1"), "Stopped")
 

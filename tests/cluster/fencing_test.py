@@ -1,4 +1,5 @@
 """Tests that the fencing guard stops instances only while failover is enabled, and that a disconnected member reclaims its address from a clone of itself."""
+import os
 import signal
 import struct
 import subprocess
@@ -57,7 +58,7 @@ class Fencing(ProtectedCluster):
         self.cluster.restart(member)
         wait_for(lambda: "fenced itself and stopped: alone" in self.muster("history", "n2"), 30, 0.2)
         self.assertIn("while musterd was not running, so its protected instances were stopped: alone", member.log_text())
-        wait_for(lambda: running([member]), 30)
+        wait_for(lambda: running([member]) and self.where("alone") == ("n2", "Running"), 30)
         self.assertNotIn("Config updated; by muster", self.muster("history"))
 
     def test_a_member_restores_its_recorded_address_after_a_clone_has_changed_it_during_a_partition(self):
@@ -66,6 +67,7 @@ class Fencing(ProtectedCluster):
         def recorded_address():
             return self.api.get("/1.0/cluster/members/n3").metadata["url"].removeprefix("https://")
         member.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, member.process.pid, os.WSTOPPED)  # the signal is asynchronous, and cp fails if a file vanishes
         subprocess.run(["cp", "-a", member.dir, copy.dir], check=True)
         member.process.send_signal(signal.SIGCONT)
         # No member can connect to the clone, so the clone announces its address and writes nothing else.

@@ -1,10 +1,14 @@
 """Tests that a forced stop does not wait for other operations, and that event listeners learn how each stop ends."""
+import contextlib
+import os
+import signal
+import subprocess
 import threading
-import time
 import unittest
+from collections.abc import Iterator
 from typing import Any
 
-from holding import Holding
+from holding import Holding, state
 from loopback import WebSocket, wait_for
 
 SOON = 10  # seconds; the blocking operations have a timeout of 600
@@ -27,6 +31,19 @@ class Stops(Holding):
         said = self.client().get(f"{operation}/wait?timeout={seconds}")
         return str(said.json.get("error") or said.metadata["err"] or said.metadata["status"])
 
+    @contextlib.contextmanager
+    def paused_backup(self, name: str, backup: str) -> Iterator[str]:
+        """Starts a backup and suspends its helper process until the block ends. Yields the backup's operation."""
+        made = self.client().ask("POST", f"/1.0/instances/{name}/backups", {"name": backup, "compression_algorithm": "bzip2"})
+        self.assertEqual(made.status, 202, made)
+        find_helper = ["pgrep", "--parent", str(self.cluster[1].process.pid), "--full", "muster-box backup"]
+        helper = int(wait_for(lambda: subprocess.run(find_helper, capture_output=True, check=False).stdout, 60))
+        os.kill(helper, signal.SIGSTOP)
+        try:
+            yield made.json["operation"]
+        finally:
+            os.kill(helper, signal.SIGCONT)
+
     def test_forced_stop_overrides_a_pending_clean_stop(self) -> None:
         for ephemeral in (False, True):
             self.launch_slow("a1", ephemeral=ephemeral)
@@ -41,32 +58,31 @@ class Stops(Holding):
 
     def test_forced_stop_overrides_a_clean_stop_from_before_a_daemon_restart(self) -> None:
         self.launch_slow("a1")
+        init = state(self.client(), "a1")["pid"]
         self.begin("a1")
-        time.sleep(0.5)  # by now the helper, which outlives the daemon, has signalled the container to stop
+        # The container's shutdown action shows that the helper, which outlives the daemon, has sent its signal.
+        wait_for(lambda: subprocess.run(["pgrep", "--parent", str(init), "--exact", "sleep"], capture_output=True, check=False).stdout)
         self.cluster[1].kill()
         self.cluster.restart(self.cluster[1])
         self.assertEqual(self.result_of(self.begin("a1", force=True)), "Success")
 
     def test_forced_stop_does_not_wait_for_a_running_backup(self) -> None:
         self.launch_slow("a1")
-        self.run_in("a1", "dd", "if=/dev/urandom", "of=/root/big", "bs=1M", "count=60")
-        made = self.client().ask("POST", "/1.0/instances/a1/backups", {"name": "b", "compression_algorithm": "bzip2"})
-        self.assertEqual(made.status, 202, made)
-        began = time.monotonic()
-        self.assertEqual(self.result_of(self.begin("a1", force=True)), "Success")
-        self.assertEqual(self.status("a1"), "Stopped")
-        self.assertLess(time.monotonic() - began, SOON)
-        now = lambda: self.client().get(made.json["operation"]).metadata["status"]
-        wait_for(lambda: now() != "Running", 120)
-        self.assertEqual(now(), "Success", self.client().get(made.json["operation"]).metadata)
+        self.run_in("a1", "dd", "if=/dev/urandom", "of=/root/big", "bs=1M", "count=8")
+        with self.paused_backup("a1", "b") as backup:
+            self.assertEqual(self.result_of(self.begin("a1", force=True)), "Success")
+            self.assertEqual(self.status("a1"), "Stopped")
+            self.assertEqual(self.client().get(backup).metadata["status"], "Running")
+        self.assertEqual(self.result_of(backup, 60), "Success")
 
     def test_forced_stop_runs_after_a_queued_start(self) -> None:
         self.launch_slow("a1")
-        self.run_in("a1", "dd", "if=/dev/urandom", "of=/root/big", "bs=1M", "count=40")
+        self.run_in("a1", "dd", "if=/dev/urandom", "of=/root/big", "bs=1M", "count=8")
         for backup in "bcd":  # each operation has its own thread, so the stop may reach the queue before the start
             self.assertEqual(self.result_of(self.begin("a1", force=True)), "Success")
-            self.client().ask("POST", "/1.0/instances/a1/backups", {"name": backup, "compression_algorithm": "bzip2"})
-            results = [self.result_of(operation, 60) for operation in [self.begin("a1", "start"), self.begin("a1", force=True)]]
+            with self.paused_backup("a1", backup):
+                queued = [self.begin("a1", "start"), self.begin("a1", force=True)]
+            results = [self.result_of(operation, 60) for operation in queued]
             if results != ["Success", "The instance is already stopped"]:
                 break
         self.assertEqual(results, ["Success", "Success"])

@@ -8,6 +8,7 @@ import subprocess
 import threading
 import unittest
 
+from apart import in_libc
 from loopback import Cluster, Member, upload_image, wait_for
 
 EXT4_IOC_SHUTDOWN, WITHOUT_LOG_FLUSH = 0x8004587D, 2
@@ -65,6 +66,13 @@ class Writer(threading.Thread):
             pass  # its member has ended
 
 
+def setUpModule():
+    """Hides the disks from other tests: a mount namespace that copies a mount keeps its loop device attached."""
+    clone_newns = 0x20000
+    in_libc("unshare", clone_newns)
+    subprocess.run(["mount", "--make-rprivate", "/"], check=True)
+
+
 class Power(unittest.TestCase):
     def test_nothing_acknowledged_is_lost(self):
         with Cluster(0) as c:
@@ -101,7 +109,7 @@ class Power(unittest.TestCase):
                 m.wait_ready()
 
             acknowledged = {f"/1.0/profiles/{name}" for w in writers for name in w.acknowledged}
-            there = set(wait_for(lambda: c[0].unix().ask("GET", "/1.0/profiles").metadata))
+            there = set(wait_for(lambda: c[0].unix().ask("GET", "/1.0/profiles?consistency=strict").metadata))
             self.assertEqual(sorted(acknowledged - there), [])
             wait_for(lambda: [i["status"] for i in c[1].unix().get("/1.0/instances?recursion=1").metadata]
                      == ["Running"] * 3, 60)

@@ -30,6 +30,7 @@ request bringing(const std::string& parcel, const std::string& from, body_reader
 struct receiver {
   incoming_parcels all;
   std::string got;
+  std::atomic<bool> is_obsolete{false};
 
   response take(const std::string& parcel, const std::string& from, body_reader body) {
     const auto unpack = [&](const body_reader& read) {
@@ -41,7 +42,8 @@ struct receiver {
       if (done) got = whole;
       return done ? empty_sync() : error(500, "no room");
     };
-    return all.take(bringing(parcel, from, std::move(body)), unpack);
+    return all.take(bringing(parcel, from, std::move(body)), unpack,
+                    [this] { return is_obsolete.load(); });
   }
   std::string progress(const std::string& parcel) {
     return all.progress(bringing(parcel, {}, {})).body;
@@ -84,6 +86,14 @@ BOOST_AUTO_TEST_CASE(who_sends_anew_has_given_up_what_was_sent_before) {
   BOOST_TEST(r.take("q", "", connection("two", false)).status == 200);
   BOOST_TEST(first.get() == 500);
   BOOST_TEST(r.got == "two");
+}
+
+BOOST_AUTO_TEST_CASE(a_broken_transfer_ends_when_it_becomes_obsolete) {
+  receiver r;
+  auto first = r.begin("p", "one");
+  r.is_obsolete = true;
+  BOOST_REQUIRE(first.wait_for(std::chrono::minutes(1)) == std::future_status::ready);
+  BOOST_TEST(first.get() == 500);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

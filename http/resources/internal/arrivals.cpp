@@ -13,6 +13,11 @@ result<instance> arrival_in(api& a, const request& r) {
   return workflows::find_arrival(a.work(), {home}, {units::number(r.found.at("id")).value_or(0)});
 }
 
+bool has_moved_or_is_deleted(api& a, const instance& before) {
+  const auto now = a.server().local_view()->row<instance>(before.head.project, before.head.id);
+  return !now || now->owner != before.owner;
+}
+
 instances::layout layout_in(const request& r) {
   return r.parameter("layout") == "copy" ? instances::layout::copy : instances::layout::overlay;
 }
@@ -39,9 +44,10 @@ response receive_files(api& a, const request& r) {
   const bool is_image = !r.parameter("image").empty();
   if (i->owner == a.server().self() && !is_image)
     return error(409, "The instance is already on this member");
-  return a.parcels().take(r, [&](const body_reader& read) {
+  const auto receive = [&](const body_reader& read) {
     return answer_of(workflows::receive_files(a.work(), *i, layout_in(r), is_image, read));
-  });
+  };
+  return a.parcels().take(r, receive, [&] { return has_moved_or_is_deleted(a, *i); });
 }
 
 response complete_arrival(api& a, const request& r) {

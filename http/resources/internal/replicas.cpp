@@ -47,10 +47,11 @@ response receive_sync(api& a, const request& r) {
   if (!i) return error(i.error());
   if (!is_from_owner(a, r, *i)) return error(409, "The instance belongs to another member now");
   const workflows::announced_sync announced{number_in(r, "needs"), reported_age_ms(r)};
-  return a.parcels().take(r, [&](const body_reader& read) {
+  const auto receive = [&](const body_reader& read) {
     return answer_of(
         workflows::receive_replica_sync(a.work(), *i, r.parameter("pool"), announced, read));
-  });
+  };
+  return a.parcels().take(r, receive, [&] { return has_moved_or_is_deleted(a, *i); });
 }
 
 response list_replica(api& a, const request& r, const instance& i) {

@@ -6,7 +6,9 @@
 
 namespace muster::http {
 
-status incoming_parcel::read(const body_reader& first, const part_taker& take) {
+status incoming_parcel::read(const body_reader& first, const part_taker& take,
+                             const std::function<bool()>& is_obsolete) {
+  constexpr auto poll_interval = std::chrono::milliseconds(100);
   const auto* body = &first;
   for (;;) {
     status taken = ok();
@@ -21,8 +23,9 @@ status incoming_parcel::read(const body_reader& first, const part_taker& take) {
     if (!is_broken_) return whole;
     rest_ = nullptr;
     changed_.notify_all();
-    changed_.wait_for(guard, limits::parcel_break_max,
-                      [this] { return rest_ != nullptr || is_given_up_; });
+    const auto deadline = clock::now() + limits::parcel_break_max;
+    while (rest_ == nullptr && !is_given_up_ && clock::now() < deadline && !is_obsolete())
+      changed_.wait_for(guard, poll_interval);
     is_broken_ = false;
     if (rest_ == nullptr) return whole;
     body = rest_;
@@ -94,14 +97,16 @@ std::shared_ptr<incoming_parcel> incoming_parcels::begin(const std::string& id,
 }
 
 response incoming_parcels::take(const request& r,
-                                const std::function<response(const body_reader&)>& unpack) {
+                                const std::function<response(const body_reader&)>& unpack,
+                                const std::function<bool()>& is_obsolete) {
   const auto id = r.parameter("parcel");
   if (const auto from = units::number(r.parameter("from"))) {
     const auto known = find(id);
     return known ? known->go_on(*from, r.read_body) : error(404, "Transfer not found");
   }
   const auto p = begin(id, r.target.substr(0, r.target.find("&parcel=")));
-  auto answer = unpack([&](const part_taker& take) { return p->read(r.read_body, take); });
+  auto answer =
+      unpack([&](const part_taker& take) { return p->read(r.read_body, take, is_obsolete); });
   p->end(answer);
   return answer;
 }

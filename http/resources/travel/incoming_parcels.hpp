@@ -22,7 +22,8 @@ public:
   explicit incoming_parcel(std::string of) : place(std::move(of)) {}
   const std::string place;  ///< what it is for
   /// Reads it to its end; waits for the next connection where one breaks off.
-  status read(const body_reader& first, const part_taker& take);
+  status read(const body_reader& first, const part_taker& take,
+              const std::function<bool()>& is_obsolete);
   void end(const response& answer);
   /// Waits for no other connection any more. Returns when it has ended, or after a while.
   void give_up();
@@ -47,7 +48,10 @@ private:
 class incoming_parcels {
 public:
   /// Answers a request that brings one, or its rest. @param unpack reads it once
-  response take(const request& r, const std::function<response(const body_reader&)>& unpack);
+  /// @param is_obsolete ends the wait for the next connection, which keeps the pool busy
+  response take(
+      const request& r, const std::function<response(const body_reader&)>& unpack,
+      const std::function<bool()>& is_obsolete = [] { return false; });
   /// How many bytes of it have come, as a number.
   response progress(const request& r) const;
 

@@ -55,10 +55,10 @@ result<string_map> members_that_failed(const context& ctx, const std::vector<row
   if (!names.empty())
     return fail(errc::refused, "The change was saved, but was not confirmed in time by " + names +
                                    ": it will be applied there automatically. See `muster status`");
-  if (auto current = ctx.server().wait_readable(); !current)
+  if (!ctx.server().wait_readable())
     return fail(errc::refused,
-                "The change was saved, but it is not known which members have applied it: " +
-                    current.error().detail);
+                "The change was saved, but it is not known which members have applied it, because "
+                "this member has lost contact with the leader. See `muster status`");
   const auto s = ctx.server().local_view();
   const auto online = ctx.online();
   string_map failed;

@@ -3,8 +3,10 @@
 #include "actors/instances/applications/program_exit.hpp"
 #include "actors/instances/boot/boot_intent.hpp"
 #include "actors/instances/boot/exit_causes.hpp"
+#include "actors/instances/devices/current_devices.hpp"
 #include "actors/instances/limits/disk_size.hpp"
 #include "actors/instances/limits/holding.hpp"
+#include "actors/instances/limits/size_warning.hpp"
 #include "actors/instances/lost/lost.hpp"
 #include "actors/instances/lost/record_files.hpp"
 #include "actors/instances/order_log.hpp"
@@ -230,8 +232,7 @@ void report_ended(self_pointer self, const instance& row) {
   if (me && was_monitor_killed(container_directory(with.data_dir, row.head.id)))
     note(with, *me, monitor_killed, key_of(row),
          fail(errc::unavailable,
-              row.name + " stopped because its LXC monitor process was killed: run incus start " +
-                  row.name));
+              "The container stopped with its LXC monitor process: run incus start"));
   if (!with.write(want_instance{key_of(row), power::stopped, {}}, {}, "reconcile")) return;
   if (!row.ephemeral) return report(with, row, instance_status::stopped, "shutdown");
   note_last_record(with, row);
@@ -274,12 +275,15 @@ void limit(self_pointer self, const instance& row) {
   const auto me = with.acting();
   if (!me) return;
   self->state.known[row.head.id].limited = me->view->applied();
-  self->state.known[row.head.id].init = with.driver->pid_of(row.head.id);
+  const auto init = with.driver->pid_of(row.head.id);
+  const auto former = std::exchange(self->state.known[row.head.id].init, init);
+  if (former != 0 && init != 0 && former != init)  // the guest's own reboot completes a restart
+    ::unlink(pending_restart_file(with.data_dir, row.head.id).c_str());
   if (auto held = hold_to_limits(*with.driver, state_of(with), with.data_dir, key_of(row)); !held)
     with.log("instance " + row.name + ": " + held.error().detail);
   const auto c = container_of(*me->view, row, with.data_dir);
   note_size(self, *me, pool_of(with.data_dir, c.id), check_disk_size(c));
-  if (with.driver->has_devices(c)) return;
+  if (has_current_devices(*with.driver, *me->view, row, c)) return;
   if (self->state.queues.size() < fits_at_once_max)
     take_order(self, own_order(orders::apply_devices{}, key_of(row)));
   else
@@ -414,6 +418,7 @@ void tend(self_pointer self, const acting_member& me, const situation& seen) {
   if (state.tended == decltype(now){}) note_old_folders(state.with->data_dir);
   state.tended = now;
   tend_volumes_of(self, me);
+  for (const auto& pool : resolve_size_warnings(*state.with, me)) state.unheld.erase(pool);
   drop_left_arrivals(*state.with, me);
   drop_left_gatherings(*state.with, [&](object_id id) { return state.queues.contains(id); });
   show_names(state.with->acting, state.with->data_dir);

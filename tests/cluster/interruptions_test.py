@@ -1,6 +1,7 @@
 """Tests what muster reports and repairs when a container's reboot, stop, command or move is interrupted."""
 import contextlib
 import fcntl
+import glob
 import os
 import signal
 import unittest
@@ -93,6 +94,16 @@ class Interruptions(Holding):
         self.assertIsNone(self.change("c1", "unfreeze"))
         os.kill(pid, signal.SIGKILL)
         self.wait_for_new_init(pid)
+
+    def test_reboot_of_the_guest_completes_a_restart_that_timed_out(self):
+        pid = self.launch("c1", config={"raw.lxc": "lxc.signal.halt = SIGWINCH"})
+        self.assertIn("has not stopped within", self.change("c1", "restart", timeout=1))
+        pending, = glob.glob(f"{self.cluster.folder}/n?/containers/i[0-9]*/restart.pending")
+        self.run_in("c1", "reboot", "-f")
+        self.wait_for_new_init(pid)
+        wait_for(lambda: not os.path.exists(pending), 60)
+        self.run_in("c1", "poweroff", "-f")
+        wait_for(lambda: self.client().get("/1.0/instances/c1").metadata["config"].get("volatile.last_state.power") != "RUNNING")
 
     def test_stop_is_repeated_after_its_helper_was_killed(self):
         self.launch("c1", config={"raw.lxc": "lxc.signal.halt = SIGKILL"})

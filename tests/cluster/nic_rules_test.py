@@ -45,6 +45,13 @@ class NicRules(HostsTest):
         self.assertEqual(self.chains(), [])
         self.assertNotIn("8080", self.n1.run("nft", "list", "ruleset"))
 
+    def test_a_running_container_on_an_overlay_gets_its_new_fixed_address(self):
+        self.overlay()
+        a, b = self.launch("a", self.n1, "lan", ports=[80]), self.launch("b", self.n1, "lan")
+        a.set_nic({"ipv4.address": "10.7.0.53"})
+        self.eventually(a.lease, "10.7.0.53")
+        self.eventually(lambda: b.reaches("10.7.0.53", 80), "a")
+
     def test_rules_stored_in_the_format_of_an_earlier_release_are_restored_after_a_flush(self):
         self.bridge()
         a = self.launch("a", self.n1, "br0", FILTERED, ports=[80])

@@ -124,6 +124,10 @@ class Sizes(unittest.TestCase):
             self.assertFalse(self.write("e1", 30))
         else:
             wait_for(is_told)
+            self.state("e1", "stop")
+            self.unix.done("DELETE", "/1.0/instances/e1")
+            wait_for(lambda: all(w["status"] == "resolved" for w in self.unix.get("/1.0/warnings?recursion=1").metadata
+                                 if w["type"] == "Storage pool does not hold sizes" and w["location"] == "n1"), 60, 0.2)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 #include "actors/workflows/instances/creation.hpp"
 
+#include "actors/instances/devices/current_devices.hpp"
 #include "actors/instances/limits/holding.hpp"
 #include "actors/instances/lost/lost.hpp"
 #include "actors/instances/vms/changes.hpp"
@@ -122,8 +123,9 @@ namespace {
 status apply_instance_devices(const context& ctx, const caller& by, const row_key& key) {
   const auto state = ctx.server().local_view();
   const auto i = state->row<instance>(key.project, key.id);
-  const bool fits =
-      !i || ctx.driver().has_devices(instances::container_of(*state, *i, ctx.server().data_dir()));
+  const bool fits = !i || instances::has_current_devices(
+                              ctx.driver(), *state, *i,
+                              instances::container_of(*state, *i, ctx.server().data_dir()));
   return fits ? ok() : ctx.order(by, key, orders::apply_devices{});
 }
 

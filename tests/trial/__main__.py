@@ -1,6 +1,7 @@
 """Runs random operations and faults against real clusters. Exits with 0 only if every check held. Needs root."""
 import argparse
 import concurrent.futures
+import contextlib
 import dataclasses
 import itertools
 import json
@@ -9,12 +10,14 @@ import os
 import pathlib
 import random
 import shlex
+import signal
 import subprocess
 import sys
 import tempfile
 import threading
 import time
 
+from hosts import child_of
 from loopback import BIN, ROOT
 
 from .coverage import Coverage
@@ -23,6 +26,7 @@ from .plan import FEATURES, draw_plan, parse, shrink
 
 # Each process and mount of a run ends with the run. tini passes Ctrl-C on to the run, and reaps orphans.
 ISOLATED = ["setpriv", "--pdeathsig=KILL", "unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "tini", "--"]
+CLEANUP_TIMEOUT_S = 120
 DEFAULT_STEPS = 70
 DEADLINE_S = 120  # muster retries a failed start once a minute
 
@@ -69,7 +73,15 @@ def parse_options():
             parser.error(f"--{name} cannot be combined with --replay")
     if os.geteuid() != 0:
         parser.error("the trial creates namespaces and needs root")
+    try:
+        options.output.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        parser.error(f"cannot create the directory for --output: {error}")
     return options
+
+
+class Interrupted(Exception):
+    pass
 
 
 class Campaign:
@@ -77,8 +89,24 @@ class Campaign:
         self.options, self.results, self.lock, self.is_interrupted = options, [], threading.Lock(), False
         self.seeds = itertools.count(random.randrange(1 << 30) if options.seed is None else options.seed)
         self.end_time = time.time() + 60 * (options.minutes or math.inf)
-        self.upgrade_option = ["--upgrade-from", options.upgrade_from] if options.upgrade_from else []
-        options.output.mkdir(parents=True, exist_ok=True)
+        self.run_options = [f"--deadline={options.deadline}", *["--keep-going"] * options.keep_going,
+                            *["--upgrade-from", options.upgrade_from] * bool(options.upgrade_from)]
+
+    def interrupt(self, *_):
+        self.is_interrupted = True
+
+    def supervise(self, command, log):
+        """After an interrupt, the run gets one SIGINT and time to delete its cluster."""
+        environment = {**os.environ, "MUSTER_BIN": self.options.bin}
+        with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment, start_new_session=True) as process:
+            while process.poll() is None and not self.is_interrupted:
+                time.sleep(0.2)
+            if process.poll() is None:
+                os.kill(child_of(process.pid), signal.SIGINT)
+            try:
+                return process.wait(CLEANUP_TIMEOUT_S)
+            finally:
+                process.kill()
 
     def run(self, plan, name, end_time=math.inf):
         """Runs a plan in its own process. The plan in the result ends with the last step that was started."""
@@ -89,9 +117,9 @@ class Campaign:
         (directory / "steps.txt").write_text(str(plan))
         print(f"{name}: {plan.members} members with {' '.join(plan.features) or 'no optional feature'}; see {directory}/log.txt", flush=True)
         with open(directory / "log.txt", "wb") as log:
-            code = subprocess.call([*ISOLATED, sys.executable, "-m", "trial.single_run", str(directory), f"--end-time={end_time}", *self.upgrade_option,
-                                    f"--deadline={self.options.deadline}", *["--keep-going"] * self.options.keep_going],
-                                   stdin=subprocess.DEVNULL, stdout=log, stderr=log, env={**os.environ, "MUSTER_BIN": self.options.bin})
+            code = self.supervise([*ISOLATED, sys.executable, "-m", "trial.single_run", str(directory), f"--end-time={end_time}", *self.run_options], log)
+        if self.is_interrupted:
+            raise Interrupted
         result = json.loads((directory / "result.json").read_text()) if code == 0 else {
             "failures": [["fixture", (directory / "log.txt").read_text()[-3000:]]], "step_count": len(plan.steps), "steps": []}
         plan = dataclasses.replace(plan, steps=plan.steps[:result["step_count"]])
@@ -111,12 +139,12 @@ class Campaign:
             outcome = "".join(f"\n  FAILED {text}" for _, text in result["failures"]) or (
                 f" passed with {result['instances']} instances, {result['records']} records and {result['failovers']} failovers")
             print(f"{result['name']}: {result['step_count']} steps in {result['seconds']:.0f} s{outcome}", flush=True)
-            if self.is_interrupted or not options.minutes or time.time() > self.end_time or (self.failed() and not options.keep_going):
+            if not options.minutes or time.time() > self.end_time or (self.failed() and not options.keep_going):
                 return
 
     def print_steps(self, title, result):
         command = ["tools/dev", "trial", "--replay", f"{result['directory']}/steps.txt", *["--bin", self.options.bin] * (self.options.bin != BIN)]
-        print(f"\n{title}:\n{result['plan']}Repeat these steps with: {shlex.join(command + self.upgrade_option)}", flush=True)
+        print(f"\n{title}:\n{result['plan']}Repeat these steps with: {shlex.join(command + self.run_options)}", flush=True)
 
     def explain(self, failure):
         self.print_steps(f"The steps of {failure['name']}", failure)
@@ -125,12 +153,13 @@ class Campaign:
         def still_fails(plan):
             if time.time() >= end_time:
                 return False
-            result = self.run(plan, f"shrinking to {sum(map(len, plan.steps))} draws", end_time)
+            result = self.run(plan, f"shrinking to length {sum(map(len, plan.steps))}", end_time)
             fails = check in dict(result["failures"])
             reproductions.extend([result] * fails)
             return fails
-        if self.options.shrink_minutes and check != "fixture":
-            shrink(failure["plan"], still_fails)
+        if self.options.shrink_minutes and not self.is_interrupted and check != "fixture":
+            with contextlib.suppress(Interrupted):
+                shrink(failure["plan"], still_fails)
             if reproductions:
                 self.print_steps(f"The shortest steps found that fail the check of {check}", reproductions[-1])
             else:
@@ -139,22 +168,23 @@ class Campaign:
 
 def main():
     campaign = Campaign(parse_options())
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, campaign.interrupt)
     jobs = campaign.options.jobs or 1
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-        try:
-            for job in [pool.submit(campaign.run_seeds) for _ in range(jobs)]:
+        for job in [pool.submit(campaign.run_seeds) for _ in range(jobs)]:
+            with contextlib.suppress(Interrupted):
                 job.result()
-        except KeyboardInterrupt:
-            campaign.is_interrupted = True
-            return 130
     coverage, table = Coverage(result["steps"] for result in campaign.results), campaign.options.output / "coverage.csv"
     coverage.write_table(table)
     print(f"\n{coverage.summary()}\nEach pair is listed in {table}.")
     failed = campaign.failed()
     if failed:
         campaign.explain(failed[0])
-    print(f"{len(failed)} of {len(campaign.results)} runs failed; {sum(result['seconds'] for result in campaign.results) / 60:.0f} minutes in total")
-    return int(bool(failed))
+    print(f"{len(failed)} of {len(campaign.results)} runs failed; {sum(result['seconds'] for result in campaign.results) / 60:.1f} minutes in total")
+    if campaign.is_interrupted:
+        print("The trial was interrupted, and its unfinished runs are not counted.")
+    return 130 if campaign.is_interrupted else int(bool(failed))
 
 
 if __name__ == "__main__":

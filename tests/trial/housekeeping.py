@@ -1,7 +1,7 @@
 """Keeps the objects few and active during a run, and ends a run by restoring a backup and deleting everything."""
 import contextlib
 
-from .checks import failover, leftovers
+from .checks import failover, instances, leftovers
 from .objects import KINDS, TENANTS, is_application, is_vm, key_of
 from .operations import applications, cluster, common, vaults
 from .user import NotApplicable, User
@@ -22,6 +22,10 @@ def delete(trial, key):
     if key.kind == "profile" and is_application(trial.inventory[key]):
         user.do(applications.delete(user, key))
         return
+    if is_vm(trial.inventory[key]):  # the records of a VM can be read only while the VM runs
+        with contextlib.suppress(NotApplicable):
+            trial.settle({user.in_state(key, "Running")})
+    trial.expect("records", lambda: instances.records(trial, {key}), 0)
     if key.kind == "instance" and trial.inventory[key]["status"] != "Stopped":
         trial.perform_alone(user.change_power(key, "stop"))
     if key.kind == "group":

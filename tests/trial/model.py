@@ -13,7 +13,7 @@ from .objects import is_replica, volumes_of
 
 # The fields that only a user's request may change.
 FIELDS = ("description", "config", "devices", "profiles", "location", "ingress", "egress", "addresses", "ports", "backends", "entries",
-          "members", "target", "properties", "failure_domain", "restricted", "projects", "expires_at")
+          "members", "target", "properties", "failure_domain", "restricted", "projects", "expires_at", "public", "auto_update", "ephemeral")
 AUTOMATIC_KEYS = ("volatile.", "image.", "application.restarted")
 ANY_POWER = frozenset({"Running", "Frozen", "Stopped"})
 
@@ -23,16 +23,17 @@ class Records:
     """The numbered records that a disk holds."""
     required: dict = dataclasses.field(default_factory=dict)  # maps each number to the time at which the disk acknowledged the record
     allowed: frozenset | None = None  # None allows any further record
+    former: frozenset = frozenset()  # the records that a restore has removed; a failover to an earlier time brings them back
 
     def allowing(self, numbers):
-        return Records(self.required, None if self.allowed is None or numbers is None else self.allowed | frozenset(numbers))
+        return Records(self.required, None if self.allowed is None or numbers is None else self.allowed | frozenset(numbers), self.former)
 
     def either(self, other):
         both = {number: max(at, other.required[number]) for number, at in self.required.items() if number in other.required}
-        return Records(both, self.allowed).allowing(other.allowed)
+        return Records(both, self.allowed, self.former | other.former).allowing(other.allowed)
 
     def since_lost(self, time):
-        return Records({number: at for number, at in self.required.items() if at < time})
+        return Records({number: at for number, at in self.required.items() if at < time}, self.allowed, self.former).allowing(self.former)
 
     def problem(self, found):
         missing, surplus = self.required.keys() - found, set() if self.allowed is None else found - self.allowed
@@ -51,6 +52,8 @@ class Entry:
     is_optional: bool = False  # the object may be absent
     records: Records = Records()
     power: frozenset = ANY_POWER  # the states in which an instance may be
+    has_failed_over: bool = False
+    first_seen: float = math.inf
 
 
 class State(dict):
@@ -74,9 +77,9 @@ class State(dict):
         if instance in self:
             volumes = [*volumes, *volumes_of(instance.project, self[instance].definition.get("devices", {}))]
         for disk in {instance, *volumes} & self.keys():
-            self.change(disk, records=self[disk].records.since_lost(since))
+            self.change(disk, records=self[disk].records.since_lost(since), has_failed_over=True)
             for child in self.children(disk):
-                self.change(child, is_optional=True)
+                self.change(child, is_optional=self[child].is_optional or self[child].first_seen >= since)
 
 
 def without_empty(value):
@@ -116,7 +119,7 @@ def creates(key, fields=None, source=NO_RECORDS, power="Stopped", with_snapshots
         state[key] = Entry(definition_of(key, fields or {}), False, False, state.copied_records(source), frozenset({power}))
         for child in state.children(source) if with_snapshots else []:
             if child.kind.endswith("snapshot"):
-                state[key.child(child.kind, child.name)] = dataclasses.replace(state[child], definition={}, is_complete=False)
+                state[key.child(child.kind, child.name)] = dataclasses.replace(state[child], definition={}, is_complete=False, first_seen=math.inf)
     return Effect((key,) if isinstance(source, Records) else (key, source), apply)
 
 
@@ -140,7 +143,10 @@ def renames(key, new):
 
 
 def restores(key, source):
-    return Effect((key,) if isinstance(source, Records) else (key, source), lambda state: state.change(key, records=state.copied_records(source)))
+    def apply(state):
+        replaced = state[key].records
+        state.change(key, records=dataclasses.replace(state.copied_records(source), former=replaced.former | (replaced.allowed or frozenset())))
+    return Effect((key,) if isinstance(source, Records) else (key, source), apply)
 
 
 def powers(key, *states, only_from=ANY_POWER):
@@ -232,14 +238,14 @@ def differences(state, observed, renamed=(), side_effects=()):
         if key not in observed:
             found += [] if entry.is_optional or f"deleted {key.kind}" in side_effects else [f"{key} is missing"]
         elif entry.definition != observed[key]:
-            ignored = {name.removeprefix(f"{key.kind} ") for name in side_effects}
+            ignored = {name.removeprefix(f"{key.kind} ") for name in side_effects} | ({"location"} if entry.has_failed_over else set())
             expected, actual = (flattened(definition, renamed, ignored) for definition in (entry.definition, observed[key]))
             found += [f"{key} has {field}={actual.get(field)} instead of {expected.get(field)}"
                       for field in sorted(expected.keys() | (actual.keys() if entry.is_complete else set())) if expected.get(field) != actual.get(field)]
     return found
 
 
-def adopt(states, observed):
+def adopt(states, observed, now):
     """Returns entries with the observed definitions, which allow the records and power states of any of `states`."""
     entries = {}
     for key, definition in observed.items():
@@ -247,5 +253,6 @@ def adopt(states, observed):
         records = first.records
         for other in others:
             records = records.either(other.records)
-        entries[key] = Entry(definition, records=records, power=first.power.union(*(other.power for other in others)))
+        entries[key] = Entry(definition, records=records, power=first.power.union(*(other.power for other in others)),
+                             first_seen=min(first.first_seen, now))
     return entries

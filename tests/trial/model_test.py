@@ -44,7 +44,7 @@ class Records(unittest.TestCase):
     def test_a_failover_excuses_only_the_announced_loss(self):
         state = initial_state()
         state.lose_writes(WEB, since=15)
-        self.assertEqual(self.accepted(state[WEB].records, {1}, {2}), [True, False])
+        self.assertEqual(self.accepted(state[WEB].records, {1}, {2}, {1, 4}), [True, False, False])
 
     def test_a_copy_may_lack_a_concurrent_write_but_a_moved_instance_may_not(self):
         copied, moved = (model.possible_states(initial_state({2}), [effects], [])[0] for effects in ([model.creates(SHOP, source=WEB)], RENAME))
@@ -96,3 +96,7 @@ class Coverage(unittest.TestCase):
     def test_a_pair_in_one_run_needs_two_successes(self):
         counted = coverage.Coverage([[(None, [("a", True), ("b", False)]), ("partition", [])], [(None, [("b", True)])]])
         self.assertEqual((set(counted.same_run), set(counted.same_step)), ({frozenset(("a", "partition"))}, {frozenset("ab")}))
+
+
+if __name__ == "__main__":
+    unittest.main()

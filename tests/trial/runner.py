@@ -7,6 +7,7 @@ import time
 from . import model
 from .checks import failover, instances, reachability, references
 from .checks.processes import ProcessWatch
+from .cluster import HEALING_THRESHOLD_S
 from .faults import FAULTS
 from .objects import Inventory, is_replica, is_vm, volumes_of
 from .requests import FAILED, TIMED_OUT, UNKNOWN, Unavailable, read
@@ -38,8 +39,9 @@ class Trial:
         self.evacuated = set()  # the servers that the operator has taken out of service
         self.unchecked = set()  # the objects that have changed since their last check
         self.promised = {}  # see failover.promised_failovers
+        self.dns_servers = set()
         self.has_had_faults, self.probed_endpoints = False, []
-        self.state = model.State(model.adopt([], model.definitions_of(self.read_inventory())))
+        self.state = model.State(model.adopt([], model.definitions_of(self.read_inventory()), time.time()))
 
     def log(self, text):
         print(f"{time.strftime('%T', time.gmtime())} {text}", flush=True)
@@ -148,6 +150,7 @@ class Trial:
     def run_with_fault(self, draw, actions, roots, rng):
         """Some operations are in progress when the fault begins, and the other operations start during the fault."""
         fault, self.has_had_faults = FAULTS[draw.name], True
+        may_change_verdicts = any(action.name.startswith(failover.VERDICT_CHANGERS) for action in actions)
         protected = failover.protected_instances(self.inventory) if fault.causes_failover else set()
         located = {key for key in roots & self.inventory.keys() if key.kind in ("instance", "volume")}
         preferred = sorted(protected & located or protected or located)
@@ -164,12 +167,12 @@ class Trial:
             self.failovers.fault_starts(server)
             self.log(f"  {draw.name} on {server.name}; promised failovers: {', '.join(map(str, self.promised)) or 'none'}")
             with fault.inject(self.cluster, server, rng):
-                time.sleep(rng.uniform(2, 5))
+                time.sleep(rng.uniform(2, 5) + (HEALING_THRESHOLD_S if fault.causes_failover and rng.random() < 0.5 else 0))
                 if self.promised:
-                    self.expect("failover", lambda: failover.missing_failovers(self, server, self.promised, bool(actions)))
+                    self.expect("failover", lambda: failover.missing_failovers(self, server, self.promised, may_change_verdicts))
             self.log(f"  {draw.name} has ended")
             self.finish(started)
-        if actions:  # the operations may have changed the replicas, and with them the predicted loss
+        if may_change_verdicts:  # only the loss in the event still counts
             self.promised = {}
 
     def busy_members(self):
@@ -228,7 +231,7 @@ class Trial:
         """Returns the differences to the closest possible state, and stores the next state in `entries`."""
         effective = [action for action in actions if action.result or action in uncertain]
         renamed = [pair for action in effective for effect in action.effects for pair in effect.renames]
-        side_effects = {name for action in effective for name in action.side_effects} | ({"location"} if self.failovers.recent else set())
+        side_effects = {name for action in effective for name in action.side_effects}
         observed, initial = model.definitions_of(self.inventory), self.apply_failovers(model.State(self.state, self.state.in_flight))
         groups = model.overlapping(effective)
         untouched = {key.parent or key for key in (*initial, *observed)}.difference(*(roots for roots, _ in groups))
@@ -240,7 +243,7 @@ class Trial:
                                            [action.effects for action in group if not action.result])
             found = [model.differences(model.with_consequences(self.apply_failovers(state), observed), seen, renamed, side_effects) for state in states]
             problems += min(found, key=len)
-            entries.update(model.adopt([state for state, differences in zip(states, found) if not differences] or states, seen))
+            entries.update(model.adopt([state for state, differences in zip(states, found) if not differences] or states, seen, time.time()))
         return problems
 
     def settle(self, keys=None):

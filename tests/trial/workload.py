@@ -18,7 +18,7 @@ def is_accessible(key, shown):
     """Returns whether the API gives access to the files of an instance or volume."""
     if key.kind == "volume":
         return shown["content_type"] == "filesystem"
-    return key.kind == "instance" and shown["status"] in (("Running",) if is_vm(shown) else ("Running", "Stopped"))
+    return key.kind == "instance" and shown["status"] in (("Running",) if is_vm(shown) else ("Running", "Frozen", "Stopped"))
 
 
 def read_records(client, key, shown):
@@ -55,7 +55,7 @@ class Workload:
         else:
             result = send(client, "POST", key.url("/files", path="/records"), f"<{number}>\n", {"X-Incus-type": "file", "X-Incus-write": "append"})
         records = state[key].records.allowing({number})
-        state.change(key, records=Records({**records.required, number: time.time()}, records.allowed) if result else records)
+        state.change(key, records=Records({**records.required, number: time.time()}, records.allowed, records.former) if result else records)
         if result:
             self.acknowledged += 1
         else:

@@ -12,6 +12,10 @@ from ..objects import is_replica, key_of
 from ..requests import Unavailable, execute, read
 
 CLOCK_MARGIN_S = 1
+FAILOVER_WARNINGS = ("Instance cannot fail over", "Failed to autostart instance")
+# Operations whose names begin like this can change the verdict of an instance that they do not name.
+VERDICT_CHANGERS = ("member-", "group-", "project-", "profile-", "application-", "volume-", "instance-move", "instance-proxy", "instance-start",
+                    "instance-copy", "snapshot-copy", "snapshot-restore", "backup-import", "instance-undelete", "vault-restore")
 
 
 class Failover(typing.NamedTuple):
@@ -50,6 +54,7 @@ class Failovers:
             instance = key_of("instance", event["project"], details["source"].partition("?")[0].rpartition("/")[2])
             self.recent.append(Failover(instance, silent_since - int(details["context"]["lost_seconds"]) - CLOCK_MARGIN_S))
             self.count += 1
+            print(f"  {instance} failed over{' WITHOUT AN INJECTED FAULT' * (silent_since == lease_start)}: {details['context']}", flush=True)
 
 
 def overview(trial):
@@ -89,21 +94,21 @@ def unreported_risks(trial):
             yield f"{key} is protected and cannot fail over, but neither the status nor a warning says so"
 
 
-def missing_failovers(trial, lost, promised, accepts_warning):
-    """`accepts_warning` is for verdicts that concurrent operations may have changed."""
+def missing_failovers(trial, lost, promised, may_have_changed):
+    """If concurrent operations may have changed the verdicts, a warning about the failover or the start is acceptable."""
     client = next(server for server in trial.cluster.members if server is not lost).client()
     warned = {warning["entity_url"].partition("?")[0] for warning in read(client, "/1.0/warnings?recursion=1&all-projects=true")
-              if accepts_warning and warning["status"] != "resolved"}
+              if may_have_changed and warning["status"] != "resolved" and warning["type"] in FAILOVER_WARNINGS}
     for key in promised:
         if not is_replica(key) and f"/1.0/{key.path}" not in warned:
             shown = read(client, key.url())
-            if accepts_warning and "cluster.healing" not in shown["expanded_config"]:
+            if may_have_changed and "cluster.healing" not in shown["expanded_config"]:
                 continue
             member = read(client, f"/1.0/cluster/members/{shown['location']}")
             group = trial.inventory[key_of("project", "", key.project)]["config"].get("restricted.cluster.groups")
             if member["url"] == f"https://{lost.address}":
                 yield f"{key} did not fail over, although the status had promised a failover"
-            elif group and group not in member["groups"] and not accepts_warning:
+            elif group and group not in member["groups"] and not may_have_changed:
                 yield f"{key} failed over to {shown['location']}, which its project may not use"
             elif shown["status"] != "Frozen" and not execute(client, key, "true"):
                 yield f"{key} failed over, but does not run"

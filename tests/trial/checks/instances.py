@@ -9,12 +9,12 @@ from ..objects import is_application, key_of
 from ..requests import execute
 from ..workload import is_accessible, missing_files, read_records
 
-# These warnings do not explain why an instance is down.
-UNRELATED_WARNINGS = ("went on from a replica", "cannot fail over", "restarted by a move", "hold", "emulat")
+EXPLANATIONS = ("Failed to autostart instance", "Container monitor was killed", "Instance stopped by an evacuation",
+                "Instance awaits the promotion of a replica")
 
 
 def is_explained(inventory, key):
-    return any(not any(words in warning["type"] for words in UNRELATED_WARNINGS) for warning in inventory.warnings_about(key))
+    return any(warning["type"] in EXPLANATIONS for warning in inventory.warnings_about(key))
 
 
 def power_states(trial, keys):
@@ -41,7 +41,7 @@ def records(trial, keys):
                 yield f"{key} {problem}"
             else:
                 stored = {number: min(expected.required.get(number, math.inf), time.time()) for number in found - trial.workload.unanswered}
-                trial.state.change(key, records=Records(stored, frozenset(found)))
+                trial.state.change(key, records=Records(stored, frozenset(found), expected.former | (expected.allowed or frozenset()) - found))
 
 
 def applications(trial):

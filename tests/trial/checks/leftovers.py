@@ -4,20 +4,22 @@ import glob
 import os
 import pathlib
 import re
+import tempfile
 
 from ..cluster import PUBLIC_LINK, PUBLIC_LINK_6
 
 # The member's own state, and the files that the manual says are kept for a time.
 KEPT_FILES = re.compile(r"(raft|state|vault-cache|(.*/)?trash)(/|$)")
-PERMANENT_FILES = {"file begun/old-ones-are-noted", "file guestapi/sock", "file made/pool-4", "file storage-pools/default/.muster-pool"}
+PERMANENT_FILES = {
+    "applied", "clock", "cluster.crt", "cluster.key", "data-dir", "guard", "identity", "incus.pid", "number", "running-clock", "server.crt", "server.key",
+    "set-back", "unix.socket", "begun/old-ones-are-noted", "guestapi/sock", "made/pool-4", "storage-pools/default/.muster-pool"}
 LISTINGS = {
     "interface": "ip -br link | cut -d' ' -f1 | cut -d@ -f1",
     "address": "ip -o addr show scope global | awk '{ print $2, $4 }'",
     "route": "ip -4 route show table all; ip -6 route show table all | grep -Ev 'fe80::|^anycast|^multicast'",
     "routing rule": "ip rule; ip -6 rule",
     # The empty table "incus" may stay, because Incus uses the same table if it runs on the server.
-    "firewall rule": "nft list ruleset | grep -Ev '^(table inet incus .|.)$'",
-    "mount": "cut -d' ' -f2 /proc/self/mounts"}
+    "firewall rule": "nft list ruleset | grep -Ev '^(table inet incus .|.)$'"}
 
 
 def files(server):
@@ -27,16 +29,20 @@ def files(server):
         relative = os.path.relpath(directory, server.dir)
         if KEPT_FILES.match(relative):
             subdirectories.clear()
-        elif re.fullmatch(r"i\d+.*|[0-9a-f-]{32,}.*", name := os.path.basename(directory)):
+        elif re.fullmatch(r"i\d+.*|[0-9a-f-]{32,}.*", name := os.path.basename(directory)) and not relative.startswith("backups/"):
             subdirectories.clear()
             yield from [] if "/images/" in relative and name.encode() in in_trash else [relative]
-        elif relative != ".":
-            yield from (f"{relative}/{name}" for name in names)
+        else:
+            links = [name for name in subdirectories if os.path.islink(f"{directory}/{name}")]
+            yield from {os.path.normpath(f"{relative}/{name}") for name in names + links} - PERMANENT_FILES
+            yield from [relative] if relative.startswith("networks/") and "-net-" in relative else []
 
 
 def footprint(server):
     found = {f"{kind} {line.strip()}" for kind, script in LISTINGS.items() for line in server.run("sh", "-c", script, check=False).splitlines()}
     found |= {f"process {line}" for line in server.command_lines("") if not re.match(r"\S*(musterd|muster-box (container-guard|waits))", line)}
+    mount_points = server.run("cut", "-d ", "-f2", "/proc/self/mounts").split()
+    found |= {f"mount {path}" for path in mount_points if path.startswith(server.dir) or not path.startswith(tempfile.gettempdir())}  # not those of other tests
     found |= {f"file {path}" for path in files(server)}
     found |= {f"cgroup {path}" for root in ("", "/*") for path in glob.glob(f"/sys/fs/cgroup{root}/muster/{server.dir.replace('/', '-')}/*/")}
     for path in glob.glob("/sys/block/loop*/loop/backing_file"):
@@ -54,8 +60,7 @@ def shared_addresses(server):
 def leftovers(trial):
     for server in trial.cluster.members:
         now = footprint(server)
-        yield from (f"{server.name} keeps the {item}" for item in sorted(now - server.empty_footprint - PERMANENT_FILES)
-                    if not (item.startswith("mount ") and f"{server.dir}/" not in item))
+        yield from (f"{server.name} keeps the {item}" for item in sorted(now - server.empty_footprint))
         yield from (f"{server.name} has lost its {item}" for item in server.empty_footprint - now if item.startswith(("route ", "address ")))
     inventory = trial.read_inventory()
     yield from (f"the warning \"{warning['type']}: {warning['last_message']}\" remains" for warning in inventory.warnings)

@@ -8,7 +8,7 @@ from hosts import OUTSIDE, in_parallel, run
 from ..cluster import PRIVATE_PORT, PUBLIC_LINK, PUBLIC_LINK_6, SERVICE_PORT
 from ..images import LISTENERS
 from ..objects import TENANTS, is_replica, is_vm, key_of
-from ..requests import output_of, read
+from ..requests import output_of
 from .references import listed
 
 PORTS = (SERVICE_PORT, PRIVATE_PORT)
@@ -85,7 +85,7 @@ def connections_from(trial, sender, endpoints):
         probes += [(server.host_address, PRIVATE_PORT, name, False) for server in trial.cluster.members for name in server.names]
     targets = {(address, port) for address, port, _, expected in probes if expected is not None}
     timeout_s = 5 if any(is_vm(trial.inventory[endpoint.instance]) for endpoint in endpoints) else 1
-    script = "".join(f'echo "{address} {port} $(nc -w {timeout_s} {address} {port} </dev/null)" & ' for address, port in targets) + "wait"
+    script = "".join(f'echo "{address} {port} $(timeout 10 nc -w {timeout_s} {address} {port} </dev/null)" & ' for address, port in targets) + "wait"
     answers = {tuple(line.split()[:3]) for line in output_of(trial.cluster.api, sender.instance, script).splitlines()}
     return [f"{sender.instance} on {sender.location} {'cannot reach' if expected else 'reaches'} {name} at {address}:{port}"
             for address, port, name, expected in probes if expected is not None and ((address, str(port), name) in answers) != expected]
@@ -99,7 +99,8 @@ def published_service(trial, key, shown, endpoints):
     backends = [endpoint for endpoint in endpoints if endpoint.network == key.parent and (targets & set(endpoint.addresses) or endpoint.instance in replicas)]
     expected = {backend.instance.name for backend in backends if backend.allows("ingress", client, SERVICE_PORT)}
     answer = outside.reaches(key.name, SERVICE_PORT)
-    if backends and answer not in (expected or {None}):
+    may_be_replica = any(is_replica(endpoint.instance) for endpoint in endpoints)  # the addresses of replicas are not read
+    if answer not in (expected or {None}) and (backends or not may_be_replica):
         yield f"{key} is answered by {answer} instead of {sorted(expected) or None}"
     owners = {name for server in trial.cluster.members if server.public_address == key.name for name in server.names}
     if (answer := outside.reaches(key.name, PRIVATE_PORT)) not in (owners or {None}):
@@ -127,8 +128,8 @@ def connections(trial):
 
 
 def zones(trial):
-    for server in trial.cluster.members if trial.inventory.of("record") else []:
-        if "core.dns_address" in read(server.client(), "/1.0")["config"]:
+    for server in trial.cluster.members:
+        if server in trial.dns_servers:
             for key, record in trial.inventory.of("record").items():
                 answer = trial.cluster.outside.resolve(server.host_address, f"{key.name}.{key.parent.name}")
                 if answer.split() != [entry["value"] for entry in record["entries"]]:

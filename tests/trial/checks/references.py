@@ -4,6 +4,7 @@ import random
 
 from ..objects import KINDS, TENANTS, key_of, volumes_of
 from ..requests import fetch
+from .instances import is_explained
 
 
 def listed(config, name):
@@ -38,7 +39,7 @@ def dangling_references(inventory):
         for kind, name in referenced_by(key, shown):
             if key_of(kind, key.project, name) not in inventory and not (key.kind == "load-balancer" and name in reported):
                 yield f"{key} refers to the {kind} {name}, which does not exist"
-        for volume in volumes_of(key.project, shown["expanded_devices"]) if key.kind == "instance" and not inventory.warnings_about(key) else []:
+        for volume in volumes_of(key.project, shown["expanded_devices"]) if key.kind == "instance" and not is_explained(inventory, key) else []:
             if inventory.get(volume, {}).get("location") != shown["location"]:
                 yield f"{key} uses {volume}, which is not on its member"
     urls = {f"/1.0/{key.path}" for key in inventory} | {"", "/1.0"}

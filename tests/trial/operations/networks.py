@@ -158,7 +158,9 @@ def create_load_balancer(user):
 @operation("server-serve-zones", "zones", "PATCH /1.0")
 def serve_zones(user):
     server = user.server()
-    return user.request("PATCH", f"/1.0?target={server.name}", {"config": {"core.dns_address": server.host_address}})
+    action = user.request("PATCH", f"/1.0?target={server.name}", {"config": {"core.dns_address": server.host_address}})
+    action.afterwards = lambda: action.result and user.trial.dns_servers.add(server)
+    return action
 
 
 @operation("zone-create", "zones", "POST /1.0/network-zones")

@@ -40,7 +40,7 @@ def back_up(user, instance):
     """Returns a vault with a new backup of the instance, and the records in that backup."""
     vault, records = user.need("vault"), user.trial.state[instance].records
     user.do(run(user, vault, instance))
-    return vault, model.Records(records.required)
+    return vault, records
 
 
 @operation("vault-restore-copy", "vaults", f"POST {VAULT}/restore")

@@ -94,6 +94,7 @@ void health_watch::watch(const std::map<std::string, std::vector<backend_check>>
   for (auto& [k, w] : all_)
     if (w.socket >= 0) ::close(w.socket);
   all_ = std::move(next);
+  if (all_.empty()) ::unlink(file_.c_str());
   if (!all_.empty() && !thread_.joinable()) thread_ = std::thread([this] { run(); });
   changed_.notify_all();
 }
@@ -122,7 +123,7 @@ void health_watch::run() {
     start_due_checks();
     poll_results();
     if (std::exchange(has_news_, false)) {
-      write_results();
+      if (!all_.empty()) write_results();
       on_news_();
     }
     if (all_.empty())

@@ -12,6 +12,8 @@ namespace muster::networks {
 namespace {
 
 constexpr unsigned router_id_of_earlier_releases = 109;
+/// keepalived leaves this file behind when it is killed.
+constexpr const char* vrrp_pid_name = "/chassis.vrrp.pid";
 constexpr auto reload_timeout = std::chrono::seconds(2);
 constexpr auto reload_poll = std::chrono::milliseconds(20);
 
@@ -128,6 +130,7 @@ status shared_addresses::release() {
   if (auto stopped = keepalived_.stop(); !stopped) return stopped;
   if (auto gone = delete_leftovers({}, false); !gone) return gone;
   ::unlink(file.c_str());
+  ::unlink((directory_ + vrrp_pid_name).c_str());
   configured_.clear();
   loaded_.clear();
   return ok();
@@ -142,13 +145,14 @@ status shared_addresses::apply(const std::string& config) {
   const auto file = directory_ + "/chassis.conf";
   if (auto written = storage::write_passing_file(file, config); !written) return written;
   configured_.insert(wanted.begin(), wanted.end());
+  if (!is_running) ::unlink((directory_ + vrrp_pid_name).c_str());
   auto done = ok();
   if (is_running)
     keepalived_.reload();
   else
     done =
         keepalived_.start({}, {"keepalived", "--vrrp", "--use-file=" + file, "--pid=" + pid_file_,
-                               "--vrrp_pid=" + directory_ + "/chassis.vrrp.pid"});
+                               "--vrrp_pid=" + directory_ + vrrp_pid_name});
   if (done) done = delete_leftovers(wanted, is_running);
   if (!done) return done;
   configured_ = wanted;

@@ -22,7 +22,7 @@ def delete(trial, key):
     if key.kind == "profile" and is_application(trial.inventory[key]):
         user.do(applications.delete(user, key))
         return
-    if is_vm(trial.inventory[key]):  # the records of a VM can be read only while the VM runs
+    if key.kind == "instance" and is_vm(trial.inventory[key]):  # the records of a VM can be read only while the VM runs
         with contextlib.suppress(NotApplicable):
             trial.settle({user.in_state(key, "Running")})
     trial.expect("records", lambda: instances.records(trial, {key}), 0)

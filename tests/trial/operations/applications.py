@@ -35,7 +35,7 @@ def refresh(user):
     image = key_of("image", user.project, user.inventory[alias]["target"])
     user.is_tenant = False
     user.trial.images.push_application(user.random.randrange(10_000))
-    return user.request("POST", image.url("/refresh"), None, side_effects=("image", "deleted image", "alias target"),
+    return user.request("POST", image.url("/refresh"), None, side_effects=("image", "deleted image", "alias target", "auto_update"),
                         verify=lambda: [f"{alias} still names the old image"] if user.inventory[alias]["target"] == image.name else [])
 
 

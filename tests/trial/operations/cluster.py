@@ -7,7 +7,7 @@ from clients import der_of, make_certificate
 from .. import model
 from ..checks import failover, leftovers
 from ..objects import TENANTS, key_of, volumes_of
-from ..requests import SUCCEEDED, Result, read, send
+from ..requests import REFUSED, SUCCEEDED, Result, read, send
 from ..user import Action, NotApplicable, operation
 
 MEMBER = "/1.0/cluster/members/*"
@@ -37,8 +37,11 @@ def change_state(user, server, action, verify):
         else:
             user.trial.evacuated.add(server)
         user.trial.unchecked |= user.trial.state.keys()
-    return user.request("POST", member_key(server).url("/state"), {"action": action}, side_effects=("location",), may_stop_halfway=True,
-                        verify=verify, afterwards=afterwards)
+        if request.result.outcome != REFUSED:  # an interrupted evacuation or restore resumes by itself
+            user.trial.pending_side_effects = set() if request.result else {"location"}
+    request = user.request("POST", member_key(server).url("/state"), {"action": action}, side_effects=("location",), may_stop_halfway=True,
+                           verify=verify, afterwards=afterwards)
+    return request
 
 
 @operation("member-evacuate", "members", f"POST {MEMBER}/state")
@@ -143,7 +146,7 @@ def custom_group(user):
 
 @operation("group-create", "groups", "POST /1.0/cluster/groups")
 def create_group(user):
-    return user.create(user.new_key("group"), some_members(user) if user.chance(0.6) else {})
+    return user.create(user.new_key("group"), some_members(user) if user.chance(0.3) else {})
 
 
 @operation("group-set-members", "groups", "PUT /1.0/cluster/groups/*")

@@ -39,8 +39,8 @@ def disposable(user, kind):
     """Returns an object to rename or delete. The object is often in use, so that muster must refuse the request or follow the change."""
     if kind == "instance":
         return user.instance("Stopped" if user.chance(0.9) else "")
-    may_be_used = user.chance(0.5)
-    return user.need(kind, lambda key, shown: not is_permanent(key, shown) and (may_be_used or not shown.get("used_by"))
+    may_be_used = user.chance(0.4)
+    return user.need(kind, lambda key, shown: not is_permanent(key, shown) and (may_be_used or not (shown.get("used_by") or shown.get("members")))
                      and not (kind == "profile" and is_application(shown)))
 
 

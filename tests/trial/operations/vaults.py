@@ -32,7 +32,7 @@ def register_command(verb, endpoint):
     operation(f"vault-{verb}", "vaults", f"POST {VAULT}/{endpoint}")(lambda user: user.command(["vault", verb, user.need("vault").name]))
 
 
-for vault_command in (("check", "check"), ("cancel", "cancel"), ("rotate-key", "key")):
+for vault_command in (("cancel", "cancel"), ("rotate-key", "key")):
     register_command(*vault_command)
 
 
@@ -41,6 +41,12 @@ def back_up(user, instance):
     vault, records = user.need("vault"), user.trial.state[instance].records
     user.do(run(user, vault, instance))
     return vault, records
+
+
+@operation("vault-check", "vaults", f"POST {VAULT}/check")
+def check(user):
+    vault, _ = back_up(user, user.instance())
+    return user.command(["vault", "check", vault.name])
 
 
 @operation("vault-restore-copy", "vaults", f"POST {VAULT}/restore")

@@ -292,9 +292,10 @@ public:
   void run() {
     const auto listeners = listeners_.size();
     listeners_.push_back({static_cast<int>(::syscall(SYS_pidfd_open, init_, 0)), POLLIN, 0});
+    if (listeners_[listeners].fd < 0) return;  // the container has already exited
     while (::poll(listeners_.data(), listeners_.size(), idle_ms) >= 0 || errno == EINTR) {
       while (::waitpid(-1, nullptr, children_ >= connections_max ? 0 : WNOHANG) > 0) --children_;
-      if (listeners_[listeners].fd < 0 || listeners_[listeners].revents) return;
+      if (listeners_[listeners].revents) return;
       for (std::size_t i = 0; i < listeners; ++i)
         if (listeners_[i].revents) take(i);
     }

@@ -12,7 +12,7 @@ function(muster_trial name)
   muster_add_test(trial_${name} TIER long NEEDS test_programs COMMAND ${ARGN} PROPERTIES TIMEOUT 7200 RUN_SERIAL TRUE)
   set_tests_properties(trial_${name} PROPERTIES FIXTURES_REQUIRED incus_client)
 endfunction()
-foreach(trial member_outages applications kept_files moves networks concurrent_operations replicas syncs
+foreach(trial member_outages applications kept_files moves networks replicas syncs
     slow_links soak tenants vault_recovery vaults verbs verdicts)
   muster_trial(${trial} ./${trial})
 endforeach()

@@ -65,11 +65,12 @@ class Server(Host):
     def client(self, certificate=None):
         """Returns a client of the unix socket, or a TLS client that notices a power cut of the server."""
         def connect():
-            connection = http.client.HTTPSConnection(self.host_address, self.port, timeout=OPERATION_TIMEOUT_S + 10, context=tls_context(*certificate))
+            connection = http.client.HTTPConnection(self.host_address, self.port, timeout=OPERATION_TIMEOUT_S + 10)
             connection.connect()
             connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
             for option in (socket.TCP_KEEPIDLE, socket.TCP_KEEPINTVL):
                 connection.sock.setsockopt(socket.IPPROTO_TCP, option, 2)
+            connection.sock = tls_context(*certificate).wrap_socket(connection.sock)
             return connection
         return Client(connect) if certificate else self.unix(OPERATION_TIMEOUT_S + 10)
 

@@ -275,10 +275,11 @@ void limit(self_pointer self, const instance& row) {
   const auto me = with.acting();
   if (!me) return;
   self->state.known[row.head.id].limited = me->view->applied();
-  const auto init = with.driver->pid_of(row.head.id);
-  const auto former = std::exchange(self->state.known[row.head.id].init, init);
-  if (former != 0 && init != 0 && former != init)  // the guest's own reboot completes a restart
-    ::unlink(pending_restart_file(with.data_dir, row.head.id).c_str());
+  const auto init = self->state.known[row.head.id].init = with.driver->pid_of(row.head.id);
+  const auto pending = pending_restart_file(with.data_dir, row.head.id);
+  // A reboot inside the container completes the restart.
+  if (pid_t former = 0; init != 0 && std::ifstream(pending) >> former && former != init)
+    ::unlink(pending.c_str());
   if (auto held = hold_to_limits(*with.driver, state_of(with), with.data_dir, key_of(row)); !held)
     with.log("instance " + row.name + ": " + held.error().detail);
   const auto c = container_of(*me->view, row, with.data_dir);

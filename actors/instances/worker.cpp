@@ -220,9 +220,10 @@ public:
 private:
   void set_restart_pending(bool is_pending) const {
     const auto file = pending_restart_file(with_.data_dir, row_.head.id);
+    const auto init = std::to_string(with_.driver->pid_of(row_.head.id));
     if (!is_pending)
       ::unlink(file.c_str());
-    else if (auto written = storage::write_passing_file(file, ""); !written)
+    else if (auto written = storage::write_passing_file(file, init); !written)
       with_.log("Failed to record the pending restart of " + row_.name + ": " +
                 written.error().detail);
   }

@@ -18,8 +18,8 @@ LISTINGS = {
     "address": "ip -o addr show scope global | awk '{ print $2, $4 }'",
     "route": "ip -4 route show table all; ip -6 route show table all | grep -Ev 'fe80::|^anycast|^multicast'",
     "routing rule": "ip rule; ip -6 rule",
-    # The empty table "incus" may stay, because Incus uses the same table if it runs on the server.
-    "firewall rule": "nft list ruleset | grep -Ev '^(table inet incus .|.)$'"}
+    # The empty tables "incus" may stay, because Incus uses the same tables if it runs on the server.
+    "firewall rule": "nft list ruleset | grep -Ev '^(table (inet|bridge) incus .|.)$'"}
 
 
 def files(server):

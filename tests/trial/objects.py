@@ -75,6 +75,8 @@ class Key(typing.NamedTuple):
 
 
 def key_of(kind, project, name, pool=""):
+    if kind == "network" and name.startswith("default-"):  # other projects may use the networks of the default project
+        project = "default"
     return Key(kind, project if KINDS[kind].parent else "", f"{KINDS[kind].collection.replace('*', pool)}/{name}")
 
 

@@ -13,6 +13,7 @@ KEPT_FILES = re.compile(r"(raft|state|vault-cache|(.*/)?trash)(/|$)")
 PERMANENT_FILES = {
     "applied", "clock", "cluster.crt", "cluster.key", "data-dir", "guard", "identity", "incus.pid", "number", "running-clock", "server.crt", "server.key",
     "set-back", "unix.socket", "begun/old-ones-are-noted", "guestapi/sock", "made/pool-4", "storage-pools/default/.muster-pool"}
+IMAGE_IMPORTS = ("image-create", "image-publish", "image-pull", "image-refresh")
 LISTINGS = {
     "interface": "ip -br link | cut -d' ' -f1 | cut -d@ -f1",
     "address": "ip -o addr show scope global | awk '{ print $2, $4 }'",
@@ -58,8 +59,10 @@ def shared_addresses(server):
 
 
 def leftovers(trial):
+    # The file of an interrupted image import waits for its record for longer than the trial waits.
+    was_import_interrupted = any(fault and name in IMAGE_IMPORTS and not succeeded for fault, results in trial.history for name, succeeded in results)
     for server in trial.cluster.members:
-        now = footprint(server)
+        now = {item for item in footprint(server) if not (was_import_interrupted and re.fullmatch(r"file image(s|-chunks)/[0-9a-f]{64}", item))}
         yield from (f"{server.name} keeps the {item}" for item in sorted(now - server.empty_footprint))
         yield from (f"{server.name} has lost its {item}" for item in server.empty_footprint - now if item.startswith(("route ", "address ")))
     inventory = trial.read_inventory()

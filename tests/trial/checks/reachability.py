@@ -47,7 +47,7 @@ class Endpoint(typing.NamedTuple):
 def may_connect(sender, receiver, port):
     """Returns None where the manual promises neither answer."""
     if sender.network != receiver.network:
-        return False if sender.instance.project != receiver.instance.project else None
+        return False if sender.network.project != receiver.network.project else None
     if sender.is_bridged and sender.location != receiver.location:
         return False
     source, destination = sender.addresses[0], receiver.addresses[0]
@@ -61,7 +61,7 @@ def endpoints_of(inventory):
         nic = shown["expanded_devices"].get("eth0")
         if nic and shown["status"] == "Running" and (network := key_of("network", key.project, nic["network"])) in inventory:
             config = inventory[network]["config"]
-            acls = [inventory[key_of("acl", key.project, name)] for settings in (config, nic) for name in listed(settings, "security.acls")]
+            acls = [inventory[key_of("acl", network.project, name)] for settings in (config, nic) for name in listed(settings, "security.acls")]
             sets = {address_set.name: found["addresses"] for address_set, found in inventory.of("address-set").items()}
             yield Endpoint(key, shown["location"], network, inventory[network]["type"] == "bridge", config, acls, sets)
 

@@ -8,6 +8,7 @@ import re
 
 from loopback import ROOT
 
+from . import operations  # noqa: F401
 from .faults import FAULTS
 from .user import OPERATIONS
 

@@ -5,6 +5,8 @@ import time
 
 import crowd_test
 
+NOISE_MS = 100  # a pause that the host causes
+
 
 class Latency(crowd_test.Crowds):
     durations_ms: list[float] = []
@@ -23,7 +25,8 @@ class Latency(crowd_test.Crowds):
     def crowd(self, what):
         for number in range(crowd_test.WRITES):
             self.write(number)
-        alone = self.summarize_last_writes()
+        alone, slowest_alone_ms = self.summarize_last_writes(), max(self.durations_ms[-crowd_test.WRITES:])
         with super().crowd(what) as held:
             yield held
         print(f"alone: {alone}; beside {len(held)} {what}: {self.summarize_last_writes()}", flush=True)
+        self.assertLess(max(self.durations_ms[-crowd_test.WRITES:]), 2 * slowest_alone_ms + NOISE_MS)

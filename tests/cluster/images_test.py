@@ -184,7 +184,7 @@ class Full(unittest.TestCase):
             ended = c[0].unix(60).get(operation + "/wait?timeout=60").metadata
             self.assertEqual(ended["status"], "Success")
             fingerprint = ended["metadata"]["fingerprint"]
-            wait_for(lambda: holders(c, fingerprint) == files(c, fingerprint) == {m.name for m in c.members} - {full.name}, 60)
+            wait_for(lambda: holders(c, fingerprint) == files(c, fingerprint) == {m.name for m in c.members} - {full.name})
 
     def test_it_gets_its_copy_when_there_is_room(self):
         with Cluster(3) as c:
@@ -217,7 +217,7 @@ class Broken(unittest.TestCase):
             begin_import(source, big_image(c.folder, 200))
             coming = lambda m: [f for f in unfinished(m) if f.startswith(".coming.")]
             targets = [m for m in c.members if m is not source]
-            target, file = wait_for(lambda: next(((m, f) for m in targets if m is not leader for f in coming(m)), None), 60)
+            target, file = wait_for(lambda: next(((m, f) for m in targets if m is not leader for f in coming(m)), None))
             victim = {"source": source, "leader": leader, "target": target}[whom]
             fingerprint = file.split(".")[2]
             victim.kill()

@@ -222,17 +222,25 @@ void report_ended(self_pointer self, const instance& row) {
   const auto me = with.acting();
   const auto config = me ? expand(*me->view, row).config : string_map{};
   auto& known = self->state.known[row.head.id];
+  // A VM's monitor learns why QEMU has exited only after the exit.
+  const int monitor_wait_ms = is_machine(row) ? 2000 : 0;
+  const bool crashed =
+      has_crashed(container_directory(with.data_dir, row.head.id), monitor_wait_ms);
+  const std::string cause = is_machine(row)
+                                ? "The guest's kernel panicked, or QEMU or its monitor was killed"
+                                : "The container's LXC monitor process was killed";
+  if (crashed) with.log("instance " + row.name + " has crashed: " + cause);
+  const bool restarts = units::flag(value_in(config, "boot.autorestart"))
+                            .value_or(crashed && !value_in(config, "cluster.healing").empty());
   if (me && is_application(row.config) ? schedule_restart(with, *me, row, known, now_ms(with))
-                                       : units::is_true(value_in(config, "boot.autorestart")) &&
-                                             may_restart(known, now_ms(with))) {
+                                       : restarts && may_restart(known, now_ms(with))) {
     if (known.rests_until_ms <= now_ms(with))
       take_order(self, own_order(orders::start{}, key_of(row)));
     return;
   }
-  if (me && was_monitor_killed(container_directory(with.data_dir, row.head.id)))
-    note(with, *me, monitor_killed, key_of(row),
-         fail(errc::unavailable,
-              "The container stopped with its LXC monitor process: run incus start"));
+  if (me && crashed)
+    note(with, *me, instance_crashed, key_of(row),
+         fail(errc::unavailable, cause + ": run incus start"));
   if (!with.write(want_instance{key_of(row), power::stopped, {}}, {}, "reconcile")) return;
   if (!row.ephemeral) return report(with, row, instance_status::stopped, "shutdown");
   note_last_record(with, row);

@@ -410,7 +410,7 @@ private:
     // A former owner of the instance may have raised the warning.
     for (const auto& w : me->view->referring<warning>(by_subject(key_of(row_))))
       if (w.status != warning_status::resolved &&
-          (w.type == start_failed || w.type == monitor_killed))
+          (w.type == start_failed || w.type == instance_crashed))
         (void)with_.write(settle_warning{w.type, w.location, w.about}, {}, what_.trace).ok();
   }
   /// An ephemeral instance does not outlive its stop.

@@ -113,11 +113,17 @@ class Interruptions(Holding):
 
     def test_killed_monitor_raises_a_warning_and_a_poweroff_does_not(self):
         os.kill(monitor_of(self.launch("c1")), signal.SIGKILL)
-        wait_for(lambda: self.open_warnings("Container monitor was killed") == ["/1.0/instances/c1"])
+        wait_for(lambda: self.open_warnings("Instance crashed") == ["/1.0/instances/c1"])
         self.assertIsNone(self.change("c1", "start"))
         self.run_in("c1", "poweroff", "-f")
         wait_for(lambda: self.client().get("/1.0/instances/c1").metadata["config"].get("volatile.last_state.power") != "RUNNING")
-        self.assertEqual(self.open_warnings("Container monitor was killed"), [])
+        self.assertEqual(self.open_warnings("Instance crashed"), [])
+
+    def test_protected_container_restarts_after_its_monitor_was_killed(self):
+        old = self.launch("c1", config={"cluster.healing": "recreate"})
+        os.kill(monitor_of(old), signal.SIGKILL)
+        wait_for(lambda: state(self.client(), "c1")["pid"] not in (0, -1, old))
+        self.assertEqual(self.open_warnings("Instance crashed"), [])
 
 
 if __name__ == "__main__":

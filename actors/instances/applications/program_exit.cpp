@@ -13,7 +13,7 @@ namespace {
 /// Returns a message that says how the application failed, according to liblxc's log; empty if it
 /// exited with code 0.
 std::string exit_failure_from_log(const std::string& directory) {
-  if (was_monitor_killed(directory)) return "the application lost its container monitor";
+  if (has_crashed(directory)) return "the application lost its container monitor";
   const auto log = storage::read_file(directory + "/lxc.log");
   if (!log) return "the application exited";
   for (const auto& [logged, reported] :

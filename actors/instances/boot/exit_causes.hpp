@@ -14,18 +14,22 @@ inline std::string pending_restart_file(const std::string& data_dir, object_id i
   return container_directory(data_dir, id) + "/restart.pending";
 }
 
-constexpr const char* monitor_killed = "Container monitor was killed";
+constexpr const char* instance_crashed = "Instance crashed";
 
-/// Returns the path of the pid file that liblxc's monitor removes when it exits normally.
+/// Returns the path of the monitor's pid file. liblxc's monitor removes the file when it exits
+/// normally, and a VM's monitor removes the file when the guest powers off.
 inline std::string monitor_pid_file(const std::string& directory) {
   return directory + "/monitor.pid";
 }
 
-/// Returns whether the container's last monitor has died without removing its pid file.
-inline bool was_monitor_killed(const std::string& directory) {
+/// Returns whether the instance's last monitor has exited without removing its pid file.
+/// @param wait_ms how long to wait for a monitor that is still running
+inline bool has_crashed(const std::string& directory, int wait_ms = 0) {
   const auto file = monitor_pid_file(directory);
   pid_t monitor = 0;
   std::ifstream(file) >> monitor;
+  if (const auto running = monitor > 0 && wait_ms > 0 ? mark_of(monitor) : std::nullopt)
+    wait_until_ended(*running, wait_ms);
   // The monitor may have exited normally after the file was read.
   return monitor > 0 && !mark_of(monitor) && ::access(file.c_str(), F_OK) == 0;
 }

@@ -1,5 +1,6 @@
 #include "actors/instances/vms/monitor.hpp"
 
+#include "actors/instances/boot/exit_causes.hpp"
 #include "actors/instances/box/process.hpp"
 #include "actors/instances/container_files.hpp"
 #include "actors/instances/vms/agent/channels.hpp"
@@ -69,8 +70,8 @@ public:
           greeted_ms_ = steady_ms();
         }
       if (all[1].revents != 0 || all[5].revents != 0) forward_console();
+      if (all[2].revents != 0 || all[0].revents != 0) read_qmp_events();
       if (all[0].revents != 0) return wait_for_end(qemu_);
-      if (all[2].revents != 0) read_qmp_events();
       if (all[3].revents != 0) accept_console_client();
       if (all[4].revents != 0) accept_agent_client();
       if (signalfd_siginfo one{}; all[6].revents != 0 && ::read(signals, &one, sizeof one) > 0)
@@ -90,6 +91,12 @@ private:
     return why ? *std::move(why) : "";
   }
 
+  void write_pid_file() const {
+    const auto written =
+        storage::write_passing_file(monitor_pid_file(directory_), std::to_string(::getpid()));
+    if (!written) (void)storage::write_all(STDERR_FILENO, written.error().detail + "\n");
+  }
+
   void press_power_button() const {
     if (halt_reason() == halted_by_pause) send_qmp_command("cont");
     send_qmp_command("system_powerdown");
@@ -107,7 +114,11 @@ private:
       // frame that starts a new session.
       const bool has_gone =
           event == "RESET" || (event == "VSERPORT_CHANGE" && !said->object("data").flag("open"));
-      const bool has_come = event == "RESUME" && !std::exchange(has_begun_, true) && is_incoming_;
+      const bool has_started = event == "RESUME" && !std::exchange(has_begun_, true);
+      const bool has_come = has_started && is_incoming_;
+      if (has_started) write_pid_file();
+      if (event == "SHUTDOWN" && said->object("data").text("reason") == "guest-shutdown")
+        ::unlink(monitor_pid_file(directory_).c_str());
       if (has_gone || has_come) {
         agent_.reset(0);
         if (has_come || event != "RESET") agent_.send_frame(channels::kind::hello);

@@ -9,7 +9,7 @@ from ..objects import is_application, key_of
 from ..requests import execute
 from ..workload import is_accessible, missing_files, read_records
 
-EXPLANATIONS = ("Failed to autostart instance", "Container monitor was killed", "Instance stopped by an evacuation",
+EXPLANATIONS = ("Failed to autostart instance", "Instance crashed", "Instance stopped by an evacuation",
                 "Instance awaits the promotion of a replica")
 
 

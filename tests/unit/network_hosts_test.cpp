@@ -85,6 +85,23 @@ BOOST_AUTO_TEST_CASE(a_routed_subnet_that_conflicts_with_a_member_is_refused) {
   BOOST_TEST(has_text(w.refused(replace_object{without_nat, {}}), "an address of member"));
 }
 
+BOOST_AUTO_TEST_CASE(two_bridges_may_share_a_subnet_but_not_their_dns_address) {
+  hosts_world w;
+  const auto bridge = [](const std::string& name, string_map config) {
+    auto made = hosts_world::overlay(name, std::move(config));
+    made.type = "bridge";
+    return made;
+  };
+  w.must(create_object{bridge("first", {{"ipv4.address", "10.50.0.1/24"}})});
+  BOOST_TEST(w.refused(create_object{bridge("second", {{"ipv4.address", "10.50.0.1/24"}})}) ==
+             "Network \"second\" cannot use the address 10.50.0.1: the bridge \"first\" serves DNS "
+             "at that address. Choose another address");
+  w.must(create_object{bridge("silent", {{"ipv4.address", "10.50.0.1/24"}, {"dns.mode", "none"}})});
+  auto beside = w.row(w.must(create_object{bridge("beside", {{"ipv4.address", "10.50.0.2/24"}})}));
+  beside.config["ipv4.address"] = "10.50.0.1/24";
+  BOOST_TEST(has_text(w.refused(replace_object{beside, {}}), "serves DNS at that address"));
+}
+
 BOOST_AUTO_TEST_CASE(a_listen_address_or_port_that_a_member_needs_is_refused) {
   hosts_world w;
   const auto lan = w.row(w.lan);
@@ -111,7 +128,8 @@ BOOST_AUTO_TEST_CASE(a_listen_address_or_port_that_a_member_needs_is_refused) {
       has_text(w.refused(create_object{hosts_world::forward(lan, "2001:DB8:0::1")}), "overlaps"));
 }
 
-BOOST_AUTO_TEST_CASE(tenant_can_create_forwards_only_within_its_subnets_and_cannot_disable_isolation) {
+BOOST_AUTO_TEST_CASE(
+    tenant_can_create_forwards_only_within_its_subnets_and_cannot_disable_isolation) {
   hosts_world w;
   project_id shop;
   const auto tenant = w.add_tenant(shop);

@@ -64,6 +64,35 @@ status check_other_networks(const state_view& s, const network& next, const net:
   return ok();
 }
 
+/// Returns the addresses at which the dnsmasq of a bridge listens for DNS queries.
+std::vector<net::address> dns_addresses_of(const network& row) {
+  const auto config = net::parse_network_config(row.config);
+  const bool runs_dnsmasq = (config.ipv4.gateway && config.ipv4.has_dhcp) || config.ipv6.gateway;
+  std::vector<net::address> all;
+  if (row.type != "bridge" || !runs_dnsmasq || config.names == net::dns_mode::none ||
+      !config.raw_dnsmasq.empty())
+    return all;
+  for (const auto& gateway : {config.ipv4.gateway, config.ipv6.gateway})
+    if (gateway) all.push_back(gateway->host);
+  return all;
+}
+
+/// Checks that no other bridge serves DNS at the same address, because only one dnsmasq could
+/// start.
+status check_dns_addresses(const state_view& s, const network* old, const network& next) {
+  const auto before = old ? dns_addresses_of(*old) : std::vector<net::address>{};
+  for (const auto& address : dns_addresses_of(next)) {
+    if (is_among(before, address)) continue;
+    for (const auto& other : s.all<network>())
+      if (other.head.id != next.head.id && is_among(dns_addresses_of(other), address))
+        return fail(errc::bad_request, "Network " + in_quotes(next.name) +
+                                           " cannot use the address " + address.text() +
+                                           ": the bridge " + in_quotes(other.name) +
+                                           " serves DNS at that address. Choose another address");
+  }
+  return ok();
+}
+
 /// Returns why the address cannot be the listen address of a forward or load balancer, for example
 /// because it is a member's gateway. Returns an empty string if the address is unused, or is a
 /// member's own address.
@@ -180,6 +209,7 @@ status check_subnets(const state_view& s, const network* old, const network& nex
     if (const auto use = net::reserved_use(subnet.addresses());
         !use.empty() && !is_among(had, subnet) && !is_among(routed_before, subnet))
       return refused(subnet, "it contains " + std::string(use) + " addresses");
+  if (auto free = check_dns_addresses(s, old, next); !free) return free;
   if (routed == routed_before) return ok();
   const auto hosts = member_hosts(s);
   for (const auto& subnet : routed) {

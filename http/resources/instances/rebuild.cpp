@@ -101,9 +101,10 @@ response begin_refresh(api& a, const request& r) {
 response take_refresh(api& a, const request& r) {
   const auto about = refresh_in(a, r);
   if (!about) return error(about.error());
-  return a.parcels().take(r, [&](const body_reader& read) {
+  const auto receive = [&](const body_reader& read) {
     return answer_of(workflows::receive_refresh(a.work(), *about, layout_in(r), read));
-  });
+  };
+  return a.parcels().take(r, receive, [&] { return has_moved_or_is_deleted(a, about->of); });
 }
 
 response end_refresh(api& a, const request& r) {

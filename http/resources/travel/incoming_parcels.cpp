@@ -24,8 +24,7 @@ status incoming_parcel::read(const body_reader& first, const part_taker& take,
     rest_ = nullptr;
     changed_.notify_all();
     const auto deadline = clock::now() + limits::parcel_break_max;
-    while (rest_ == nullptr && !is_given_up_ && clock::now() < deadline &&
-           !(is_obsolete && is_obsolete()))
+    while (rest_ == nullptr && !is_given_up_ && clock::now() < deadline && !is_obsolete())
       changed_.wait_for(guard, poll_interval);
     is_broken_ = false;
     if (rest_ == nullptr) return whole;

@@ -50,7 +50,7 @@ public:
   /// Answers a request that brings one, or its rest. @param unpack reads it once
   /// @param is_obsolete ends the wait for the next connection, which keeps the pool busy
   response take(const request& r, const std::function<response(const body_reader&)>& unpack,
-                const std::function<bool()>& is_obsolete = {});
+                const std::function<bool()>& is_obsolete);
   /// How many bytes of it have come, as a number.
   response progress(const request& r) const;
 

@@ -29,11 +29,14 @@ result<volumes::places> requested_directories(api& a, const request& r) {
 response receive_volumes(api& a, const request& r) {
   const auto to = requested_directories(a, r);
   if (!to) return error(to.error());
-  return a.parcels().take(r, [&](const body_reader& read) {
+  const auto receive = [&](const body_reader& read) {
     auto taken = volumes::take(*to, workflows::cluster_of(*a.server().local_view()), read);
     if (taken) return empty_sync();
     workflows::remove(*to);
     return error(taken.error());
+  };
+  return a.parcels().take(r, receive, [&] {
+    return !a.server().local_view()->by_name<storage_pool>({}, r.found.at("pool"));
   });
 }
 
@@ -56,9 +59,13 @@ response receive_backup(api& a, const request& r) {
                               !r.parameter("volume_only").empty()};
   for (int n = 2; workflows::inspect_backup(directory, as.name); ++n)
     as.name = name + "-" + std::to_string(n);
-  return a.parcels().take(r, [&](const body_reader& body) {
+  const auto receive = [&](const body_reader& body) {
     const auto stored = workflows::receive_volume_backup(a.work(), directory, as, body);
     return stored ? empty_sync() : error(stored.error());
+  };
+  return a.parcels().take(r, receive, [&] {
+    const auto now = a.server().local_view()->row<volume>(v->head.project, v->head.id);
+    return !now || now->owner != v->owner;
   });
 }
 

@@ -269,13 +269,17 @@ status lxc_driver::stop(const container& c, bool force, int timeout_s) {
   const auto directory = container_directory(data_dir_, c.id);
   if (force && !container_lock::take(directory, container_lock::when_held::refuse))
     kill(c.id);  // who works on it may wait for its end, of an earlier run, too
-  const helper_wish request{
-      c, {{"force", force ? "true" : "false"}, {"timeout", std::to_string(timeout_s)}}, {}, {}};
+  const auto began = std::chrono::steady_clock::now();
   const auto deadline = quick_time_max + std::chrono::seconds(force ? 0 : timeout_s);
   // A stop is idempotent, so it is repeated if a signal has killed the helper process.
   constexpr int helpers_max = 3;
   constexpr int signal_code_base = 128;
   for (int helpers = 1;; ++helpers) {
+    const auto elapsed = std::chrono::steady_clock::now() - began;
+    const auto left_s = std::max<std::int64_t>(timeout_s - elapsed / std::chrono::seconds(1),
+                                               std::min(timeout_s, 1));
+    const helper_wish request{
+        c, {{"force", force ? "true" : "false"}, {"timeout", std::to_string(left_s)}}, {}, {}};
     const auto ended = run_box(arguments_of("stop", c), deadline, encode(request));
     watch_.forget(c.id);
     if (!ended) return ended.error();

@@ -61,15 +61,17 @@ private:
   /// Raises or resolves the warning about each pool whose file system has become read-only.
   void report_read_only_pools(const situation& now) {
     constexpr const char* type = "Storage pool is read-only";
-    const mount_table mounts;
+    const auto mounts = mount_table::read();
+    if (!mounts)
+      return with_.log("Failed to check for read-only storage pools: " + mounts.error().detail);
     for (const auto& row : now.wanted) {
       const auto key = key_of(row);
       if (!now.made.contains(key)) continue;
       const std::string name(name_of(row));
       const auto source = value_in(config_on(row, self_), "source");
       // A block device is writable even if /dev is mounted read-only.
-      const bool is_read_only = mounts.is_read_only(pool_place(with_.data_dir, name)) ||
-                                (!source.starts_with("/dev/") && mounts.is_read_only(source));
+      const bool is_read_only = mounts->is_read_only(pool_place(with_.data_dir, name)) ||
+                                (!source.starts_with("/dev/") && mounts->is_read_only(source));
       if (is_read_only == state::is_raised(view_, type, self_, key)) continue;
       const auto text = "The file system of storage pool \"" + name +
                         "\" is read-only, usually because its disk is full or faulty: check the "

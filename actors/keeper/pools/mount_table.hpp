@@ -1,4 +1,6 @@
 #pragma once
+#include "schemas/basic/result.hpp"
+
 #include <string>
 #include <vector>
 
@@ -8,7 +10,7 @@ namespace muster::keeper {
 /// cannot block the caller.
 class mount_table {
 public:
-  mount_table();
+  static result<mount_table> read();
 
   /// Returns whether the directory is on a read-only mount other than the root. Symbolic links are
   /// not followed, and on a root that is read-only by design they usually lead to writable mounts.

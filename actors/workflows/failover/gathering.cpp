@@ -240,4 +240,10 @@ result<facts> gather_facts(const context& ctx, const state_view& s, const inquir
   return known;
 }
 
+std::string ask_host_obstacle(const context& ctx, const instance& i, const member& on) {
+  facts known;
+  ask_in_pages(ctx, {on}, {{on.id(), fact_request{.starts = {i.head.id}}}}, known);
+  return known.members[on.id()].host_obstacles[i.head.id];
+}
+
 }  // namespace muster::failover

@@ -37,4 +37,8 @@ struct inquiry {
 result<facts> gather_facts(const workflows::context& ctx, const state_view& s,
                            const inquiry& about);
 
+/// Asks the member why its host could not start the instance, for example because a port is taken.
+/// Returns an empty string if the member reports no obstacle or does not answer within two seconds.
+std::string ask_host_obstacle(const workflows::context& ctx, const instance& i, const member& on);
+
 }  // namespace muster::failover

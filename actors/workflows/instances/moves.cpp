@@ -7,6 +7,8 @@
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/applications/log_handover.hpp"
 #include "actors/workflows/applications/replica_steps.hpp"
+#include "actors/workflows/failover/gathering.hpp"
+#include "actors/workflows/failover/start_obstacles.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/peers/resumable_upload.hpp"
 #include "actors/workflows/placement/placement.hpp"
@@ -360,6 +362,23 @@ result<instance> movable_record(const context& ctx, const instance& asked, const
   return may ? result<instance>(*now) : may.error();
 }
 
+/// Checks that the host of `to` has the ports, interfaces and paths that the running instance
+/// needs. Members on one host are exempt, because the instance itself still occupies its ports
+/// there.
+status check_target_host(const context& ctx, const instance& i, const member& to) {
+  const auto s = ctx.server().local_view();
+  const auto addresses_of = [&](member_id id) {
+    return s->row<host_report>({}, {id.value}).value_or(host_report{}).addresses;
+  };
+  if (!failover::has_host_needs(*s, i) || addresses_of(i.owner) == addresses_of(to.id()))
+    return ok();
+  const auto why = failover::ask_host_obstacle(ctx, i, to);
+  if (why.empty()) return ok();
+  return fail(errc::bad_request, "Cannot move the running instance \"" + i.name + "\" to \"" +
+                                     to.name + "\": " + why +
+                                     ". Change the device, or stop the instance before the move");
+}
+
 /// Resolves earlier warnings that a move has restarted the VM. If `reason` is not empty, raises
 /// such a warning for the new owner `to`, saying why the VM was restarted instead of moved live.
 void record_restart(const context& ctx, const caller& by, const instance& i, const member& to,
@@ -414,6 +433,9 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
   // Check first, so that the instance is not stopped needlessly.
   if (i) i = movable_record(ctx, asked, to, false);
   if (i && ctx.driver().pid_of(i->head.id) != 0) {
+    // The plans of evacuations and restores have checked the target's host already.
+    if (policy.is_aimed_by_user)
+      if (auto fits = check_target_host(ctx, *i, to); !fits) return fits;
     presync_to_target(ctx, by, *i, to);
     i = movable_record(ctx, asked, to, false);
   }

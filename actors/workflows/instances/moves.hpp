@@ -16,7 +16,8 @@ struct move_policy {
   bool is_live_only = false;  ///< refuse the move rather than restart the VM
   /// If not empty, the VM is restarted, and this text is recorded as the reason.
   std::string restart_reason{};
-  bool is_aimed_by_user = false;  ///< a user chose the target, so `check_keeps_disks` is skipped
+  /// A user chose the target, so `check_keeps_disks` is skipped, and the target's host is checked.
+  bool is_aimed_by_user = false;
 };
 
 /// Checks that nothing prevents the instance from moving to the member.

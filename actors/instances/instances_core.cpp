@@ -85,6 +85,12 @@ void plan_own(std::vector<task>& plan, const situation& now, const instance& row
   const auto* seen = is_here ? &at->second : nullptr;
   const auto real = status_of(seen);
   const auto known = memory_of(now, id);
+  if (now.held_back.contains(id)) {
+    const bool is_shown_up =
+        row.status == instance_status::running || row.status == instance_status::frozen;
+    if (is_shown_up && real == instance_status::stopped) plan.push_back({step::report_stopped, id});
+    return;
+  }
   const bool has_remains = seen && !seen->is_running && seen->has_remains;
   const auto order = order_for(row, real);
   const bool has_ended =
@@ -112,8 +118,7 @@ std::vector<task> plan(const situation& now) {
   for (const auto& [id, seen] : now.seen)
     if (!now.busy.contains(id)) plan_stranger(all, now, id, seen);
   for (const auto& [id, row] : now.rows)
-    if (row.owner == now.self && !now.busy.contains(id) && !now.held_back.contains(id))
-      plan_own(all, now, row);
+    if (row.owner == now.self && !now.busy.contains(id)) plan_own(all, now, row);
   return all;
 }
 

@@ -72,6 +72,19 @@ BOOST_AUTO_TEST_CASE(table_of_plans) {
   BOOST_CHECK(steps(running, up, {}, true) == all{});
 }
 
+BOOST_AUTO_TEST_CASE(an_instance_whose_start_is_held_back_is_shown_as_stopped) {
+  situation s;
+  s.self = {1};
+  s.cluster = "c";
+  s.rows[{5}] = row(power::running, instance_status::running);
+  s.seen[{5}] = down;
+  s.held_back.insert({5});
+  BOOST_REQUIRE(plan(s).size() == 1);
+  BOOST_CHECK(plan(s).front().what == step::report_stopped);
+  s.rows[{5}].status = instance_status::stopped;
+  BOOST_CHECK(plan(s).empty());
+}
+
 BOOST_AUTO_TEST_CASE(only_what_was_seen_running_has_ended) {
   const auto running = row(power::running, instance_status::running);
   BOOST_CHECK(steps(running, down) == all{step::start});  // the host was restarted

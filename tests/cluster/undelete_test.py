@@ -133,6 +133,20 @@ class Undelete(Holding):
         client.done("POST", "/1.0/projects", {"name": "small"})
         self.assertIn("volume v was restored", self.undelete("v", "--project", "small"))
 
+    def test_instance_that_was_moved_before_its_deletion_is_undeleted_with_its_last_files(self) -> None:
+        client = self.client()
+        self.make_pool()
+        for name, query, move in (("m1", "", {"pool": "p2"}), ("m2", "?target=n2", {})):
+            url = f"/1.0/instances/{name}"
+            self.launch(name, target="n1")
+            self.stop(name)
+            client.done("POST", url + query, {"name": name, "migration": True, **move})
+            client.done("POST", f"{url}/files?path=/after-move", name, headers={"X-Incus-type": "file"})
+            client.done("DELETE", url)
+            self.assertEqual(self.undelete().count(f"default/{name} "), 1)
+            self.undelete(name)
+            self.assertEqual(client.get(f"{url}/files?path=/after-move").body, name.encode())
+
     def test_moved_instance_is_not_listed_as_deleted(self) -> None:
         client = self.client()
         self.launch("m1", target="n1")

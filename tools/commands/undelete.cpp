@@ -4,6 +4,7 @@
 #include "tools/failover/replicas.hpp"
 #include "tools/own_member.hpp"
 
+#include <algorithm>
 #include <iostream>
 
 namespace muster::tools {
@@ -36,6 +37,15 @@ void print_one(const json_object& one) {
             << " snapshots\n";
 }
 
+/// Returns whether another member has a later copy of the object. A move leaves the earlier copy in
+/// the trash of its source, at times only after the object has been deleted.
+bool is_superseded(const json_object& one, const std::vector<json_object>& all) {
+  return !one.flag("left_behind") && std::ranges::any_of(all, [&](const json_object& other) {
+    return other.text("identity") == one.text("identity") && !other.flag("left_behind") &&
+           other.number("version") > one.number("version");
+  });
+}
+
 /// Restores the most recently deleted instance or volume with the given name, on any member.
 /// Without a name, lists the deleted objects.
 status undelete(const undelete_options& with) {
@@ -49,12 +59,15 @@ status undelete(const undelete_options& with) {
   if (!answer) return answer.error();
   const auto all = answer->objects("all").value_or(std::vector<json_object>{});
   const json_object* newest = nullptr;
+  const auto age_of = [](const json_object& one) {
+    return std::pair(one.number("seconds_ago"), -one.number("version"));
+  };
   for (const auto& one : all) {
+    if (is_superseded(one, all)) continue;
     if (with.name.empty()) print_one(one);
     const bool fits = one.text("name") == with.name && one.text("project") == with.project &&
                       (with.type.empty() || with.type == one.text("type"));
-    if (fits && (!newest || one.number("seconds_ago") < newest->number("seconds_ago")))
-      newest = &one;
+    if (fits && (!newest || age_of(one) < age_of(*newest))) newest = &one;
   }
   if (with.name.empty()) {
     if (all.empty()) std::cout << "nothing was deleted in the last hour\n";

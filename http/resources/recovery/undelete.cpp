@@ -9,6 +9,7 @@
 #include "schemas/relations/identities.hpp"
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 /// The routes of `muster undelete`, which restores deleted instances and volumes from their
@@ -21,6 +22,31 @@ using instances::deleted_one;
 
 const char* kind_of(const deleted_one& one) {
   return table_of(one.what.was.row) == table::instance ? "instance" : "volume";
+}
+
+/// Returns a text that is equal for all copies of one object in the trash of any member.
+std::string identity_of(const deleted_one& one) {
+  const auto& head = head_of(one.what.was.row);
+  return std::to_string(head.id.value) + "-" + std::to_string(head.created_ms);
+}
+
+/// Returns the log index of the object's last change before its files were moved to the trash.
+std::uint64_t version_of(const deleted_one& one) {
+  return head_of(one.what.was.row).modified.value;
+}
+
+/// Removes the older copies that moves have left of an object, and puts the newest deletion first.
+void keep_last_copies(std::vector<deleted_one>& all) {
+  std::map<std::string, std::uint64_t> last;
+  for (const auto& one : all)
+    if (auto& version = last[identity_of(one)]; !one.is_left_behind)
+      version = std::max(version, version_of(one));
+  std::erase_if(all, [&](const deleted_one& one) {
+    return !one.is_left_behind && version_of(one) < last[identity_of(one)];
+  });
+  std::ranges::stable_sort(all, [](const deleted_one& a, const deleted_one& b) {
+    return std::pair(a.seconds_ago, version_of(b)) < std::pair(b.seconds_ago, version_of(a));
+  });
 }
 
 /// Returns the deleted instances and volumes in this member's trash. Objects that still have a
@@ -40,6 +66,7 @@ std::vector<deleted_one> all_deleted(api& a, const state_view& s) {
     const auto& v = std::get<volume>(one.what.was.row);
     return uuids.contains(v.uuid) || volume_ids.contains({v.head.id, v.head.created_ms});
   });
+  keep_last_copies(all);
   return all;
 }
 
@@ -52,6 +79,7 @@ std::string own_list(api& a) {
     w.field("project", one.what.was.in.name).field("type", kind_of(one));
     w.field("member", a.server().name()).field("seconds_ago", one.seconds_ago);
     w.field("left_behind", one.is_left_behind);
+    w.field("identity", identity_of(one)).field("version", version_of(one));
     w.field("snapshots", static_cast<std::uint64_t>(one.what.was.kept.size()));
     all += (all.empty() ? "" : ",") + w.end_object().take();
   }

@@ -34,16 +34,20 @@ enum class lasts : bool { until_reboot, always };
 
 status put_file(const std::string& path, std::string_view content, unsigned mode, lasts how_long) {
   const std::string temporary = path + ".new";
+  const auto abandon = [&](failure why) {
+    ::unlink(temporary.c_str());
+    return why;
+  };
   {
     const descriptor file(
         ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode));
     if (file.fd < 0) return system_failure("cannot create", temporary);
-    if (!write_all(file.fd, content)) return system_failure("cannot write", temporary);
+    if (!write_all(file.fd, content)) return abandon(system_failure("cannot write", temporary));
     if (::fchmod(file.fd, mode) != 0 || (how_long == lasts::always && ::fsync(file.fd) != 0))
-      return system_failure("cannot sync", temporary);
+      return abandon(system_failure("cannot sync", temporary));
   }
   if (::rename(temporary.c_str(), path.c_str()) != 0)
-    return system_failure("cannot rename to", path);
+    return abandon(system_failure("cannot rename to", path));
   return how_long == lasts::always ? sync_directory(std::filesystem::path(path).parent_path())
                                    : ok();
 }

@@ -1,3 +1,4 @@
+#include "storage/identity.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/owners/provenance.hpp"
 #include "storage/owners/running_clock.hpp"
@@ -159,6 +160,13 @@ BOOST_AUTO_TEST_CASE(pool_belongs_only_to_the_server_whose_marker_it_carries) {
   BOOST_TEST(storage::is_used_elsewhere(mark, other));
   fs::rename(one, at.top / "moved");
   BOOST_TEST(!storage::is_used_elsewhere(mark, other));
+}
+
+BOOST_AUTO_TEST_CASE(failed_write_of_a_file_leaves_no_temporary_file) {
+  const folders at;
+  const auto occupied = at.make("clock");
+  BOOST_TEST(!storage::write_file_durably(occupied, "1"));
+  BOOST_TEST(!fs::exists(occupied + ".new"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -3,7 +3,9 @@ import contextlib
 import fcntl
 import glob
 import os
+import shutil
 import signal
+import time
 import unittest
 
 from holding import Holding, content, directory_of, monitor_of, state
@@ -118,6 +120,17 @@ class Interruptions(Holding):
         self.run_in("c1", "poweroff", "-f")
         wait_for(lambda: self.client().get("/1.0/instances/c1").metadata["config"].get("volatile.last_state.power") != "RUNNING")
         self.assertEqual(self.open_warnings("Instance crashed"), [])
+
+    def test_partial_transfer_is_discarded_early_only_if_its_instance_is_deleted(self):
+        self.launch("c1", "n1")
+        kept = os.path.join(self.cluster[1].dir, "containers", os.path.basename(os.readlink(f"{self.cluster[0].dir}/containers/c1")))
+        discarded = f"{self.cluster[1].dir}/containers/i999999"
+        for directory in (kept, discarded):
+            os.makedirs(f"{directory}/arrived")
+            os.utime(directory, (time.time() - 120,) * 2)
+        wait_for(lambda: not os.path.exists(discarded), 40)
+        self.assertTrue(os.path.exists(f"{kept}/arrived"))
+        shutil.rmtree(kept)
 
     def test_protected_container_restarts_after_its_monitor_was_killed(self):
         old = self.launch("c1", config={"cluster.healing": "recreate"})

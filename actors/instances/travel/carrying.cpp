@@ -41,16 +41,20 @@ status hand_over(const subject& of, const transfer_request& parcel, const string
 
 /// After so long nobody writes any more that they are there: see `hand_over`.
 constexpr std::time_t left_after_s = 900;
+/// No move can continue for an instance that has been deleted.
+constexpr std::time_t deleted_left_after_s = 60;
 
-std::vector<object_id> left_arrivals(const std::string& data_dir) {
+std::vector<object_id> left_arrivals(const std::string& data_dir, const state_view& s) {
   std::vector<object_id> all;
   std::error_code failed;
   for (const auto& entry :
        std::filesystem::directory_iterator(containers_directory(data_dir), failed)) {
     const auto id = container_of_name(entry.path().filename().string());
     struct stat about{};
-    if (id && ::stat(entry.path().c_str(), &about) == 0 &&
-        std::time(nullptr) - about.st_mtim.tv_sec >= left_after_s &&
+    if (!id || ::stat(entry.path().c_str(), &about) != 0) continue;
+    const bool exists = s.is_referred<instance>(by_id(table::instance, id));
+    if (std::time(nullptr) - about.st_mtim.tv_sec >=
+            (exists ? left_after_s : deleted_left_after_s) &&
         holds_nothing_own(entry.path().string()))
       all.push_back(id);
   }
@@ -180,7 +184,7 @@ status check_arrived(const subject& of) {
 
 void drop_left_arrivals(const instances_settings& with, const acting_member& me) {
   end_left_machines(with);
-  for (const auto id : left_arrivals(with.data_dir)) {
+  for (const auto id : left_arrivals(with.data_dir, *me.view)) {
     const auto directory = container_directory(with.data_dir, id);
     const auto alone = container_lock::take(directory, container_lock::when_held::refuse);
     if (!alone) continue;

@@ -101,10 +101,10 @@ class Cluster(Hosts):
         server.empty_footprint = self.footprint(server.boot())
         return server
 
-    def configure(self):
-        wait_for(lambda: self[0].status()["voters"] == 3, 60, 0.1)
-        self.api.done("PATCH", "/1.0", {"config": {
-            "cluster.healing_threshold": str(HEALING_THRESHOLD_S), "cluster.offline_threshold": "10", "images.auto_update_interval": "0"}})
+    def configure(self, voters):
+        self.api.done("PATCH", "/1.0", {"config": {"cluster.max_voters": str(voters), "cluster.healing_threshold": str(HEALING_THRESHOLD_S),
+                                                   "cluster.offline_threshold": "10", "images.auto_update_interval": "0"}})
+        wait_for(lambda: self[0].status()["voters"] == voters, 60, 0.1)
         self.api.done("DELETE", "/1.0/images/" + self.api.get("/1.0/images/aliases/tiny").metadata["target"])
         self.outside.serve(SERVICE_PORT)
         for tenant in TENANTS:

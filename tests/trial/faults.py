@@ -14,41 +14,62 @@ FAULTS = {}
 
 
 class Fault(typing.NamedTuple):
-    inject: typing.Callable  # takes the cluster, a server and a random number generator
-    causes_failover: bool  # the fault lasts until the protected instances run elsewhere
+    inject: typing.Callable  # takes the cluster, a random number generator and the servers
+    causes_failover: bool = False  # the fault lasts until the protected instances run elsewhere
+    is_planned: bool = False  # the fault may outlast the failover threshold, but must not cause a failover
+    server_count: int = 1
 
 
-def fault(name, causes_failover=False):
+def fault(name, **properties):
     def register(generator):
-        FAULTS[name] = Fault(contextlib.contextmanager(generator), causes_failover)
+        FAULTS[name] = Fault(contextlib.contextmanager(generator), **properties)
         return generator
     return register
 
 
 @fault("power-cycle")
 @fault("power-loss", causes_failover=True)
-def cut_power(cluster, server, random):
-    server.power_off()
+@fault("double-power-loss", causes_failover=True, server_count=2)
+def cut_power(cluster, random, *servers):
+    for server in servers:
+        server.power_off()
     yield
-    server.power_on()
+    for server in [server.boot().start() for server in servers]:
+        server.wait_ready(60)
+
+
+@fault("shutdown", is_planned=True)
+def shut_down(cluster, random, server):
+    result = server.command("shutdown")
+    assert result, f"muster shutdown {result}"
+    server.process.wait(60)
+    yield from cut_power(cluster, random, server)
+
+
+@fault("daemon-pause", causes_failover=True)
+def pause_daemon(cluster, random, server):
+    os.kill(server.pid, signal.SIGSTOP)
+    yield
+    os.kill(server.pid, signal.SIGCONT)
+    server.process.send_signal(signal.SIGCONT)  # nsenter stops itself when its child stops
 
 
 @fault("daemon-kill")
-def kill_daemon(cluster, server, random):
+def kill_daemon(cluster, random, server):
     server.kill()
     yield
     server.start().wait_ready(60)
 
 
 @fault("partition", causes_failover=True)
-def partition(cluster, server, random):
+def partition(cluster, random, server):
     run("ip", "link", "set", f"hub.{server.number}", "nomaster")
     yield
     run("ip", "link", "set", f"hub.{server.number}", "master", "hub")
 
 
 @fault("slow-link")
-def slow_down_link(cluster, server, random):
+def slow_down_link(cluster, random, server):
     shape = ("root", "tbf", "rate", random.choice(("1mbit", "5mbit")), "burst", "16kb", "latency", "200ms")
     run("tc", "qdisc", "add", "dev", f"hub.{server.number}", *shape)
     server.run("tc", "qdisc", "add", "dev", "eth0", *shape)
@@ -58,7 +79,7 @@ def slow_down_link(cluster, server, random):
 
 
 @fault("full-disk")
-def fill_disk(cluster, server, random):
+def fill_disk(cluster, random, server):
     filler = os.open(server.dir, os.O_TMPFILE | os.O_WRONLY)
     size, increment = 0, DISK_GIB << 30
     while increment >= 4096:
@@ -75,20 +96,20 @@ def fill_disk(cluster, server, random):
 
 
 @fault("firewall-flush")
-def flush_firewall(cluster, server, random):
+def flush_firewall(cluster, random, server):
     server.run("nft", "flush", "ruleset")
     yield
 
 
 @fault("helper-kill")
-def kill_helpers(cluster, server, random):
+def kill_helpers(cluster, random, server):
     running = [program for program in ("dnsmasq", "keepalived", "nsd", "restic") if server.processes(program)]
     server.kill_program(random.choice([*running, "muster-box"]))
     yield
 
 
 @fault("upgrade")
-def upgrade(cluster, server, random):
+def upgrade(cluster, random, server):
     """Restarts the next member that runs the earlier release with the current build, or restarts `server` if all members are upgraded."""
     server = next((member for member in (server, *cluster.members) if member.programs != BIN), server)
     server.kill(signal.SIGTERM)

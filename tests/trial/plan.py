@@ -7,8 +7,9 @@ from . import operations  # noqa: F401
 from .faults import FAULTS
 from .user import OPERATIONS
 
-FEATURES = sorted({feature for operation in OPERATIONS.values() for feature in operation.features} | {"host-names"})
-FEATURE_PROBABILITIES = {"networks": 0.8, "replicas": 0.75, "volumes": 0.75, "vms": 0.25, "vaults": 0.4, "host-names": 0.3}
+SETTINGS = {"five-voters", "host-names", "recreation"}  # features that have no operations of their own
+FEATURES = sorted({feature for operation in OPERATIONS.values() for feature in operation.features} | SETTINGS)
+FEATURE_PROBABILITIES = {"networks": 0.8, "replicas": 0.75, "volumes": 0.75, "vms": 0.25, "vaults": 0.4, "host-names": 0.3, "recreation": 0.3}
 
 
 class Draw(typing.NamedTuple):

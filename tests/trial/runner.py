@@ -41,6 +41,7 @@ class Trial:
         self.evacuated = set()  # the servers that the operator has taken out of service
         self.unchecked = set()  # the objects that have changed since their last check
         self.promised = {}  # see failover.promised_failovers
+        self.recreatable = set()  # the instances whose users have allowed a failover that starts from the image
         self.dns_servers, self.pending_side_effects = set(), set()
         self.has_had_faults, self.probed_endpoints = False, []
         self.state = model.State(model.adopt([], model.definitions_of(self.read_inventory()), time.time()))
@@ -51,6 +52,7 @@ class Trial:
     def read_inventory(self):
         self.inventory = Inventory(self.cluster[self.step_number % len(self.cluster.members)].client(), "tenants" in self.plan.features)
         self.cluster.follow_renames(self.inventory)
+        self.recreatable |= {key for key, shown in self.inventory.of("instance").items() if shown["expanded_config"].get("cluster.healing") == "recreate"}
         return self.inventory
 
     def expect(self, name, check, deadline_s=None):
@@ -79,7 +81,7 @@ class Trial:
 
     def run_step(self, draws):
         self.step_number += 1
-        self.reserved_names, self.promised = set(), {}
+        self.reserved_names, self.promised, self.recreatable = set(), {}, self.recreatable & self.inventory.keys()
         self.failovers.step_starts()
         self.log(f"step {self.step_number}: {' '.join(map(str, draws))}")
         fault = next((draw for draw in draws if draw.name in FAULTS), None)
@@ -153,27 +155,30 @@ class Trial:
         """Some operations are in progress when the fault begins, and the other operations start during the fault."""
         fault, self.has_had_faults = FAULTS[draw.name], True
         may_change_verdicts = any(action.name.startswith(failover.VERDICT_CHANGERS) for action in actions)
-        protected = failover.protected_instances(self.inventory) if fault.causes_failover else set()
+        protected = failover.protected_instances(self.inventory) if fault.causes_failover or fault.is_planned else set()
         located = {key for key in roots & self.inventory.keys() if key.kind in ("instance", "volume")}
         preferred = sorted(protected & located or protected or located)
         server = rng.choice(self.cluster.members)
         if preferred and rng.random() < 0.85:
             server = self.cluster.named(self.inventory[rng.choice(preferred)]["location"])
-        if protected:
+        servers = [server, *rng.sample([other for other in self.cluster.members if other is not server], fault.server_count - 1)]
+        if protected and fault.causes_failover:
             self.expect("failover verdicts", lambda: failover.unreported_risks(self))
             altered = model.roots_of(effect for action in actions if action.name not in ("instance-restart", "instance-move") for effect in action.effects)
-            self.promised = {key: since for key, since in failover.promised_failovers(self, server).items() if key not in altered}
+            self.promised = {key: since for key, since in failover.promised_failovers(self, servers).items() if key not in altered}
         with self.workload.writing(rng.choice(self.cluster.members), self.with_volumes(roots | self.promised.keys())):
             started = self.start(actions, [0.5 + rng.choice((-0.5, -0.1, -0.02, 1.5)) * rng.random() for _ in actions])
             time.sleep(0.5)
-            self.failovers.fault_starts(server)
-            self.log(f"  {draw.name} on {server.name}; promised failovers: {', '.join(map(str, self.promised)) or 'none'}")
-            with fault.inject(self.cluster, server, rng):
-                time.sleep(rng.uniform(2, 5) + (HEALING_THRESHOLD_S if fault.causes_failover and rng.random() < 0.5 else 0))
+            self.failovers.fault_starts(*servers)
+            self.log(f"  {draw.name} on {' and '.join(lost.name for lost in servers)}; promised failovers: {', '.join(map(str, self.promised)) or 'none'}")
+            with fault.inject(self.cluster, rng, *servers):
+                time.sleep(rng.uniform(2, 5) + (HEALING_THRESHOLD_S if (fault.causes_failover or fault.is_planned) and rng.random() < 0.5 else 0))
                 if self.promised:
-                    self.expect("failover", lambda: failover.missing_failovers(self, server, self.promised, may_change_verdicts))
+                    self.expect("failover", lambda: failover.missing_failovers(self, servers, self.promised, may_change_verdicts))
             self.log(f"  {draw.name} has ended")
             self.finish(started)
+        if fault.is_planned:
+            self.expect("failover", lambda: failover.failovers_despite_shutdown(self, server), 0)
         if may_change_verdicts:  # only the loss in the event still counts
             self.promised = {}
 
@@ -224,9 +229,12 @@ class Trial:
                 action.afterwards()
 
     def apply_failovers(self, state):
-        for instance, lost_since in self.failovers.recent:
-            attached = volumes_of(instance.project, self.inventory.get(instance, {}).get("expanded_devices", {}))
-            state.lose_writes(instance, max(lost_since, self.promised.get(instance, 0)), attached)
+        for instance, _, lost_since in self.failovers.recent:
+            if lost_since is not None:
+                attached = volumes_of(instance.project, self.inventory.get(instance, {}).get("expanded_devices", {}))
+                state.lose_writes(instance, max(lost_since, self.promised.get(instance, 0)), attached)
+            elif instance in self.recreatable and instance in state:
+                state.change(instance, records=model.Records(), has_failed_over=True)
         return state
 
     def compare_with_model(self, actions, uncertain, entries):

@@ -20,6 +20,9 @@ from .runner import CheckFailed, Trial
 def save_evidence(trial, directory):
     for server in trial.cluster.hosts:
         shutil.copy(server.log, directory)
+        if server.power:
+            listing = server.run("find", server.dir, "-maxdepth", "5", "-printf", "%TT %P %l\n", check=False)
+            (directory / f"n{server.number}.files").write_text(listing)
     objects = {**{str(key): shown for key, shown in trial.inventory.items()}, "warnings": trial.inventory.warnings}
     (directory / "objects.json").write_text(json.dumps(objects, indent=1))
     (directory / "status.txt").write_text("".join(trial.cluster[0].command(*command).metadata or "" for command in (["status"], ["replica", "list"])))
@@ -52,7 +55,7 @@ def main():
         images = Images(directory)
         with contextlib.closing(images.registry), contextlib.closing(
                 Cluster(steps.members, options.upgrade_from, "host-names" in steps.features, footprint)) as cluster:
-            cluster.configure()
+            cluster.configure(5 if steps.members == 5 and "five-voters" in steps.features else 3)
             trial = Trial(steps, cluster, images, options.deadline, options.keep_going)
             run(trial, options.end_time)
             if trial.failures:

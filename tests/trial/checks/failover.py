@@ -20,7 +20,8 @@ VERDICT_CHANGERS = ("member-", "group-", "project-", "profile-", "application-",
 
 class Failover(typing.NamedTuple):
     instance: tuple
-    lost_since: float  # later writes may be missing
+    source: str  # the name of the lost member
+    lost_since: float | None  # later writes may be missing; None if the instance was recreated from its image
 
 
 class Failovers:
@@ -32,8 +33,8 @@ class Failovers:
     def step_starts(self):
         self.recent, self.fault_times = [], {}
 
-    def fault_starts(self, server):
-        self.fault_times[server] = time.time()
+    def fault_starts(self, *servers):
+        self.fault_times.update(dict.fromkeys(servers, time.time()))
 
     def poll(self):
         try:
@@ -47,14 +48,16 @@ class Failovers:
 
     def add(self, event):
         self.last_event, details = event.get("number", self.last_event), event.get("metadata", {})
-        if "lost_seconds" in (details.get("context") or {}):
+        context = details.get("context") or {}
+        if details.get("action") == "instance-migrated" and "from" in context:
             # An overloaded member can lose its lease without an injected fault.
             lease_start = datetime.datetime.fromisoformat(event["timestamp"]).timestamp() - 2 * HEALING_THRESHOLD_S
-            silent_since = next((at for server, at in self.fault_times.items() if details["context"]["from"] in server.names), lease_start)
+            silent_since = next((at for server, at in self.fault_times.items() if context["from"] in server.names), lease_start)
             instance = key_of("instance", event["project"], details["source"].partition("?")[0].rpartition("/")[2])
-            self.recent.append(Failover(instance, silent_since - int(details["context"]["lost_seconds"]) - CLOCK_MARGIN_S))
+            lost_since = silent_since - int(context["lost_seconds"]) - CLOCK_MARGIN_S if "lost_seconds" in context else None
+            self.recent.append(Failover(instance, context["from"], lost_since))
             self.count += 1
-            print(f"  {instance} failed over{' WITHOUT AN INJECTED FAULT' * (silent_since == lease_start)}: {details['context']}", flush=True)
+            print(f"  {instance} failed over{' WITHOUT AN INJECTED FAULT' * (silent_since == lease_start)}: {context}", flush=True)
 
 
 def overview(trial):
@@ -74,20 +77,22 @@ def replicated_instances(trial, server):
     return {instance_of(row) for row in overview(trial)["replicas"] if row["member"] == server.name and row["age_ms"] is not None and not row["why"]}
 
 
-def promised_failovers(trial, server):
-    """Maps the instances that would fail over, according to the status, to the time before which all their writes would survive."""
-    asked, status = time.time(), overview(trial)
-    if "failover" in status:
-        return {instance_of(row): asked - row["loss_seconds"] - CLOCK_MARGIN_S
-                for row in status["failover"] if row["member"] == server.name and row["protected"] and row["possible"]}
-    guarded = {key for key in protected_instances(trial.inventory) if "volatile.healing.guarded" in trial.inventory[key]["config"]}
-    return dict.fromkeys(replicated_instances(trial, server) & guarded, 0)  # releases without verdicts show only the replicas
+def promised_failovers(trial, lost):
+    """Maps the instances that would fail over from these servers, according to muster, to the time before which all their writes would survive."""
+    asked, status, names = time.time(), overview(trial), [server.name for server in lost]
+    if "failover" not in status:  # releases without verdicts show only the replicas
+        guarded = {key for key in protected_instances(trial.inventory) if "volatile.healing.guarded" in trial.inventory[key]["config"]}
+        return dict.fromkeys(replicated_instances(trial, lost[0]) & guarded if len(lost) == 1 else [], 0)
+    if len(lost) > 1:
+        status = read(trial.cluster.api, f"/internal/what-if?lose={','.join(names)}")
+    return {instance_of(row): 0 if row["loss_seconds"] is None else asked - row["loss_seconds"] - CLOCK_MARGIN_S
+            for row in status["failover"] if row["member"] in names and row["protected"] and row["possible"]}
 
 
 def unreported_risks(trial):
     """A protected instance can fail over, or muster reports that the instance cannot."""
     inventory = trial.read_inventory()
-    promised = {key for server in trial.cluster.members for key in promised_failovers(trial, server)}
+    promised = {key for server in trial.cluster.members for key in promised_failovers(trial, [server])}
     late = {instance_of(row) for row in overview(trial)["replicas"] if row["late"]}
     for key in protected_instances(inventory) - promised - late:
         if not any("fail over" in warning["type"] for warning in inventory.warnings_about(key)):
@@ -96,7 +101,7 @@ def unreported_risks(trial):
 
 def missing_failovers(trial, lost, promised, may_have_changed):
     """If concurrent operations may have changed the verdicts, a warning about the failover or the start is acceptable."""
-    client = next(server for server in trial.cluster.members if server is not lost).client()
+    client = next(server for server in trial.cluster.members if server not in lost).client()
     warned = {warning["entity_url"].partition("?")[0] for warning in read(client, "/1.0/warnings?recursion=1&all-projects=true")
               if may_have_changed and warning["status"] != "resolved" and warning["type"] in FAILOVER_WARNINGS}
     for key in promised:
@@ -106,9 +111,14 @@ def missing_failovers(trial, lost, promised, may_have_changed):
                 continue
             member = read(client, f"/1.0/cluster/members/{shown['location']}")
             group = trial.inventory[key_of("project", "", key.project)]["config"].get("restricted.cluster.groups")
-            if member["url"] == f"https://{lost.address}":
+            if member["url"] in {f"https://{server.address}" for server in lost}:
                 yield f"{key} did not fail over, although the status had promised a failover"
             elif group and group not in member["groups"] and not may_have_changed:
                 yield f"{key} failed over to {shown['location']}, which its project may not use"
             elif shown["status"] != "Frozen" and not execute(client, key, "true"):
                 yield f"{key} failed over, but does not run"
+
+
+def failovers_despite_shutdown(trial, server):
+    trial.failovers.poll()
+    return [f"{instance} failed over from {source}, which was shut down on purpose" for instance, source, _ in trial.failovers.recent if source in server.names]

@@ -13,6 +13,7 @@ KEPT_FILES = re.compile(r"(raft|state|vault-cache|(.*/)?trash)(/|$)")
 PERMANENT_FILES = {
     "applied", "clock", "cluster.crt", "cluster.key", "data-dir", "guard", "identity", "incus.pid", "number", "running-clock", "server.crt", "server.key",
     "set-back", "unix.socket", "begun/old-ones-are-noted", "guestapi/sock", "made/pool-4", "storage-pools/default/.muster-pool"}
+PERMANENT_FILES |= {f"{name}.new" for name in PERMANENT_FILES}  # a power cut can leave the temporary file, until the next write
 IMAGE_IMPORTS = ("image-create", "image-publish", "image-pull", "image-refresh")
 LISTINGS = {
     "interface": "ip -br link | cut -d' ' -f1 | cut -d@ -f1",

@@ -13,7 +13,8 @@ VM_CONFIG = {"limits.memory": "192MiB", "security.csm": "true", "security.secure
 
 
 def protection(user):
-    return {"cluster.healing": "replica", "cluster.replicas": user.choose("1", "1", "2"), "cluster.replicas.interval": user.choose("5s", "5s", "10M")}
+    healing = "recreate" if user.has("recreation") and user.chance(0.4) else "replica"
+    return {"cluster.healing": healing, "cluster.replicas": user.choose("1", "1", "2"), "cluster.replicas.interval": user.choose("5s", "5s", "10M")}
 
 
 def new_proxy(user, address="0.0.0.0"):
@@ -110,7 +111,8 @@ def copy(user, source=None):
     target = user.choose("", user.server().name)
     body = {"name": key.name, "type": user.inventory[source.parent or source]["type"],
             "source": {"type": "copy", "source": name, "instance_only": not with_snapshots}}
-    return user.request("POST", key.collection_url(target=target), body, model.creates(key, {"location": target}, source, with_snapshots=with_snapshots))
+    placement = [model.updates(key, {"location": target})] if target else []  # the copy is made on the source's member, and then moved
+    return user.request("POST", key.collection_url(target=target), body, model.creates(key, source=source, with_snapshots=with_snapshots), *placement)
 
 
 @operation("instance-refresh", "", "POST /1.0/instances")

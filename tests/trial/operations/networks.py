@@ -12,10 +12,9 @@ from ..user import NotApplicable, operation
 NETWORK = "/1.0/networks/*"
 
 
-def new_subnet(user, key, kind):
-    """Returns a gateway address, sometimes in the subnet of the servers. Overlays often share a subnet, but only one bridge can serve a subnet."""
-    third = int(key.name.rpartition("-")[2]) - 1 if kind == "bridge" else 0
-    return f"{user.choose(LINK, PUBLIC_LINK)}.1/24" if user.chance(0.06) else f"10.{user.random.randrange(20, 28)}.{third}.1/24"
+def new_subnet(user):
+    """Returns a gateway address, sometimes in the subnet of the servers. Networks often draw the same subnet."""
+    return f"{user.choose(LINK, PUBLIC_LINK)}.1/24" if user.chance(0.06) else f"10.{user.random.randrange(20, 28)}.0.1/24"
 
 
 def is_overlay(key, network):
@@ -38,7 +37,7 @@ def update_nic(user, instance, changes):
 @operation("network-create", "networks", "POST /1.0/networks")
 def create_network(user, network_type=""):
     key, kind = user.new_key("network"), network_type or ("bridge" if user.project == "default" and user.chance(0.5) else "ovn")
-    subnet = new_subnet(user, key, kind)
+    subnet = new_subnet(user)
     config = {"ipv4.address": subnet, "ipv4.nat": "false" if user.project == "default" and user.chance(0.2) else "true", "ipv6.address": "none"}
     if kind == "ovn":
         config.update({"ipv6.address": f"fd42:{subnet.split('.')[1]}::1/64", "ipv6.nat": "true"})
@@ -47,8 +46,7 @@ def create_network(user, network_type=""):
 
 @operation("network-configure", "networks", f"PUT {NETWORK}")
 def configure_network(user):
-    key = user.need("network")
-    subnet = new_subnet(user, key, user.inventory[key]["type"])
+    key, subnet = user.need("network"), new_subnet(user)
     return user.update(key, {"config": user.choose({"bridge.mtu": "1300"}, {"dns.domain": "trial"}, {"ipv4.address": subnet})})
 
 

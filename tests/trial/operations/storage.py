@@ -1,7 +1,7 @@
 """Operations on storage pools and custom volumes."""
 from .. import model
 from ..objects import is_vm, route_of, volumes_of
-from ..requests import fetch, send
+from ..requests import FAILED, REFUSED, fetch, send
 from ..user import Action, operation
 from .images import BINARY
 from .instances import replace_file, undelete
@@ -18,8 +18,10 @@ def create_pool(user):
         for name in names:
             result = send(client, "POST", key.collection_url(target=name), {**body, "config": {"size": "2GiB"} if body["driver"] == "btrfs" else {}})
             if not result:
-                return result
-        return send(client, "POST", key.collection_url(), body)
+                break
+        else:
+            result = send(client, "POST", key.collection_url(), body)
+        return result._replace(outcome=FAILED) if result.outcome == REFUSED else result  # the earlier requests have left a pending pool
     return Action(f"POST {key.collection_url()} {body}", perform, [model.creates(key)], may_stop_halfway=True)
 
 

@@ -1,5 +1,6 @@
 """Tests that `muster undelete` restores deleted instances and volumes, whichever member stored them."""
 import concurrent.futures
+import contextlib
 import fcntl
 import glob
 import os
@@ -146,6 +147,24 @@ class Undelete(Holding):
             self.assertEqual(self.undelete().count(f"default/{name} "), 1)
             self.undelete(name)
             self.assertEqual(client.get(f"{url}/files?path=/after-move").body, name.encode())
+
+    def test_backup_that_is_stored_on_another_member_is_undeleted(self) -> None:
+        client, export = self.client(), "/1.0/instances/m1/backups/b/export"
+        self.launch("m1", target="n1", config={"boot.host_shutdown_timeout": "1"})
+        client.done("POST", "/1.0/instances/m1/backups", {"name": "b"})
+        content = client.get(export).body
+        client.done("POST", "/1.0/instances/m1?target=n2", {"name": "m1", "migration": True, "live": True})
+        self.stop("m1")
+
+        def returns_from_the_trash() -> bool:  # n1 moves the file to its trash only after it has noticed the backup
+            trashed = []
+            client.done("DELETE", "/1.0/instances/m1")
+            with contextlib.suppress(AssertionError):
+                trashed = wait_for(lambda: glob.glob(f"{self.member.dir}/backups/trash/*"), 3)
+            self.undelete("m1")
+            wait_for(lambda: client.get(export).body == content)
+            return bool(trashed)
+        wait_for(returns_from_the_trash, 60, 2)
 
     def test_moved_instance_is_not_listed_as_deleted(self) -> None:
         client = self.client()

@@ -6,6 +6,7 @@
 #include "actors/workflows/volumes/backup_handover.hpp"
 
 #include <filesystem>
+#include <set>
 
 namespace muster::workflows {
 
@@ -34,13 +35,19 @@ private:
     const auto me = ctx_.server().acting();
     if (!me) return files_.clear();
     if (std::exchange(cluster_, me->cluster) != me->cluster) files_.clear();
+    std::set<std::string> recorded;
     for (const auto& stored : me->view->all<backup>()) {
       const auto of = me->view->row<instance>(stored.home, parent_of(stored).id);
-      if (of && (stored.stored_on ? stored.stored_on : of->owner) == me->self)
-        files_[key_of(stored)] = instances::backup_path(data_dir, *of, stored);
+      if (!of || (stored.stored_on ? stored.stored_on : of->owner) != me->self) continue;
+      const auto path = instances::backup_path(data_dir, *of, stored);
+      recorded.insert(path);
+      // The record is new if the instance was undeleted on another member.
+      if (files_.insert_or_assign(key_of(stored), path).second && stored.stored_on)
+        instances::take_backup_from_trash(data_dir, path);
     }
     std::erase_if(files_, [&](const auto& one) {
       if (me->view->get(one.first)) return false;
+      if (recorded.contains(one.second)) return true;
       const auto of = me->view->referring<instance>(by_id(table::instance, one.first.project));
       // If this member owns the instance, the request that deletes the backup removes the file.
       if (!of.empty() && of.front().owner == me->self) return true;

@@ -40,13 +40,18 @@ std::vector<object> recreated_snapshots(const lost_one& lost, project_id home) {
   return all;
 }
 
-/// Appends to `kept` a new record for each backup of the lost instance whose file exists.
+/// Appends to `kept` a new record for each backup of the lost instance whose file exists, or is
+/// stored on another member. That member takes the file out of its trash when it sees the record.
 void add_backups(const context& ctx, const lost_one& lost, project_id home,
                  std::vector<object>& kept) {
   const auto& was = std::get<instance>(lost.was.row);
+  const auto s = ctx.server().local_view();
   for (auto one : lost.was.backups) {
+    const bool is_elsewhere = lost.who.cluster == cluster_of(*s) &&
+                              one.stored_on != ctx.server().self() &&
+                              s->row<member>({}, {one.stored_on.value});
     const auto file = instances::backup_path(ctx.server().data_dir(), was, one);
-    if (::access(file.c_str(), F_OK) != 0) continue;
+    if (!is_elsewhere && ::access(file.c_str(), F_OK) != 0) continue;
     one.head = head_of_copy(one);
     one.home = home;
     kept.emplace_back(std::move(one));

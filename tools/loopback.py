@@ -215,6 +215,7 @@ class Clock:
 
 class Member:
     program = "musterd"  # in BIN, or a path
+    root = ""  # the prefix for paths as the member sees them, such as those in /proc
 
     def __init__(self, folder, name):
         self.name = name
@@ -234,11 +235,13 @@ class Member:
 
     def start(self, *more, env=None):
         env = {**os.environ, **(env or {})}
+        return self.spawn(os.path.join(BIN, self.program), "--data-dir", self.dir, "--name", self.name,
+                          "--address", self.address, *test_hooks(env), *more, env=env)
+
+    def spawn(self, *command, env=None):
+        """Starts a command as the member's daemon."""
         with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(
-                [*self.prefix, os.path.join(BIN, self.program), "--data-dir", self.dir, "--name", self.name,
-                 "--address", self.address, *test_hooks(env), *more],
-                stdout=log, stderr=log, env=env)
+            self.process = subprocess.Popen([*self.prefix, *command], stdout=log, stderr=log, env=env)
         return self
 
     def is_running(self):
@@ -310,22 +313,30 @@ class Cluster:
         return self
 
     def __exit__(self, failed, *_):
+        try:
+            for m in self.members if failed else ():
+                print(f"--- log of {m.name}\n{m.log_text()[-3000:]}", flush=True)
+        finally:
+            self.close()
+
+    def close(self):
         for m in self.members:
             if m.is_running():
                 m.kill()
-        if failed:
-            for m in self.members:
-                print(f"--- log of {m.name}\n{m.log_text()[-3000:]}", flush=True)
         if not self.keep:
             remove_folder(self.folder)
 
     def add(self, name):
-        m = Member(self.folder, name)
-        self.members.append(m)
+        return self.join(Member(self.folder, name))
+
+    def join(self, m):
+        """Starts a server as a new member. The first member creates the cluster."""
+        if m not in self.members:
+            self.members.append(m)
         if len(self.members) == 1:
             m.start("--bootstrap", env=self.env).wait_ready()
             return m
-        token = self.members[0].muster("token", name)
+        token = self.members[0].muster("token", m.name)
         assert token.returncode == 0, token.stderr
         m.start("--join", token.stdout.strip(), env=self.env).wait_ready()
         try:

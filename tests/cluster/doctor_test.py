@@ -6,7 +6,8 @@ import socket
 import subprocess
 import unittest
 
-from hosts import HostsTest, run
+from hosts import run
+from hosts_case import HostsTest
 
 
 def doctor(host, *arguments):
@@ -40,14 +41,15 @@ class Doctor(HostsTest):
         return {line[0]: line for line in lines}, foreign
 
     def test_a_fresh_host_passes_the_checks_and_doctor_changes_nothing(self):
-        # A new mount namespace inherits the mounts of concurrent tests, which may rename or remove those mounts at any time.
+        # A new mount namespace inherits the mounts of concurrent tests, which may add, rename or remove such mounts at any time.
         before, foreign = self.mounts(self.fresh)
         findings = doctor(self.fresh)
         for check in ("kernel.version", "kernel.user-namespaces", "data-dir.idmap", "program.nft", "port.tcp", "musterd"):
             self.expect(findings, check, "ok")
         self.assertRegex(findings["program.nft"]["message"], r"version \d+\.\d+")
         self.assertFalse(os.path.exists(self.fresh.dir))
-        after = self.mounts(self.fresh)[0]
+        after, added = self.mounts(self.fresh)
+        foreign |= added
         self.assertEqual({key: after[key] for key in after.keys() - foreign}, {key: before[key] for key in before.keys() - foreign})
 
     def test_a_member_passes_the_checks_of_its_own_port_and_of_the_other_members(self):

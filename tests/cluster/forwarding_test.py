@@ -1,7 +1,7 @@
 """Tests requests that one member forwards to another member. Needs root."""
 import unittest
 
-from hosts import HostsTest
+from hosts_case import HostsTest
 from loopback import wait_for
 
 

@@ -1,7 +1,8 @@
 """Tests on one server that a network of a tenant or an administrator cannot take over or damage resources of the host or of other projects."""
 import socket
 
-from hosts import LINK, OUTSIDE, HostsTest, in_parallel
+from hosts import LINK, OUTSIDE, in_parallel
+from hosts_case import HostsTest
 from loopback import wait_for
 
 OPERATOR_FIREWALL = f"""table inet filter {{ chain forward {{ type filter hook forward priority 0; policy drop;

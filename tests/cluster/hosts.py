@@ -9,27 +9,28 @@ import glob
 import http.client
 import json
 import os
-import shutil
 import signal
 import socket
 import subprocess
-import tempfile
 import threading
-import unittest
 
 from clients import make_certificate, trust
-from loopback import Client, Member, tls_context, upload_image, wait_for
+from loopback import Client, Clock, Cluster, Member, tls_context, upload_image, wait_for
 
-CLONE_NEWNET = 0x40000000
+CLONE_NEWNET, CLONE_NEWPID = 0x40000000, 0x20000000
 LINK = "10.78.6"  # server number N has the IPv4 address LINK.N
 OUTSIDE = f"{LINK}.254"
 LIBC = ctypes.CDLL(None, use_errno=True)
 # This script is PID 1 of a test server. It reaps orphans, and exits when the test process closes its standard input.
+# liblxc creates cgroups below that of PID 1, and in cgroup v2 only the root may have both processes and children.
+# The cluster's directory becomes a shared mount of this server alone, as under systemd.
 BOOT = """set -e
+[ ! -e /sys/fs/cgroup/cgroup.procs ] || echo 0 > /sys/fs/cgroup/cgroup.procs || :
 mount -t sysfs sysfs "$1"
 mount --rbind /sys/fs/cgroup "$1/fs/cgroup"
 umount -l /sys
 mount --move "$1" /sys
+mount --make-rprivate --make-shared "$(dirname "$1")"
 echo up
 exec tini -- cat"""
 DHCP_SCRIPT = """#!/bin/sh
@@ -45,9 +46,20 @@ def call_libc(name, *arguments):
         raise OSError(ctypes.get_errno(), f"{name}: {os.strerror(ctypes.get_errno())}")
 
 
-def run(*command, check=True, text=None):
+@contextlib.contextmanager
+def entered(namespace_file, kind):
+    """Moves the calling thread into a network namespace, or its new child processes into a PID namespace."""
+    with open(f"/proc/thread-self/ns/{'net' if kind == CLONE_NEWNET else 'pid'}", "rb") as here, open(namespace_file, "rb") as there:
+        call_libc("setns", there.fileno(), kind)
+        try:
+            yield
+        finally:
+            call_libc("setns", here.fileno(), kind)
+
+
+def run(*command, check=True, text=None, timeout_s=60):
     """Runs a command with `text` as its input, and returns its output."""
-    done = subprocess.run(command, input=text or "", capture_output=True, text=True, timeout=60, check=False)
+    done = subprocess.run(command, input=text or "", capture_output=True, text=True, timeout=timeout_s, check=False)
     assert done.returncode == 0 or not check, f"{command} failed: {done.stdout}{done.stderr}"
     return done.stdout
 
@@ -104,16 +116,16 @@ class Namespace:
         self.name, self.namespace_file = name, file
         self.services = []
 
-    def run(self, *command, **options):
-        return run("nsenter", f"--net={self.namespace_file}", *command, **options)
+    def nsenter(self, *command):
+        """Returns the command line that runs `command` in the network namespace, without an intermediate process."""
+        return ["nsenter", f"--net={self.namespace_file}", *command]
 
-    def open_socket(self, family, kind):
-        with open("/proc/thread-self/ns/net", "rb") as here, open(self.namespace_file, "rb") as there:
-            call_libc("setns", there.fileno(), CLONE_NEWNET)
-            try:
-                return socket.socket(family, kind)
-            finally:
-                call_libc("setns", here.fileno(), CLONE_NEWNET)
+    def run(self, *command, **options):
+        return run(*self.nsenter(*command), **options)
+
+    def open_socket(self, family, kind, protocol=0):
+        with entered(self.namespace_file, CLONE_NEWNET):
+            return socket.socket(family, kind, protocol)
 
     def serve(self, port, kind=socket.SOCK_STREAM):
         listener = self.open_socket(socket.AF_INET6, kind)
@@ -158,13 +170,16 @@ class Namespace:
 
 
 class Host(Namespace, Member):
-    """A test server with its own namespaces, and the musterd that runs on the server."""
+    """A test server with its own namespaces, and the musterd that runs on the server.
+
+    The server's mounts, and the PIDs that musterd reports, are visible to the test only below `root`."""
 
     def __init__(self, directory, number):
         Member.__init__(self, directory, f"n{number}")
         Namespace.__init__(self, self.name)
         self.number, self.port, self.host_address = number, 8443, f"{LINK}.{number}"
         self.advertised = self.host_address  # the address that other members connect to
+        self.link = f"hub.{number}"  # the server's port on the bridge in the test's namespace
         self.power = self.init = None
 
     @property
@@ -178,16 +193,27 @@ class Host(Namespace, Member):
     def run(self, *command, **options):
         return run(*self.prefix, *command, **options)
 
+    def spawn(self, *command, env=None):
+        """Boots the server if it is off, and starts its daemon as a child of the test, so that `process` is the daemon itself."""
+        if self.power is None:
+            self.boot()
+        with entered(f"/proc/{self.init}/ns/pid", CLONE_NEWPID), open(self.log, "ab") as log:
+            self.process = subprocess.Popen(["nsenter", f"--target={self.init}", "--net", "--mount", *command], stdout=log, stderr=log, env=env)
+        return self
+
+    def wait_ready(self, deadline_s=60):
+        return super().wait_ready(deadline_s)
+
     def boot(self):
         """Creates the server's namespaces and its link, without starting musterd."""
         os.makedirs(self.dir + ".sys", exist_ok=True)
         with open(self.log, "ab") as log:
-            self.power = subprocess.Popen(
-                ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", BOOT, "boot", self.dir + ".sys"],
+            power = subprocess.Popen(  # as slaves, the copies of other tests' mounts disappear with their originals
+                ["unshare", "--net", "--mount", "--propagation=slave", "--pid", "--kill-child", "--mount-proc", "sh", "-c", BOOT, "boot", self.dir + ".sys"],
                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log)
-        assert self.power.stdout.readline() == b"up\n", f"{self.name} did not boot: {self.log_text()[-500:]}"
-        self.init = child_of(self.power.pid)
-        self.namespace_file = f"/proc/{self.init}/ns/net"
+        assert power.stdout.readline() == b"up\n", f"{self.name} did not boot: {self.log_text()[-500:]}"
+        self.power, self.init = power, child_of(power.pid)
+        self.root, self.namespace_file = f"/proc/{self.init}/root", f"/proc/{self.init}/ns/net"
         self.prefix = ["nsenter", f"--target={self.init}", "--net", "--mount", "--pid"]
         self.connect("hub", "eth0", f"{self.host_address}/24")
         self.run("ip", "-batch", "-", text=f"link set lo up\nroute add default via {OUTSIDE}\n")
@@ -214,11 +240,9 @@ class Host(Namespace, Member):
             for state in glob.glob(f"/sys/fs/cgroup/freezer/{groups}/*/container/freezer.state"):  # under cgroup v1, frozen processes ignore SIGKILL
                 with contextlib.suppress(OSError), open(state, "w", encoding="ascii") as file:
                     file.write("THAWED")
-            return self.power.poll() is not None
+            return not self.is_running() and self.power.poll() is not None  # the PID namespace ends only after the test has reaped musterd
         wait_for(has_ended, 60)
         self.power.communicate()
-        if self.process:
-            self.process.wait(20)
         self.power = None
         for tree in glob.glob(f"/sys/fs/cgroup/{groups}") + glob.glob(f"/sys/fs/cgroup/*/{groups}"):
             for group, _, _ in os.walk(tree, topdown=False):
@@ -226,7 +250,7 @@ class Host(Namespace, Member):
                     os.rmdir(group)
 
     def power_on(self):
-        return self.boot().start().wait_ready(60)
+        return self.start().wait_ready()
 
     def power_cycle(self):
         self.power_off()
@@ -235,11 +259,11 @@ class Host(Namespace, Member):
     @property
     def pid(self):
         """Returns the PID of musterd in the test's PID namespace."""
-        return child_of(self.process.pid)
+        return self.process.pid
 
     def kill(self, sig=signal.SIGKILL):
         """Sends a signal to musterd and waits for its exit. The server's other processes keep running."""
-        os.kill(self.pid, sig)
+        self.process.send_signal(sig)
         return self.process.wait(60)
 
     def processes(self, program):
@@ -260,7 +284,7 @@ class Host(Namespace, Member):
         """Returns the server's own network namespace and the routers of its overlay networks."""
         mounts = [line.split() for line in self.run("cat", "/proc/self/mounts").splitlines()]
         routers = sorted({path for _, path, kind, *_ in mounts if kind == "nsfs" and path.startswith(f"{self.dir}/networks/")})
-        return [Namespace("host", self.namespace_file)] + [Namespace(os.path.relpath(path, self.dir), f"/proc/{self.init}/root{path}") for path in routers]
+        return [Namespace("host", self.namespace_file)] + [Namespace(os.path.relpath(path, self.dir), self.root + path) for path in routers]
 
     def command_lines(self, program):
         lines = set()
@@ -277,9 +301,28 @@ class Host(Namespace, Member):
         os.chmod(own, os.stat(path).st_mode)
         self.run("mount", "--bind", own, path)
 
+    def add_disk(self, path, file_system, size, *options):
+        """Mounts a new file system at `path` for the server and for the test, and returns `path`. The mount survives a power cut."""
+        run("truncate", f"--size={size}", f"{path}.img")
+        run(f"mkfs.{file_system}", "-q", *options, f"{path}.img")
+        for mount in (run, self.run):
+            mount("mount", "--mkdir", "-o", "loop", f"{path}.img", path)
+        return path
+
     def peak_memory_mib(self):
         with open(f"/proc/{self.pid}/status", encoding="ascii") as status:
             return next(int(line.split()[1]) for line in status if line.startswith("VmHWM")) // 1024
+
+
+class HostWithClock(Host):
+    """A test server whose musterd reads a wall clock that the test can set."""
+
+    def __init__(self, directory, number):
+        super().__init__(directory, number)
+        self.clock = Clock(self.dir + ".clock")
+
+    def start(self, *more, env=None):
+        return super().start(*more, env={**self.clock.env, **(env or {})})
 
 
 class Container(Namespace):
@@ -301,7 +344,7 @@ class Container(Namespace):
         self.pid = wait_for(lambda: max((self.cluster.api.get(self.url("/state")).metadata or {}).get("pid", 0), 0), 60, 0.1)
         location = self.cluster.api.get(self.url()).metadata["location"]
         self.host = next((host for host in self.cluster.hosts if host.name == location), self.cluster[0])
-        self.namespace_file = f"/proc/{self.host.init}/root/proc/{self.pid}/ns/net"
+        self.namespace_file = f"{self.host.root}/proc/{self.pid}/ns/net"
         return self
 
     def lease(self):
@@ -326,33 +369,31 @@ class Container(Namespace):
         self.cluster.api.done("DELETE", self.url())
 
 
-class Hosts:
-    """A cluster of isolated test servers (see Host) with the image "tiny". `outside` is the test's own network namespace."""
+class Hosts(Cluster):
+    """A cluster of isolated test servers (see Host). `hosts` also lists the servers that have not joined, and `outside` is the test's own
+    network namespace."""
+    has_image = True  # whether the new cluster gets the container image "tiny"
 
-    def __init__(self, count):
+    def __init__(self, count=3, env=None, host_type=Host):
         assert os.geteuid() == 0, "namespaces are made by root only"
-        self.folder = tempfile.mkdtemp(prefix="muster.")
-        os.chmod(self.folder, 0o711)  # the containers' unprivileged users must be able to traverse this directory
-        self.hosts, self.containers = [], []
+        super().__init__(0, env)
+        self.host_type, self.hosts, self.containers = host_type, [], []
         self.before = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
-        call_libc("unshare", CLONE_NEWNET)
         self.outside = Namespace("outside", f"/proc/{os.getpid()}/task/{threading.get_native_id()}/ns/net")
         self.dhcp_script = os.path.join(self.folder, "dhcp-script")
         try:
+            call_libc("unshare", CLONE_NEWNET)
             with open(os.open(self.dhcp_script, os.O_WRONLY | os.O_CREAT, 0o755), "w", encoding="ascii") as script:
                 script.write(DHCP_SCRIPT)
             run("ip", "link", "set", "lo", "up")
             self.add_link("hub", f"{OUTSIDE}/24")
-            self.add_host().start("--bootstrap").wait_ready(60)
-            for _ in range(count - 1):
+            for _ in range(count):
                 self.join(self.add_host())
-            upload_image(self.api, self.folder)
+            if count and self.has_image:
+                upload_image(self.api, self.folder)
         except BaseException:
             self.close()
             raise
-
-    def __getitem__(self, index):
-        return self.hosts[index]
 
     @property
     def api(self):
@@ -362,18 +403,36 @@ class Hosts:
     def add_link(self, name, address):
         run("ip", "-batch", "-", text=f"link add {name} address 02:78:06:ff:ff:fe up type bridge\naddr add {address} dev {name}\n")
 
-    def add_host(self):
-        self.hosts.append(Host(self.folder, len(self.hosts) + 1))
+    def add_host(self, host_type=None):
+        """Boots another server, without starting musterd."""
+        self.hosts.append((host_type or self.host_type)(self.folder, len(self.hosts) + 1))
         return self.hosts[-1].boot()
 
+    def add(self, name):
+        host = self.add_host()
+        host.name = name
+        return self.join(host)
+
     def join(self, host):
-        token = self[0].muster("token", host.name)
-        assert token.returncode == 0, token.stderr
-        host.start("--join", token.stdout.strip()).wait_ready(60)
-        wait_for(lambda: host.name in self.online(), 60, 0.1)
+        super().join(host)
+        if host is not self[0]:
+            wait_for(lambda: host.name in self.online(), 60)
+        return host
+
+    def restart(self, host):
+        """Restarts musterd. After a power cut, also waits for the running members, whose pending connection attempts must first time out."""
+        was_off = host.power is None
+        super().restart(host)
+        if was_off:
+            running = {member.name: member for member in self.members if member.is_running()}
+            wait_for(lambda: all(peer["reachable"] for member in running.values() for peer in member.status()["members"] if peer["name"] in running), 60)
 
     def online(self):
         return {one["server_name"] for one in self.api.get("/1.0/cluster/members?recursion=1").metadata or [] if one["status"] == "Online"}
+
+    def container(self, name, project="default"):
+        """Returns the running container `name`."""
+        return Container(self, name, project).find()
 
     def warnings(self):
         return [one for one in self.api.get("/1.0/warnings?recursion=1").metadata if one["status"] != "resolved"]
@@ -409,72 +468,4 @@ class Hosts:
             host.power_off()
         call_libc("setns", self.before, CLONE_NEWNET)
         os.close(self.before)
-        shutil.rmtree(self.folder)
-
-
-class HostsTest(unittest.TestCase):
-    """Base class for tests that share one cluster. Objects created through its methods are deleted after each test."""
-    host_count = 1
-
-    @classmethod
-    def setUpClass(cls):
-        cls.cluster = Hosts(cls.host_count)
-        cls.addClassCleanup(cls.cluster.close)
-        cls.outside, cls.n1 = cls.cluster.outside, cls.cluster[0]
-
-    @property
-    def api(self):
-        return self.cluster.api
-
-    def delete_later(self, url):
-        """Deletes the object at `url` after the test, if the object exists then."""
-        def delete():
-            if self.api.get(url).status != 404:
-                self.api.done("DELETE", url)
-        self.addCleanup(delete)
-
-    def create(self, collection, body, project="default"):
-        """Creates an object, and returns its URL."""
-        url = f"{collection}/{body.get('name') or body['listen_address']}?project={project}"
-        self.delete_later(url)
-        self.api.done("POST", f"{collection}?project={project}", body)
-        return url
-
-    def overlay(self, config=None):
-        return self.create("/1.0/networks", {"name": "lan", "type": "ovn", "config": {"ipv4.address": "10.7.0.1/24", "ipv4.nat": "true", **(config or {})}})
-
-    def bridge(self, config=None):
-        return self.create("/1.0/networks", {"name": "br0", "config": {"ipv4.address": "10.20.0.1/24", "ipv4.nat": "true", **(config or {})}})
-
-    def acl(self, name, ingress=(), egress=()):
-        """Creates an ACL that allows the TCP ports listed in `ingress` and `egress`."""
-        rules = lambda ports: [{"action": "allow", "state": "enabled", "protocol": "tcp", "destination_port": str(port)} for port in ports]
-        return self.create("/1.0/network-acls", {"name": name, "ingress": rules(ingress), "egress": rules(egress)})
-
-    def forward(self, network, address, ports=(), target=None):
-        """Creates a network forward from `address` to `target` for the given TCP ports, or for all ports if `ports` is empty."""
-        return self.create(f"/1.0/networks/{network}/forwards", {
-            "listen_address": address, "config": {"target_address": target} if target and not ports else {},
-            "ports": [{"protocol": "tcp", "listen_port": str(port), "target_address": target} for port in ports]})
-
-    def launch(self, name, host, network, nic=None, ports=(), project="default"):
-        try:
-            container = self.cluster.launch(name, host, network, nic, project)
-        finally:
-            if self.cluster.containers and self.cluster.containers[-1].name == name:
-                self.addCleanup(self.cluster.containers[-1].delete)
-        for port in ports:
-            container.serve(port)
-        return container
-
-    def serve(self, namespace, *ports):
-        for port in ports:
-            namespace.serve(port)
-        self.addCleanup(namespace.stop_services)
-
-    def eventually(self, actual, expected, deadline_s=30):
-        """Waits until the function `actual` returns `expected`."""
-        with contextlib.suppress(AssertionError):
-            wait_for(lambda: actual() == expected, deadline_s, 0.1)
-            return
-        self.assertEqual(actual(), expected, f"warnings: {[(one['location'], one['last_message']) for one in self.cluster.warnings()]}")
+        super().close()

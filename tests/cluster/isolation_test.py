@@ -6,7 +6,8 @@ import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from hosts import LINK, OUTSIDE, HostsTest
+from hosts import LINK, OUTSIDE
+from hosts_case import HostsTest
 from loopback import wait_for
 
 OWN = {"ipv4.address": "10.9.0.1/24", "ipv4.nat": "true"}

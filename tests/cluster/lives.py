@@ -4,12 +4,12 @@ import os
 import threading
 
 
-def is_alive(run_file):
+def is_alive(run_file, root=""):
     """Whether the init that a container's `run` names lives."""
     try:
         with open(run_file) as f:
             pid, since = dict(line.strip().split(": ") for line in f)["init"].split()
-        with open(f"/proc/{pid}/stat") as f:
+        with open(f"{root}/proc/{pid}/stat") as f:
             fields = f.read().rpartition(")")[2].split()
         return fields[19] == since and fields[0] not in "ZX"
     except (OSError, KeyError, ValueError):
@@ -19,7 +19,7 @@ def is_alive(run_file):
 def running(members, container="i*[0-9]"):
     """Pairs of member and container."""
     return [(m.name, os.path.basename(os.path.dirname(run))) for m in members
-            for run in glob.glob(os.path.join(m.dir, "containers", container, "run")) if is_alive(run)]
+            for run in glob.glob(os.path.join(m.root + m.dir, "containers", container, "run")) if is_alive(run, m.root)]
 
 
 class Watch:

@@ -4,7 +4,8 @@ import copy
 import os
 
 from clients import encoded
-from hosts import LINK, OUTSIDE, HostsTest
+from hosts import LINK, OUTSIDE
+from hosts_case import HostsTest
 
 # On the test server, `tac` is replaced by a script that records its execution. "zq" marks text that must not reach a program.
 ONE_LINE = ["$(tac)", "`tac`", ";tac;", "';tac;'", '";tac;"', "|tac&", " --zq=1",  # injections into a shell or a command line

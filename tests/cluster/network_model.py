@@ -6,7 +6,8 @@ import ipaddress
 import json
 import random
 
-from hosts import LINK, OUTSIDE, HostsTest, in_parallel
+from hosts import LINK, OUTSIDE, in_parallel
+from hosts_case import HostsTest
 
 PORTS = (80, 81)
 SUBNETS = {"lan": "10.7.0", "br0": "10.20.0"}

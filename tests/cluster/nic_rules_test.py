@@ -5,7 +5,8 @@ import socket
 import struct
 
 from clients import run_in
-from hosts import LINK, OUTSIDE, Container, HostsTest
+from hosts import LINK, OUTSIDE, Container
+from hosts_case import HostsTest
 from loopback import wait_for
 
 FILTERED = {"ipv4.address": "10.20.0.10", "security.ipv4_filtering": "true"}

@@ -1,7 +1,8 @@
 """Tests the overlay network and its shared (floating) addresses across servers in separate namespaces."""
 import signal
 
-from hosts import LINK, OUTSIDE, HostsTest
+from hosts import LINK, OUTSIDE
+from hosts_case import HostsTest
 
 PUBLIC = "10.78.7"
 STRICT_FIREWALL = """table inet filter { chain input { type filter hook input priority 0; policy drop;

@@ -2,7 +2,8 @@
 import os
 import signal
 
-from hosts import OUTSIDE, HostsTest
+from hosts import OUTSIDE
+from hosts_case import HostsTest
 
 SECRET = "c2VjcmV0c2VjcmV0"
 

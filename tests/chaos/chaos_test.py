@@ -12,13 +12,9 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 
 PROBE = """
 set -e
-mount --make-rprivate /
-mkdir -p /run/netns
-mount -t tmpfs netns /run/netns
-ip netns add probe
 ip link add hub type bridge
-ip netns exec probe nft 'add table inet t; add chain inet t c { type filter hook input priority 0; };
-                         add rule inet t c numgen random mod 100 < 5 drop'
+nft 'add table inet t; add chain inet t c { type filter hook input priority 0; };
+     add rule inet t c numgen random mod 100 < 5 drop'
 """
 
 

@@ -1,18 +1,17 @@
-"""Five members, each in its own network namespace, with one overlay network and a container on each member. The probes run in the
+"""Five members, each an isolated server, with one overlay network and a container on each member. The probes run in the
 containers' namespaces without starting a program, so they can measure milliseconds."""
 import contextlib
 import itertools
 import os
 import socket
 import struct
-import subprocess
 import threading
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from apart import CLONE_NEWNET, Apart, in_libc
-from loopback import ROOT, Member, put_image, wait_for
+from hosts import Host, Hosts, Namespace, run
+from loopback import ROOT, put_image, wait_for
 
 GATEWAY = "10.7.0.1"
 TIMEOUT_S = int(os.environ.get("MUSTER_TRIAL_TIMEOUT_S", "40"))  # seconds; raise this timeout on an emulated host
@@ -21,30 +20,14 @@ BOOT = {"etc/init.d/rcS": "#!/bin/sh\n: > /root/begun\nudhcpc -i eth0 -n -q -t 1
 numbers = itertools.count(1)
 
 
-def run_shell(space: str, command: str) -> str:
-    """Runs a shell command in a network namespace and returns its output."""
-    done = subprocess.run(["nsenter", "--net=" + space, "sh", "-ec", command], capture_output=True, text=True, timeout=TIMEOUT_S * 3, check=False)
-    assert done.returncode == 0, (command, done.stdout, done.stderr)
-    return done.stdout
+def run_shell(space: Namespace, command: str) -> str:
+    return space.run("sh", "-ec", command, timeout_s=TIMEOUT_S * 3)
 
 
-def host_of(member: Member) -> str:
-    return member.prefix[1].removeprefix("--net=") if member.prefix else f"/proc/{os.getpid()}/ns/net"
-
-
-def socket_in(space: str, *kind: int) -> socket.socket:
-    with open("/proc/thread-self/ns/net", "rb") as own, open(space, "rb") as other:
-        in_libc("setns", other.fileno(), CLONE_NEWNET)
-        try:
-            return socket.socket(*kind)
-        finally:
-            in_libc("setns", own.fileno(), CLONE_NEWNET)
-
-
-def resolve(space: str, name: str, family: int = socket.AF_INET, within: float = 1) -> str:
+def resolve(space: Namespace, name: str, family: int = socket.AF_INET, within: float = 1) -> str:
     """Resolves NAME.incus at the gateway. Returns "" if the gateway has no address for the name."""
     kind, size = (1, 4) if family == socket.AF_INET else (28, 16)
-    with socket_in(space, socket.AF_INET, socket.SOCK_DGRAM) as s, contextlib.suppress(OSError):
+    with space.open_socket(socket.AF_INET, socket.SOCK_DGRAM) as s, contextlib.suppress(OSError):
         s.settimeout(within)
         s.sendto(struct.pack(">6HB", 7, 256, 1, 0, 0, 0, len(name)) + name.encode() + b"\5incus\0" + struct.pack(">2H", kind, 1), (GATEWAY, 53))
         got = s.recv(512)
@@ -52,11 +35,11 @@ def resolve(space: str, name: str, family: int = socket.AF_INET, within: float =
     return ""
 
 
-def answers(space: str, address: str, within: float = 1) -> bool:
+def answers(space: Namespace, address: str, within: float = 1) -> bool:
     """Sends one ping and returns whether a reply arrived."""
     number, is_v6 = next(numbers) % 30000, ":" in address
     family, protocol, ask, answer, head = (socket.AF_INET6, 58, 128, 129, 0) if is_v6 else (socket.AF_INET, 1, 8, 0, 20)
-    with socket_in(space, family, socket.SOCK_RAW, protocol) as s, contextlib.suppress(OSError):
+    with space.open_socket(family, socket.SOCK_RAW, protocol) as s, contextlib.suppress(OSError):
         end = time.monotonic() + within
         s.sendto(struct.pack(">BB3H", ask, 0, 0xffff - (ask << 8) - number, 0, number), (address, 0))
         while True:
@@ -66,7 +49,7 @@ def answers(space: str, address: str, within: float = 1) -> bool:
     return False
 
 
-def reaches(space: str, name: str, family: int = socket.AF_INET, within: float = 1) -> bool:
+def reaches(space: Namespace, name: str, family: int = socket.AF_INET, within: float = 1) -> bool:
     address = resolve(space, name, family)
     return bool(address) and answers(space, address, within)
 
@@ -88,10 +71,10 @@ def watched(what: str, ask: Callable[[], bool]) -> Iterator[list[float]]:
     lost: list[float] = []
     ends = threading.Event()
 
-    def run() -> None:
+    def watch() -> None:
         while not ends.wait(0.01):
             (good if ask() else lost).append(time.monotonic())
-    thread = threading.Thread(target=run)
+    thread = threading.Thread(target=watch)
     thread.start()
     try:
         yield lost
@@ -103,15 +86,12 @@ def watched(what: str, ask: Callable[[], bool]) -> Iterator[list[float]]:
     report(what, f"{len(lost)} of {len(good) + len(lost)} lost, longest silence {max(b - a for a, b in itertools.pairwise(good)):.2f} s")
 
 
-class Lan(Apart):
+class Lan(Hosts):
     """A cluster with the overlay network `lan`, in which container cN runs on member nN."""
+    has_image = False
 
     def begin(self) -> None:
         self.wait_voters(3)
-        self.outside = self.member("outside")
-        self.host(self.outside, 9)
-        for family in ("iptables", "ip6tables"):  # without this, n1's firewall would filter the traffic that crosses its bridge
-            run_shell(host_of(self[0]), f"echo 0 > /proc/sys/net/bridge/bridge-nf-call-{family} || :")
         put_image(self[0].unix(TIMEOUT_S), self.make_image(), "dhcp")
         self.traces_before = [self.traces(m) for m in self.members]
         self.do("POST", "/networks", {"name": "lan", "type": "ovn", "config": {"ipv4.address": GATEWAY + "/16", "ipv4.nat": "true"}})
@@ -122,13 +102,13 @@ class Lan(Apart):
     def make_image(self) -> str:
         path, tree = os.path.join(self.folder, "dhcp.tar.gz"), os.path.join(self.folder, "tree")
         os.mkdir(tree)
-        subprocess.run([os.path.join(ROOT, "tools/make-image"), path], check=True)
-        subprocess.run(["tar", "-C", tree, "-xf", path], check=True)
+        run(os.path.join(ROOT, "tools/make-image"), path)
+        run("tar", "-C", tree, "-xf", path)
         for name, text in BOOT.items():
             with open(os.path.join(tree, "rootfs", name), "w", encoding="ascii") as f:
                 f.write(text)
                 os.fchmod(f.fileno(), 0o755)
-        subprocess.run(["tar", "-C", tree, "-czf", path, "metadata.yaml", "rootfs"], check=True)
+        run("tar", "-C", tree, "-czf", path, "metadata.yaml", "rootfs")
         return path
 
     def do(self, method: str, path: str, body: object = None) -> Any:
@@ -146,22 +126,15 @@ class Lan(Apart):
             self.power(name, "stop")
         self.do("DELETE", f"/instances/{name}")
 
-    def init(self, name: str, project: str = "default") -> int:
-        return int(self.do("GET", f"/instances/{name}/state?project={project}")["pid"])
-
-    def space(self, name: str, project: str = "default") -> str:
-        return f"/proc/{self.init(name, project)}/ns/net"
+    def init(self, name: str) -> int:
+        return int(self.do("GET", f"/instances/{name}/state")["pid"])
 
     def all_reach_all(self) -> None:
         names = ["c" + m.name[1:] for m in self.members]
-        for space, name, family in itertools.product(map(self.space, names), names, (socket.AF_INET, socket.AF_INET6)):
+        for space, name, family in itertools.product(map(self.container, names), names, (socket.AF_INET, socket.AF_INET6)):
             wait_for(lambda: reaches(space, name, family), TIMEOUT_S)
 
-    def cable(self, member: Member, how: str) -> None:
-        """Changes the member's port on the bridge. `how` holds arguments for `ip link set`."""
-        run_shell(host_of(self[0]), f"ip link set dev v{member.name[1:]} {how}")
-
-    def back(self, *members: Member) -> None:
+    def back(self, *members: Host) -> None:
         for m in members:
             m.start()
         for m in members:
@@ -172,9 +145,9 @@ class Lan(Apart):
         wait_for(lambda: all(one["reachable"] for m in self.members for one in m.status()["members"]), TIMEOUT_S, 0.2)
         self.leader()
 
-    def traces(self, member: Member) -> set[str]:
+    def traces(self, member: Host) -> set[str]:
         """Returns the state that networks can leave on a server: interfaces, addresses, routes, rules, sockets, files, mounts and processes."""
         directory = os.path.join(member.dir, "networks")
-        return set(run_shell(host_of(member), f"""ip -br -4 addr; ip -br link | cut -d' ' -f1; ip route; ss -Hlun
+        return set(run_shell(member, f"""ip -br -4 addr; ip -br link | cut -d' ' -f1; ip route; ss -Hlun
             nft list ruleset 2>&1 | grep muster || :; ls -A {directory} 2>/dev/null || :
             cat /proc/mounts /proc/[0-9]*/cmdline 2>/dev/null | grep -ao '{directory}[/][a-z./]*' || :""").splitlines())

@@ -8,22 +8,24 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from apart import Apart
+from hosts import LINK, OUTSIDE, Hosts
 from incus_test import Incus
 from loopback import wait_for
 from registry import Registry, busybox, command, file, directory
 
-LISTEN_ADDRESS = "10.77.0.100"
+LISTEN_ADDRESS = f"{LINK}.100"
 
 
-class ApplicationCluster(Apart):
+class ApplicationCluster(Hosts):
+    has_image = False
+
     def __init__(self) -> None:
         self.registry = Registry(tempfile.mktemp(prefix="registry."))
         os.environ["SSL_CERT_FILE"] = self.registry.certificate
         super().__init__(3)
         try:
             self.wait_voters(3)
-            self.registry.serve("10.77.0.1")
+            self.registry.serve(OUTSIDE)
             self.registry.make("base", [busybox()], over="")
             self.incus = Incus(self.folder, self[0].dir)
             self.incus("remote", "add", "ours", self.registry.url, "--protocol=oci")
@@ -32,10 +34,9 @@ class ApplicationCluster(Apart):
             self.__exit__(True)
             raise
 
-    def __exit__(self, *failed: object) -> None:
+    def close(self) -> None:
         self.registry.close()
-        super().__exit__(*failed)
-        os.system(f"pkill -f '(dnsmasq|keepalived).*{self.folder}'")
+        super().close()
 
     def shown(self, name: str) -> dict[str, Any]:
         return self[0].unix(60).get(f"/1.0/instances/{name}").metadata

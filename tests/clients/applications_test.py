@@ -11,10 +11,10 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from applications import ApplicationCluster, ask, asked
+from hosts import run
 from incus_test import INCUS, Incus
 from loopback import Cluster, wait_for
-from registry import Registry, busybox, command, file, directory, link, sh
-from replicas_test import kill_server
+from registry import Registry, busybox, command, file, directory, link
 
 KEEP_RUNNING = "; exec sleep 9999"
 DOCKER = ("--format=v2s2",)
@@ -227,7 +227,7 @@ class Applications(unittest.TestCase):
     def test_a_layer_that_exceeds_the_unpacked_size_limit_is_refused(self) -> None:
         with open(f"{self.c.folder}/holes", "wb") as f:
             f.truncate(100 << 30)
-        sh("tar", "--sparse", "--format=posix", "-C", self.c.folder, "-cf", f"{self.c.folder}/bomb.tar", "holes")
+        run("tar", "--sparse", "--format=posix", "-C", self.c.folder, "-cf", f"{self.c.folder}/bomb.tar", "holes")
         self.registry.make("bomb", [f"{self.c.folder}/bomb.tar"], *command("true"))
         self.assertIn("cannot be unpacked", self.refused("launch", "ours:bomb", "bomb"))
         self.assertEqual(glob.glob(f"{self.c.folder}/n?/stages"), [])
@@ -316,7 +316,7 @@ class Replicas(unittest.TestCase):
             self.assertEqual(sorted(i["location"] for i in new), ["n1", "n2", "n3"])
 
             c.incus("config", "set", "cluster.offline_threshold=10")
-            kill_server(c[2])
+            c[2].power_off()
             wait_for(lambda: all(ask(1) == "two" for _ in range(30)))
             wait_for(lambda: sum(i["location"] != "n3" and i["config"].get("volatile.health") == "healthy" for i in c.replicas()) == 3, 60, 0.2)
             c.restart(c[2])

@@ -2,7 +2,7 @@
 import os
 import unittest
 
-from apart import CLONE_NEWNET, in_libc, sh
+from hosts import CLONE_NEWNET, call_libc, run
 from incus_test import Incus
 from loopback import Cluster, upload_image
 
@@ -18,8 +18,8 @@ def bytes_sent() -> int:
 class Refresh(unittest.TestCase):
     def test_copy_with_refresh_sends_only_the_differences(self) -> None:
         assert os.geteuid() == 0, "bytes are counted in a network of its own"
-        in_libc("unshare", CLONE_NEWNET)
-        sh("ip", "link", "set", "lo", "up")
+        call_libc("unshare", CLONE_NEWNET)
+        run("ip", "link", "set", "lo", "up")
         near, far = self.enterContext(Cluster(2)), self.enterContext(Cluster(1))
         incus = Incus(near.folder, near[0].dir)
         incus("remote", "add", "far", Incus(far.folder, far[0].dir)("config", "trust", "add", "near", "-q").strip().split()[-1])

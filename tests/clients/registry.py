@@ -10,17 +10,12 @@ import tarfile
 import urllib.request
 from typing import Any
 
+from hosts import OUTSIDE, run
 from loopback import free_port, tls_context, wait_for
 
 # The hash of the password "o p:en". The registry accepts only bcrypt.
 USERS = "me:$2y$04$eis7WXPcCs.G17ZMJTN1YeteNnas3YENgjm5TikutRdST8ZQLCFo6\n"
 Entry = tuple[str, dict[str, Any]]
-
-
-def sh(*command: str) -> str:
-    done = subprocess.run(command, capture_output=True, text=True)
-    assert done.returncode == 0, (command, done.stderr)
-    return done.stdout
 
 
 def file(name: str, content: bytes | str = b"", **facts: Any) -> Entry:
@@ -38,7 +33,7 @@ def link(name: str, to: str, kind: bytes = tarfile.SYMTYPE) -> Entry:
 def busybox() -> list[Entry]:
     with open("/bin/busybox", "rb") as f:
         return [directory("bin"), directory("etc"), directory("tmp", mode=0o1777), file("bin/busybox", f.read(), mode=0o755),
-                *(link(f"bin/{name}", "busybox") for name in sh("/bin/busybox", "--list").split() if name != "busybox"),
+                *(link(f"bin/{name}", "busybox") for name in run("/bin/busybox", "--list").split() if name != "busybox"),
                 file("etc/passwd", "root:x:0:0::/root:/bin/sh\nwww:x:33:34::/home/www:/bin/sh\n"), file("etc/group", "root:x:0:\nwww:x:34:\nmore:x:50:www\n")]
 
 
@@ -60,11 +55,11 @@ class Registry:
         self.place, self.servers = place, []
         self.certificate, self.layout = f"{place}/ca.pem", f"{place}/layout"
         os.makedirs(place)
-        sh("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=registry", "-days", "2",
-           "-addext", "subjectAltName=IP:127.0.0.1,IP:10.77.0.1", "-keyout", f"{place}/key", "-out", self.certificate)
+        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=registry", "-days", "2",
+            "-addext", f"subjectAltName=IP:127.0.0.1,IP:10.77.0.1,IP:{OUTSIDE}", "-keyout", f"{place}/key", "-out", self.certificate)
         with open(f"{place}/users", "w") as f:
             f.write(USERS)
-        sh("umoci", "init", "--layout", self.layout)
+        run("umoci", "init", "--layout", self.layout)
 
     def serve(self, address: str = "127.0.0.1") -> None:
         self.host = self.serve_one(address, {})
@@ -95,16 +90,16 @@ class Registry:
         @param push options for `skopeo copy`; None skips the push"""
         image = f"{self.layout}:{name.replace(':', '-').replace('/', '-')}"
         if over:
-            sh("umoci", "tag", "--image", f"{self.layout}:{over}", image.split(":")[1])
+            run("umoci", "tag", "--image", f"{self.layout}:{over}", image.split(":")[1])
         else:
-            sh("umoci", "new", "--image", image)
+            run("umoci", "new", "--image", image)
         for entries in layers:
             layer = entries if isinstance(entries, str) else write_archive(f"{self.place}/layer.tar", entries)
-            sh("umoci", "raw", "add-layer", "--image", image, layer)
+            run("umoci", "raw", "add-layer", "--image", image, layer)
         if config:
-            sh("umoci", "config", "--image", image, *config)
+            run("umoci", "config", "--image", image, *config)
         if push is not None:
-            sh("skopeo", "copy", "-q", "--dest-tls-verify=false", *push, f"oci:{image}", f"docker://{self.host}/{name}")
+            run("skopeo", "copy", "-q", "--dest-tls-verify=false", *push, f"oci:{image}", f"docker://{self.host}/{name}")
 
     def ask(self, method: str, path: str, body: bytes | None = None, kind: str = "application/octet-stream") -> Any:
         accept = "application/vnd.oci.image.manifest.v1+json, application/vnd.docker.distribution.manifest.v2+json"

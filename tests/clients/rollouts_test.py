@@ -8,7 +8,6 @@ from typing import Any
 from applications import LISTEN_ADDRESS, ApplicationCluster, ask, asked
 from loopback import BIN, wait_for
 from registry import command, file, directory
-from replicas_test import kill_server
 
 SERVE = 'trap exit TERM; [ -z "$BROKEN" ] || exit 1; sleep ${DELAY:-0}; httpd -p 80 -h /www; sleep 9999 & wait'
 WRITE = 'trap exit TERM; [ -z "$BROKEN" ] || exit 1; httpd -p 80; while :; do hostname >>/data/writers; sleep 0.1; done'
@@ -284,7 +283,7 @@ class RemovedMember(WithApplications):
         self.incus("storage", "volume", "create", "default", "lost", "--target", "n1")
         self.c.inside(replica["name"], "echo row >/data/row")
         wait_for(lambda: self.c[0].muster("replica", "sync", replica["name"]).returncode == 0, 60, 0.5)
-        kill_server(self.c[2])
+        self.c[2].power_off()
         wait_for(lambda: "OFFLINE" in self.incus("cluster", "list"), 90, 0.5)
         self.incus("cluster", "remove", "--force", "--yes", "n3")
         self.await_problem("lost", "was deleted or lost with its member")
@@ -308,7 +307,7 @@ class LostMember(WithApplications):
         good = self.status("web")["revision"]
         self.incus("profile", "set", "web", "environment.BROKEN=1")
         self.app("status", "web", "--wait", code=1)
-        kill_server(self.c[2])
+        self.c[2].power_off()
         wait_for(lambda: [(i["revision"], i["location"] != "n3") for i in self.serving("web")] == [(good, True)] * 3, 90, 0.5)
         self.c.restart(self.c[2])
         wait_for(lambda: len(self.serving("web")) >= 3 or self.fail(self.status("web")))
@@ -321,7 +320,7 @@ class LostMember(WithApplications):
         self.create("db", "data disk pool=default source=data path=/data", image="writer")
         replica, = self.rolled_out("db")
         self.incus("storage", "volume", "create", "default", "data", "--target", "n1")
-        kill_server(self.c[1])
+        self.c[1].power_off()
         wait_for(lambda: "It is not replaced" in self.c.warnings(), 60, 0.5)
         self.c.restart(self.c[1])
         self.assertEqual(wait_for(lambda: self.serving("db"), 60, 0.5), [replica])

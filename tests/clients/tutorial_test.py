@@ -1,26 +1,23 @@
-"""Runs the commands of the tutorial as they are written, on three servers in their own network namespaces."""
+"""Runs the commands of the tutorial as they are written, on three isolated servers."""
 import os
 import re
 import subprocess
 import unittest
 
-from apart import Apart, ApartMember
+from hosts import Host, Hosts
 from incus_test import INCUS, Incus
 from loopback import BIN, ROOT, upload_image, wait_for
-from replicas_test import kill_server
 
 STEP = re.compile(r"\*\*(?P<server>n\d)\*\*|<!-- test: power (?P<power>on|off) (?P<powered>n\d) -->|<!-- not run: (?P<skipped>.*?) -->\n```sh\n.*?```"
                   r"|```sh\n(?P<script>.*?)```(?:\n\n```text\n(?P<output>.*?)```)?", re.S)
 REPEATABLE = re.compile(r"(muster (status|history|replica)|incus (list|exec web -- cat))")
 
 
-class InstalledServer(ApartMember):
+class InstalledServer(Host):
     """Starts musterd as the package does: without a name or an address."""
 
     def start(self, *more: str, env: dict[str, str] | None = None) -> "InstalledServer":
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen([*self.prefix, f"{BIN}/musterd", "--data-dir", self.dir], stdout=log, stderr=log)
-        return self
+        return self.spawn(f"{BIN}/musterd", "--data-dir", self.dir)
 
 
 def pattern_of(expected: str) -> str:
@@ -35,12 +32,8 @@ class Tutorial(unittest.TestCase):
         with open(f"{ROOT}/docs/start/tutorial.md", encoding="utf-8") as f:
             steps = list(STEP.finditer(f.read()))
         self.assertGreater(sum(bool(step["output"]) for step in steps), 5)
-        cluster = self.enterContext(Apart(0))
-        for number in (1, 2, 3):
-            cluster.members.append(InstalledServer(cluster.folder, f"n{number}"))
-            cluster.host(cluster.members[-1], number + 10)
-            cluster.members[-1].start().wait_ready()
-        servers = {m.name: m for m in cluster.members}
+        cluster = self.enterContext(Hosts(0))
+        servers = {f"n{number}": cluster.add_host(InstalledServer).start().wait_ready() for number in (1, 2, 3)}
         self.env = {**Incus(cluster.folder).env, "PATH": f"{BIN}:{os.path.dirname(INCUS)}:{os.environ['PATH']}"}
         token = ""
         for step in steps:
@@ -54,12 +47,12 @@ class Tutorial(unittest.TestCase):
                 printed = self.run_step(server, step["script"].replace("TOKEN", token), step["output"])
                 token = printed.strip() if step["script"].startswith("muster token") else token
 
-    def switch(self, cluster: Apart, server: InstalledServer, power: str) -> None:
+    def switch(self, cluster: Hosts, server: InstalledServer, power: str) -> None:
         if power == "off":
-            kill_server(server)
+            server.power_off()
         else:
-            server.start().wait_ready()
-            wait_for(lambda: cluster[0].unix().get(f"/1.0/cluster/members/{server.name}").metadata["status"] != "Offline", 60, 0.2)
+            server.power_on()
+            wait_for(lambda: cluster.hosts[0].unix().get(f"/1.0/cluster/members/{server.name}").metadata["status"] != "Offline", 60, 0.2)
 
     def run_step(self, server: InstalledServer, script: str, expected: str | None) -> str:
         """Runs one script of the tutorial and checks its output. Read-only commands are retried, because the tutorial tells the reader to wait."""

@@ -12,8 +12,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from loopback import wait_for
-from replicas_test import kill_server
-from vaults import VaultCluster
+from vaults import VaultCluster, VaultHosts
 
 MANUAL = ("--every", "never", "--check", "never")
 SHARED_PROJECT = ("-c", "features.images=false", "-c", "features.profiles=false")
@@ -450,12 +449,12 @@ class Interruptions(unittest.TestCase):
                     self.assertEqual((c.files("db"), c.volumes(), c.shown("nas")["restores"]), (files, ["db-data"], []))
 
     def test_instance_of_an_offline_member_is_restored_only_after_the_member_is_removed(self) -> None:
-        with VaultCluster() as c:
+        with VaultHosts() as c:
             files = c.fill("db", "n3")
             c.incus("init", "tiny", "web", "--target", "n1", given="")
             c.create("nas")
             c.vault("run", "nas")
-            kill_server(c[2])
+            c[2].power_off()
             wait_for(lambda: "OFFLINE" in c.incus("cluster", "list"), 90, 0.5)
             for what in (["db"], ["--project", "default"]):
                 self.assertIn("incus cluster remove --force n3", c.vault("restore", "nas", *what, "--target", "n1", fails=True))

@@ -7,6 +7,7 @@ import subprocess
 from collections.abc import Iterator
 from typing import Any
 
+from hosts import Hosts
 from incus_test import Incus
 from loopback import Cluster, Member, free_port, upload_image, wait_for
 
@@ -122,3 +123,13 @@ class VaultCluster(Cluster):
         commands = [line.split()[2:] for line in said.splitlines() if line.startswith("  muster vault restore")]
         assert len(commands) == len(self.members) - 1, said
         return said + "".join(self.vault(*command, on=m) for m, command in zip(self.members[1:], commands))
+
+
+class VaultHosts(VaultCluster, Hosts):
+    """A VaultCluster on isolated servers, for tests that cut the power."""
+    has_image = False  # VaultCluster uploads the image
+
+    def lose(self) -> None:
+        for host in self.hosts:
+            host.power_off()
+        super().lose()

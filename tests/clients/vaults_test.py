@@ -10,8 +10,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from loopback import ROOT, wait_for
-from replicas_test import kill_server
-from vaults import VaultCluster, sftp_server
+from vaults import VaultCluster, VaultHosts, sftp_server
 
 
 def restics_of(place: str) -> list[int]:
@@ -209,7 +208,7 @@ class Sftp(unittest.TestCase):
 class Losses(unittest.TestCase):
     def test_whole_cluster_is_restored_including_an_instance_that_was_backed_up_from_its_replica(self) -> None:
         """The member of c3 is down during the backup, so the member with its replica makes the backup."""
-        with VaultCluster() as c:
+        with VaultHosts() as c:
             for target in [*(["--target", m.name, "size=400MiB"] for m in c.members), []]:
                 c.incus("storage", "create", "fast", "btrfs", *target)
             files = {"c1": c.fill("c1", "n1"), "c2": c.fill("c2", "n2", "-c", "security.privileged=true"), "c3": c.fill("c3", "n3", "-s", "fast", pool="fast")}
@@ -218,7 +217,7 @@ class Losses(unittest.TestCase):
             c.incus("config", "set", "c3", "cluster.replicas=1")
             wait_for(lambda: any(r["age_ms"] is not None for r in c[0].unix().get("/1.0/cluster/overview").metadata["replicas"]), 60, 0.2)
             place = c.create("nas")
-            kill_server(c[2])
+            c[2].power_off()
             c.leader()
             self.assertRegex(c.vault("run", "nas"), "Backed up default/c3 on n[12]")
             self.assertIn("its replica has nothing new", c.vault("run", "nas", fails=True))

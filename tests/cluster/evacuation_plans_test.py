@@ -6,7 +6,7 @@ import os
 import signal
 import unittest
 
-from apart import sh
+from hosts import LINK
 from loopback import wait_for
 from protected import ProtectedCluster
 
@@ -36,13 +36,13 @@ class EvacuationPlans(ProtectedCluster):
 
     def test_instances_are_evacuated_only_to_members_where_they_can_start(self):
         for name in ("n2", "n3"):
-            sh(*self.member(name).prefix, "ip", "link", "add", "dmz0", "type", "bridge")
-        self.begin("own", "n3", devices=proxy("tcp:10.77.0.3:8080"))
+            self.member(name).run("ip", "link", "add", "dmz0", "type", "bridge")
+        self.begin("own", "n3", devices=proxy(f"tcp:{LINK}.3:8080"))
         self.begin("port", "n3", devices=proxy("tcp:0.0.0.0:80"))
         self.begin("lan", "n3", devices={"eth0": {"type": "nic", "nictype": "macvlan", "parent": "dmz0"}})
         self.begin("front", "n1", devices=proxy("tcp:0.0.0.0:80"))
         plan = self.muster("what-if", "--evacuate", "n3", code=1)
-        self.assertRegex(plan, r"default/own +stop .*cannot listen on 10.77.0.3 port 8080")
+        self.assertRegex(plan, rf"default/own +stop .*cannot listen on {LINK}.3 port 8080")
         self.assertRegex(plan, r'default/lan +move to n2 .*n1: it lacks the interface "dmz0"')
         self.assertIn("default/own: no member can take the instance", self.change_member("n3", "evacuate"))
         self.assertEqual([self.where(name) for name in ("own", "port", "lan")], [("n3", "Stopped"), ("n2", "Running"), ("n2", "Running")])
@@ -58,9 +58,9 @@ class EvacuationPlans(ProtectedCluster):
 
     def test_a_failed_start_on_the_planned_target_is_retried_on_another_member(self):
         """The plan chooses n1, where the NIC's parent interface exists. The start fails there because that parent is not an Ethernet interface."""
-        sh("ip", "tuntap", "add", "odd0", "mode", "tun")
+        self.member("n1").run("ip", "tuntap", "add", "odd0", "mode", "tun")
         for name in ("n2", "n3"):
-            sh(*self.member(name).prefix, "ip", "link", "add", "odd0", "type", "bridge")
+            self.member(name).run("ip", "link", "add", "odd0", "type", "bridge")
         self.begin("odd", "n3", devices={"eth0": {"type": "nic", "nictype": "macvlan", "parent": "odd0"}})
         self.assertIn("move to n1", self.muster("what-if", "--evacuate", "n3"))
         self.assertEqual((self.change_member("n3", "evacuate"), self.where("odd")), ("", ("n2", "Running")))

@@ -2,11 +2,10 @@
 import os
 import signal
 import struct
-import subprocess
 import time
 import unittest
 
-from apart import sh
+from hosts import run
 from lives import running
 from loopback import wait_for
 from protected import PROTECTED, ProtectedCluster
@@ -62,25 +61,25 @@ class Fencing(ProtectedCluster):
         self.assertNotIn("Config updated; by muster", self.muster("history"))
 
     def test_a_member_restores_its_recorded_address_after_a_clone_has_changed_it_during_a_partition(self):
-        member, copy = self.member("n3"), self.cluster.member("n3-copy")
+        member, copy = self.member("n3"), self.cluster.add_host()
 
         def recorded_address():
             return self.api.get("/1.0/cluster/members/n3").metadata["url"].removeprefix("https://")
         member.process.send_signal(signal.SIGSTOP)
         os.waitid(os.P_PID, member.process.pid, os.WSTOPPED)  # the signal is asynchronous, and cp fails if a file vanishes
-        subprocess.run(["cp", "-a", member.dir, copy.dir], check=True)
+        run("cp", "-a", member.dir, copy.dir)
         member.process.send_signal(signal.SIGCONT)
         # No member can connect to the clone, so the clone announces its address and writes nothing else.
-        sh("nft", f"add table ip t; add chain ip t c {{ type filter hook input priority 0; }}; add rule ip t c tcp dport {copy.port} reject")
-        sh("ip", "link", "set", "v3", "down")
-        sh("ip", "route", "add", "unreachable", member.ip)  # makes the other members see that no server is at the old address
-        sh(*self.member("n2").prefix, "ip", "route", "add", "unreachable", member.ip)
-        self.cluster.members.append(copy.start())
+        copy.run("nft", f"add table ip t; add chain ip t c {{ type filter hook input priority 0; }}; add rule ip t c tcp dport {copy.port} reject")
+        run("ip", "link", "set", member.link, "down")
+        for other in self.cluster.members[:2]:
+            other.run("ip", "route", "add", "unreachable", member.host_address)  # makes the member see that no server is at the old address
+        copy.start()
         wait_for(lambda: recorded_address() == copy.address, 40, 0.2)
         copy.kill()
-        sh("ip", "route", "del", "unreachable", member.ip)
-        sh(*self.member("n2").prefix, "ip", "route", "del", "unreachable", member.ip)
-        sh("ip", "link", "set", "v3", "up")
+        for other in self.cluster.members[:2]:
+            other.run("ip", "route", "del", "unreachable", member.host_address)
+        run("ip", "link", "set", member.link, "up")
         wait_for(lambda: recorded_address() == member.address and self.member_status("n3") == "Online", 60, 0.2)
 
 

@@ -7,8 +7,8 @@ import subprocess
 import time
 import unittest
 
-from apart import Apart, sh
 from clients import run_in
+from hosts import Hosts, HostWithClock, run
 from lives import Watch, running
 from loopback import upload_image, wait_for
 
@@ -20,10 +20,9 @@ class Healing(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Apart(3)
+        cls.cluster = Hosts(3, host_type=HostWithClock)
         cls.cluster.wait_voters(3)
         unix = cls.cluster[0].unix(60)
-        upload_image(unix, cls.cluster.folder)
         unix.done("PATCH", "/1.0", {"config": {"cluster.healing_threshold": str(SECONDS)}})
 
     @classmethod
@@ -87,7 +86,7 @@ class Healing(unittest.TestCase):
         return int(found) if found else None
 
     def cut(self, member):
-        sh("ip", "link", "set", f"v{member.name[1:]}", "down")
+        run("ip", "link", "set", member.link, "down")
 
     def cut_after_the_guard_was_killed(self, member):
         before = self.guard_of(member)
@@ -103,7 +102,7 @@ class Healing(unittest.TestCase):
 
     def join_again(self, member):
         member.clock.set_ahead(0)
-        sh("ip", "link", "set", f"v{member.name[1:]}", "up")
+        run("ip", "link", "set", member.link, "up")
 
     def test_a_member_that_is_lost(self):
         self.launch("c1", "n2", **{"cluster.healing": "recreate"})

@@ -9,8 +9,8 @@ import socket
 import subprocess
 import unittest
 
-from apart import Apart, sh
 from clients import make_certificate, run_in, trust
+from hosts import Hosts, run
 from loopback import Cluster, upload_image, wait_for
 
 ASK = "ip link set eth0 up; udhcpc -i eth0 -n -q -t 10 -s /root/lease 2>&1"
@@ -190,7 +190,7 @@ class Networks(unittest.TestCase):
 
     def test_what_is_unset_is_as_it_was(self) -> None:
         path, port = f"/1.0/networks/{self.bridge}", "mu" + secrets.token_hex(4)
-        sh("ip", "link", "add", port, "mtu", "1300", "type", "veth", "peer", "name", port + "p")
+        run("ip", "link", "add", port, "mtu", "1300", "type", "veth", "peer", "name", port + "p")
         self.addCleanup(subprocess.run, ["ip", "link", "del", port], capture_output=True)
         usual = self.link(self.bridge)["address"]
         own = {"bridge.mtu": "1400", "bridge.hwaddr": "00:16:3e:00:00:09"}
@@ -371,7 +371,7 @@ class Networks(unittest.TestCase):
 class OtherFirewalls(unittest.TestCase):
     def test_who_drops_what_a_bridge_sends_is_told(self):
         """As where Docker or ufw is installed."""
-        with Apart(1) as cluster:
+        with Hosts(1) as cluster:
             unix = cluster[0].unix(60)
             unix.done("POST", "/1.0/networks", {"name": "mbr", "type": "bridge", "config": {"ipv4.address": "10.214.1.1/24"}})
 
@@ -379,7 +379,7 @@ class OtherFirewalls(unittest.TestCase):
                 return [(w["status"], w["last_message"]) for w in unix.get("/1.0/warnings?recursion=1").metadata
                         if w["type"] == "Network traffic is dropped by a firewall"]
             for command, status in (("-P FORWARD DROP", "new"), ("-I FORWARD -i mbr -j ACCEPT", "resolved")):
-                sh("iptables", *command.split())
+                cluster[0].run("iptables", *command.split())
                 wait_for(lambda: [how for how, _ in said()] == [status])
             self.assertIn("none of its rules names mbr", said()[0][1])
 

@@ -1,5 +1,5 @@
-"""Tests an overlay network that spans all members, on which containers reach each other by name wherever they run. Each member has its own
-network namespace. Needs root, nft and dnsmasq."""
+"""Tests an overlay network that spans all members, on which containers reach each other by name wherever they run. Each member is an
+isolated server. Needs root, nft and dnsmasq."""
 import contextlib
 import os
 import signal
@@ -8,19 +8,12 @@ import subprocess
 import time
 import unittest
 
-from apart import Apart, sh
 from clients import run_in
-from loopback import upload_image, wait_for
-from networks_test import WEB
+from hosts import LINK, OUTSIDE, Container, Hosts, run
+from loopback import wait_for
 
 SO_RCVBUFFORCE = 33
-BRIDGE_NETFILTER_SYSCTL = "/proc/sys/net/bridge/bridge-nf-call-iptables"
-GET = "import socket; print(socket.create_connection(('10.77.0.100', 80), 0.3).recv(99).decode())"
 SECRET = "bXVzdGVyLXRlc3QtbXVzdGVyLXRlc3QtbXVzdGVyLXRlc3Q="
-ASK_MANY = """
-import socket
-print(sum(bool(socket.create_connection(("10.77.0.1", 8081), 0.3).recv(99)) for _ in range(20)))
-"""
 # This script asks the gateway's DNS server for the instances of the caller's project and of the other project.
 NAMES = """
 import random, socket, struct
@@ -46,22 +39,12 @@ echo "has $ip, mtu $mtu, domain $domain"
 class Lan(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
-        assert os.geteuid() == 0, "networks are made by root only"
-        cls.cluster = Apart(3)
-        cls.addClassCleanup(cls.cluster.__exit__, None, None, None)
+        cls.cluster = cls.enterClassContext(Hosts(3))
         cls.cluster.wait_voters(3)
         cls.unix = cls.cluster[0].unix(60)
-        upload_image(cls.unix, cls.cluster.folder)
         cls.unix.done("POST", "/1.0/networks", {"name": "lan", "type": "ovn", "config": {
             "ipv4.address": "10.7.0.1/24", "ipv4.nat": "true"}})
         cls.addresses = {name: cls.launch(name, f"n{i + 1}") for i, name in enumerate("abc")}
-
-    @classmethod
-    def tearDownClass(cls) -> None:
-        for name in cls.addresses:
-            cls.unix.done("PUT", f"/1.0/instances/{name}/state", {"action": "stop", "force": True})
-            cls.unix.done("DELETE", f"/1.0/instances/{name}")
-        cls.unix.done("DELETE", "/1.0/networks/lan")  # without the deletion, the network's DHCP servers would keep running
 
     @classmethod
     def launch(cls, name: str, target: str, **nic: str) -> str:
@@ -81,6 +64,12 @@ class Lan(unittest.TestCase):
     def reaches(self, asker: str, whom: str, family: str = "-4") -> bool:
         return run_in(self.unix, asker, "ping", family, "-c", "1", "-W", "1", whom)[0] == 0
 
+    def serve(self, name: str, port: int) -> Container:
+        container = self.cluster.container(name)
+        container.serve(port)
+        self.addCleanup(container.stop_services)
+        return container
+
     def test_all_instances_reach_each_other_by_dns_name(self) -> None:
         self.assertEqual(self.addresses, {"a": "10.7.0.2", "b": "10.7.0.3", "c": "10.7.0.4"})
         for asker in "abc":
@@ -88,7 +77,7 @@ class Lan(unittest.TestCase):
                 self.assertTrue(self.reaches(asker, whom + ".incus"), f"{asker} does not reach {whom}")
                 self.assertTrue(self.reaches(asker, whom + ".incus", "-6"), f"{asker} does not reach {whom} by IPv6")
         self.assertFalse(self.reaches("a", "10.7.0.99"))
-        self.assertTrue(self.reaches("a", "10.77.0.2"))  # outbound traffic leaves through the container's own member
+        self.assertTrue(self.reaches("a", f"{LINK}.2"))  # outbound traffic leaves through the container's own member
         leases = self.unix.get("/1.0/networks/lan/leases").metadata
         self.assertEqual({(x["hostname"], x["address"]) for x in leases if x["type"] != "gateway"},
                          set(self.addresses.items()))
@@ -116,18 +105,15 @@ class Lan(unittest.TestCase):
             "eth0": {"type": "nic", "network": "lan", "ipv4.routes": "203.0.113.0/24"}}})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/off")
         self.unix.done("PATCH", "/1.0/networks/lan", {"description": "all have followed"})
-        n2 = self.cluster[1]
-        sh("ip", "route", "add", "203.0.113.0/24", "via", n2.ip)
-        self.addCleanup(sh, "ip", "route", "del", "203.0.113.0/24")
-        sh(*n2.prefix, "nft", "table inet seen { chain come { type filter hook prerouting priority 0; "
-           "udp length 14 udp dport 7 counter accept; udp length 14 counter; }; }")
-        self.addCleanup(sh, *n2.prefix, "nft", "delete table inet seen")
-        init = str(self.unix.get("/1.0/instances/a/state").metadata["pid"])
-        for to in (f"{n2.ip}/{n2.port}", "203.0.113.5/9", f"{n2.ip}/7"):  # only the last destination is allowed
-            sh("nsenter", "--target", init, "--net", "bash", "-c", f"echo hello > /dev/udp/{to}")
-
-        def counted() -> str:
-            return subprocess.run([*n2.prefix, "nft", "list table inet seen"], capture_output=True, text=True, check=True).stdout
+        n1, n2 = self.cluster.members[:2]
+        n1.run("ip", "route", "add", "203.0.113.0/24", "via", n2.host_address)
+        self.addCleanup(n1.run, "ip", "route", "del", "203.0.113.0/24")
+        n2.run("nft", "table inet seen { chain come { type filter hook prerouting priority 0; "
+               "udp length 14 udp dport 7 counter accept; udp length 14 counter; }; }")
+        self.addCleanup(n2.run, "nft", "delete table inet seen")
+        for to in (f"{n2.host_address}/{n2.port}", "203.0.113.5/9", f"{n2.host_address}/7"):  # only the last destination is allowed
+            self.cluster.container("a").run("bash", "-c", f"echo hello > /dev/udp/{to}")
+        counted = lambda: n2.run("nft", "list table inet seen")
         wait_for(lambda: "packets 1 bytes 34 accept" in counted())
         self.assertIn("counter packets 0 bytes 0\n", counted())
 
@@ -162,9 +148,7 @@ class Lan(unittest.TestCase):
 
     def test_instances_lose_no_packets_while_all_daemons_restart(self) -> None:
         """Kills all daemons during a ping, restarts one daemon without a quorum, and then restarts the others."""
-        init = self.unix.get("/1.0/instances/a/state").metadata["pid"]
-        talk = subprocess.Popen(["nsenter", "--target", str(init), "--net", "ping", "-q", "-i", "0.05",
-                                 self.addresses["b"]], stdout=subprocess.PIPE, text=True)
+        talk = subprocess.Popen(self.cluster.container("a").nsenter("ping", "-q", "-i", "0.05", self.addresses["b"]), stdout=subprocess.PIPE, text=True)
         self.addCleanup(talk.wait)
         self.addCleanup(talk.kill)
         for m in self.cluster.members:
@@ -192,8 +176,7 @@ class Lan(unittest.TestCase):
         second.kill(signal.SIGTERM)
         second.start().wait_ready()
         wait_for(lambda: all(one["reachable"] for m in self.cluster.members for one in m.status()["members"]))
-        init = second.unix().get("/1.0/instances/b/state").metadata["pid"]
-        ping = ["nsenter", "--target", str(init), "--net", "ping", "-q", "-i", "0.01", "-W", "0.2", self.addresses["c"]]
+        ping = self.cluster.container("b").nsenter("ping", "-q", "-i", "0.01", "-W", "0.2", self.addresses["c"])
         for n in range(writes):
             self.unix.done("PATCH", "/1.0/profiles/default", {"description": str(n)})
         self.unix.done("PATCH", "/1.0/instances/c", {"devices": {"eth0": {**device, "security.acls": "closed"}}})
@@ -221,55 +204,43 @@ class Lan(unittest.TestCase):
         self.assertTrue(self.reaches("b", self.addresses["c"]))
 
     def test_with_the_gateway_member_down_another_member_serves_the_forward(self) -> None:
-        if os.path.exists(BRIDGE_NETFILTER_SYSCTL):
-            with open(BRIDGE_NETFILTER_SYSCTL, "w", encoding="ascii") as f:
-                f.write("0")  # without this, n1's firewall would filter the traffic that crosses its bridge
-        outside = self.cluster.member("outside")
-        self.cluster.host(outside, 9)
         for name in ("n2", "n3"):
             path = f"/1.0/cluster/members/{name}"
             self.unix.done("PATCH", path, {"roles": [*self.unix.get(path).metadata["roles"], "ovn-chassis"]})
-        init = self.unix.get("/1.0/instances/a/state").metadata["pid"]
-        web = subprocess.Popen(["nsenter", "--target", str(init), "--net", "python3", "-c", WEB], stdout=subprocess.PIPE)
-        self.addCleanup(web.wait)
-        self.addCleanup(web.kill)
-        self.assertEqual(web.stdout.readline(), b"ready\n")
+        self.serve("a", 80)
         self.unix.done("POST", "/1.0/networks/lan/forwards", {
-            "listen_address": "10.77.0.100", "config": {"target_address": self.addresses["a"]}})
-        self.addCleanup(self.unix.done, "DELETE", "/1.0/networks/lan/forwards/10.77.0.100")
-        asks = lambda: subprocess.run([*outside.prefix, "python3", "-c", GET], capture_output=True, text=True).stdout
-        wait_for(lambda: asks() == "10.77.0.9\n", 5)
-        shown = [subprocess.run([*m.prefix, "ip", "-o", "addr"], capture_output=True, text=True, check=True).stdout
-                 for m in self.cluster.members]
-        link = "v" + str([" 10.77.0.100/" in one for one in shown].index(True) + 1)
-        subprocess.run(["ip", "link", "set", link, "down"], check=True)
-        self.addCleanup(subprocess.run, ["ip", "link", "set", link, "up"], check=True)
+            "listen_address": f"{LINK}.100", "config": {"target_address": self.addresses["a"]}})
+        self.addCleanup(self.unix.done, "DELETE", f"/1.0/networks/lan/forwards/{LINK}.100")
+        asks = lambda: self.cluster.outside.ask(f"{LINK}.100", 80, timeout_s=0.3)
+        wait_for(lambda: asks() == ["a", OUTSIDE], 5)
+        link = next(m.link for m in self.cluster.members if f"{LINK}.100" in m.addresses())
+        run("ip", "link", "set", link, "down")
+        self.addCleanup(run, "ip", "link", "set", link, "up")
         time.sleep(1)
-        self.assertEqual(asks(), "10.77.0.9\n")
+        self.assertEqual(asks(), ["a", OUTSIDE])
 
     def test_the_host_routes_the_addresses_of_a_routed_nic(self) -> None:
         self.unix.done("POST", "/1.0/instances?target=n1", {
             "name": "led", "start": True, "source": {"type": "image", "alias": "tiny"},
-            "devices": {"it's": {"type": "nic", "nictype": "routed", "parent": "hub",
-                                 "ipv4.address": "10.77.0.50, 10.77.0.51", "ipv4.routes": "198.51.100.0/24"}}})
+            "devices": {"it's": {"type": "nic", "nictype": "routed", "parent": "eth0",
+                                 "ipv4.address": f"{LINK}.50, {LINK}.51", "ipv4.routes": "198.51.100.0/24"}}})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/led")
-        reached = lambda address: subprocess.run([*self.cluster[1].prefix, "ping", "-c", "1", "-W", "1", address],
-                                                 capture_output=True, check=False).returncode == 0
-        known = lambda: subprocess.run(["sh", "-c", "ip route; ip neigh show proxy"], capture_output=True, text=True, check=True).stdout
-        for address in ("10.77.0.50", "10.77.0.51"):  # another member reaches both addresses on its link
+        reached = lambda address: " 1 received" in self.cluster[1].run("ping", "-c", "1", "-W", "1", address, check=False)
+        known = lambda: self.cluster[0].run("sh", "-c", "ip route; ip neigh show proxy")
+        for address in (f"{LINK}.50", f"{LINK}.51"):  # another member reaches both addresses on its link
             wait_for(lambda: reached(address), 5)
-        self.assertTrue(self.reaches("led", "10.77.0.2"))
+        self.assertTrue(self.reaches("led", f"{LINK}.2"))
         self.assertIn("198.51.100.0/24", known())
         self.unix.done("PUT", "/1.0/instances/led/state", {"action": "stop", "force": True})
-        wait_for(lambda: "10.77.0.50" not in known(), 5)
+        wait_for(lambda: f"{LINK}.50" not in known(), 5)
 
     def test_patch_keeps_omitted_fields_and_put_resets_them(self) -> None:
         self.unix.done("POST", "/1.0/network-zones", {"name": "patch.test"})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/network-zones/patch.test")
         port, target = {"protocol": "tcp", "listen_port": "8099"}, {"target_address": "10.7.0.99"}
         for collection, key, name, lists in (
-                ("networks/lan/forwards", "listen_address", "10.77.0.1", {"ports": [{**port, **target}]}),
-                ("networks/lan/load-balancers", "listen_address", "10.77.0.2", {
+                ("networks/lan/forwards", "listen_address", f"{LINK}.1", {"ports": [{**port, **target}]}),
+                ("networks/lan/load-balancers", "listen_address", f"{LINK}.2", {
                     "backends": [{"name": "web", **target}], "ports": [{**port, "target_backend": ["web"]}]}),
                 ("network-address-sets", "name", "patched", {"addresses": ["10.7.0.99"]}),
                 ("network-zones/patch.test/records", "name", "web", {"entries": [{"type": "A", "value": "10.7.0.99"}]})):
@@ -305,8 +276,7 @@ class Lan(unittest.TestCase):
                     "devices": {"eth0": {"type": "nic", "network": "own"}}})
                 made.append((path, project))
         inside = lambda path, project, *command: subprocess.run(
-            ["nsenter", "--target", str(self.unix.get(f"{path}/state?project={project}").metadata["pid"]), "--net", *command],
-            capture_output=True, text=True, check=False)
+            self.cluster.container(os.path.basename(path), project).nsenter(*command), capture_output=True, text=True, check=False)
         for path, project in made[::2]:
             for line in ("addr add 10.9.0.2/24 dev eth0", "route add default via 10.9.0.1"):
                 inside(path, project, "ip", *line.split())
@@ -333,8 +303,7 @@ class Lan(unittest.TestCase):
         address = self.launch("ends", "n2")
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/ends")
         for _ in range(2):  # the second start finds the interface that the first run left behind
-            init = self.unix.get("/1.0/instances/ends/state").metadata["pid"]
-            self.addCleanup(os.close, os.open(f"/proc/{init}/ns/net", os.O_RDONLY))
+            self.addCleanup(os.close, os.open(self.cluster.container("ends").namespace_file, os.O_RDONLY))
             self.assertEqual([self.reaches(asker, address) for asker in "ab"], [True, True])
             self.unix.done("PUT", "/1.0/instances/ends/state", {"action": "stop", "force": True})
             self.assertEqual([self.reaches(asker, address) for asker in "ab"], [False, False])
@@ -343,44 +312,34 @@ class Lan(unittest.TestCase):
         self.unix.done("PUT", "/1.0/instances/ends/state", {"action": "stop", "force": True})
 
     def test_a_backend_that_fails_its_health_check_gets_no_traffic(self) -> None:
-        webs = []
-        for name in "ab":
-            init = self.unix.get(f"/1.0/instances/{name}/state").metadata["pid"]
-            webs.append(subprocess.Popen(["nsenter", "--target", str(init), "--net", "python3", "-c",
-                                          WEB.replace("80)", "81)")], stdout=subprocess.PIPE))
-            self.addCleanup(webs[-1].wait)
-            self.addCleanup(webs[-1].kill)
-            self.assertEqual(webs[-1].stdout.readline(), b"ready\n")
+        webs = [self.serve(name, 81) for name in "ab"]
         path = "/1.0/networks/lan/load-balancers"
         self.unix.done("POST", path, {
-            "listen_address": "10.77.0.1",
+            "listen_address": f"{LINK}.1",
             "config": {"healthcheck": "true", **{f"healthcheck.{key}": "1" for key in
                                                  ("interval", "timeout", "success_count", "failure_count")}},
             "backends": [{"name": name, "target_address": self.addresses[name], "target_port": "81"} for name in "ab"],
             "ports": [{"protocol": "tcp", "listen_port": "8081", "target_backend": ["a", "b"]}]})
-        path += "/10.77.0.1"
+        path += f"/{LINK}.1"
         self.addCleanup(self.unix.done, "DELETE", path)
         health = lambda: {name: one["ports"][0]["status"] for name, one in
                           self.unix.get(path + "/state").metadata["backend_health"].items()}
         wait_for(lambda: health() == {"a": "online", "b": "online"}, 10)
-        webs[1].kill()
+        webs[1].stop_services()
         wait_for(lambda: health() == {"a": "online", "b": "offline"}, 10)
-        asks = lambda: subprocess.run([*self.cluster[1].prefix, "python3", "-c", ASK_MANY],
-                                      capture_output=True, text=True, check=False).stdout
-        wait_for(lambda: asks() == "20\n", 5)
+        wait_for(lambda: all(self.cluster[1].reaches(f"{LINK}.1", 8081, timeout_s=0.3) for _ in range(20)), 5)
 
     def test_a_zone_is_served_only_to_its_configured_dns_peers(self) -> None:
         self.unix.done("POST", "/1.0/network-zones", {"name": "lan.test", "config": {
-            "peers.ns.address": "10.77.0.2", "peers.ns.key": SECRET}})
+            "peers.ns.address": f"{LINK}.2", "peers.ns.key": SECRET}})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/network-zones/lan.test")
         self.unix.done("POST", "/1.0/network-zones/lan.test/records", {"name": "@", "entries": [
             {"type": "MX", "value": "10 mail.lan.test"}]})
         self.unix.done("PATCH", "/1.0/networks/lan", {"config": {"dns.zone.forward": "lan.test"}})
         self.addCleanup(self.unix.done, "PATCH", "/1.0/networks/lan", {"config": {"dns.zone.forward": ""}})
-        self.unix.done("PATCH", "/1.0", {"config": {"core.dns_address": "10.77.0.1:5353"}})
+        self.unix.done("PATCH", "/1.0", {"config": {"core.dns_address": f"{LINK}.1:5353"}})
         self.addCleanup(self.unix.done, "PATCH", "/1.0", {"config": {"core.dns_address": ""}})
-        dig = lambda m, *more: subprocess.run([*m.prefix, "dig", "+short", "+time=1", "+tries=1", "-p", "5353", "@10.77.0.1", *more],
-                                              capture_output=True, text=True, check=False).stdout
+        dig = lambda m, *more: m.run("dig", "+short", "+time=1", "+tries=1", "-p", "5353", f"@{LINK}.1", *more, check=False)
         key = ("-y", f"hmac-sha256:lan.test_ns.:{SECRET}")
         wait_for(lambda: dig(self.cluster[1], *key, "a.lan.test") == self.addresses["a"] + "\n", 5)
         whole = dig(self.cluster[1], *key, "lan.test", "AXFR")
@@ -389,7 +348,7 @@ class Lan(unittest.TestCase):
         self.assertEqual(dig(self.cluster[1], "a.lan.test"), "")  # a query without the key gets no answer
         self.assertNotIn("10.7.0", dig(self.cluster[2], *key, "lan.test", "AXFR"))
         # A zone that the DNS server cannot load is reported only in responses to changes of that zone.
-        self.unix.done("POST", "/1.0/network-zones", {"name": "bad.test", "config": {"peers.ns.address": "10.77.0.2"}})
+        self.unix.done("POST", "/1.0/network-zones", {"name": "bad.test", "config": {"peers.ns.address": f"{LINK}.2"}})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/network-zones/bad.test")
         alias = {"name": "@", "entries": [{"type": "CNAME", "value": "a.lan.test"}]}
         self.assertEqual(self.unix.done("POST", "/1.0/network-zones/bad.test/records", alias), {"missing_members": ["n1"]})
@@ -408,7 +367,7 @@ class Lan(unittest.TestCase):
         wait_for(lambda: self.reaches("b", "c.incus"), 30)
         with socket.socket(socket.AF_PACKET, socket.SOCK_RAW) as link:
             link.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 24)
-            link.bind(("v2", 3))
+            link.bind((self.cluster[1].link, 3))
             self.assertEqual(run_in(self.unix, "b", "ping", "-c", "1", "-p", "5a", "c.incus")[0], 0)
             link.setblocking(False)
             with contextlib.suppress(BlockingIOError):
@@ -420,7 +379,7 @@ class Lan(unittest.TestCase):
     def test_encryption_hides_traffic_between_members(self) -> None:
         path, key = "/1.0/networks/lan", "volatile.wireguard.public_key"
         self.addCleanup(self.unix.done, "PATCH", path, {"config": {"security.encryption": ""}})
-        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as taken:
+        with self.cluster[0].open_socket(socket.AF_INET, socket.SOCK_DGRAM) as taken:
             taken.bind(("", self.cluster[0].port + 1))
             failed = self.unix.ask("PATCH", path, {"config": {"security.encryption": "true"}})
             self.assertRegex(failed.json["error"], f"not yet in force on n1.*UDP port {self.cluster[0].port + 1}")
@@ -434,19 +393,17 @@ class Lan(unittest.TestCase):
         self.assertNotIn(".wireguard", os.listdir(os.path.join(self.cluster[1].dir, "networks")))
 
     def test_a_firewall_reload_does_not_break_connectivity(self) -> None:
-        nft = (*self.cluster[1].prefix, "nft")
-        sh(*nft, "flush ruleset; table inet other { chain coming { type filter hook input priority 0; policy drop; ip protocol tcp accept; };"
-                 "chain passing { type filter hook forward priority 0; policy drop; }; }")
-        self.addCleanup(sh, *nft, "delete table inet other")
-        wait_for(lambda: self.reaches("b", "c.incus") and self.reaches("b", "10.77.0.3"))
+        self.cluster[1].run("nft", "flush ruleset; table inet other { chain passing { type filter hook forward priority 0; policy drop; };"
+                                   "chain coming { type filter hook input priority 0; policy drop; ip protocol tcp accept; }; }")
+        self.addCleanup(self.cluster[1].run, "nft", "delete table inet other")
+        wait_for(lambda: self.reaches("b", "c.incus") and self.reaches("b", f"{LINK}.3"))
 
     def test_with_router_advertisements_a_container_gets_an_ipv6_default_route(self) -> None:
-        pid = self.unix.get("/1.0/instances/a/state").metadata["pid"]
-        wait_for(lambda: subprocess.check_output(["nsenter", "--net", "-t", str(pid), "ip", "-6", "route", "show", "default", "proto", "ra"]))
+        wait_for(lambda: self.cluster.container("a").run("ip", "-6", "route", "show", "default", "proto", "ra"))
 
     def test_the_outside_network_is_reachable_from_a_container_over_ipv6(self) -> None:
         for n in (1, 2):
-            sh(*self.cluster[n].prefix, "ip", "addr", "add", f"fd77::{n}/64", "dev", "eth0", "nodad")
+            self.cluster[n].run("ip", "addr", "add", f"fd77::{n}/64", "dev", "eth0", "nodad")
         wait_for(lambda: self.reaches("b", "fd77::2", "-6"))
 
     def test_unsupported_vlan_and_peering_are_refused(self) -> None:
@@ -457,7 +414,7 @@ class Lan(unittest.TestCase):
 
     def test_network_deletion_removes_its_interfaces_and_files(self) -> None:
         self.unix.done("POST", "/1.0/networks", {"name": "gone", "type": "ovn"})
-        links = lambda: subprocess.run(["ip", "-o", "link"], capture_output=True, text=True, check=True).stdout.count("muo")
+        links = lambda: self.cluster[0].run("ip", "-o", "link").count("muo")
         self.assertEqual(links(), 2)
         self.unix.done("DELETE", "/1.0/networks/gone")
         self.assertEqual(links(), 1)
@@ -466,11 +423,10 @@ class Lan(unittest.TestCase):
 
 class MissingProgram(unittest.TestCase):
     def test_overlay_network_is_refused_if_the_program_dhcp_release_is_missing(self) -> None:
-        with Apart(0) as cluster:
-            m = cluster.member("n1")
-            cluster.members.append(m)
-            m.prefix = ["unshare", "--mount", "sh", "-ec", 'mount --bind /dev/null /usr/bin/dhcp_release; exec "$@"', "sh"]
-            m.start("--bootstrap").wait_ready()
+        with Hosts(0) as cluster:
+            m = cluster.add_host()
+            m.run("mount", "--bind", "/dev/null", "/usr/bin/dhcp_release")
+            cluster.join(m)
             refused = m.unix().ask("POST", "/1.0/networks", {"name": "lan", "type": "ovn"})
             self.assertIn("install the Debian package dnsmasq-utils", refused.json["error"])
 

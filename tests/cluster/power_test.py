@@ -8,15 +8,11 @@ import subprocess
 import threading
 import unittest
 
-from apart import in_libc
+from hosts import call_libc, run
 from loopback import Cluster, Member, upload_image, wait_for
 
 EXT4_IOC_SHUTDOWN, WITHOUT_LOG_FLUSH = 0x8004587D, 2
 WRITERS, WRITES = 8, 1500  # for each member; acknowledged in all before the power fails
-
-
-def sh(*command):
-    subprocess.run(command, check=True, capture_output=True)
 
 
 class Powered(Member):
@@ -24,13 +20,13 @@ class Powered(Member):
         super().__init__(folder, name)
         self.disk = self.dir + ".disk"
         os.mkdir(self.dir)
-        sh("truncate", "-s", "512M", self.disk)
-        sh("mkfs.ext4", "-q", self.disk)
+        run("truncate", "-s", "512M", self.disk)
+        run("mkfs.ext4", "-q", self.disk)
         self.mount()
 
     def mount(self):
-        sh("mount", "-o", "loop,commit=300", self.disk, self.dir)
-        sh("mount", "--make-private", self.dir)
+        run("mount", "-o", "loop,commit=300", self.disk, self.dir)
+        run("mount", "--make-private", self.dir)
         os.chmod(self.dir, 0o711)
 
     def cut(self):
@@ -69,7 +65,7 @@ class Writer(threading.Thread):
 def setUpModule():
     """Hides the disks from other tests: a mount namespace that copies a mount keeps its loop device attached."""
     clone_newns = 0x20000
-    in_libc("unshare", clone_newns)
+    call_libc("unshare", clone_newns)
     subprocess.run(["mount", "--make-rprivate", "/"], check=True)
 
 

@@ -110,7 +110,7 @@ class Rejoin(ProtectedCluster):
         self.muster("replica", "sync", "promoted")
         server = self.member("n3")
         self.power_off("n3")
-        self.assertEqual(server.muster("reset", "--yes", "--stop-containers").returncode, 0)
+        server.boot().run(*server.muster_command("reset", "--yes", "--stop-containers"))
         self.wait_offline("n3")
         self.muster("replica", "promote", "promoted")
         server.start("--join", self.muster("token", "n3", "--replace").split()[0]).wait_ready(60)

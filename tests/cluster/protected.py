@@ -1,13 +1,11 @@
-"""Provides a cluster with failover enabled, on separate network namespaces, and helpers for failover tests."""
+"""Provides a cluster with failover enabled, on isolated servers, and helpers for failover tests."""
 import json
 import os
 import unittest
 
-from apart import Apart
 from clients import run_in
-from lives import running
-from loopback import upload_image, wait_for
-from replicas_test import kill_server
+from hosts import Hosts
+from loopback import wait_for
 
 THRESHOLD_S = 4
 PROTECTED = {"cluster.replicas": "1", "cluster.replicas.interval": "5s", "cluster.healing": "replica"}
@@ -20,11 +18,9 @@ class ProtectedCluster(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Apart(cls.count)
-        cls.addClassCleanup(cls.cluster.__exit__, None, None, None)
+        cls.cluster = cls.enterClassContext(Hosts(cls.count))
         cls.cluster.wait_voters(3 if cls.count >= 3 else 1)
         cls.api = cls.cluster[0].unix(90)
-        upload_image(cls.api, cls.cluster.folder)
         cls.configure({"cluster.healing_threshold": str(cls.threshold_s), "cluster.offline_threshold": "10"})
 
     @classmethod
@@ -97,8 +93,7 @@ class ProtectedCluster(unittest.TestCase):
         return self.error_of("POST", f"/1.0/cluster/members/{name}/state", {"action": action, "mode": mode})
 
     def power_off(self, name):
-        kill_server(self.member(name))
-        wait_for(lambda: not running([self.member(name)]))
+        self.member(name).power_off()
 
     def power_on(self, name):
         self.cluster.restart(self.member(name))

@@ -4,6 +4,7 @@ import re
 import unittest
 
 from clients import run_in
+from hosts import LINK
 from lives import Watch
 from loopback import ROOT, upload_image, wait_for
 from protected import PROTECTED, ProtectedCluster
@@ -46,7 +47,7 @@ class Protection(ProtectedCluster):
         return free
 
     def check_unprotected_instance_is_reported(self):
-        reason = 'the proxy device "http" cannot listen on 10.77.0.3 port 8080 there'
+        reason = f'the proxy device "http" cannot listen on {LINK}.3 port 8080 there'
         self.assertIn(reason, wait_for(lambda: self.warnings("Instance cannot fail over").get("bound"), 30, 0.3))
         self.assertIn(reason, self.verdict("bound")["why"])
         self.assertIn("Instance cannot fail over", self.muster("status", code=1))
@@ -72,7 +73,7 @@ class Protection(ProtectedCluster):
 
     def test_instances_fail_over_as_muster_status_predicts_after_administrative_changes(self):
         """Also checks that the failed member returns to service, and that a restore moves its instances back."""
-        self.launch("bound", "n3", PROTECTED, devices={"http": {**PORT["http"], "listen": "tcp:10.77.0.3:8080"}})
+        self.launch("bound", "n3", PROTECTED, devices={"http": {**PORT["http"], "listen": f"tcp:{LINK}.3:8080"}})
         self.launch("plain", "n3", {"boot.autostart": "true"})
         for name in ("restarting", "moving"):
             self.launch(name, "n3", {**PROTECTED, "boot.host_shutdown_timeout": "90"})

@@ -9,8 +9,8 @@ import re
 import subprocess
 import unittest
 
-from apart import Apart, ApartMember
 from clients import make_certificate, trust
+from hosts import Host, Hosts
 from loopback import BIN, ROOT, WebSocket, test_hooks, wait_for
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -206,15 +206,11 @@ def facts_of(answer, path, said):
 # --- servers --------------------------------------------------------------------------------------------
 
 
-class Alone(ApartMember):
+class Alone(Host):
     """A server that is told its address later, if at all."""
 
     def start(self, *more, env=None):
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen([os.path.join(BIN, "musterd"), "--data-dir", self.dir, "--name", self.name,
-                                             *test_hooks(os.environ)],
-                                            stdout=log, stderr=log)
-        return self
+        return self.spawn(os.path.join(BIN, "musterd"), "--data-dir", self.dir, "--name", self.name, *test_hooks(os.environ))
 
 
 class Replay(unittest.TestCase):
@@ -223,8 +219,10 @@ class Replay(unittest.TestCase):
         with open(os.path.join(HERE, "golden/replay.json")) as f:
             cls.golden = json.load(f)
         assert os.geteuid() == 0, "network namespaces and bridges are made by root only"
-        cls.cluster = Apart(3)
+        cls.cluster = Hosts(0)
         cls.addClassCleanup(cls.cluster.__exit__, None, None, None)
+        for name in ("n1", "n2", "n3"):
+            cls.cluster.add(name)
         cls.cluster.wait_voters(3)
         cls.servers = {m.name: m for m in cls.cluster.members}
         cls.values = {m.name: m.address for m in cls.cluster.members}
@@ -241,8 +239,8 @@ class Replay(unittest.TestCase):
     @classmethod
     def alone(cls, name, label):
         """A new server that recordings name `label`."""
-        m = Alone(cls.cluster.folder, name)
-        cls.cluster.members.append(m)  # ended with them
+        m = cls.cluster.add_host(Alone)
+        m.name = name
         cls.servers[label] = m.start().wait_ready()
         cls.values[label] = m.address
         return m
@@ -294,7 +292,7 @@ class Replay(unittest.TestCase):
             for name in ("n5", "other"):
                 self.n1().ask("DELETE", f"/1.0/cluster/members/{name}?force=1")
             old.kill()
-        self.alone(f"alone{len(self.cluster.members)}", "n5")
+        self.alone(f"alone{len(self.cluster.hosts)}", "n5")
         self.token()
 
     before_420 = before_422 = before_426 = before_428 = renew_n5
@@ -316,7 +314,7 @@ class Replay(unittest.TestCase):
         wait_for(is_new, 40)
 
     def before_601(self):
-        self.servers["n4"] = m = next(x for x in self.cluster.members if x.name == "m4")
+        self.servers["n4"] = m = next(x for x in self.cluster.hosts if x.name == "m4")
         self.values["n4"] = m.address
         m.unix().done("PATCH", "/1.0", {"config": {"core.https_address": m.address}})
         m.unix().done("PUT", "/1.0/cluster", {"server_name": "m4", "enabled": True})

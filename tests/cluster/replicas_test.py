@@ -1,17 +1,13 @@
 """Tests that the containers of a failed server restart on other members with their files. Needs root and btrfs."""
-import contextlib
-import glob
 import os
-import re
-import signal
-import subprocess
 import time
 import unittest
 from typing import Any
 
 from clients import run_in
+from hosts import Host, Hosts
 from lives import running
-from loopback import Cluster, Member, upload_image, wait_for
+from loopback import wait_for
 
 POOLS = "/1.0/storage-pools"
 HEALING_THRESHOLD_S = 4
@@ -27,46 +23,16 @@ while :; do
 done"""
 
 
-def kill_server(member: Member) -> float:
-    """Kills all processes of the server at once, as in a power cut, and returns the time."""
-    pids = [member.process.pid]
-    for path in glob.glob("/proc/[0-9]*/cmdline"):
-        try:
-            with open(path, "rb") as f:
-                if member.dir.encode() in f.read():
-                    pids.append(int(path.split("/")[2]))
-        except OSError:  # the process has exited
-            continue
-    for run in glob.glob(os.path.join(member.dir, "containers/i*[0-9]/run")):
-        with open(run) as f:
-            pids += [int(pid) for pid in re.findall(r"^init: (\d+)", f.read(), re.M)]
-    # The daemon is killed first. If it saw a container exit, it would record the instance as stopped.
-    for pid in dict.fromkeys(pid for pid in pids if pid > 1):
-        try:
-            os.kill(pid, signal.SIGKILL)
-        except ProcessLookupError:
-            continue
-    member.process.wait(20)
-    # With cgroup v1, a process that is frozen for a sync does not exit until it is thawed.
-    for state in glob.glob(f"/sys/fs/cgroup/freezer/muster/{member.dir.replace('/', '-')}/*/container/freezer.state"):
-        with contextlib.suppress(OSError), open(state, "w") as f:
-            f.write("THAWED")
-    return time.time()
-
-
 class ReplicaCluster(unittest.TestCase):
     """Three members with the pool `fast`, and helpers for tests of replicas."""
     size = "400MiB"  # size of the pools
     disks = "btrfs"  # file system of the pools
-    servers = Cluster
 
     @classmethod
     def setUpClass(cls) -> None:
-        assert os.geteuid() == 0, "pools on loop files are made by root only"
-        cls.cluster = cls.servers(3)
+        cls.cluster = Hosts(3)
         cls.cluster.wait_voters(3)
         cls.unix = cls.cluster[2].unix(60)
-        upload_image(cls.unix, cls.cluster.folder)
         pool = {"name": "fast", "driver": "btrfs" if cls.disks == "btrfs" else "dir"}
         for member in cls.cluster.members:
             config = {"size": cls.size} if cls.disks == "btrfs" else {"source": cls.make_disk(member)}
@@ -75,17 +41,15 @@ class ReplicaCluster(unittest.TestCase):
         cls.unix.done("PATCH", "/1.0", {"config": {"cluster.healing_threshold": str(HEALING_THRESHOLD_S), "cluster.offline_threshold": "10"}})
 
     @classmethod
-    def make_disk(cls, member: Member) -> str:
+    def make_disk(cls, member: Host) -> str:
         """Creates a disk for the member and returns an empty directory on it."""
-        place = os.path.join(cls.cluster.folder, f"disk-of-{member.name}")
-        for command in (["truncate", f"--size={cls.size}", f"{place}.img"], [f"mkfs.{cls.disks}", "-q", f"{place}.img"],
-                        ["mount", "--mkdir", "-o", "loop", f"{place}.img", place], ["mkdir", f"{place}/pool"]):
-            subprocess.run(command, check=True)
+        place = member.add_disk(f"{cls.cluster.folder}/disk-of-{member.name}", cls.disks, cls.size)
+        os.mkdir(f"{place}/pool")
         return f"{place}/pool"
 
     @classmethod
     def tearDownClass(cls) -> None:
-        cls.cluster.__exit__(None, None, None)
+        cls.cluster.close()
 
     def launch(self, name: str, target: str, config: dict[str, str], volume: str = "",
                image: str = "tiny") -> None:
@@ -195,7 +159,8 @@ class Replicas(ReplicaCluster):
         before = self.shown("w1")
         wait_for(lambda: "volatile.healing.guarded" in self.shown("w1")["config"])
         time.sleep(6)  # a second sync has begun by then
-        ended = kill_server(self.cluster[0])
+        ended = time.time()
+        self.cluster[0].power_off()
         place = os.path.basename(os.readlink(os.path.join(self.cluster[0].dir, "containers/w1")))
         wait_for(lambda: [on for on, _ in running(self.cluster.members, place) if on != "n1"], HEALING_THRESHOLD_S + 5)
         took = time.time() - ended

@@ -1,23 +1,20 @@
 """Tests the networks of a standalone server that joins a cluster and is then reset. Needs root, nft and dnsmasq."""
 import os
 import signal
-import subprocess
 import unittest
 
-from apart import Apart, sh
+from hosts import Hosts
 from loopback import wait_for
 
 
 class ServerNetworks(unittest.TestCase):
     def setUp(self) -> None:
-        self.cluster = self.enterContext(Apart(1))
-        self.server = self.cluster.member("n2")
-        self.cluster.members.append(self.server)
-        self.cluster.host(self.server, 2)
+        self.cluster = self.enterContext(Hosts(1))
+        self.server = self.cluster.add_host()
         self.unix = self.server.start().wait_ready().unix(60)
 
     def run_shell(self, command: str) -> str:
-        return subprocess.run([*self.server.prefix, "sh", "-ec", command], capture_output=True, text=True, check=True).stdout
+        return self.server.run("sh", "-ec", command)
 
     def test_renamed_bridge_keeps_its_ports(self) -> None:
         self.unix.done("POST", "/1.0/networks", {"name": "old"})
@@ -41,6 +38,7 @@ class ServerNetworks(unittest.TestCase):
     def test_join_creates_the_cluster_networks_on_a_server_and_reset_removes_them(self) -> None:
         """Also checks that the join is refused until the server names its parent interface for a macvlan network."""
         first = self.cluster[0].unix(60)
+        self.cluster[0].run("ip", "link", "add", "hub", "up", "type", "bridge")
         first.done("POST", "/1.0/networks", {"name": "house", "type": "macvlan", "config": {"parent": "hub"}})
         for name, kind in (("br0", "bridge"), ("lan", "ovn")):
             first.done("POST", "/1.0/networks", {"name": name, "type": kind})
@@ -53,7 +51,7 @@ class ServerNetworks(unittest.TestCase):
         self.assertEqual(first.get("/1.0/networks/house?target=n2").metadata["config"], {"parent": "eth0"})
         wait_for(lambda: all(part in self.run_shell(traces) for part in ("br0", "muo", f":{self.server.port}")))
         self.server.kill(signal.SIGTERM)
-        sh(*self.server.prefix, *self.server.muster_command("reset", "--yes"))
+        self.server.run(*self.server.muster_command("reset", "--yes"))
         self.server.start().wait_ready()
         wait_for(lambda: self.run_shell(traces) == before)
         wait_for(lambda: {"br0", "lan", ".doors"}.isdisjoint(os.listdir(os.path.join(self.server.dir, "networks"))))

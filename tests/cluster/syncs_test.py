@@ -1,4 +1,4 @@
-"""Tests replica syncs between three members in separate network namespaces: scheduling, fallback to full copies, disk space and bandwidth.
+"""Tests replica syncs between three members on isolated servers: scheduling, fallback to full copies, disk space and bandwidth.
 Needs root, btrfs and tc."""
 import contextlib
 import fcntl
@@ -11,9 +11,9 @@ import time
 import unittest
 from typing import Any
 
-from apart import Apart, sh
 from clients import run_in
-from loopback import Member, upload_image, wait_for
+from hosts import Host, run
+from loopback import upload_image, wait_for
 from replicas_test import POOLS, ReplicaCluster
 
 OFTEN = {"cluster.replicas": "1", "cluster.replicas.interval": "5s"}
@@ -38,8 +38,6 @@ def set_read_only(subvolume: str, is_read_only: bool) -> None:
 
 
 class Syncs(ReplicaCluster):
-    servers = Apart
-
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
@@ -50,19 +48,12 @@ class Syncs(ReplicaCluster):
     @classmethod
     def make_small_pool(cls, pool: str) -> dict[str, str]:
         """Creates a small pool and returns the mount point of its disk on each member."""
-        disks = {m.name: cls.make_small_disk(m, pool) for m in cls.cluster.members}
+        disks = {m.name: m.add_disk(f"{cls.cluster.folder}/{pool}-{m.name}", "ext4", "100M", "-m0") for m in cls.cluster.members}
         for name, directory in disks.items():
+            os.mkdir(f"{directory}/pool")
             cls.unix.done("POST", f"{POOLS}?target={name}", {"name": pool, "driver": "dir", "config": {"source": f"{directory}/pool"}})
         cls.unix.done("POST", POOLS, {"name": pool, "driver": "dir"})
         return disks
-
-    @classmethod
-    def make_small_disk(cls, member: Member, pool: str) -> str:
-        place = f"{cls.cluster.folder}/{pool}-{member.name}"
-        sh("mkfs.ext4", "-q", "-m0", f"{place}.img", "100M")
-        sh("mount", "--mkdir", "-o", "loop", f"{place}.img", place)
-        os.mkdir(f"{place}/pool")
-        return place
 
     def begin(self, name: str, config: dict[str, str], mib: int = 0, target: str = "n1", pool: str = "fast", image: str = "tiny") -> None:
         self.unix.done("POST", f"/1.0/instances?target={target}", {
@@ -87,8 +78,12 @@ class Syncs(ReplicaCluster):
         self.unix.done("PATCH", f"/1.0?target={target}", {"config": {key: value}})
         self.addCleanup(self.unix.done, "PATCH", f"/1.0?target={target}", {"config": {key: ""}})
 
-    def member(self, name: str) -> Member:
+    def member(self, name: str) -> Host:
         return self.cluster[int(name[1:]) - 1]
+
+    def pool_of(self, name: str) -> str:
+        """Returns the directory of the pool `fast`, which only the member itself has mounted."""
+        return f"{self.member(name).root}{self.member(name).dir}/storage-pools/fast"
 
     def place(self, name: str, owner: str = "n1") -> str:
         """Returns the instance's directory name, such as i7."""
@@ -117,10 +112,10 @@ class Syncs(ReplicaCluster):
         self.begin("slow", OFTEN, 20)
         good = self.first_sync("slow")["on"]
         other = "n2" if good == "n3" else "n3"
-        sh("tc", "qdisc", "add", "dev", f"v{other[1:]}", "root", "tbf", "rate", "3mbit", "burst", "32kb", "latency", "50ms")
-        self.addCleanup(sh, "tc", "qdisc", "del", "dev", f"v{other[1:]}", "root")
+        run("tc", "qdisc", "add", "dev", self.member(other).link, "root", "tbf", "rate", "3mbit", "burst", "32kb", "latency", "50ms")
+        self.addCleanup(run, "tc", "qdisc", "del", "dev", self.member(other).link, "root")
         self.configure("slow", {"cluster.replicas": "2"})
-        wait_for(lambda: glob.glob(f"{self.member(other).dir}/storage-pools/fast/replicas/{self.place('slow')}/round-*"))
+        wait_for(lambda: glob.glob(f"{self.pool_of(other)}/replicas/{self.place('slow')}/round-*"))
         self.shell("slow", "echo more >> /log")
         self.next_sync("slow", good)
         self.assertIsNone(self.replica_on("slow", other)["age_ms"])
@@ -129,7 +124,7 @@ class Syncs(ReplicaCluster):
         self.begin("broken", OFTEN, 1)
         on = self.first_sync("broken")["on"]
         self.next_sync("broken")
-        parts = f"{self.member(on).dir}/storage-pools/fast/replicas/{self.place('broken')}/round-*"
+        parts = f"{self.pool_of(on)}/replicas/{self.place('broken')}/round-*"
         [base] = glob.glob(parts)
         set_read_only(base, False)
         os.remove(f"{base}/files/table")
@@ -161,9 +156,9 @@ class Syncs(ReplicaCluster):
         on, place = self.first_sync("based")["on"], self.place("based")
         self.assertEqual(self.described(place, on)["image"], fingerprint)
         self.unix.done("DELETE", f"/1.0/images/{fingerprint}")
-        unpacked = f"{self.member(on).dir}/storage-pools/fast/images/{fingerprint}"
+        unpacked = f"{self.pool_of(on)}/images/{fingerprint}"
         wait_for(lambda: not glob.glob(f"{self.member(on).dir}/images/{fingerprint}"))
-        subprocess.run(["mv", unpacked, f"{self.member(on).dir}/storage-pools/fast/gone"], check=False, capture_output=True)
+        subprocess.run(["mv", unpacked, f"{self.pool_of(on)}/gone"], check=False, capture_output=True)
         wait_for(lambda: os.path.exists(unpacked))
 
     def test_the_last_confirmed_sync_time_survives_a_restart_of_the_replica_member(self) -> None:
@@ -198,7 +193,7 @@ class Syncs(ReplicaCluster):
         self.assertLess(later[0]["bytes"], 1 << 20)
         [there] = glob.glob(f"{self.disk[first['on']]}/pool/replicas/{place}/snapshot-*/files")
         [here] = glob.glob(f"{self.disk['n1']}/pool/containers/{place}/snapshots/*")
-        sh("cmp", f"{here}/table", f"{there}/table")
+        run("cmp", f"{here}/table", f"{there}/table")
         self.assertEqual(sorted(os.listdir(here)), sorted(os.listdir(there)))
 
     def warnings_on_full_disk(self, words: str, free_mib: float) -> list[dict[str, Any]]:
@@ -239,7 +234,7 @@ class Syncs(ReplicaCluster):
         self.set_key("cluster.sync_bandwidth", "1Mbit")
         self.begin("urgent", SELDOM, 20)  # at the sync bandwidth, this data would take longer than the move's timeout
         [on] = wait_for(lambda: [r["on"] for r in self.replicas("urgent") if r["on"]], 40, 0.1)
-        wait_for(lambda: glob.glob(f"{self.member(on).dir}/storage-pools/fast/replicas/{self.place('urgent')}/round-*"))
+        wait_for(lambda: glob.glob(f"{self.pool_of(on)}/replicas/{self.place('urgent')}/round-*"))
         self.unix.done("POST", f"/1.0/instances/urgent?target={on}", {"migration": True, "live": True})
         self.assertEqual(self.shown("urgent")["location"], on)
 
@@ -285,19 +280,16 @@ class Syncs(ReplicaCluster):
         self.assertEqual(self.cluster[0].muster("replica", "sync", "growing", timeout=60).stderr, "")
 
     def test_syncs_use_the_transfer_address_and_report_when_it_is_unreachable(self) -> None:
-        inside = self.cluster[1].prefix
-        sh("ip", "link", "add", "bulk", "type", "veth", "peer", "name", "eth1", "netns", str(self.cluster.hosts[0].pid))
-        for prefix, device, address in (([], "bulk", "10.77.1.1/24"), (inside, "eth1", "10.77.1.2/24")):
-            sh(*prefix, "ip", "addr", "add", address, "dev", device)
-            sh(*prefix, "ip", "link", "set", device, "up")
+        self.cluster.add_link("bulk", "10.77.1.254/24")
+        for member in self.cluster.members[:2]:
+            member.connect("bulk", "eth1", f"10.77.1.{member.number}/24")
         for wrong in ("0.0.0.0:9443", "10.77.1.99:9443"):
             self.assertNotEqual(self.unix.ask("PATCH", "/1.0?target=n2", {"config": {"cluster.transfer_address": wrong}}).status, 200)
         self.set_key("cluster.transfer_address", "10.77.1.2", "n2")
         self.begin("apart", {**OFTEN, "cluster.replicas": "2"}, 3)
         wait_for(lambda: self.replica_on("apart", "n2")["age_ms"] is not None, 40, 0.1)
-        with open("/proc/self/net/dev", encoding="ascii") as devices:
-            self.assertGreater(next(int(line.split()[9]) for line in devices if "bulk:" in line), 3 << 20)
-        sh(*inside, "ip", "addr", "flush", "dev", "eth1")
+        self.assertGreater(self.cluster[0].ip("-s", "link", "show", "eth1")[0]["stats64"]["tx"]["bytes"], 3 << 20)
+        self.cluster[1].run("ip", "addr", "flush", "dev", "eth1")
         self.shell("apart", "echo more >> /log")
         wait_for(lambda: "cluster.transfer_address" in self.replica_on("apart", "n2")["why"], 40, 0.2)
 

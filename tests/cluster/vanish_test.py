@@ -4,16 +4,16 @@ import os
 import time
 import unittest
 
-from apart import Apart, sh
+from hosts import Hosts, run
 
 
 class Vanishing(unittest.TestCase):
     def test_a_request_on_a_connection_that_was_kept_does_not_hang(self):
-        with Apart() as c:
+        with Hosts() as c:
             client = c[0].unix(60)
             for path, codes in (("/1.0?target=n2", (503,)), ("/1.0/resources?target=n3", (503,))):
                 self.assertEqual(client.get(path).status, 200)
-                sh("ip", "link", "set", "v" + path[-1], "down")
+                run("ip", "link", "set", "hub." + path[-1], "down")
                 for _ in range(3):
                     began = time.monotonic()
                     self.assertIn(client.get(path).status, codes)

@@ -201,10 +201,7 @@ class AdoptInputs(unittest.TestCase):
 
     def test_a_second_import_from_a_server_transfers_changes_but_never_overwrites_instances_that_have_run_here(self) -> None:
         """Also checks that a local volume with the same name is left alone."""
-        old = self.cluster.member("old")
-        self.cluster.members.append(old)
-        self.cluster.host(old, 9)
-        old.start("--bootstrap").wait_ready()
+        old = self.cluster.add_host().start("--bootstrap").wait_ready()
         there = Incus(self.cluster.folder, old.dir)
         upload_image(old.unix(60), self.cluster.folder, "box")
         for incus, name in ((self.incus, "mine"), (there, "theirs")):

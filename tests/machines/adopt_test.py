@@ -74,9 +74,7 @@ class Adopt(unittest.TestCase):
         cls.addClassCleanup(cls.cluster.__exit__, None)
         cls.incus = cls.cluster.incus
         cls.incus("network", "create", "lan", "--type=ovn", "ipv4.address=10.93.0.1/24", "ipv6.address=none")
-        cls.old = cls.cluster.member("old")
-        cls.cluster.members.append(cls.old)
-        cls.cluster.host(cls.old, 9)
+        cls.old = cls.cluster.add_host()
         cls.there = Incus(cls.cluster.folder, cls.old.dir)
         cls.start_old(cls.old)
         upload_image(cls.old.unix(60), cls.cluster.folder)
@@ -86,8 +84,7 @@ class Adopt(unittest.TestCase):
         if "ADOPT_INCUSD" not in os.environ:
             old.start("--bootstrap").wait_ready()
             return
-        with open(old.log, "w") as log:
-            old.process = subprocess.Popen([*old.prefix, os.environ["ADOPT_INCUSD"]], env={**os.environ, "INCUS_DIR": old.dir}, stdout=log, stderr=log)
+        old.spawn(os.environ["ADOPT_INCUSD"], env={**os.environ, "INCUS_DIR": old.dir})
         cls.there("admin", "waitready", "--timeout", "50")
         cls.there("config", "set", f"core.https_address={old.address}")
         cls.there("storage", "create", "default", "dir")

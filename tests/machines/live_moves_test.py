@@ -1,7 +1,6 @@
 """Tests live moves of an emulated VM with additional disks, and moves that must be refused or raise a warning."""
 import json
 import os
-import subprocess
 import unittest
 
 from incus_test import Incus
@@ -55,10 +54,10 @@ class LiveMoves(unittest.TestCase):
         Incus(self.cluster.folder, there.dir)("storage", "volume", "import", "fast", path, name, "--type", "iso")
 
     def test_step_1_move_to_a_member_without_the_bridge_is_refused_and_the_vm_keeps_running(self) -> None:
-        subprocess.run([*self.cluster[0].prefix, "ip", "link", "add", "up0", "up", "type", "bridge"], check=True)
+        self.cluster[0].run("ip", "link", "add", "up0", "up", "type", "bridge")
         self.incus("config", "device", "add", "v1", "uplink", "nic", "nictype=bridged", "parent=up0")
         self.assert_move_refused("up0")
-        subprocess.run([*self.cluster[1].prefix, "ip", "link", "add", "up0", "type", "veth", "peer", "name", "up1"], check=True)
+        self.cluster[1].run("ip", "link", "add", "up0", "type", "veth", "peer", "name", "up1")
         self.assert_move_refused('device "uplink"')
         self.incus("config", "device", "remove", "v1", "uplink")
 

@@ -5,7 +5,6 @@ import unittest
 
 from clients import run_in
 from loopback import Member, upload_image, wait_for
-from replicas_test import kill_server
 from vm_cluster import BIOS, VmCluster
 
 
@@ -47,8 +46,8 @@ class Moves(unittest.TestCase):
         self.incus("init", "--empty", "--vm", "blank", "-s", "fast", "-d", "root,size=16MiB", "--target", "n2", given="")
         self.incus("snapshot", "create", "blank", "first")
         self.incus("copy", "blank", "copied", "--target", "n3")
-        subvolume_inode = 256
-        self.assertEqual([os.stat(path).st_ino for path in glob.glob(f"{self.cluster[2].dir}/storage-pools/fast/containers/*/snapshots/*")], [subvolume_inode])
+        subvolume_inode, snapshots = 256, f"{self.cluster[2].root}{self.cluster[2].dir}/storage-pools/fast/containers/*/snapshots/*"
+        self.assertEqual([os.stat(path).st_ino for path in glob.glob(snapshots)], [subvolume_inode])
         self.incus("snapshot", "restore", "copied", "first")
         self.incus("delete", "blank", "copied")
 
@@ -100,7 +99,7 @@ class Moves(unittest.TestCase):
         unix = self.cluster[0].unix(60)
         wait_for(lambda: any(r["age_ms"] is not None for r in unix.get("/internal/overview").metadata["replicas"]), 90, 0.3)
         wait_for(lambda: "volatile.healing.guarded" in self.cluster.shown("v1")["config"], 30, 0.2)
-        kill_server(here)
+        here.power_off()
         wait_for(lambda: self.cluster.owner("v1") is not here, 90, 0.3)
         self.cluster.wait_agent("v1")
         lines = self.cluster.lines("v1")

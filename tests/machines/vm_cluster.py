@@ -1,4 +1,4 @@
-"""Provides a cluster with the test VM image, and helpers for tests of VMs. Each member has its own network namespace. Needs root."""
+"""Provides a cluster with the test VM image, and helpers for tests of VMs. Each member is an isolated server. Needs root."""
 import glob
 import json
 import os
@@ -7,9 +7,9 @@ import socket
 from typing import Any
 
 import guest
-from apart import Apart
+from hosts import Host, Hosts
 from incus_test import Incus
-from loopback import ROOT, Member, wait_for
+from loopback import ROOT, wait_for
 
 GUEST = os.path.join(ROOT, "build/guest")
 BOOT_S = 180  # seconds allowed for an emulated boot while other tests run
@@ -29,7 +29,9 @@ def ask_qemu(run: str, command: str) -> Any:
         return next(said["return"] for said in map(json.loads, s.makefile()) if "id" in said)
 
 
-class VmCluster(Apart):
+class VmCluster(Hosts):
+    has_image = False
+
     def __init__(self, count: int = 3) -> None:
         image = guest.make(GUEST)
         super().__init__(count)
@@ -69,27 +71,31 @@ class VmCluster(Apart):
         text = self.inside(name, "sync; echo 1 >/proc/sys/vm/drop_caches; cut -d' ' -f1 /lines")
         return [int(n) for n in text.split()]
 
-    def owner(self, name: str) -> Member:
+    def owner(self, name: str) -> Host:
         location = self.shown(name)["location"]
         return next(m for m in self.members if m.name == location)
+
+    def qemu_proc(self, name: str) -> str:
+        """Returns the directory in /proc of the VM's QEMU process."""
+        return f"{self.owner(name).root}/proc/{self.shown(name, '/state')['pid']}"
 
     def running_on(self) -> list[str]:
         """Returns the members on which QEMU itself reports a running VM."""
         found = []
-        for path in glob.glob(f"{self.folder}/n?/containers/i*[0-9]/*machine/screen"):
+        for member, path in [(m, path) for m in self.members for path in glob.glob(f"{m.root}{m.dir}/containers/i*[0-9]/*machine/screen")]:
             with socket.socket(socket.AF_UNIX) as s:
                 s.settimeout(2)
                 try:
                     s.connect(path)
                     s.sendall(b'{"execute":"qmp_capabilities"}{"execute":"query-status"}')
                     if '"running": true' in next((line for line in s.makefile() if '"running"' in line), ""):
-                        found.append(path.removeprefix(self.folder).split("/")[1])
+                        found.append(member.name)
                 except OSError:  # the process has exited
                     continue
         return found
 
     @staticmethod
-    def qemus(member: Member) -> list[int]:
+    def qemus(member: Host) -> list[int]:
         """Returns the member's QEMU processes, including those that wait for an incoming VM."""
         found = []
         for path in glob.glob("/proc/[0-9]*/cmdline"):

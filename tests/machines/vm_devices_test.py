@@ -63,7 +63,7 @@ class Devices(unittest.TestCase):
         cls.cluster.start_writer("v1")
         for script in (DATA_WRITER, PINGER):
             cls.cluster.inside("v1", 'script=$(cat); setsid sh -c "$script" </dev/null >/dev/null 2>&1 &', script)
-        cls.run_directory = os.path.dirname(os.readlink(f"/proc/{cls.cluster.shown('v1', '/state')['pid']}/fd/2"))
+        cls.run_directory = os.path.dirname(os.readlink(f"{cls.cluster.qemu_proc('v1')}/fd/2"))
 
     def inside(self, script: str) -> str:
         return self.cluster.inside("v1", script)

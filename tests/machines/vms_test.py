@@ -14,6 +14,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from console_test import Terminal
+from hosts import CLONE_NEWNET, entered
 from incus_test import Incus
 from loopback import WebSocket, upload_image, wait_for
 from web_images_test import WebServer
@@ -52,12 +53,12 @@ class VirtualMachines(unittest.TestCase):
     def test_isolated_qemu_runs_as_its_own_unprivileged_user(self) -> None:
         self.assertEqual(self.inside("hostname; ls -d /sys/firmware/efi; readlink /sys/class/net/eth0 | grep -o 0000:05:00.0").split(),
                          ["v1", "/sys/firmware/efi", "0000:05:00.0"])
-        pid = self.cluster.shown("v1", "/state")["pid"]
-        with open(f"/proc/{pid}/status") as f:
+        proc = self.cluster.qemu_proc("v1")
+        with open(f"{proc}/status") as f:
             says = {line.split(":")[0]: line.split()[1:] for line in f}
         self.assertGreater(int(says["Uid"][0]), 1_900_000_000)
         self.assertEqual((int(says["CapEff"][0], 16), says["Seccomp"], says["NoNewPrivs"]), (0, ["2"], ["1"]))
-        self.assertNotEqual(os.readlink(f"/proc/{pid}/ns/net"), os.readlink("/proc/self/ns/net"))
+        self.assertNotEqual(os.readlink(f"{proc}/ns/net"), os.readlink(self.cluster[0].namespace_file))
         unix = self.cluster[0].unix()
         self.assertIn("/1.0/virtual-machines/v1", unix.get("/1.0/virtual-machines").metadata)
         self.assertNotIn("/1.0/containers/v1", unix.get("/1.0/containers").metadata)
@@ -147,7 +148,7 @@ class VirtualMachines(unittest.TestCase):
         self.assertGreaterEqual(struct.unpack(">I", picture.body[16:20])[0], 640)
 
     def test_a_snapshot_whose_helper_is_killed_leaves_no_qemu_mirror_job(self) -> None:
-        run = os.path.dirname(os.readlink(f"/proc/{self.cluster.shown('v1', '/state')['pid']}/fd/2"))  # the directory of qemu.log
+        run = os.path.dirname(os.readlink(f"{self.cluster.qemu_proc('v1')}/fd/2"))  # the directory of qemu.log
         if subprocess.run(["cp", "--reflink=always", f"{run}/../console.log", self.path("clone")], capture_output=True).returncode == 0:
             self.skipTest("this file system shares blocks: no mirror is made")
         ask_qemu(run, "stop")  # with the guest paused, the helper blocks waiting for the agent
@@ -176,7 +177,7 @@ class VirtualMachines(unittest.TestCase):
             return int(self.inside("grep MemTotal /proc/meminfo").split()[1]) >> 10
         before = memory()
         self.incus("config", "set", "v1", "limits.cpu=2", "limits.memory=320MiB")
-        run = os.path.dirname(os.readlink(f"/proc/{self.cluster.shown('v1', '/state')['pid']}/fd/2"))
+        run = os.path.dirname(os.readlink(f"{self.cluster.qemu_proc('v1')}/fd/2"))
         self.assertEqual(len(ask_qemu(run, "query-cpus-fast")), 2)
         # Under emulation, Debian 13's kernel reserves no slots for additional CPUs and ignores the new one.
         usable = "1" if self.inside("cat /sys/devices/system/cpu/possible") == "0" and not self.inside("uname -r").startswith("6.1.") else "2"
@@ -202,24 +203,24 @@ class VirtualMachines(unittest.TestCase):
         wait_for(lambda: self.inside("ls /dev/sdb /dev/sr2 /sys/class/net/eth1/mtu | wc -l") == "3", 30, 0.3)
         self.assertEqual(self.inside("head -c 8 /dev/sr2; echo kept >/dev/sdb; sync"), "a CD-ROM")
         self.incus("config", "device", "remove", "v1", "cd", "data", "second")
-        self.assertNotIn("second0", subprocess.run(["ip", "link"], capture_output=True, text=True).stdout)
+        self.assertNotIn("second0", self.cluster[0].run("ip", "link"))
         self.incus("config", "device", "add", "v1", "again", "disk", "pool=default", "source=data", "io.bus=virtio-blk", "io.cache=unsafe", "limits.max=90MB")
         wait_for(lambda: self.inside("head -n 1 /dev/vda; true") == "kept", 30, 0.3)
         self.incus("config", "device", "remove", "v1", "again")
 
     def test_io_resumes_when_a_full_pool_has_free_space_again(self) -> None:
-        os.mkdir(self.path("tight"))
-        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=300M", "tight", self.path("tight")], check=True)
+        host = self.cluster[0]
+        host.run("mount", "--mkdir", "-t", "tmpfs", "-o", "size=300M", "tight", self.path("tight"))
         self.incus("storage", "create", "tight", "dir", "source=" + self.path("tight"))
         self.incus("storage", "volume", "create", "tight", "tight", "size=24MiB", "--type=block")
         self.incus("config", "device", "add", "v1", "tight", "disk", "pool=tight", "source=tight")
         self.addCleanup(self.incus, "config", "device", "remove", "v1", "tight")
         disk = wait_for(lambda: self.inside("grep -lx 49152 /sys/block/sd*/size | cut -d/ -f4").strip())
-        subprocess.run(["dd", "if=/dev/zero", "of=" + self.path("tight/ballast"), "bs=1M"], capture_output=True)
+        subprocess.run(["dd", "if=/dev/zero", "of=" + host.root + self.path("tight/ballast"), "bs=1M"], capture_output=True)
         with ThreadPoolExecutor() as beside:
             written = beside.submit(self.inside, f"dd if=/dev/urandom of=/dev/{disk} bs=1M count=2 conv=fsync && echo written")
             wait_for(lambda: "until its storage pool has free space" in self.incus("info", "v1", "--show-log"))
-            os.unlink(self.path("tight/ballast"))
+            os.unlink(host.root + self.path("tight/ballast"))
             self.assertIn("written", written.result())
 
     def test_a_disk_larger_than_its_configured_size_prevents_the_start(self) -> None:
@@ -248,7 +249,7 @@ class VirtualMachines(unittest.TestCase):
                                 ("Directories cannot be shared", *add, "disk", "source=/tmp", "path=/x"),
                                 ("Is a directory", *add, "disk", "source=/tmp"),
                                 ("do not support devices of type unix-char", *add, "unix-char", "path=/dev/null"),
-                                ("type macvlan", *add, "nic", "nictype=macvlan", "parent=hub"),
+                                ("type macvlan", *add, "nic", "nictype=macvlan", "parent=eth0"),
                                 ("containers only support file system", "config", "device", "add", "c1", "x", "disk", "source=cloud-init:config")]:
             self.refused(why, *arguments)
         self.incus("project", "create", "few", "-c", "limits.virtual-machines=0", "-c", "features.images=false", "-c", "features.profiles=false")
@@ -266,7 +267,8 @@ class VirtualMachines(unittest.TestCase):
         self.refused("depends on another file", "image", "import", f"{GUEST}/metadata.tar", self.path("over.qcow2"))
 
     def test_a_remote_alias_resolves_to_the_vm_disk_image(self) -> None:
-        web = WebServer(self.cluster.folder)
+        with entered(self.cluster[0].namespace_file, CLONE_NEWNET):
+            web = WebServer(self.cluster.folder)
         self.addCleanup(web.server.shutdown)
         with open(f"{GUEST}/metadata.tar", "rb") as metadata, open(f"{GUEST}/rootfs.img", "rb") as disk:
             web.files = {"/m": metadata.read() + bytes(512), "/d": disk.read()}

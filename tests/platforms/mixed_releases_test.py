@@ -9,9 +9,8 @@ import re
 import subprocess
 import unittest
 
-from apart import ApartMember
-from loopback import ROOT, Member, upload_image, wait_for
-from replicas_test import kill_server
+from hosts import Host
+from loopback import ROOT, upload_image, wait_for
 from vm_cluster import BIOS, SMALL, VmCluster
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -20,21 +19,16 @@ OTHER_SUITE = {"bookworm": "trixie", "trixie": "bookworm"}.get(OWN_SUITE)
 OTHER_ROOT = os.path.join(os.environ.get("MUSTER_ROOTS", os.path.join(ROOT, "build/platforms")), str(OTHER_SUITE))
 
 
-class OtherReleaseMember(ApartMember):
+class OtherReleaseHost(Host):
     program = "/srv/muster/build/release/bin/musterd"
 
-    def start(self, *more, env=None):
-        return Member.start(self, *more, env=env)  # omits the preloaded clock library, which is built for the host's release
+    def spawn(self, *command, env=None):
+        return super().spawn(f"{HERE}/enter-root", OTHER_ROOT, "--share", os.path.dirname(self.dir), *command, env=env)
 
 
 class MixedCluster(VmCluster):
-    def member(self, name):
-        return OtherReleaseMember(self.folder, name) if name == "n3" else super().member(name)
-
-    def host(self, m, number):
-        super().host(m, number)
-        if isinstance(m, OtherReleaseMember):
-            m.prefix += [f"{HERE}/enter-root", OTHER_ROOT, "--share", self.folder]
+    def add_host(self):
+        return super().add_host(OtherReleaseHost if len(self.hosts) == 2 else Host)
 
 
 class MixedReleases(unittest.TestCase):
@@ -86,7 +80,7 @@ class MixedReleases(unittest.TestCase):
         unix = self.cluster[0].unix(60)
         wait_for(lambda: any(r["age_ms"] is not None for r in unix.get("/internal/overview").metadata["replicas"]), 90, 0.3)
         wait_for(lambda: "volatile.healing.guarded" in self.cluster.shown(name)["config"], 30, 0.2)
-        kill_server(owner)
+        owner.power_off()
         wait_for(lambda: self.cluster.owner(name) is replica_member and self.cluster.shown(name)["status"] == "Running", 120, 0.3)
         self.assertEqual(self.cluster.inside(name, "cat /root/data"), f"written on {owner.name}")
         self.incus("delete", "-f", name)

@@ -34,13 +34,17 @@ class EvacuationPlans(ProtectedCluster):
         self.launch(name, target, {**QUICK, **(config or {})}, **more)
         self.addCleanup(self.remove, name)
 
-    def test_instances_are_evacuated_only_to_members_where_they_can_start(self):
+    def test_instances_are_moved_and_evacuated_only_to_members_where_they_can_start(self):
         for name in ("n2", "n3"):
             self.member(name).run("ip", "link", "add", "dmz0", "type", "bridge")
         self.begin("own", "n3", devices=proxy(f"tcp:{LINK}.3:8080"))
         self.begin("port", "n3", devices=proxy("tcp:0.0.0.0:80"))
         self.begin("lan", "n3", devices={"eth0": {"type": "nic", "nictype": "macvlan", "parent": "dmz0"}})
         self.begin("front", "n1", devices=proxy("tcp:0.0.0.0:80"))
+        pid = self.api.get("/1.0/instances/port/state").metadata["pid"]
+        self.assertIn('Cannot move the running instance "port" to "n1": the proxy device "http" cannot listen on 0.0.0.0 port 80',
+                      self.error_of("POST", "/1.0/instances/port?target=n1", {"migration": True, "live": True}))
+        self.assertEqual(self.api.get("/1.0/instances/port/state").metadata["pid"], pid)
         plan = self.muster("what-if", "--evacuate", "n3", code=1)
         self.assertRegex(plan, rf"default/own +stop .*cannot listen on {LINK}.3 port 8080")
         self.assertRegex(plan, r'default/lan +move to n2 .*n1: it lacks the interface "dmz0"')

@@ -3,6 +3,7 @@
 #include "actors/instances/instances_actor.hpp"
 #include "actors/instances/trees/upkeep.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
+#include "actors/state/networks/host_reports.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/applications/log_handover.hpp"
@@ -363,14 +364,13 @@ result<instance> movable_record(const context& ctx, const instance& asked, const
 }
 
 /// Checks that the host of `to` has the ports, interfaces and paths that the running instance
-/// needs. Members on one host are exempt, because the instance itself still occupies its ports
-/// there.
+/// needs. Members with the same IP address are exempt, because the instance itself still occupies
+/// its ports there.
 status check_target_host(const context& ctx, const instance& i, const member& to) {
   const auto s = ctx.server().local_view();
-  const auto addresses_of = [&](member_id id) {
-    return s->row<host_report>({}, {id.value}).value_or(host_report{}).addresses;
-  };
-  if (!failover::has_host_needs(*s, i) || addresses_of(i.owner) == addresses_of(to.id()))
+  const auto from = s->row<member>({}, {i.owner.value}).value_or(member{});
+  if (!failover::has_host_needs(*s, i) ||
+      state::host_part(from.address) == state::host_part(to.address))
     return ok();
   const auto why = failover::ask_host_obstacle(ctx, i, to);
   if (why.empty()) return ok();

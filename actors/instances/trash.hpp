@@ -32,6 +32,9 @@ status move_to_pool_trash(const std::string& data_dir, const std::string& pool,
                           const std::string& folder);
 /// File in a folder of which nobody has deleted anything: other files have taken its place.
 constexpr const char* replaced_name = "/replaced";
+/// A file that marks the directory which an instance has left behind when it moved to another
+/// member.
+constexpr const char* moved_name = "/moved";
 /// File in a folder whose instance went on from a replica: what it had written last is only there.
 /// It lies there for a week.
 constexpr const char* lost_name = "/lost";

@@ -148,6 +148,20 @@ class Undelete(Holding):
             self.undelete(name)
             self.assertEqual(client.get(f"{url}/files?path=/after-move").body, name.encode())
 
+    def test_files_from_before_a_move_are_not_undeleted_while_the_last_owner_is_offline(self) -> None:
+        client = self.client()
+        self.launch("m1", target="n1")
+        self.stop("m1")
+        client.done("POST", "/1.0/instances/m1?target=n2", {"name": "m1", "migration": True})
+        client.done("DELETE", "/1.0/instances/m1")
+        self.cluster[1].kill()
+        refused = self.member.muster("undelete", "m1", timeout=60)
+        self.assertIn('Its last files may be on the cluster member "n2", which does not answer', refused.stderr)
+        self.assertEqual(client.get("/1.0/instances/m1").status, 404)
+        self.cluster.restart(self.cluster[1])
+        wait_for(lambda: "on n2" in self.undelete())
+        self.assertIn("m1 was restored on n2", self.undelete("m1"))
+
     def test_backup_that_is_stored_on_another_member_is_undeleted(self) -> None:
         client, export = self.client(), "/1.0/instances/m1/backups/b/export"
         self.launch("m1", target="n1", config={"boot.host_shutdown_timeout": "1"})

@@ -32,6 +32,7 @@ void print_one(const json_object& one) {
             << one.text("member")
             << (one.flag("replica")       ? "  replica kept "
                 : one.flag("left_behind") ? "  left behind "
+                : one.flag("moved")       ? "  moved away "
                                           : "  deleted ")
             << span_of(one.number("seconds_ago")) << " ago, " << one.number("snapshots")
             << " snapshots\n";
@@ -92,6 +93,9 @@ status undelete(const undelete_options& with) {
   std::cout << newest->text("type") << " " << with.name << " was restored on "
             << newest->text("member")
             << (newest->text("type") == "instance" ? ", stopped\n" : "\n");
+  if (newest->flag("moved"))
+    std::cerr << "Warning: these are the files from before the instance moved to another member, "
+              << span_of(newest->number("seconds_ago")) << " ago. Later changes are missing\n";
   return ok();
 }
 

@@ -312,6 +312,7 @@ status remove(const wish& w) {
 status leave(const wish& w) {
   const auto who = load_container_identity(container_directory(w.what.data_dir, w.what.id));
   if (!who || who->instance != w.what.uuid || who->generation >= w.what.generation) return ok();
+  std::ofstream(container_directory(w.what.data_dir, w.what.id) + moved_name).close();
   return remove(w);
 }
 

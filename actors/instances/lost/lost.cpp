@@ -275,7 +275,11 @@ std::vector<deleted_one> find_deleted(const std::string& data_dir) {
     const bool is_left = ::access((thrown.path + lost_name).c_str(), F_OK) == 0;
     if (auto* i = std::get_if<instance>(&was->row); i && is_left) set_apart(*i);
     if (auto* v = std::get_if<volume>(&was->row); v && is_left) set_apart(*v);
-    all.push_back({{thrown.pool, thrown.path, *who, *std::move(was)}, thrown.seconds_ago, is_left});
+    const bool has_moved = !is_left && ::access((thrown.path + moved_name).c_str(), F_OK) == 0;
+    all.push_back({{thrown.pool, thrown.path, *who, *std::move(was)},
+                   thrown.seconds_ago,
+                   is_left,
+                   has_moved});
   }
   return all;
 }
@@ -398,6 +402,7 @@ status take_up(const lost_one& lost, const container& next) {
                                          : pool_directory(next.data_dir, lost.pool, next.id);
   if (::rename(lost.folder.c_str(), to.c_str()) != 0) return cannot_take_up(lost.folder);
   ::unlink((to + lost_name).c_str());  // if it was kept after a failover, it is not any more
+  ::unlink((to + moved_name).c_str());
   if (lost.pool == "default") return ok();
   remove_link(next.data_dir, lost);
   std::error_code none;

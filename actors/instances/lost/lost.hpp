@@ -47,6 +47,8 @@ struct deleted_one {
   std::uint64_t seconds_ago = 0;
   /// Its instance went on from a replica: it is called after that one, and comes back beside it.
   bool is_left_behind = false;
+  /// The instance moved to another member before it was deleted, so these are not its last files.
+  bool has_moved = false;
 };
 /// What is behind the name of such a one.
 constexpr const char* left_behind_suffix = "-before-failover";

@@ -79,6 +79,7 @@ std::string own_list(api& a) {
     w.field("project", one.what.was.in.name).field("type", kind_of(one));
     w.field("member", a.server().name()).field("seconds_ago", one.seconds_ago);
     w.field("left_behind", one.is_left_behind);
+    w.field("moved", one.has_moved);
     w.field("identity", identity_of(one)).field("version", version_of(one));
     w.field("snapshots", static_cast<std::uint64_t>(one.what.was.kept.size()));
     all += (all.empty() ? "" : ",") + w.end_object().take();
@@ -186,6 +187,24 @@ status undelete_with_volumes(api& a, const request& r, const state_view& s, dele
   return undelete_object(a, r, s, one);
 }
 
+/// Checks that every other member has listed its trash, because a silent member may have the last
+/// files of an instance that moved away from this member.
+status check_all_members_answer(api& a, const state_view& s, const std::string& name) {
+  auto others = s.all<member>();
+  std::erase_if(others, [&](const member& m) { return m.id() == a.server().self(); });
+  const auto lists = a.work().ask_each(
+      others, [](const member&) { return "/internal/deleted?own=1"; },
+      clock::now() + std::chrono::seconds(2));
+  for (std::size_t n = 0; n < others.size(); ++n)
+    if (!lists[n])
+      return fail(errc::unavailable,
+                  "Only the files from before a move of \"" + name +
+                      "\" were found. Its last files may be on the cluster member \"" +
+                      others[n].name +
+                      "\", which does not answer: start or remove that member, and try again");
+  return ok();
+}
+
 response undelete(api& a, const request& r) {
   const auto body = json_object::parse(r.body);
   if (!body) return error(body.error());
@@ -205,7 +224,8 @@ response undelete(api& a, const request& r) {
   for (const auto& one : all) {
     if (name_of(one.what.was.row) != name || one.what.was.in.name != project) continue;
     if (!type.empty() && type != kind_of(one)) continue;
-    const auto back = undelete_with_volumes(a, r, *now->state, one, all);
+    auto back = one.has_moved ? check_all_members_answer(a, *now->state, name) : ok();
+    if (back) back = undelete_with_volumes(a, r, *now->state, one, all);
     return back ? empty_sync() : error(back.error());
   }
   return error(404,

@@ -1,3 +1,4 @@
+#include "actors/host/net/daemon_program.hpp"
 #include "actors/host/net/links.hpp"
 #include "actors/host/net/nftables.hpp"
 #include "actors/host/net/programs.hpp"
@@ -5,6 +6,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include <filesystem>
+#include <fstream>
 #include <unistd.h>
 
 using namespace muster;
@@ -78,6 +80,14 @@ BOOST_AUTO_TEST_CASE(ip_command_batch_refuses_an_argument_that_is_not_one_word) 
     BOOST_TEST(!commands.run(space).ok(), name);
   }
   BOOST_TEST(host_net::links(space)->size() == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(stopping_a_program_that_was_killed_removes_its_pid_file) {
+  const auto file =
+      std::filesystem::temp_directory_path() / ("stale." + std::to_string(::getpid()) + ".pid");
+  std::ofstream(file) << "2147483647\n";
+  BOOST_TEST(host_net::daemon_program(file.string()).stop().ok());
+  BOOST_TEST(!std::filesystem::exists(file));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <sys/syscall.h>
 #include <thread>
+#include <unistd.h>
 
 namespace muster::host_net {
 
@@ -56,6 +57,13 @@ void daemon_program::reload() const {
 }
 
 status daemon_program::stop() const {
+  auto stopped = end_process();
+  // A program that was killed, or that ran before a power cut, has left its pid file.
+  if (stopped) ::unlink(pid_file_.c_str());
+  return stopped;
+}
+
+status daemon_program::end_process() const {
   const auto process = pid();
   if (process == 0) return ok();
   const storage::descriptor handle(static_cast<int>(::syscall(SYS_pidfd_open, process, 0)));

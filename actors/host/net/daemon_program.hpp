@@ -21,6 +21,8 @@ public:
   status stop() const;
 
 private:
+  [[nodiscard]] status end_process() const;
+
   std::string pid_file_;
 };
 

@@ -98,7 +98,11 @@ public:
     for (const auto& one : watched_) {
       const auto id = one.row.head.id;
       const auto init = ctx_.driver().pid_of(id);
-      if (init == 0) continue;
+      if (init == 0) {
+        if (one.check && value_in(one.row.config, health_key) == "healthy")
+          store(*me, one.row, checked_run{}.health, {});
+        continue;
+      }
       auto& run = next[id] = std::move(runs_[id]);
       if (run.init != init) run = is_first_ ? run_from_record(one.row, init) : checked_run{init};
       check_instance(*me, one, run);

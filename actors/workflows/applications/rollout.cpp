@@ -229,6 +229,9 @@ void rollout::observe_replicas(observation& seen) {
   decltype(serving_since_) still;
   decltype(awaited_since_) awaited;
   const auto now = clock::now();
+  // After a power cut, a replica's record says "running" until its member has corrected the record.
+  constexpr auto correction_time = 5s;
+  std::erase_if(last_offline_, [&](const auto& one) { return now - one.second > correction_time; });
   for (const auto& i : seen.rows)
     if (is_serving(seen.s, i)) seen.serving.push_back(i);
   for (const auto& i : seen.rows) {
@@ -242,7 +245,8 @@ void rollout::observe_replicas(observation& seen) {
     r.is_displaced = is_evacuated || was_stopped(seen.s, i);
     r.is_broken = i.status == instance_status::error && !r.is_member_offline;
     r.is_retiring = i.config.contains(replica_leaves_key);
-    if (is_serving(seen.s, i)) {
+    if (is_on_offline_member(seen.s, i)) last_offline_[r.id] = now;
+    if (is_serving(seen.s, i) && !last_offline_.contains(r.id)) {
       // A new leader assumes that the replica has been serving since its record last changed.
       const std::chrono::milliseconds unchanged(wall_ms() -
                                                 std::min(wall_ms(), i.head.modified_ms));

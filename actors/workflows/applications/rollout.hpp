@@ -55,6 +55,8 @@ private:
   std::string version_;
   std::map<std::pair<object_id, std::uint64_t>, clock::time_point> serving_since_;
   std::map<object_id, clock::time_point> awaited_since_;
+  /// When each replica was last seen on an offline member. Older entries are removed.
+  std::map<object_id, clock::time_point> last_offline_;
 };
 
 }  // namespace muster::workflows

@@ -7,6 +7,9 @@
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/members/evacuation_run.hpp"
 #include "actors/workflows/members/maintenance.hpp"
+#include "schemas/basic/limits.hpp"
+
+#include <thread>
 
 namespace muster::workflows {
 
@@ -34,6 +37,12 @@ status move_instance_back(const context& ctx, const caller& by, const instance& 
   const auto me = s->row<member>({}, {ctx.server().self().value}).value_or(member{});
   if (i.owner == me.id()) return edit_config(ctx, by, key_of(i), {{origin_key, ""}});
   const auto from = s->row<member>({}, {i.owner.value}).value_or(member{});
+  // A member that has just started may not have connected to the owner yet.
+  const auto is_shown_offline =
+      s->row<member_standing>({}, from.head.id).value_or(member_standing{}).is_offline;
+  const auto deadline = clock::now() + limits::dial_deadline;
+  while (!is_shown_offline && !ctx.online().contains(i.owner) && clock::now() < deadline)
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
   if (!ctx.online().contains(i.owner))
     return fail(errc::unavailable, "it is on \"" + from.name + "\", which is offline");
   auto obstacle = failover::group_obstacle(*s, i, me);

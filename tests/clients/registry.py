@@ -56,7 +56,7 @@ class Registry:
         self.certificate, self.layout = f"{place}/ca.pem", f"{place}/layout"
         os.makedirs(place)
         run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=registry", "-days", "2",
-            "-addext", f"subjectAltName=IP:127.0.0.1,IP:10.77.0.1,IP:{OUTSIDE}", "-keyout", f"{place}/key", "-out", self.certificate)
+            "-addext", f"subjectAltName=IP:127.0.0.1,IP:{OUTSIDE}", "-keyout", f"{place}/key", "-out", self.certificate)
         with open(f"{place}/users", "w") as f:
             f.write(USERS)
         run("umoci", "init", "--layout", self.layout)

@@ -34,7 +34,7 @@ def cut_power(cluster, random, *servers):
     for server in servers:
         server.power_off()
     yield
-    for server in [server.boot().start() for server in servers]:
+    for server in [server.start() for server in servers]:
         server.wait_ready(60)
 
 
@@ -51,7 +51,6 @@ def pause_daemon(cluster, random, server):
     os.kill(server.pid, signal.SIGSTOP)
     yield
     os.kill(server.pid, signal.SIGCONT)
-    server.process.send_signal(signal.SIGCONT)  # nsenter stops itself when its child stops
 
 
 @fault("daemon-kill")

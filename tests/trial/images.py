@@ -5,13 +5,12 @@ import os
 import tarfile
 
 import guest
-from hosts import DHCP_SCRIPT, run
+from hosts import DHCP_SCRIPT, OUTSIDE, run
 from loopback import ROOT
 from registry import Registry, busybox, command
 
 from .cluster import PRIVATE_PORT, SERVICE_PORT
 
-REGISTRY_ADDRESS = "10.77.0.1"  # an address in the registry's certificate
 LISTENERS = [f"/bin/nc -ll -p {port} -e /bin/hostname" for port in (SERVICE_PORT, PRIVATE_PORT)]
 CONTAINER_FILES = {
     "etc/inittab": "::sysinit:/etc/init.d/rcS\n::ctrlaltdel:/bin/reboot\n" + "".join(f"::respawn:{listener}\n" for listener in LISTENERS),
@@ -46,8 +45,7 @@ class Images:
     def push_application(self, release):
         """Pushes a release of the application's image to the registry, and returns the source for a pull."""
         if not self.registry.servers:
-            run("ip", "addr", "add", REGISTRY_ADDRESS, "dev", "lo")
-            self.registry.serve(REGISTRY_ADDRESS)
+            self.registry.serve(OUTSIDE)
             self.registry.make("base", [busybox()], over="", push=None)
         self.registry.make("service", [], *command(f': {release}; [ "$VERSION" != {CRASHING_VERSION} ] && exec {LISTENERS[0]}'))
         return {"type": "image", "mode": "pull", "protocol": "oci", "server": self.registry.url, "alias": "service"}

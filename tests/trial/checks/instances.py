@@ -65,7 +65,8 @@ def has_obstacle(trial, key, profile):
     project = inventory[key_of("project", "", key.project)]["config"]
     own = {key, *inventory.replicas_of(key)}
     has_rival = any("proxy" in (shown.get("devices") or {}) for other, shown in inventory.items() if other not in own)
-    has_image = any(key_of(kind, key.project, image) in inventory for kind in ("alias", "image"))
+    fingerprint = inventory.get(key_of("alias", key.project, image), {}).get("target", image)
+    has_image = "update_source" in inventory.get(key_of("image", key.project, fingerprint), {})  # a reused alias may name a system image
     is_whole = all(member["status"] == "Online" for member in inventory.of("member").values())
     return (not has_image or not is_whole or "data" in profile["devices"] or ("proxy" in profile["devices"] and (has_rival or trial.has_had_faults))
             or bool(project.keys() & {"limits.instances", "restricted.cluster.groups"}))

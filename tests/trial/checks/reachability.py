@@ -27,6 +27,10 @@ class Endpoint(typing.NamedTuple):
     address_sets: dict
     addresses: tuple = ()  # the IPv4 address is first
 
+    def hides(self, address):
+        """Returns whether the address is in the NIC's own subnet, so that the instance cannot reach an outside host with that address."""
+        return ipaddress.ip_address(address) in ipaddress.ip_interface(self.config["ipv4.address"]).network
+
     def default_action(self, direction):
         return self.config.get(f"security.acls.default.{direction}.action")
 
@@ -78,7 +82,7 @@ def connections_from(trial, sender, endpoints):
     is_routed = sender.config["ipv4.nat"] != "true" and not sender.is_bridged
     if is_routed:  # the router may send the overlay's subnet to any member
         run("ip", "route", "replace", str(ipaddress.ip_interface(sender.config["ipv4.address"]).network), "via", trial.cluster[0].host_address)
-    if is_routed or sender.config["ipv4.nat"] == "true":
+    if (is_routed or sender.config["ipv4.nat"] == "true") and not sender.hides(OUTSIDE):
         probes.append((OUTSIDE, SERVICE_PORT, "outside", sender.allows("egress", OUTSIDE, SERVICE_PORT)))
     is_exempt = trial.cluster.is_earlier_release() or any("not isolated" in warning["type"] for warning in trial.inventory.warnings_about(sender.network))
     if sender.instance.project in TENANTS and not is_exempt:
@@ -100,7 +104,7 @@ def published_service(trial, key, shown, endpoints):
     expected = {backend.instance.name for backend in backends if backend.allows("ingress", client, SERVICE_PORT)}
     answer = outside.reaches(key.name, SERVICE_PORT)
     may_be_replica = any(is_replica(endpoint.instance) for endpoint in endpoints)  # the addresses of replicas are not read
-    if answer not in (expected or {None}) and (backends or not may_be_replica):
+    if answer not in (expected or {None}) and (backends or not may_be_replica) and not any(backend.hides(client) for backend in backends):
         yield f"{key} is answered by {answer} instead of {sorted(expected) or None}"
     owners = {name for server in trial.cluster.members if server.public_address == key.name for name in server.names}
     if (answer := outside.reaches(key.name, PRIVATE_PORT)) not in (owners or {None}):

@@ -132,6 +132,7 @@ def lose(user):
             trial.cluster.members.append(server.power_on())
         return result
     effects = [effect for lost in hosted.keys() - survivors for effect in (model.may_delete(lost), model.redefines(lost))]
+    effects += [model.may_delete(backup) for backup in user.inventory.of("volume-backup") if backup.parent in hosted]  # replicas have no backups
     effects += [model.powers(instance, "Running", "Frozen", only_from={"Frozen"}) for instance in hosted]
     return Action(f"DELETE {key.url(force=1)} after a power cut", perform, [model.deletes(key), *effects], side_effects=(*REMOVAL, "location"))
 

@@ -22,5 +22,5 @@ muster_library(muster_box_verbs
 
 muster_library(muster_instances
   SOURCES lxc/container_watch.cpp box/cgroup_migration.cpp lxc/lxc_driver.cpp lxc/driver_pools.cpp exec.cpp instance_kinds.cpp vms/vm_driver.cpp vms/open_volumes.cpp vms/vm_warnings.cpp vms/disk_snapshots.cpp trees/upkeep.cpp trees/shown_names.cpp trees/keeping.cpp travel/carrying.cpp travel/settling.cpp travel/remaking.cpp
-          applications/addresses.cpp applications/program_exit.cpp applications/output_log.cpp applications/probes.cpp scheduling/order_scheduling.cpp worker.cpp instances_actor.cpp boot/boot_intent.cpp boot/priorities.cpp container_of.cpp devices/hotplug_watch.cpp limits/holding.cpp limits/size_warning.cpp lost/lost.cpp lost/record_files.cpp order_log.cpp volumes/volume_maintenance.cpp
+          applications/addresses.cpp applications/program_exit.cpp applications/output_log.cpp applications/probes.cpp scheduling/order_scheduling.cpp worker.cpp instances_actor.cpp boot/boot_intent.cpp boot/exit_causes.cpp boot/priorities.cpp container_of.cpp devices/hotplug_watch.cpp limits/holding.cpp limits/size_warning.cpp lost/lost.cpp lost/record_files.cpp order_log.cpp volumes/volume_maintenance.cpp
   LINKS muster_box_verbs muster_state_core muster_volumes muster_codec CAF::core)

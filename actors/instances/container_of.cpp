@@ -464,6 +464,9 @@ container container_of(const state_view& state, const instance& row, const std::
   });
   const auto& devices = all.devices;
   c.config = std::move(all.config);
+  if (const auto in = state.row<project>({}, {row.head.project.value}))
+    if (const auto healing = in->config.find("cluster.healing"); healing != in->config.end())
+      c.config.insert(*healing);                                  // the project's default
   if (!is_application(row.config)) c.config.erase("image.type");  // no profile makes it one
   c.config[cloud_init_key] = cloud_init_id(row, c.config, devices);
   if (has_own_ids(state, row)) c.config["security.idmap.isolated"] = "true";

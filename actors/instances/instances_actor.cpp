@@ -222,16 +222,13 @@ void report_ended(self_pointer self, const instance& row) {
   const auto me = with.acting();
   const auto config = me ? expand(*me->view, row).config : string_map{};
   auto& known = self->state.known[row.head.id];
-  // A VM's monitor learns why QEMU has exited only after the exit.
-  const int monitor_wait_ms = is_machine(row) ? 2000 : 0;
-  const bool crashed =
-      has_crashed(container_directory(with.data_dir, row.head.id), monitor_wait_ms);
-  const std::string cause = is_machine(row)
-                                ? "The guest's kernel panicked, or QEMU or its monitor was killed"
-                                : "The container's LXC monitor process was killed";
+  const bool is_protected = me && !replica_policy_of(*me->view, row).healing.empty();
+  const auto cause =
+      crash_cause(container_directory(with.data_dir, row.head.id), row, is_protected);
+  const bool crashed = !cause.empty();
   if (crashed) with.log("instance " + row.name + " has crashed: " + cause);
-  const bool restarts = units::flag(value_in(config, "boot.autorestart"))
-                            .value_or(crashed && !value_in(config, "cluster.healing").empty());
+  const bool restarts =
+      units::flag(value_in(config, "boot.autorestart")).value_or(crashed && is_protected);
   if (me && is_application(row.config) ? schedule_restart(with, *me, row, known, now_ms(with))
                                        : restarts && may_restart(known, now_ms(with))) {
     if (known.rests_until_ms <= now_ms(with))

@@ -158,8 +158,8 @@ constexpr config_key instance_table[] = {
      "120"},
     {"boot.autorestart", values::flag, acts, harmless, allowed,
      "Whether the instance is restarted when it exits, up to ten times a minute. Application "
-     "containers restart with increasing delays; if unset, only after a failure. If unset, an "
-     "instance with `cluster.healing` restarts after a crash",
+     "containers restart with increasing delays. Without this key, only failed application "
+     "containers and crashed instances with `cluster.healing` are restarted",
      "false"},
     {"boot.autostart",
      {"string", is_autostart},

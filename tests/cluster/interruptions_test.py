@@ -132,11 +132,16 @@ class Interruptions(Holding):
         self.assertTrue(os.path.exists(f"{kept}/arrived"))
         shutil.rmtree(kept)
 
-    def test_protected_container_restarts_after_its_monitor_was_killed(self):
-        old = self.launch("c1", config={"cluster.healing": "recreate"})
-        os.kill(monitor_of(old), signal.SIGKILL)
-        wait_for(lambda: state(self.client(), "c1")["pid"] not in (0, -1, old))
-        self.assertEqual(self.open_warnings("Instance crashed"), [])
+    def test_protected_container_restarts_after_a_crash_and_stays_off_after_a_poweroff(self):
+        self.client().done("PATCH", "/1.0/projects/default", {"config": {"cluster.healing": "recreate"}})
+        self.addCleanup(self.client().done, "PATCH", "/1.0/projects/default", {"config": {"cluster.healing": ""}})
+        init = self.launch("c1")
+        for victim in (monitor_of, int):
+            os.kill(victim(init), signal.SIGKILL)
+            init = self.wait_for_new_init(init)
+        self.run_in("c1", "poweroff", "-f")
+        wait_for(lambda: self.client().get("/1.0/instances/c1").metadata["config"].get("volatile.last_state.power") != "RUNNING")
+        self.assertEqual((self.status("c1"), self.open_warnings("Instance crashed")), ("Stopped", []))
 
 
 if __name__ == "__main__":

@@ -45,7 +45,7 @@ class VmCrashes(unittest.TestCase):
         for signal_number in (signal.SIGKILL, signal.SIGTERM):
             name = f"killed-{signal_number}"
             os.kill(self.launch(name), signal_number)
-            self.assertEqual(wait_for(lambda: self.crash_warnings(name)), ["The guest's kernel panicked, or QEMU or its monitor was killed: run incus start"])
+            self.assertEqual(wait_for(lambda: self.crash_warnings(name)), ["QEMU has failed, or QEMU or its monitor was killed: run incus start"])
             wait_for(lambda: self.api.get(f"/1.0/instances/{name}").metadata["config"].get("volatile.last_state.power") != "RUNNING")
             self.api.done("PUT", f"/1.0/instances/{name}/state", {"action": "start"})
             self.assertEqual(self.crash_warnings(name), [])

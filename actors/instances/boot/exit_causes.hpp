@@ -1,9 +1,8 @@
 #pragma once
 #include "actors/instances/container_files.hpp"
+#include "schemas/records.hpp"
 
-#include <fstream>
 #include <string>
-#include <unistd.h>
 
 /// Files in an instance's directory that tell why the instance has exited.
 namespace muster::instances {
@@ -24,14 +23,9 @@ inline std::string monitor_pid_file(const std::string& directory) {
 
 /// Returns whether the instance's last monitor has exited without removing its pid file.
 /// @param wait_ms how long to wait for a monitor that is still running
-inline bool has_crashed(const std::string& directory, int wait_ms = 0) {
-  const auto file = monitor_pid_file(directory);
-  pid_t monitor = 0;
-  std::ifstream(file) >> monitor;
-  if (const auto running = monitor > 0 && wait_ms > 0 ? mark_of(monitor) : std::nullopt)
-    wait_until_ended(*running, wait_ms);
-  // The monitor may have exited normally after the file was read.
-  return monitor > 0 && !mark_of(monitor) && ::access(file.c_str(), F_OK) == 0;
-}
+bool has_crashed(const std::string& directory, int wait_ms = 0);
+
+/// Returns why an instance that has exited by itself crashed, or an empty text after a poweroff.
+std::string crash_cause(const std::string& directory, const instance& row, bool is_protected);
 
 }  // namespace muster::instances

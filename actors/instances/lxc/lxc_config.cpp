@@ -304,7 +304,8 @@ status configure(lxc_container* lxc, const container& c, layout how) {
   if (auto set = set_nvidia(to, c); !set) return set;
   if (auto set = set_devices(to, c, *ids); !set) return set;
   to.set("lxc.log.file", directory + "/lxc.log");
-  to.set("lxc.log.level", "WARN");
+  // liblxc logs the signal that has ended a container's init only at the level INFO.
+  to.set("lxc.log.level", value_in(c.config, "cluster.healing").empty() ? "WARN" : "INFO");
   to.set("lxc.console.buffer.size", "128KB");
   to.set("lxc.console.logfile", directory + "/console.log");
   to.set("lxc.console.size", "128KB");  // then the file begins anew

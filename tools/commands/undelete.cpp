@@ -93,6 +93,12 @@ status undelete(const undelete_options& with) {
   std::cout << newest->text("type") << " " << with.name << " was restored on "
             << newest->text("member")
             << (newest->text("type") == "instance" ? ", stopped\n" : "\n");
+  const auto outcome = json_object::parse(*done);
+  const auto silent = outcome ? outcome->list("silent_members") : std::nullopt;
+  for (const auto& member : silent.value_or(std::vector<std::string>{}))
+    std::cerr << "Warning: the cluster member " << member
+              << " does not answer. Its trash may have later files of \"" << with.name
+              << "\": check with muster undelete when the member is back\n";
   if (newest->flag("moved"))
     std::cerr << "Warning: these are the files from before the instance moved to another member, "
               << span_of(newest->number("seconds_ago")) << " ago. Later changes are missing\n";

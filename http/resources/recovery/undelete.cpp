@@ -2,6 +2,7 @@
 #include "actors/volumes/volume_files.hpp"
 #include "actors/workflows/recovery/recover_files.hpp"
 #include "http/resources/resources.hpp"
+#include "schemas/basic/limits.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/json/json_writer.hpp"
@@ -187,22 +188,33 @@ status undelete_with_volumes(api& a, const request& r, const state_view& s, dele
   return undelete_object(a, r, s, one);
 }
 
-/// Checks that every other member has listed its trash, because a silent member may have the last
-/// files of an instance that moved away from this member.
-status check_all_members_answer(api& a, const state_view& s, const std::string& name) {
-  auto others = s.all<member>();
-  std::erase_if(others, [&](const member& m) { return m.id() == a.server().self(); });
+/// Asks the other members for their trash, and returns the names of those that do not answer.
+/// @errors errc::conflict if a member has later files of the object
+result<std::vector<std::string>> ask_for_later_copies(api& a, const state_view& s,
+                                                      const deleted_one& one) {
+  const auto asked = a.work().others_online(s);
   const auto lists = a.work().ask_each(
-      others, [](const member&) { return "/internal/deleted?own=1"; },
+      asked, [](const member&) { return "/internal/deleted?own=1"; },
       clock::now() + std::chrono::seconds(2));
-  for (std::size_t n = 0; n < others.size(); ++n)
-    if (!lists[n])
-      return fail(errc::unavailable,
-                  "Only the files from before a move of \"" + name +
-                      "\" were found. Its last files may be on the cluster member \"" +
-                      others[n].name +
-                      "\", which does not answer: start or remove that member, and try again");
-  return ok();
+  std::set<member_id> answered{a.server().self()};
+  for (std::size_t n = 0; n < asked.size(); ++n) {
+    const auto parsed =
+        json_object::parse("{\"all\":[" + lists[n].value_or("") + "]}", limits::answer_bytes_max);
+    const auto listed = parsed ? parsed->objects("all") : std::nullopt;
+    if (!lists[n] || !listed) continue;
+    answered.insert(asked[n].id());
+    for (const auto& other : *listed)
+      if (!one.is_left_behind && !other.flag("left_behind") &&
+          other.text("identity") == identity_of(one) &&
+          static_cast<std::uint64_t>(other.number("version")) > version_of(one))
+        return fail(errc::conflict, "The cluster member \"" + asked[n].name +
+                                        "\" has later files of \"" + other.text("name") +
+                                        "\": run muster undelete again");
+  }
+  std::vector<std::string> silent;
+  for (const auto& m : s.all<member>())
+    if (!answered.contains(m.id())) silent.push_back(m.name);
+  return silent;
 }
 
 response undelete(api& a, const request& r) {
@@ -224,9 +236,17 @@ response undelete(api& a, const request& r) {
   for (const auto& one : all) {
     if (name_of(one.what.was.row) != name || one.what.was.in.name != project) continue;
     if (!type.empty() && type != kind_of(one)) continue;
-    auto back = one.has_moved ? check_all_members_answer(a, *now->state, name) : ok();
-    if (back) back = undelete_with_volumes(a, r, *now->state, one, all);
-    return back ? empty_sync() : error(back.error());
+    const auto silent = ask_for_later_copies(a, *now->state, one);
+    if (!silent) return error(silent.error());
+    if (one.has_moved && !silent->empty())
+      return error(503,
+                   "Only the files from before a move of \"" + name +
+                       "\" were found. Its last files may be on the cluster member \"" +
+                       silent->front() +
+                       "\", which does not answer: start or remove that member, and try again");
+    const auto back = undelete_with_volumes(a, r, *now->state, one, all);
+    if (!back) return error(back.error());
+    return sync(json_writer().begin_object().field("silent_members", *silent).end_object().take());
   }
   return error(404,
                "No instance or volume named \"" + name + "\" was recently deleted on this member");

@@ -18,6 +18,7 @@ from .workload import Workload, is_accessible, read_records
 
 OVERLAP_MAX = 4  # the model tries every order of the operations on one object
 FULL_CHECK_INTERVAL = 6  # steps
+BREACH_S, BREACH_AFTER_FAULT_S = 3, 15  # how long a forbidden connection may be possible
 NETWORK_KINDS = {"network", "acl", "address-set", "forward", "load-balancer", "zone", "record"}
 
 
@@ -43,7 +44,7 @@ class Trial:
         self.promised = {}  # see failover.promised_failovers
         self.recreatable = set()  # the instances whose users have allowed a failover that starts from the image
         self.dns_servers, self.pending_side_effects = set(), set()
-        self.has_had_faults, self.probed_endpoints = False, []
+        self.has_had_faults, self.probed_endpoints, self.breach_limit_s = False, [], BREACH_S
         self.state = model.State(model.adopt([], model.definitions_of(self.read_inventory()), time.time()))
 
     def log(self, text):
@@ -57,7 +58,7 @@ class Trial:
 
     def expect(self, name, check, deadline_s=None):
         """Repeats a check until the check finds no problem. A check that cannot read the cluster always gets the full deadline."""
-        last_problem = ""
+        last_problem, breached_since = "", None
         started, deadline_s = time.monotonic(), self.deadline_s if deadline_s is None else deadline_s
         while True:
             try:
@@ -69,7 +70,8 @@ class Trial:
                 if waited_s > 5 and last_problem:
                     self.log(f"    the check of {name} held after {waited_s:.0f} s; before that, {last_problem}")
                 return
-            if waited_s >= limit_s:
+            breached_since = (breached_since or time.monotonic()) if any(isinstance(problem, reachability.Breach) for problem in problems) else None
+            if waited_s >= limit_s or (breached_since and time.monotonic() - breached_since > self.breach_limit_s):
                 break
             last_problem = problems[0]
             time.sleep(min(0.2 + waited_s / 5, 3))
@@ -85,6 +87,7 @@ class Trial:
         self.failovers.step_starts()
         self.log(f"step {self.step_number}: {' '.join(map(str, draws))}")
         fault = next((draw for draw in draws if draw.name in FAULTS), None)
+        self.breach_limit_s = BREACH_AFTER_FAULT_S if fault else BREACH_S
         actions = self.prepare([draw for draw in draws if draw is not fault])
         rng = random.Random(draws[0].seed)
         roots = model.roots_of(effect for action in actions for effect in action.effects)
@@ -283,6 +286,7 @@ class Trial:
         keys = set(self.state) if is_full else self.unchecked
         self.settle(keys)
         self.expect("records", self.refreshing(lambda trial: instances.records(trial, keys)), 3)
+        self.expect("limits", self.refreshing(lambda trial: instances.kernel_state(trial, keys)))
         self.unchecked = set()
         self.expect("references", self.refreshing(lambda trial: references.dangling_references(trial.inventory)))
         if is_full:

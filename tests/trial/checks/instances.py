@@ -1,16 +1,20 @@
 """Checks that instances and applications run as their users asked, and that disks hold their records."""
+import glob
 import math
+import pathlib
+import re
 import time
 
 from ..cluster import SERVICE_PORT
 from ..images import CRASHING_VERSION
 from ..model import Records
-from ..objects import is_application, key_of
-from ..requests import execute
+from ..objects import is_application, is_vm, key_of
+from ..requests import Unavailable, execute, read
 from ..workload import is_accessible, missing_files, read_records
 
 EXPLANATIONS = ("Failed to autostart instance", "Instance crashed", "Instance stopped by an evacuation",
                 "Instance awaits the promotion of a replica")
+CGROUP_FILES = {"limits.memory": ("memory.max", "memory.limit_in_bytes"), "limits.processes": ("pids.max",)}
 
 
 def is_explained(inventory, key):
@@ -29,6 +33,33 @@ def power_states(trial, keys):
             yield f"{key} is {shown['status']} on {shown['location']} instead of {' or '.join(sorted(expected))}, and no warning says why"
         elif shown["status"] == "Running" and key in keys and not (result := execute(trial.cluster.api, key, "true")):
             yield f"{key} is shown as running, but a command in the instance {result}"
+
+
+def kernel_state(trial, keys):
+    """Compares the running containers' members and limits with the cgroups of their processes."""
+    for key, shown in trial.inventory.of("instance").items():
+        if key not in keys or shown["status"] != "Running" or is_vm(shown):
+            continue
+        server, pid = trial.cluster.named(shown["location"]), read(trial.cluster.api, key.url("/state"))["pid"]
+        try:
+            group = re.search(r"/muster/([^/]+)/i\d+/container", pathlib.Path(f"{server.root}/proc/{pid}/cgroup").read_text())
+            actual = {name: cgroup_value(group[0], *files) for name, files in CGROUP_FILES.items()} if group else None
+        except OSError as error:
+            raise Unavailable(f"the cgroups of {key} cannot be read: {error}") from error
+        if not group or group[1] != server.dir.replace("/", "-"):
+            yield f"{key} does not run on {shown['location']}"
+            continue
+        for name, value in actual.items():
+            limit = shown["expanded_config"].get(name, "")
+            if limit and value != int(limit.removesuffix("MiB")) << (20 * limit.endswith("MiB")):
+                yield f"{key} has {name}={limit}, but its cgroup has the limit {value}"
+
+
+def cgroup_value(group, *names):
+    """Reads a limit under cgroup v1 or v2. Returns None if the value is "max"."""
+    paths = [path for name in names for root in ("", "/*") for path in glob.glob(f"/sys/fs/cgroup{root}{group}/{name}")]
+    text = pathlib.Path(paths[0] if paths else f"/sys/fs/cgroup{group}/{names[0]}").read_text().strip()
+    return int(text) if text.isdecimal() else None
 
 
 def records(trial, keys):

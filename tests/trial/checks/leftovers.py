@@ -37,7 +37,7 @@ def files(server):
         else:
             links = [name for name in subdirectories if os.path.islink(f"{directory}/{name}")]
             yield from {os.path.normpath(f"{relative}/{name}") for name in names + links} - PERMANENT_FILES
-            yield from [relative] if relative.startswith("networks/") and "-net-" in relative else []
+            yield from [relative] if re.fullmatch(r"networks/.*-net-.*|storage-pools/pool-\d+", relative) else []
 
 
 def footprint(server):

@@ -16,6 +16,10 @@ RENEW_ADDRESS = "ip link set eth0 up; ip -4 addr flush dev eth0; udhcpc -i eth0 
 START_LISTENERS = "".join(f"setsid {listener} </dev/null >/dev/null 2>&1 & " for listener in LISTENERS)
 
 
+class Breach(str):
+    """A problem that the cluster gets only seconds to repair: a forbidden connection is possible."""
+
+
 class Endpoint(typing.NamedTuple):
     """The NIC of a running instance."""
     instance: tuple
@@ -91,7 +95,7 @@ def connections_from(trial, sender, endpoints):
     timeout_s = 5 if any(is_vm(trial.inventory[endpoint.instance]) for endpoint in endpoints) else 1
     script = "".join(f'echo "{address} {port} $(timeout 10 nc -w {timeout_s} {address} {port} </dev/null)" & ' for address, port in targets) + "wait"
     answers = {tuple(line.split()[:3]) for line in output_of(trial.cluster.api, sender.instance, script).splitlines()}
-    return [f"{sender.instance} on {sender.location} {'cannot reach' if expected else 'reaches'} {name} at {address}:{port}"
+    return [(str if expected else Breach)(f"{sender.instance} on {sender.location} {'cannot reach' if expected else 'reaches'} {name} at {address}:{port}")
             for address, port, name, expected in probes if expected is not None and ((address, str(port), name) in answers) != expected]
 
 

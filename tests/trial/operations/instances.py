@@ -2,7 +2,7 @@
 from .. import model
 from ..cluster import ROOT_DISK, SERVICE_PORT
 from ..objects import TENANTS, is_application, is_vm
-from ..requests import execute, fetch
+from ..requests import execute, fetch, read
 from ..user import Action, operation
 from ..workload import ADD_FILES
 from .images import BINARY, image_source
@@ -43,7 +43,7 @@ def launch(user, as_vm=False):
                         model.powers(key, "Running"), may_stop_halfway=True)
 
 
-@operation("vm-create", "vms", "POST /1.0/instances")
+@operation("vm-create", "vms", "POST /1.0/instances", weight=2)
 def launch_vm(user):
     return launch(user, as_vm=True)
 
@@ -53,8 +53,16 @@ def register_power_change(action, status, weight):
         lambda user: user.change_power(user.instance(status), action, force=user.chance(0.5)))
 
 
-for power_change in (("start", "Stopped", 2), ("stop", "Running", 1), ("restart", "Running", 2), ("freeze", "Running", 1), ("unfreeze", "Frozen", 1)):
+for power_change in (("start", "Stopped", 2), ("stop", "Running", 1), ("freeze", "Running", 1), ("unfreeze", "Frozen", 1)):
     register_power_change(*power_change)
+
+
+@operation("instance-restart", "", f"PUT {INSTANCE}/state", weight=2)
+def restart(user):
+    key = user.instance("Running")
+    action, before = user.change_power(key, "restart", force=user.chance(0.5)), read(user.trial.cluster.api, key.url("/state"))["pid"]
+    action.verify = lambda: [f"{key} has kept its process {before}"] if read(user.trial.cluster.api, key.url("/state"))["pid"] == before else []
+    return action
 
 
 @operation("instance-start-all", "", "PUT /1.0/instances", weight=2, is_exclusive=True)
@@ -131,7 +139,7 @@ def move(user, key=None):
                         model.updates(key, {"location": target}), side_effects=("volume location",), may_stop_halfway=True)
 
 
-@operation("vm-move", "vms", f"POST {INSTANCE}")
+@operation("vm-move", "vms", f"POST {INSTANCE}", weight=3)
 def move_vm(user):
     return move(user, user.in_state(user.need("instance", lambda key, shown: is_vm(shown), "vm-create"), "Running"))
 

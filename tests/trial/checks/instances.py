@@ -1,5 +1,4 @@
 """Checks that instances and applications run as their users asked, and that disks hold their records."""
-import glob
 import math
 import pathlib
 import re
@@ -14,7 +13,7 @@ from ..workload import is_accessible, missing_files, read_records
 
 EXPLANATIONS = ("Failed to autostart instance", "Instance crashed", "Instance stopped by an evacuation",
                 "Instance awaits the promotion of a replica")
-CGROUP_FILES = {"limits.memory": ("memory.max", "memory.limit_in_bytes"), "limits.processes": ("pids.max",)}
+CGROUP_FILES = {"limits.memory": ("memory", "memory.limit_in_bytes"), "limits.processes": ("pids", "pids.max")}
 
 
 def is_explained(inventory, key):
@@ -42,24 +41,18 @@ def kernel_state(trial, keys):
             continue
         server, pid = trial.cluster.named(shown["location"]), read(trial.cluster.api, key.url("/state"))["pid"]
         try:
-            group = re.search(r"/muster/([^/]+)/i\d+/container", pathlib.Path(f"{server.root}/proc/{pid}/cgroup").read_text())
-            actual = {name: cgroup_value(group[0], *files) for name, files in CGROUP_FILES.items()} if group else None
+            groups = dict(re.findall(r":([^:]*):(.*/muster/.*/container)", pathlib.Path(f"{server.root}/proc/{pid}/cgroup").read_text()))
+            if not any(f"/{server.dir.replace('/', '-')}/" in group for group in groups.values()):
+                yield f"{key} does not run on {shown['location']}"
+                continue
+            for name, (controller, version_1_file) in CGROUP_FILES.items():
+                if limit := shown["expanded_config"].get(name):
+                    path = f"{controller}{groups[controller]}/{version_1_file}" if controller in groups else f"{groups['']}/{controller}.max"
+                    actual = pathlib.Path(f"/sys/fs/cgroup/{path}").read_text().strip()
+                    if actual != str(int(limit.removesuffix("MiB")) << (20 * limit.endswith("MiB"))):
+                        yield f"{key} has {name}={limit}, but its cgroup has the limit {actual}"
         except OSError as error:
             raise Unavailable(f"the cgroups of {key} cannot be read: {error}") from error
-        if not group or group[1] != server.dir.replace("/", "-"):
-            yield f"{key} does not run on {shown['location']}"
-            continue
-        for name, value in actual.items():
-            limit = shown["expanded_config"].get(name, "")
-            if limit and value != int(limit.removesuffix("MiB")) << (20 * limit.endswith("MiB")):
-                yield f"{key} has {name}={limit}, but its cgroup has the limit {value}"
-
-
-def cgroup_value(group, *names):
-    """Reads a limit under cgroup v1 or v2. Returns None if the value is "max"."""
-    paths = [path for name in names for root in ("", "/*") for path in glob.glob(f"/sys/fs/cgroup{root}{group}/{name}")]
-    text = pathlib.Path(paths[0] if paths else f"/sys/fs/cgroup{group}/{names[0]}").read_text().strip()
-    return int(text) if text.isdecimal() else None
 
 
 def records(trial, keys):

@@ -117,9 +117,8 @@ class Holding(unittest.TestCase):
         return self.client().get(f"/1.0/instances/{name}").metadata["status"]
 
     def wait_running(self, name, deadline_s=40):
-        wait_for(lambda: self.client().get(f"/1.0/instances/{name}").status == 200 and
-                 self.status(name) == "Running" and state(self.client(), name)["pid"] > 0, deadline_s)
-        return state(self.client(), name)["pid"]
+        return wait_for(lambda: self.client().get(f"/1.0/instances/{name}").status == 200 and
+                        self.status(name) == "Running" and max(state(self.client(), name)["pid"], 0), deadline_s)
 
     def warnings(self, kind):
         return [w for w in self.client().get("/1.0/warnings?recursion=1").metadata if w["type"] == kind]

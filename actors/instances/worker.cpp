@@ -78,6 +78,7 @@ public:
     const bool is_stop = std::holds_alternative<orders::stop>(what_.what);
     if (what_.is_own && row_.wanted != power::stopped) return ok();
     const bool is_running = driver().pid_of(row_.head.id) != 0;
+    if (auto ended = is_running ? ok() : end_orphaned_init(); !ended) return ended;
     // "Stopped" would say that its files are here.
     const bool has_files =
         row_.status != instance_status::creating && row_.status != instance_status::error;
@@ -212,12 +213,20 @@ public:
       return fail(errc::refused, "the instance's files are not on this member: the files in " +
                                      container_directory(with_.data_dir, row_.head.id) +
                                      " belong to another instance");
+    if (auto ended = end_orphaned_init(); !ended) return ended;
     auto done = std::visit(*this, what_.what);
     if (box_.is_machine) vms::update_vm_warnings(with_, row_, box_);
     return done;
   }
 
 private:
+  /// An instance whose monitor was killed counts as stopped, although its processes still run.
+  /// They must be gone before an operation relies on that, for example to move the instance.
+  status end_orphaned_init() {
+    const auto run = load_run_mark(container_directory(with_.data_dir, row_.head.id));
+    const bool is_orphaned = run && life_of(*run) == life::orphaned && !is_of_another(box_);
+    return is_orphaned ? driver().clean_up(box_) : ok();
+  }
   void set_restart_pending(bool is_pending) const {
     const auto file = pending_restart_file(with_.data_dir, row_.head.id);
     const auto init = std::to_string(with_.driver->pid_of(row_.head.id));

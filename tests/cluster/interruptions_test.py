@@ -8,7 +8,7 @@ import signal
 import time
 import unittest
 
-from holding import Holding, content, directory_of, monitor_of, state
+from holding import Holding, content, directory_of, is_alive, monitor_of, state
 from loopback import Cluster, upload_image, wait_for
 
 
@@ -120,6 +120,17 @@ class Interruptions(Holding):
         self.run_in("c1", "poweroff", "-f")
         wait_for(lambda: self.client().get("/1.0/instances/c1").metadata["config"].get("volatile.last_state.power") != "RUNNING")
         self.assertEqual(self.open_warnings("Instance crashed"), [])
+
+    def test_stop_ends_an_init_whose_monitor_was_just_killed(self):
+        self.launch("c1")
+        for state_before in ("running", "frozen") * 2:
+            init = self.wait_running("c1")
+            if state_before == "frozen":
+                self.assertIsNone(self.change("c1", "freeze"))
+            os.kill(monitor_of(init), signal.SIGKILL)
+            self.assertIn(self.change("c1", "stop", force=True), (None, "The instance is already stopped"))
+            self.assertFalse(is_alive(init), state_before)
+            self.assertIsNone(self.change("c1", "start"))
 
     def test_partial_transfer_is_discarded_early_only_if_its_instance_is_deleted(self):
         self.launch("c1", "n1")

@@ -7,7 +7,7 @@ set(extended acknowledged_changes forwarding history identity addresses advisori
   crowd data_dir disks project_restrictions container_keys evacuation_plans fencing unset_keys fresh front everyday_features host_safety ids
   image_files images joins keep overlay_network large_cluster link_names live_devices memory_pools metacharacters directory_syncs nic_rules
   overlay_members data_safety pool_files power private promotion protection random_changes remake replay replicas_in_dir_pools btrfs_syncs
-  server_networks split_images spreads states stops syncs travel vanish web_images)
+  server_networks split_images spreads states stops syncs travel trimmed_images vanish web_images)
 
 # Slow tests of which the cluster tier runs these cases only.
 set(core_of_exec Exec.test_control_is_not_needed_and_the_order_is_free Exec.test_signals_go_to_the_command

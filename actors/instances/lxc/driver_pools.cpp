@@ -50,7 +50,9 @@ std::shared_ptr<std::mutex> lxc_driver::lock_of(const std::string& tree) {
 status lxc_driver::unpack(const std::string& pool, const container& c) {
   return make_unpacked(pool, c.image, [&](const std::string& into) -> status {
     auto unpacked = unpack_into(into, c);  // checks the file before it writes anything
-    if (unpacked || !replace_damaged_image || !storage::reports_damage(unpacked.error()))
+    if (unpacked || !replace_damaged_image || c.image == no_image) return unpacked;
+    // The leader may remove a surplus copy of an image file at any time.
+    if (storage::has_image(data_dir_, c.image) && !storage::reports_damage(unpacked.error()))
       return unpacked;
     if (auto replaced = replace_damaged_image(c.image); !replaced)
       return fail(unpacked.error().code, unpacked.error().detail + ". " + replaced.error().detail);

@@ -78,8 +78,9 @@ class State(dict):
             volumes = [*volumes, *volumes_of(instance.project, self[instance].definition.get("devices", {}))]
         for disk in {instance, *volumes} & self.keys():
             self.change(disk, records=self[disk].records.since_lost(since), has_failed_over=True)
-            for child in self.children(disk):
-                self.change(child, is_optional=self[child].is_optional or self[child].first_seen >= since)
+            for child in self.children(disk):  # backups are not lost: they return with their member
+                if child.kind.endswith("snapshot") and self[child].first_seen >= since:
+                    self.change(child, is_optional=True)
 
 
 def without_empty(value):

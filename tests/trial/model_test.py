@@ -46,6 +46,13 @@ class Records(unittest.TestCase):
         state.lose_writes(WEB, since=15)
         self.assertEqual(self.accepted(state[WEB].records, {1}, {2}, {1, 4}), [True, False, False])
 
+    def test_a_failover_may_lose_a_recent_snapshot_but_no_backup(self):
+        state = initial_state()
+        children = [WEB.child(kind, "recent") for kind in ("snapshot", "backup")]
+        state.update({child: model.Entry({}, first_seen=20) for child in children})
+        state.lose_writes(WEB, since=15)
+        self.assertEqual([state[child].is_optional for child in children], [True, False])
+
     def test_a_copy_may_lack_a_concurrent_write_but_a_moved_instance_may_not(self):
         copied, moved = (model.possible_states(initial_state({2}), [effects], [])[0] for effects in ([model.creates(SHOP, source=WEB)], RENAME))
         self.assertEqual(self.accepted(copied[SHOP].records, {1}, set()) + self.accepted(moved[SHOP].records, {1}), [True, False, False])

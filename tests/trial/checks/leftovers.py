@@ -26,7 +26,7 @@ LISTINGS = {
 
 def files(server):
     """An unpacked image stays for as long as a deleted instance in the trash needs the image."""
-    in_trash = b"".join(path.read_bytes() for path in pathlib.Path(server.dir).glob("trash/*/record"))
+    in_trash = b"".join(path.read_bytes() for above in ("", "storage-pools/*/") for path in pathlib.Path(server.dir).glob(f"{above}trash/*/record"))
     for directory, subdirectories, names in os.walk(server.dir):
         relative = os.path.relpath(directory, server.dir)
         if KEPT_FILES.match(relative):

@@ -132,6 +132,19 @@ class Interruptions(Holding):
             self.assertFalse(is_alive(init), state_before)
             self.assertIsNone(self.change("c1", "start"))
 
+    def test_former_owner_keeps_its_recorded_backups_and_discards_an_interrupted_one(self):
+        self.launch("c1", "n1")
+        self.stop("c1")
+        self.client().done("POST", "/1.0/instances/c1/backups", {"name": "complete"})
+        uuid = self.client().get("/1.0/instances/c1").metadata["config"]["volatile.uuid"]
+        directory = os.path.join(self.cluster[0].dir, "backups/instances", uuid)
+        recorded, = os.listdir(directory)
+        shutil.copy(f"{directory}/{recorded}", f"{directory}/00000000-0000-8000-8000-000000000000")
+        self.client().done("POST", "/1.0/cluster/members/n1/state", {"action": "evacuate", "mode": "migrate"})
+        self.addCleanup(self.client().done, "POST", "/1.0/cluster/members/n1/state", {"action": "restore"})
+        wait_for(lambda: len(os.listdir(directory)) < 2)
+        self.assertEqual(os.listdir(directory), [recorded])
+
     def test_partial_transfer_is_discarded_early_only_if_its_instance_is_deleted(self):
         self.launch("c1", "n1")
         kept = os.path.join(self.cluster[1].dir, "containers", os.path.basename(os.readlink(f"{self.cluster[0].dir}/containers/c1")))

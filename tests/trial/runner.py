@@ -43,7 +43,7 @@ class Trial:
         self.unchecked = set()  # the objects that have changed since their last check
         self.promised = {}  # see failover.promised_failovers
         self.recreatable = set()  # the instances whose users have allowed a failover that starts from the image
-        self.dns_servers, self.pending_side_effects = set(), set()
+        self.dns_servers, self.pending_side_effects, self.incomplete_vms = set(), set(), set()
         self.has_had_faults, self.probed_endpoints, self.breach_limit_s = False, [], BREACH_S
         self.state = model.State(model.adopt([], model.definitions_of(self.read_inventory()), time.time()))
 
@@ -223,6 +223,11 @@ class Trial:
         self.expect("effects", compare, self.deadline_s if had_fault or uncertain else 0)
         self.state = model.State(entries)
         self.unchecked |= self.inventory.keys() - before.keys()
+        # The files of a stopped VM cannot be read, so muster may still delete an interrupted copy later.
+        candidates = self.incomplete_vms | (self.inventory.keys() - before.keys() if uncertain else set())
+        self.incomplete_vms = candidates & {key for key, shown in self.inventory.of("instance").items() if is_vm(shown) and shown["status"] == "Stopped"}
+        for key in self.incomplete_vms & self.state.keys():
+            self.state.change(key, is_optional=True)
         for key in self.state if had_fault else []:  # a paused instance boots after a power cut
             model.powers(key, "Running", "Frozen", only_from={"Frozen"}).apply(self.state)
         if len(actions) == 1 and actions[0].result and actions[0].verify and not had_fault:

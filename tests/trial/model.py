@@ -205,10 +205,15 @@ def possible_states(initial, certain, uncertain):
     return states
 
 
-def with_consequences(state, observed):
-    """An alias is deleted with its image."""
+def with_consequences(state, observed, renamed=()):
+    """An alias is deleted with its image, and a certificate loses a deleted project."""
     images = {(key.project, key.name) for key in observed if key.kind == "image"}
+    projects = {key.name for key in observed if key.kind == "project"}
+    projects |= {old for old, new in renamed if new in projects}
     for key, entry in state.items():
+        if key.kind == "certificate" and "projects" in entry.definition:
+            remaining = [name for name in entry.definition["projects"] if name in projects]
+            state.change(key, definition=without_empty({**entry.definition, "projects": remaining}))
         if key.kind == "alias" and "target" in entry.definition and (key.project, entry.definition["target"]) not in images:
             state.change(key, is_optional=True)
     return state

@@ -33,6 +33,12 @@ class Effects(unittest.TestCase):
     def test_a_concurrent_rename_must_not_lose_an_edit(self):
         self.assertEqual([accepts({SHOP: text}, [RENAME, EDIT]) for text in ("old", "new")], [False, True])
 
+    def test_a_certificate_loses_a_deleted_project_and_keeps_a_renamed_project(self):
+        certificate = key_of("certificate", "", "abc")
+        state = model.State({certificate: model.Entry({"projects": ["deleted", "old", "same"]})})
+        observed = {key_of("project", "", name): {} for name in ("new", "same")}
+        self.assertEqual(model.with_consequences(state, observed, [("old", "new")])[certificate].definition, {"projects": ["old", "same"]})
+
 
 class Records(unittest.TestCase):
     def accepted(self, records, *contents):

@@ -259,7 +259,8 @@ class Trial:
             part, seen = ({key: value for key, value in whole.items() if (key.parent or key) in roots} for whole in (initial, observed))
             states = model.possible_states(model.State(part, initial.in_flight), [action.effects for action in group if action.result],
                                            [action.effects for action in group if not action.result])
-            found = [model.differences(model.with_consequences(self.apply_failovers(state), observed), seen, renamed, side_effects) for state in states]
+            states = [model.with_consequences(self.apply_failovers(state), observed, renamed) for state in states]
+            found = [model.differences(state, seen, renamed, side_effects) for state in states]
             problems += min(found, key=len)
             entries.update(model.adopt([state for state, differences in zip(states, found) if not differences] or states, seen, time.time()))
         return problems

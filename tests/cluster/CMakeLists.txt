@@ -4,7 +4,7 @@ muster_executable(muster-change-row SOURCES change_row.cpp LINKS muster_storage)
 
 # Further tests of features that the cluster tier already covers.
 set(extended acknowledged_changes forwarding history identity addresses advisories advisories_images bounded certificate changes restart_after_crash
-  crowd data_dir disks project_restrictions container_keys evacuation_plans fencing unset_keys fresh front everyday_features host_safety ids
+  crowd data_dir disks project_restrictions container_keys evacuated_joins evacuation_plans fencing unset_keys fresh front everyday_features host_safety ids
   image_files images joins keep overlay_network large_cluster link_names live_devices memory_pools metacharacters directory_syncs nic_rules
   overlay_members data_safety pool_files power private promotion protection random_changes remake replay replicas_in_dir_pools btrfs_syncs
   server_networks split_images spreads states stops syncs travel trimmed_images vanish web_images)

@@ -157,8 +157,10 @@ response make_token(api& a, const request& r) {
   t.fingerprint = *tls::fingerprint_of(shown.certificate);
   t.expires_ms = state::end_after(s, token_life_ms(s), wall_ms());
   t.location = n.name();
+  // An evacuated member accepts joins too, and all members may be evacuated.
   for (const auto& m : s.all<member>())
-    if (status_of(a, s, m).status == "Online") t.addresses.push_back(m.address);
+    if (m.id() == n.self() || status_of(a, s, m).status == "Online")
+      t.addresses.push_back(m.address);
   auto done = a.submit(r, create_object{t});
   if (!done) return error(done.error());
   const auto made = n.local_view()->row<token>({}, done->id);

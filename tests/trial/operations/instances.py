@@ -160,7 +160,9 @@ def move_to_project(user):
         user.do(user.update(key, {"profiles": ["default"], "devices": dict.fromkeys(user.inventory[key]["devices"].keys() - {"root"})}))
     user.project = user.choose(*TENANTS)
     new = user.new_key("instance")
-    return user.request("POST", key.url(), {"migration": True, "name": new.name, "project": new.project}, model.renames(key, new))
+    # Only a stopped instance can move. If it had crashed, the warning does not follow it into the other project.
+    return user.request("POST", key.url(), {"migration": True, "name": new.name, "project": new.project},
+                        model.powers(key, "Stopped"), model.renames(key, new))
 
 
 @operation("instance-rebuild", "images", f"POST {INSTANCE}/rebuild")

@@ -56,7 +56,9 @@ public:
         built_(with_.access.data_dir),
         encryption_(with_.access.data_dir),
         health_(health_file(with_.access.data_dir),
-                [actor] { send_to(actor, records_changed{}); }) {}
+                [actor] { send_to(actor, records_changed{}); }) {
+    health_.watch({});  // discards the results of the previous run of musterd
+  }
   job_scheduler(const job_scheduler&) = delete;
   job_scheduler& operator=(const job_scheduler&) = delete;
   ~job_scheduler() {

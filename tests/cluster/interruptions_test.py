@@ -145,6 +145,16 @@ class Interruptions(Holding):
         wait_for(lambda: len(os.listdir(directory)) < 2)
         self.assertEqual(os.listdir(directory), [recorded])
 
+    def test_restart_discards_the_health_results_of_load_balancers(self):
+        self.launch("c1", "n1")
+        results = os.path.join(self.cluster[1].dir, "networks/.health")
+        self.cluster[1].kill()
+        os.makedirs(os.path.dirname(results), exist_ok=True)
+        with open(results, "w") as file:
+            file.write("online tcp 10.0.0.2:80 router\n")
+        self.cluster.restart(self.cluster[1])
+        wait_for(lambda: not os.path.exists(results))
+
     def test_partial_transfer_is_discarded_early_only_if_its_instance_is_deleted(self):
         self.launch("c1", "n1")
         kept = os.path.join(self.cluster[1].dir, "containers", os.path.basename(os.readlink(f"{self.cluster[0].dir}/containers/c1")))

@@ -1,4 +1,5 @@
 #include "actors/instances/devices/nic_filter.hpp"
+#include "actors/networks/encryption/wireguard_text.hpp"
 #include "actors/networks/zones/zone_text.hpp"
 #include "tests/fuzz/network_value_properties.hpp"
 
@@ -145,6 +146,17 @@ BOOST_AUTO_TEST_CASE(a_stored_record_with_an_invalid_name_is_left_out_of_its_zon
   BOOST_TEST(body.text ==
              "example.org. 300 IN NS example.org.\nwww.example.org. 300 IN A 192.0.2.1\n");
   BOOST_TEST(body.problem.find(records[0].name) != std::string::npos);
+}
+
+BOOST_AUTO_TEST_CASE(wireguard_configurations_are_compared_peer_by_peer) {
+  const auto peer = [](const std::string& key, const std::string& address) {
+    return "[Peer]\nPublicKey = " + key + "\nEndpoint = " + address + ":51820\n";
+  };
+  const std::string port = "[Interface]\nListenPort = 51820\n";
+  const auto wanted = port + "PrivateKey = x\n" + peer("a", "10.0.0.1") + peer("b", "10.0.0.2");
+  BOOST_TEST(networks::has_same_peers(wanted, port + "PrivateKey = y\n\n" + peer("b", "10.0.0.2") + "\n" + peer("a", "10.0.0.1")));
+  BOOST_TEST(!networks::has_same_peers(wanted, port + peer("a", "10.0.0.2") + peer("b", "10.0.0.1")));
+  BOOST_TEST(!networks::has_same_peers(wanted, port + peer("a", "10.0.0.1")));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -56,6 +56,14 @@ status wireguard::configure(const std::string& text, const state::member_host& s
                   std::to_string(self.wireguard_port()) + ": " + done.error().detail);
 }
 
+/// Returns whether the kernel or wireguard-go still has this configuration from an earlier run of
+/// musterd. Setting it again would make wireguard-go reopen its socket, which loses packets.
+bool wireguard::has_configuration(const std::string& text, const std::string& public_key) const {
+  const auto key = host_net::output_of(space(), {"wg", "show", name_, "public-key"});
+  const auto present = host_net::output_of(space(), {"wg", "showconf", name_});
+  return key && *key == public_key && present && has_same_peers(*present, text);
+}
+
 status wireguard::open(const std::string& cluster, const network_model& model) {
   const std::lock_guard guard(lock_);
   if (auto there = space().create(); !there) return there;
@@ -74,7 +82,9 @@ status wireguard::open(const std::string& cluster, const network_model& model) {
   const auto keys = key_pair_of(data_dir_, cluster);
   if (!keys) return keys.error();
   auto text = wireguard_text(model.encrypted_networks, model.hosts, *self, keys->secret);
-  auto done = text == configured_ ? ok() : configure(text, *self);
+  const bool is_inherited =
+      configured_.empty() && *link && (*link)->is_up && has_configuration(text, keys->public_key);
+  auto done = text == configured_ || is_inherited ? ok() : configure(text, *self);
   configured_ = done ? std::move(text) : std::string{};
   configured_at_ = model.applied;
   return done;

@@ -23,6 +23,8 @@ public:
 
 private:
   [[nodiscard]] status create_interface() const;
+  [[nodiscard]] bool has_configuration(const std::string& text,
+                                       const std::string& public_key) const;
   [[nodiscard]] status configure(const std::string& text, const state::member_host& self) const;
 
   std::mutex lock_;

@@ -4,6 +4,9 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/tunnel_keys.hpp"
 
+#include <set>
+#include <sstream>
+
 namespace muster::networks {
 
 namespace {
@@ -23,6 +26,17 @@ std::string public_key_of(const std::vector<network>& networks, member_id of) {
     if (auto key = value_in(part->second.config, public_tunnel_key); is_base64_key(key)) return key;
   }
   return {};
+}
+
+/// Returns the lines of each section of a configuration, without the private key.
+std::set<std::set<std::string>> sections_of(const std::string& text) {
+  std::vector<std::set<std::string>> sections(1);
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);) {
+    if (line == "[Peer]") sections.emplace_back();
+    if (!line.empty() && !line.starts_with("PrivateKey")) sections.back().insert(line);
+  }
+  return {sections.begin(), sections.end()};
 }
 
 }  // namespace
@@ -47,6 +61,10 @@ std::string wireguard_text(const std::vector<network>& networks,
             "\nPersistentKeepalive = 25\n";
   }
   return text;
+}
+
+bool has_same_peers(const std::string& one, const std::string& other) {
+  return sections_of(one) == sections_of(other);
 }
 
 }  // namespace muster::networks

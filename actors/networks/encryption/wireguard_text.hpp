@@ -11,5 +11,8 @@ bool is_encrypted(const network& row);
 std::string wireguard_text(const std::vector<network>& networks,
                            const std::vector<state::member_host>& hosts,
                            const state::member_host& self, const std::string& secret);
+/// Returns whether two configurations have the same port and peers, in any order. Private keys are
+/// not compared, because `wg showconf` prints a normalized key.
+bool has_same_peers(const std::string& one, const std::string& other);
 
 }  // namespace muster::networks

@@ -238,7 +238,8 @@ private:
     auto as_it_was = row_;
     as_it_was.generation = who->generation;
     const auto later = wall_ms() + day_ms;  // even the newest file cannot get its record any more
-    for (const auto& file : upkeep_of(*me->view, as_it_was, with_.data_dir, later).files)
+    const auto due = upkeep_of(*me->view, as_it_was, with_.data_dir, later);
+    for (const auto& file : due.files)
       if (auto moved = move_backup_to_trash(with_.data_dir, file); !moved) return moved;
     return ok();
   }

@@ -160,12 +160,13 @@ std::uint64_t boot_clock_ms() {
 }
 
 int keep_guard(const std::string& data_dir) {
+  // The child inherits the lock, so the caller finds a guard as soon as this process has exited.
+  const auto board = guard_board::open(data_dir);
+  if (!board || !board->become_guard()) return 0;
   if (::fork() != 0) return 0;  // nobody has to wait for it
   ::setsid();
   const storage::descriptor nothing(::open("/dev/null", O_RDWR));
   for (const int fd : {0, 1, 2}) ::dup2(nothing.fd, fd);
-  const auto board = guard_board::open(data_dir);
-  if (!board || !board->become_guard()) return 0;
   stay_awake();
   (void)instances::running_in(data_dir);  // what it takes is in memory from now on
   for (;;) {

@@ -174,8 +174,8 @@ public:
   /// Blocks new changes to the container's files while the returned object exists.
   virtual std::shared_ptr<void> block_file_access(object_id id) = 0;
 
-  /// A callback that replaces this member's damaged image file with another member's copy. It
-  /// blocks the calling thread, and is set before the driver is used.
+  /// A callback that replaces this member's damaged or missing image file with another member's
+  /// copy. It blocks the calling thread, and is set before the driver is used.
   std::function<status(const std::string& image)> replace_damaged_image;
   /// Starts a helper process that runs the command in the instance, and returns the helper's pid.
   /// The helper exits with the command's exit code.

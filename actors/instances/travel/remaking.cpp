@@ -31,17 +31,18 @@ status copy_trees(const subject& of, const remake_request& wish, const state_vie
   return ok();
 }
 
-/// See instance_driver::receive_replacement.
-status settle_trees(const subject& of, const remake_request& wish, const container& next) {
+/// Moves the files that `instance_driver::receive_replacement` has stored into place.
+status install_received_files(const subject& of, const remake_request& request,
+                              const container& next) {
   const auto here = container_directory(of.with.data_dir, of.row.head.id);
-  // Only an unpacked image is kept for the instance if the image is deleted.
+  // Unpack the image now: its file may be removed later, but an unpacked image in use is kept.
   if (const auto who = load_container_identity(here); who && who->how == layout::overlay)
     if (auto unpacked = of.with.driver->provide_unpacked_image(next, next.id); !unpacked)
       return unpacked;
   const auto came = here + "/" + arrived_name;
   std::error_code failed;
   std::filesystem::create_directory(here + "/snapshots", failed);
-  for (const auto& [from, to] : wish.trees)
+  for (const auto& [from, to] : request.trees)
     if (::rename((came + "/" + from).c_str(), (here + "/" + to).c_str()) != 0)
       return fail(errc::changed,
                   "the source instance was changed, or another refresh has started, during this "
@@ -65,7 +66,7 @@ status prepare(const subject& of, const remake_request& wish, const container& n
       return there;
     return copy_trees(of, wish, s);
   }
-  if (wish.how == files_from::received) return settle_trees(of, wish, next);
+  if (wish.how == files_from::received) return install_received_files(of, wish, next);
   if (wish.how == files_from::staged) {
     const auto begun = of.with.driver->create(next);
     return begun ? take_ready(next, wish.theirs->ready) : begun;

@@ -235,6 +235,17 @@ class Losses(unittest.TestCase):
             self.assertLess(max(os.path.getmtime(f) for f in glob.glob(f"{place}-moved/snapshots/*")), began)
             c.wait_voters(3)
 
+    def test_replica_is_backed_up_when_the_owner_counts_as_online_but_does_not_answer(self) -> None:
+        """The owner refuses new connections, as it does between its failure and the moment the cluster notices."""
+        with VaultHosts() as c:
+            c.incus("launch", "tiny", "c1", "--target", "n3", "-c", "cluster.replicas=1", given="")
+            wait_for(lambda: any(r["age_ms"] is not None for r in c[0].unix().get("/1.0/cluster/overview").metadata["replicas"]), 60, 0.2)
+            c.create("nas")
+            c[2].run("nft", "add table ip t; add chain ip t c { type filter hook input priority 0; }; "
+                            f"add rule ip t c tcp dport {c[2].port} tcp flags == syn reject with tcp reset")
+            self.assertRegex(c.vault("run", "nas"), "Backed up default/c1 on n[12]")
+            self.assertEqual(c[0].unix().get("/1.0/cluster/members/n3").metadata["status"], "Online")
+
 
 if __name__ == "__main__":
     unittest.main()

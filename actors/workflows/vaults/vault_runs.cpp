@@ -109,10 +109,12 @@ private:
            is_backup_due(plan_, n.tried_ms, began_ms_);
   }
 
-  [[nodiscard]] saving_outcome request_save(const member& who, const row_key& what, bool waits,
-                                            std::uint64_t after_ms = 0) const {
+  /// Asks a member to back up an instance or volume. Fails if the member gives no report; a backup
+  /// that the member tried without success is an outcome with an error.
+  [[nodiscard]] result<saving_outcome> request_save(const member& who, const row_key& what,
+                                                    bool waits, std::uint64_t after_ms) const {
     if (who.id() != ctx_.server().self() && !ctx_.online().contains(who.id()))
-      return {.error = "the member is offline"};
+      return fail(errc::unavailable, "the member is offline");
     const auto said = request_vault_work(
         ctx_, job_, who, v_,
         {{what.where == table::volume ? "volume" : "instance", std::to_string(what.id.value)},
@@ -120,13 +122,15 @@ private:
          {"after", std::to_string(after_ms)},
          {"waits", waits ? "true" : ""}});
     const auto reported = said ? json_object::parse(*said) : said.error();
-    if (!reported) return {.error = reported.error().detail};
-    return {reported->text("id"), static_cast<std::uint64_t>(reported->number("bytes")),
-            static_cast<std::uint64_t>(reported->number("time_ms")), reported->text("error")};
+    if (!reported) return reported.error();
+    return saving_outcome{
+        reported->text("id"), static_cast<std::uint64_t>(reported->number("bytes")),
+        static_cast<std::uint64_t>(reported->number("time_ms")), reported->text("error")};
   }
 
-  /// Backs up an instance or volume on its owner. If that fails or the owner is busy, tries the
-  /// replica members, and finally waits for the owner.
+  /// Backs up an instance or volume on its owner. If that fails or the owner is busy, tries a
+  /// recent replica, and then waits for the owner. If the owner does not answer, any replica that
+  /// is newer than the last backup is used, even while the owner still counts as online.
   void save(const vault_subject& one) {
     const auto s = ctx_.server().local_view();
     auto n = note_in(*s, v_, one.name);
@@ -140,22 +144,30 @@ private:
     const auto* i = std::get_if<instance>(row.get());
     const auto owner = s->row<member>({}, {(i ? i->owner : one.owner).value}).value_or(member{});
     const auto replica_members = i ? i->seeded : std::vector<member_id>{};
-    auto saver = owner.name;
-    auto out = request_save(owner, one.key, replica_members.empty());
-    const bool is_online = ctx_.online().contains(owner.id());
-    const auto fresh_ms = is_online ? began_ms_ - std::min(plan_.every_ms, began_ms_) : 0;
-    for (const auto id : replica_members) {
-      const auto replica_member = s->row<member>({}, {id.value});
-      if (out.error.empty() || !replica_member || !job_.check()) continue;
+    std::string saver;
+    saving_outcome out;
+    // Returns whether the member answered.
+    const auto save_on = [&](const member& who, bool waits, std::uint64_t after_ms) {
       if (!out.id.empty()) n.flawed.push_back(out.id);
-      saver = replica_member->name;
-      out = request_save(*replica_member, one.key, true, std::max(n.saved_ms, fresh_ms));
+      saver = who.name;
+      const auto reported = request_save(who, one.key, waits, after_ms);
+      out = reported ? *reported : saving_outcome{.error = reported.error().detail};
+      return static_cast<bool>(reported);
+    };
+    const auto should_retry = [&] { return !out.error.empty() && job_.check(); };
+    const auto save_replica_newer_than = [&](std::uint64_t after_ms) {
+      for (const auto id : replica_members)
+        if (const auto who = s->row<member>({}, {id.value}); who && should_retry())
+          save_on(*who, true, after_ms);
+    };
+    bool has_owner_answered = save_on(owner, replica_members.empty(), 0);
+    if (!replica_members.empty() && ctx_.online().contains(owner.id())) {
+      const auto interval_start_ms = began_ms_ - std::min(plan_.every_ms, began_ms_);
+      save_replica_newer_than(std::max(n.saved_ms, interval_start_ms));
+      if (should_retry()) has_owner_answered = save_on(owner, true, 0);
     }
-    if (!out.error.empty() && !replica_members.empty() && is_online && job_.check()) {
-      if (!out.id.empty()) n.flawed.push_back(out.id);
-      saver = owner.name;
-      out = request_save(owner, one.key, true);
-    }
+    if (!has_owner_answered || !ctx_.online().contains(owner.id()))
+      save_replica_newer_than(n.saved_ms);
     if (out.error.empty() || ctx_.server().local_view()->get(one.key))
       record_status(std::move(n), one.shown, owner.name, saver, out);
   }

@@ -449,6 +449,8 @@ void tend(self_pointer self, const acting_member& me, const situation& seen) {
     const bool is_running = here != seen.seen.end() && here->second.is_running;
     if (is_application(row.config) && is_steady(state.known[id], seen.now_ms))
       note(*state.with, me, application_ends, key_of(row), ok());
+    if (auto trimmed = trim_lxc_log(container_directory(state.with->data_dir, id)); !trimmed)
+      state.with->log("instance " + row.name + ": " + trimmed.error().detail);
     follow_schedule(self, me, row, is_running);
     if (upkeep_of(*me.view, row, state.with->data_dir, settled).is_due())
       take_order(self, own_order(orders::maintain{}, key_of(row)));

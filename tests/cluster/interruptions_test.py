@@ -177,6 +177,24 @@ class Interruptions(Holding):
         wait_for(lambda: self.client().get("/1.0/instances/c1").metadata["config"].get("volatile.last_state.power") != "RUNNING")
         self.assertEqual((self.status("c1"), self.open_warnings("Instance crashed")), ("Stopped", []))
 
+    def test_commands_add_little_to_the_lxc_log_of_a_protected_container(self):
+        self.launch("c1", config={"cluster.healing": "recreate"})
+        log = os.path.join(directory_of(self.member), "lxc.log")
+        self.run_in("c1", "true")
+        before = len(content(log))
+        for _ in range(5):
+            self.run_in("c1", "true")
+        self.assertNotRegex(content(log)[before:], r" INFO +attach ")
+
+    def test_large_lxc_log_is_shortened_and_still_tells_that_init_was_killed(self):
+        init = self.launch("c1", config={"cluster.healing": "recreate", "boot.autorestart": "false"})
+        log = os.path.join(directory_of(self.member), "lxc.log")
+        with open(log, "a") as file:
+            file.write("an earlier reboot\n" * 200_000 + "the last line\n")
+        wait_for(lambda: os.path.getsize(log) < 1 << 20 and "an earlier reboot\nthe last line\n" in content(log), 40)
+        os.kill(init, signal.SIGKILL)
+        wait_for(lambda: any("init process was killed" in w["last_message"] and w["status"] != "resolved" for w in self.warnings("Instance crashed")))
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -205,7 +205,6 @@ result<lxc_lines> application_lxc_config(const container& c, const id_range& ids
       {"lxc.init.gid", set("oci.gid", "0")},
       {"lxc.console.buffer.size", ""},  // a buffer would overwrite the output of earlier runs
       {"lxc.console.size", std::to_string(output_file_bytes)},
-      {"lxc.log.level", "INFO"},  // liblxc logs the program's exit status at this level
       {"lxc.mount.entry",
        std::string(tini_here) + " " + tini_inside + " none bind,ro,create=file,optional 0 0"},
       {"lxc.mount.entry", "shm dev/shm tmpfs rw,nosuid,nodev,mode=1777,create=dir,optional 0 0"},

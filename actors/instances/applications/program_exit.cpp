@@ -4,7 +4,6 @@
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
-#include "storage/identity.hpp"
 
 namespace muster::instances {
 
@@ -14,7 +13,7 @@ namespace {
 /// exited with code 0.
 std::string exit_failure_from_log(const std::string& directory) {
   if (has_crashed(directory)) return "the application lost its container monitor";
-  const auto log = storage::read_file(directory + "/lxc.log");
+  const auto log = lxc_log_tail(directory);
   if (!log) return "the application exited";
   for (const auto& [logged, reported] :
        {std::pair{"> ended on error (", "the application exited with code "},

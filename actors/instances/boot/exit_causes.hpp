@@ -25,6 +25,13 @@ inline std::string monitor_pid_file(const std::string& directory) {
 /// @param wait_ms how long to wait for a monitor that is still running
 bool has_crashed(const std::string& directory, int wait_ms = 0);
 
+/// Returns the end of liblxc's log, which tells how the container's last init has ended.
+result<std::string> lxc_log_tail(const std::string& directory);
+
+/// Discards all but the end of liblxc's log once the log exceeds 1 MiB. The log grows with each
+/// reboot from inside the container, and liblxc has no limit of its own.
+status trim_lxc_log(const std::string& directory);
+
 /// Returns why an instance that has exited by itself crashed, or an empty text after a poweroff.
 std::string crash_cause(const std::string& directory, const instance& row, bool is_protected);
 

@@ -1,5 +1,6 @@
 #include "actors/instances/lxc/container_watch.hpp"
 
+#include "actors/instances/boot/exit_causes.hpp"
 #include "actors/instances/limits/cgroups.hpp"
 #include "actors/instances/vms/vm_files.hpp"
 #include "schemas/basic/units.hpp"
@@ -64,7 +65,7 @@ std::uint64_t booted_ms() {
 
 /// After a restart from inside, liblxc begins the container anew; the log is that of one run.
 bool has_failed_again(const std::string& directory) {
-  const auto log = storage::read_file(directory + "/lxc.log");
+  const auto log = lxc_log_tail(directory);
   return log && (log->find("Failed to spawn container \"") != std::string::npos ||
                  log->find("Failed to initialize container \"") != std::string::npos);
 }

@@ -304,8 +304,7 @@ status configure(lxc_container* lxc, const container& c, layout how) {
   if (auto set = set_nvidia(to, c); !set) return set;
   if (auto set = set_devices(to, c, *ids); !set) return set;
   to.set("lxc.log.file", directory + "/lxc.log");
-  // liblxc logs the signal that has ended a container's init only at the level INFO.
-  to.set("lxc.log.level", value_in(c.config, "cluster.healing").empty() ? "WARN" : "INFO");
+  to.set("lxc.log.level", "WARN");
   to.set("lxc.console.buffer.size", "128KB");
   to.set("lxc.console.logfile", directory + "/console.log");
   to.set("lxc.console.size", "128KB");  // then the file begins anew
@@ -323,6 +322,10 @@ status configure(lxc_container* lxc, const container& c, layout how) {
   // Not in the file: whoever opens the container later would parse it again.
   for (const auto& [key, value] : c.config)
     if (key.starts_with("environment.")) to.set("lxc.environment", key.substr(12) + "=" + value);
+  // liblxc logs how a container's init has ended only at the level INFO. Only the monitor gets this
+  // level; if it were in the file, each `incus exec` would log several kilobytes.
+  if (is_application(c.config) || !value_in(c.config, "cluster.healing").empty())
+    to.set("lxc.log.level", "INFO");
   return to.result();
 }
 

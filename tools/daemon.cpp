@@ -211,6 +211,7 @@ void daemon::spawn_keeper() {
     rows_.notify();
   };
   k.log = log_of(log_part::keeper);
+  keeper::report_unmounted_pools(k);
   keeper_ = system_.spawn<caf::detached>(keeper::keeper_actor, std::move(k));
 }
 

@@ -7,6 +7,7 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
+#include "storage/owners/pool_mark.hpp"
 
 #include <caf/event_based_actor.hpp>
 #include <caf/send.hpp>
@@ -224,6 +225,8 @@ private:
     } else {
       state_.made->forget(key);
     }
+    // A removal that only has to wait is retried, and is not reported as a failure.
+    if (!gone && !is_strange_pool && gone.error().code == errc::busy) return;
     for (const auto& l : now.left)
       if (l.on == self_ && l.of == key && (gone || l.reason != gone.error().detail))
         report(key_of(l), 0, gone ? part_state::created : part_state::errored,
@@ -269,6 +272,15 @@ void look_once(self_pointer self, bool again) {
 }
 
 }  // namespace
+
+void report_unmounted_pools(const keeper_settings& with) {
+  const made_files pools(with.data_dir, table::storage_pool);
+  for (const auto& [key, pool] : pools.all()) {
+    const std::string name(name_of(pool.row));
+    if (pools.has_mark(key) && !storage::load_pool_mark(pool_place(with.data_dir, name)))
+      with.told_pool(name, fail(errc::unavailable, "its disk has not been mounted yet"), false);
+  }
+}
 
 keeper_handle::behavior_type keeper_actor(self_pointer self, keeper_settings with) {
   self->state.made = std::make_unique<made_files>(with.data_dir, table::storage_pool);

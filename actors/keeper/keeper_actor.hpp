@@ -45,6 +45,11 @@ struct keeper_state {
   static inline const char* name = "keeper";
 };
 
+/// Reports each pool as unavailable whose disk is not mounted, as after a reboot. Must be called
+/// before musterd serves requests: the actor mounts pools only once there is a quorum, and files
+/// that arrived earlier would be hidden beneath the mount point.
+void report_unmounted_pools(const keeper_settings& with);
+
 /// Keeps the pools of this server as the records want them. Detached: it runs programs.
 keeper_handle::behavior_type keeper_actor(keeper_handle::stateful_pointer<keeper_state> self,
                                           keeper_settings with);

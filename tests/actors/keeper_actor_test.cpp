@@ -72,6 +72,7 @@ struct reconciler_fixture {
     };
     with.log = [](const std::string&) {};
     with.pools = {fake_pool(pools)};
+    report_unmounted_pools(with);
     keeper_ = system_.spawn(keeper_actor, std::move(with));
   }
   void stop() {
@@ -111,6 +112,12 @@ struct reconciler_fixture {
   template <class Row>
   [[nodiscard]] part part_of(const char* name) const {
     return row<Row>(name).across.parts.at({1});
+  }
+  /// Records that the pool has a disk of its own, which is not mounted.
+  void give_own_disk(const char* name) const {
+    BOOST_REQUIRE(made_files(directory_, table::storage_pool)
+                      .note_mark(key_of(row<storage_pool>(name)), true)
+                      .ok());
   }
   /// Returns the texts of unresolved warnings.
   [[nodiscard]] std::vector<std::string> warnings() const {
@@ -261,6 +268,20 @@ BOOST_AUTO_TEST_CASE(pool_with_an_unknown_driver_fails_with_an_error_that_names_
   BOOST_TEST(s.part_of<storage_pool>("p").reason ==
              "this version of the server does not support the storage driver \"newer\"");
   BOOST_TEST(s.pools.made.empty());
+}
+
+BOOST_AUTO_TEST_CASE(pool_with_its_own_disk_is_unavailable_from_the_start_until_it_is_mounted) {
+  reconciler_fixture s;
+  s.want(a_pool());
+  s.pass(seconds(1));
+  s.stop();
+  s.give_own_disk("p");
+  s.is_member = false;
+  s.start();
+  BOOST_TEST(s.reported.at("p") == "its disk has not been mounted yet");
+  s.is_member = true;
+  s.pass(seconds(1));
+  BOOST_TEST(s.reported.at("p") == "");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

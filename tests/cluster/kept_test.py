@@ -248,6 +248,14 @@ class Kept(unittest.TestCase):
         self.assertEqual(self.unix.get(POOL).metadata, [])
         wait_for(lambda: names(self.cluster[1], "storage-pools/default/custom") == [], LEFT)
 
+    def test_pool_can_be_deleted_right_after_an_interrupted_volume_creation(self):
+        for target in ("?target=n1", "?target=n2", "?target=n3", ""):
+            self.unix.done("POST", f"/1.0/storage-pools{target}", {"name": "brief", "driver": "dir"})
+        self.cut_short("volume.before_record", "POST", "/1.0/storage-pools/brief/volumes/custom?target=n2", {"name": "x"})
+        self.assertEqual(len(names(self.cluster[1], "storage-pools/brief/custom")), 1)
+        self.unix.done("DELETE", "/1.0/storage-pools/brief")
+        wait_for(lambda: "brief" not in names(self.cluster[1], "storage-pools"), 2 * LEFT)
+
     def test_images_and_backups_move_to_a_volume_whole(self):
         n2 = self.cluster[1]
         before = names(n2, "images")

@@ -5,6 +5,7 @@
 #include "actors/instances/replicas/replica_store.hpp"
 #include "actors/instances/trash.hpp"
 #include "storage/owners/pool_mark.hpp"
+#include "storage/owners/provenance.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -119,6 +120,26 @@ status may_begin(const pool_request& w, const std::string& folder, bool is_own) 
                                  (is_device ? "; set source.wipe=true to wipe it" : ""));
 }
 
+/// @errors errc::busy if this server will discard all remaining directories by itself, as it does
+///     after an interrupted operation; errc::refused if a directory will stay
+status check_no_instances_or_volumes(const std::string& data_dir, const std::string& place) {
+  status empty = ok();
+  for (const char* kind : {"/containers", "/custom"}) {
+    std::error_code failed;
+    for (const auto& entry : fs::directory_iterator(place + kind, failed)) {
+      const auto directory = entry.path().string();
+      const auto origin = storage::load_provenance(data_dir, directory);
+      if (!origin || !origin->moved_to.empty() ||
+          !storage::is_created_here(data_dir, directory, origin->creation_token))
+        return fail(errc::refused, "The deleted storage pool still contains " + directory +
+                                       ", which muster does not delete: move that directory "
+                                       "away, and muster then removes the pool's directory");
+      empty = fail(errc::busy, "waiting until " + directory + " has been discarded");
+    }
+  }
+  return empty;
+}
+
 }  // namespace
 
 std::string shares_with(const pool_request& w, const std::string& folder) {
@@ -160,9 +181,7 @@ bool is_apart(const std::string& place) {
 
 status empty_pool(const std::string& data_dir, const std::string& place) {
   std::error_code failed;
-  for (const auto& [folder, what] : {std::pair{"/containers", "instances"}, {"/custom", "volumes"}})
-    if (fs::exists(place + folder, failed) && !fs::is_empty(place + folder, failed))
-      return fail(errc::refused, place + " still contains " + what);
+  if (auto empty = check_no_instances_or_volumes(data_dir, place); !empty) return empty;
   if (auto emptied = instances::empty_replicas(data_dir, place + "/replicas"); !emptied)
     return emptied;
   for (const auto& image : names_below(place + "/images"))

@@ -30,7 +30,8 @@ bool is_apart(const std::string& place);
 /// A file system of its own is mounted there.
 bool is_mount_point(const std::string& place);
 /// Images go, and the mark, and trash that the server's own cannot take; what a pool does not know
-/// stays. @errors errc::refused if there are instances or volumes
+/// stays. @errors errc::refused if there are instances or volumes; errc::busy if those are
+/// about to be discarded
 status empty_pool(const std::string& data_dir, const std::string& place);
 
 }  // namespace muster::keeper

@@ -392,6 +392,17 @@ class Lan(unittest.TestCase):
         self.assertTrue(self.is_readable_in_transit())
         self.assertNotIn(".wireguard", os.listdir(os.path.join(self.cluster[1].dir, "networks")))
 
+    def test_restart_of_the_daemon_restores_the_address_of_the_wireguard_interface(self) -> None:
+        self.addCleanup(self.unix.done, "PATCH", "/1.0/networks/lan", {"config": {"security.encryption": ""}})
+        self.unix.done("PATCH", "/1.0/networks/lan", {"config": {"security.encryption": "true"}})
+        wait_for(lambda: self.reaches("a", "b.incus"), 30)
+        server = self.cluster[1]
+        server.kill()
+        tunnel = next(namespace for namespace in server.namespaces() if "wireguard" in namespace.name)
+        tunnel.run("ip", "addr", "flush", "dev", next(link["ifname"] for link in tunnel.ip("link") if link["ifname"].startswith("muw")))
+        self.cluster.restart(server)
+        wait_for(lambda: self.reaches("a", "b.incus"), 30)
+
     def test_a_firewall_reload_does_not_break_connectivity(self) -> None:
         self.cluster[1].run("nft", "flush ruleset; table inet other { chain passing { type filter hook forward priority 0; policy drop; };"
                                    "chain coming { type filter hook input priority 0; policy drop; ip protocol tcp accept; }; }")

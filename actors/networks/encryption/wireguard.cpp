@@ -44,12 +44,15 @@ status wireguard::create_interface() const {
   return host_net::run({}, {"ip", "link", "set", "dev", name_, "netns", space().file()});
 }
 
-status wireguard::configure(const std::string& text, const state::member_host& self) const {
+/// @param has_text whether WireGuard has this configuration already; the interface's address and
+///     MTU are set in any case
+status wireguard::configure(const std::string& text, const state::member_host& self,
+                            bool has_text) const {
   host_net::batch commands;
   commands.add({"addr", "replace", wireguard_address(self.id).text() + "/8", "dev", name_});
   commands.add({"link", "set", "dev", name_, "mtu", wireguard_mtu, "up"});
   auto done = commands.run(space());
-  if (done) done = host_net::run_with_file(space(), {"wg", "syncconf", name_}, text);
+  if (done && !has_text) done = host_net::run_with_file(space(), {"wg", "syncconf", name_}, text);
   if (done) return done;
   return fail(errc::refused,
               "Failed to configure WireGuard, which needs exclusive use of UDP port " +
@@ -84,7 +87,7 @@ status wireguard::open(const std::string& cluster, const network_model& model) {
   auto text = wireguard_text(model.encrypted_networks, model.hosts, *self, keys->secret);
   const bool is_inherited =
       configured_.empty() && *link && (*link)->is_up && has_configuration(text, keys->public_key);
-  auto done = text == configured_ || is_inherited ? ok() : configure(text, *self);
+  auto done = text == configured_ ? ok() : configure(text, *self, is_inherited);
   configured_ = done ? std::move(text) : std::string{};
   configured_at_ = model.applied;
   return done;

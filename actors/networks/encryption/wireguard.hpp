@@ -25,7 +25,8 @@ private:
   [[nodiscard]] status create_interface() const;
   [[nodiscard]] bool has_configuration(const std::string& text,
                                        const std::string& public_key) const;
-  [[nodiscard]] status configure(const std::string& text, const state::member_host& self) const;
+  [[nodiscard]] status configure(const std::string& text, const state::member_host& self,
+                                 bool has_text) const;
 
   std::mutex lock_;
   std::string data_dir_;

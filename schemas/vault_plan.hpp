@@ -90,6 +90,9 @@ bool is_backup_note(const vault_note& n);
 /// Returns the vault's status record with this name, or an empty record if none exists yet.
 vault_note note_in(const state_view& s, const vault& v, const std::string& name);
 bool is_paused(const state_view& s, const vault& v);
+/// Returns whether the creation of the vault is in progress or was interrupted. Such a vault is
+/// paused, and may have no repository.
+inline bool is_unfinished(const vault& v) { return v.epoch == 0; }
 /// Returns whether the schedule asks for another backup of an object last saved at `last_ms`.
 bool is_backup_due(const vault_plan& plan, std::uint64_t last_ms, std::uint64_t now_ms);
 /// Returns whether a backup run is due. A failed run is retried before the next scheduled run.

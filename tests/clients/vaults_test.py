@@ -220,7 +220,7 @@ class Losses(unittest.TestCase):
             c[2].power_off()
             c.leader()
             self.assertRegex(c.vault("run", "nas"), "Backed up default/c3 on n[12]")
-            self.assertIn("its replica has nothing new", c.vault("run", "nas", fails=True))
+            self.assertRegex(c.vault("run", "nas", fails=True), "its replica has nothing new; n3: .")
             c.restart(c[2])
 
             c.lose()
@@ -245,6 +245,20 @@ class Losses(unittest.TestCase):
                             f"add rule ip t c tcp dport {c[2].port} tcp flags == syn reject with tcp reset")
             self.assertRegex(c.vault("run", "nas"), "Backed up default/c1 on n[12]")
             self.assertEqual(c[0].unix().get("/1.0/cluster/members/n3").metadata["status"], "Online")
+
+    def test_interrupted_creation_is_reported_and_can_be_repeated(self) -> None:
+        with VaultCluster(1) as c:
+            c[0].kill()
+            c[0].start(env={"MUSTER_TEST_FAULT": "vault.before_repository"}).wait_ready()
+            c.vault("create", "nas", "--to", f"{c.folder}/nas", fails=True)
+            wait_for(lambda: not c[0].is_running())
+            c.restart(c[0])
+            self.assertIn("its creation has not finished", c.vault("show", "nas"))
+            self.assertIn("run muster vault delete nas, and create the vault again", c.vault("run", "nas", fails=True))
+            wait_for(lambda: "vault nas makes no backups" in c[0].muster("status").stdout, 60, 1)
+            c.vault("delete", "nas")
+            c.create("nas")
+            c.vault("run", "nas")
 
 
 if __name__ == "__main__":

@@ -24,6 +24,10 @@ std::string local_time(const json_object& of, const char* field) {
 }
 
 std::string problem_of(const json_object& one) {
+  if (one.flag("unfinished"))
+    return "its creation has not finished. If the creation was interrupted, run: muster vault "
+           "run " +
+           one.text("name");
   if (one.flag("resting"))
     return "paused after a recovery. Resume it with: muster vault run " + one.text("name");
   return one_line(one.text("error").empty() ? one.text("check_error") : one.text("error"));

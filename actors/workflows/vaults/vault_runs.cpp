@@ -145,6 +145,7 @@ private:
     const auto owner = s->row<member>({}, {(i ? i->owner : one.owner).value}).value_or(member{});
     const auto replica_members = i ? i->seeded : std::vector<member_id>{};
     std::string saver;
+    std::string owner_error;
     saving_outcome out;
     // Returns whether the member answered.
     const auto save_on = [&](const member& who, bool waits, std::uint64_t after_ms) {
@@ -152,6 +153,7 @@ private:
       saver = who.name;
       const auto reported = request_save(who, one.key, waits, after_ms);
       out = reported ? *reported : saving_outcome{.error = reported.error().detail};
+      if (who.id() == owner.id()) owner_error = out.error;
       return static_cast<bool>(reported);
     };
     const auto should_retry = [&] { return !out.error.empty() && job_.check(); };
@@ -168,6 +170,8 @@ private:
     }
     if (!has_owner_answered || !ctx_.online().contains(owner.id()))
       save_replica_newer_than(n.saved_ms);
+    if (!out.error.empty() && saver != owner.name)
+      out.error += "; " + owner.name + ": " + owner_error;
     if (out.error.empty() || ctx_.server().local_view()->get(one.key))
       record_status(std::move(n), one.shown, owner.name, saver, out);
   }
@@ -295,6 +299,20 @@ result<std::string> work_in_job(const context& ctx, const vault_job& job, const 
   return w.field("error", out.error).end_object().take();
 }
 
+/// Resumes a paused vault. A vault whose creation was interrupted needs its repository for that.
+/// The repository is not created here, because its share may not be mounted on this member.
+status resume_on_request(const context& ctx, const vault_job& job, object_id id) {
+  const auto v = current_vault(ctx, id);
+  if (!v) return v.error();
+  const auto exists = is_unfinished(*v) ? job.open(*v).exists() : result<bool>(true);
+  if (!exists) return exists.error();
+  if (*exists) return resume_vault(ctx, job.by(), id);
+  return fail(errc::not_found, "The creation of vault " + v->name +
+                                   " has not finished, and there is no repository in " +
+                                   value_in(v->config, "to") + ": run muster vault delete " +
+                                   v->name + ", and create the vault again");
+}
+
 /// Starts a backup run or a check, unless either is already in progress for this vault.
 void begin_vault_work(const context& ctx, const vault& v, bool is_check,
                       const std::shared_ptr<std::atomic<bool>>& is_running) {
@@ -342,7 +360,7 @@ status resume_vault(const context& ctx, const caller& by, object_id id) {
 status run_vault(const context& ctx, const vault_job& job, object_id id, bool is_requested) {
   const auto alone = lock_vault(job, id);
   if (!alone) return alone.error();
-  if (auto awake = is_requested ? resume_vault(ctx, job.by(), id) : ok(); !awake) return awake;
+  if (auto awake = is_requested ? resume_on_request(ctx, job, id) : ok(); !awake) return awake;
   const auto v = current_vault(ctx, id);
   const auto plan = v ? plan_of(*v) : v.error();
   return plan ? vault_run(ctx, job, *v, *plan, is_requested).run() : plan.error();

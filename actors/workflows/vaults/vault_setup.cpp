@@ -3,6 +3,7 @@
 #include "actors/node/secrets.hpp"
 #include "actors/workflows/vaults/vault_runs.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
+#include "schemas/basic/fault_point.hpp"
 #include "schemas/codec/levels.hpp"
 
 #include <algorithm>
@@ -91,6 +92,7 @@ status create_vault(const context& ctx, const vault_job& job, vault v, new_repos
   omit_records_if_scoped(ctx, job, v);
   const auto made = ctx.submit(job.by(), create_object{v});
   if (!made) return made.error();
+  fault_point("vault.before_repository");
   auto begun = open_or_create(ctx, job, v, rule);
   if (begun) return resume_vault(ctx, job.by(), made->id);
   (void)ctx.submit(job.by().for_rollback(), erase_object{{table::vault, {}, made->id}, {}}).ok();

@@ -25,6 +25,7 @@ bool is_vault_late(const state_view& s, const vault& v) {
 void begin_vault(json_writer& w, const state_view& s, const vault& v) {
   w.begin_object().field("name", v.name).field("description", v.description);
   w.field("config", v.config).field("resting", is_paused(s, v));
+  w.field("unfinished", is_unfinished(v));
   write_times(w, note_in(s, v, run_note));
 }
 
@@ -69,7 +70,12 @@ void write_vault_backups(json_writer& w, const state_view& s,
 std::vector<std::string> idle_vaults(const state_view& s) {
   std::vector<std::string> all;
   for (const auto& v : s.all<vault>()) {
-    if (is_paused(s, v) && v.epoch != 0)
+    constexpr std::uint64_t creation_ms_max = 30'000;
+    if (is_unfinished(v) && wall_ms() > v.head.created_ms + creation_ms_max)
+      all.push_back("vault " + v.name +
+                    " makes no backups, because its creation has not finished: muster vault run " +
+                    v.name);
+    else if (is_paused(s, v) && !is_unfinished(v))
       all.push_back("vault " + v.name +
                     " is paused since the cluster was restored; when everything is " +
                     "restored, run: muster vault run " + v.name);

@@ -9,8 +9,12 @@ RESTORED_WITH_INSTANCE = ("volume", "profile")
 @operation("vault-create", "vaults", "POST /1.0/vaults")
 def create(user):
     key, instance = user.new_key("vault"), user.instance()
+
+    def delete_if_unfinished():
+        if user.inventory.get(key, {}).get("unfinished"):
+            user.trial.perform_alone(user.delete(key))
     return user.command(["vault", "create", key.name, instance.name, "--project", instance.project, "--to", f"{user.trial.cluster.folder}/{key.name}",
-                         "--every", "never", "--check", "never"], model.creates(key))
+                         "--every", "never", "--check", "never"], model.creates(key), afterwards=delete_if_unfinished)
 
 
 @operation("vault-select", "vaults", f"PATCH {VAULT}")

@@ -154,9 +154,17 @@ class Undelete(Holding):
         self.stop("m1")
         client.done("POST", "/1.0/instances/m1?target=n2", {"name": "m1", "migration": True})
         client.done("DELETE", "/1.0/instances/m1")
+        pattern = f"{self.member.dir}/storage-pools/default/custom/*"
+        others = set(glob.glob(pattern))
+        client.done("POST", f"{VOLUMES}?target=n1", {"name": "left"})
+        directory, = set(glob.glob(pattern)) - others
+        open(f"{directory}/lost", "w").close()  # as after a failover
         client.done("POST", f"{VOLUMES}?target=n1", {"name": "v"})
-        client.done("DELETE", f"{VOLUMES}/v")
+        for name in ("left", "v"):
+            client.done("DELETE", f"{VOLUMES}/{name}")
         self.cluster[1].kill()
+        unwarned = self.member.muster("undelete", "left-before-failover", timeout=60)
+        self.assertEqual((unwarned.returncode, unwarned.stderr), (0, ""))
         warned = self.member.muster("undelete", "v", timeout=60)
         self.assertEqual(warned.returncode, 0, warned.stderr)
         self.assertIn('the cluster member n2 does not answer. Its trash may have later files of "v"', warned.stderr)

@@ -192,6 +192,8 @@ status undelete_with_volumes(api& a, const request& r, const state_view& s, dele
 /// @errors errc::conflict if a member has later files of the object
 result<std::vector<std::string>> ask_for_later_copies(api& a, const state_view& s,
                                                       const deleted_one& one) {
+  // Files that a failover left behind are restored as a separate object, which has no later files.
+  if (one.is_left_behind) return std::vector<std::string>{};
   const auto asked = a.work().others_online(s);
   const auto lists = a.work().ask_each(
       asked, [](const member&) { return "/internal/deleted?own=1"; },
@@ -204,8 +206,7 @@ result<std::vector<std::string>> ask_for_later_copies(api& a, const state_view& 
     if (!lists[n] || !listed) continue;
     answered.insert(asked[n].id());
     for (const auto& other : *listed)
-      if (!one.is_left_behind && !other.flag("left_behind") &&
-          other.text("identity") == identity_of(one) &&
+      if (!other.flag("left_behind") && other.text("identity") == identity_of(one) &&
           static_cast<std::uint64_t>(other.number("version")) > version_of(one))
         return fail(errc::conflict, "The cluster member \"" + asked[n].name +
                                         "\" has later files of \"" + other.text("name") +

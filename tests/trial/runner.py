@@ -12,7 +12,7 @@ from .checks.processes import ProcessWatch
 from .cluster import HEALING_THRESHOLD_S
 from .faults import FAULTS
 from .objects import Inventory, is_replica, is_vm, volumes_of
-from .requests import FAILED, TIMED_OUT, UNKNOWN, Unavailable, read
+from .requests import FAILED, SUCCEEDED, TIMED_OUT, UNKNOWN, Unavailable, read
 from .user import OPERATIONS, NotApplicable, User
 from .workload import Workload, is_accessible, read_records
 
@@ -224,7 +224,9 @@ class Trial:
         self.state = model.State(entries)
         self.unchecked |= self.inventory.keys() - before.keys()
         # The files of a stopped VM cannot be read, so muster may still delete an interrupted copy later.
-        candidates = self.incomplete_vms | (self.inventory.keys() - before.keys() if uncertain else set())
+        acknowledged = model.roots_of(effect for action in actions if action.result.outcome == SUCCEEDED for effect in action.effects)
+        interrupted = model.roots_of(effect for action in uncertain for effect in action.effects)
+        candidates = self.incomplete_vms | (self.inventory.keys() - before.keys() - (acknowledged - interrupted) if uncertain else set())
         self.incomplete_vms = candidates & {key for key, shown in self.inventory.of("instance").items() if is_vm(shown) and shown["status"] == "Stopped"}
         for key in self.incomplete_vms & self.state.keys():
             self.state.change(key, is_optional=True)

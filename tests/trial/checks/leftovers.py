@@ -14,6 +14,8 @@ PERMANENT_FILES = {
     "applied", "clock", "cluster.crt", "cluster.key", "data-dir", "guard", "identity", "incus.pid", "number", "running-clock", "server.crt", "server.key",
     "set-back", "unix.socket", "begun/old-ones-are-noted", "guestapi/sock", "made/pool-4", "storage-pools/default/.muster-pool"}
 PERMANENT_FILES |= {f"{name}.new" for name in PERMANENT_FILES}  # a power cut can leave the temporary file, until the next write
+IMAGE_FILE = re.compile(r"file image(s|-chunks)/[0-9a-f]{64}")
+IMAGE_FILE_DEADLINE_S = 12 * 60
 IMAGE_IMPORTS = ("image-create", "image-publish", "image-pull", "image-refresh")
 LISTINGS = {
     "interface": "ip -br link | cut -d' ' -f1 | cut -d@ -f1",
@@ -26,14 +28,16 @@ LISTINGS = {
 
 def files(server):
     """An unpacked image stays for as long as a deleted instance in the trash needs the image."""
-    in_trash = b"".join(path.read_bytes() for above in ("", "storage-pools/*/") for path in pathlib.Path(server.dir).glob(f"{above}trash/*/record"))
+    def is_needed(image):
+        return any(image.name.encode() in record.read_bytes() for above in (server.dir, image.parent.parent)
+                   for record in pathlib.Path(above).glob("trash/*/record"))
     for directory, subdirectories, names in os.walk(server.dir):
         relative = os.path.relpath(directory, server.dir)
         if KEPT_FILES.match(relative):
             subdirectories.clear()
-        elif re.fullmatch(r"i\d+.*|[0-9a-f-]{32,}.*", name := os.path.basename(directory)) and not relative.startswith("backups/"):
+        elif re.fullmatch(r"i\d+.*|[0-9a-f-]{32,}.*", os.path.basename(directory)) and not relative.startswith("backups/"):
             subdirectories.clear()
-            yield from [] if "/images/" in relative and name.encode() in in_trash else [relative]
+            yield from [] if "/images/" in relative and is_needed(pathlib.Path(directory)) else [relative]
         else:
             links = [name for name in subdirectories if os.path.islink(f"{directory}/{name}")]
             yield from {os.path.normpath(f"{relative}/{name}") for name in names + links} - PERMANENT_FILES
@@ -59,11 +63,16 @@ def shared_addresses(server):
             if address.startswith((PUBLIC_LINK, PUBLIC_LINK_6)) and address not in own]
 
 
+def image_files(trial):
+    """A file that arrives after the deletion of its image stays for ten minutes. To keep runs short, runs with an interrupted import skip this check."""
+    if not any(fault and name in IMAGE_IMPORTS and not succeeded for fault, results in trial.history for name, succeeded in results):
+        yield from (f"{server.name} keeps the file {path}" for server in trial.cluster.members
+                    for path in files(server) if IMAGE_FILE.fullmatch(f"file {path}"))
+
+
 def leftovers(trial):
-    # The file of an interrupted image import waits for its record for longer than the trial waits.
-    was_import_interrupted = any(fault and name in IMAGE_IMPORTS and not succeeded for fault, results in trial.history for name, succeeded in results)
     for server in trial.cluster.members:
-        now = {item for item in footprint(server) if not (was_import_interrupted and re.fullmatch(r"file image(s|-chunks)/[0-9a-f]{64}", item))}
+        now = {item for item in footprint(server) if not IMAGE_FILE.fullmatch(item)}
         yield from (f"{server.name} keeps the {item}" for item in sorted(now - server.empty_footprint))
         yield from (f"{server.name} has lost its {item}" for item in server.empty_footprint - now if item.startswith(("route ", "address ")))
     inventory = trial.read_inventory()

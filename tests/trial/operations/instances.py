@@ -160,9 +160,10 @@ def move_to_project(user):
         user.do(user.update(key, {"profiles": ["default"], "devices": dict.fromkeys(user.inventory[key]["devices"].keys() - {"root"})}))
     user.project = user.choose(*TENANTS)
     new = user.new_key("instance")
-    # Only a stopped instance can move. If it had crashed, the warning does not follow it into the other project.
+    # If the instance is stopped only because it has crashed, the warning does not follow it into the other project.
+    has_crashed = key in user.trial.state and user.trial.state[key].power != {"Stopped"}
     return user.request("POST", key.url(), {"migration": True, "name": new.name, "project": new.project},
-                        model.powers(key, "Stopped"), model.renames(key, new))
+                        *[model.powers(key, "Stopped")] if has_crashed else [], model.renames(key, new))
 
 
 @operation("instance-rebuild", "images", f"POST {INSTANCE}/rebuild")

@@ -273,7 +273,9 @@ status fetcher::replace_damaged(const std::string& fingerprint) {
   auto others = holders_of(fingerprint);
   others.erase(server_.self());
   if (others.empty())
-    return fail(errc::corrupt, "No other member has a copy: delete the image and import it again");
+    return fail(
+        errc::corrupt,
+        "No other member has a copy: delete the image if it is still listed, and import it again");
   return fetch_file(fingerprint, {});
 }
 

@@ -237,7 +237,9 @@ private:
     if (!me || !who) return ok();
     auto as_it_was = row_;
     as_it_was.generation = who->generation;
-    const auto later = wall_ms() + day_ms;  // even the newest file cannot get its record any more
+    // The upkeep spares new files, whose records may still arrive. No record can arrive after the
+    // instance has left, so a time in the future switches that grace period off.
+    const auto later = wall_ms() + day_ms;
     const auto due = upkeep_of(*me->view, as_it_was, with_.data_dir, later);
     for (const auto& file : due.files)
       if (auto moved = move_backup_to_trash(with_.data_dir, file); !moved) return moved;

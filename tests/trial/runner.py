@@ -228,7 +228,9 @@ class Trial:
         interrupted = model.roots_of(effect for action in uncertain for effect in action.effects)
         candidates = self.incomplete_vms | (self.inventory.keys() - before.keys() - (acknowledged - interrupted) if uncertain else set())
         self.incomplete_vms = candidates & {key for key, shown in self.inventory.of("instance").items() if is_vm(shown) and shown["status"] == "Stopped"}
-        for key in self.incomplete_vms & self.state.keys():
+        # A volume snapshot that was taken with a VM's snapshot is deleted together with the VM's snapshot.
+        linked = {key for key, shown in self.inventory.of("volume-snapshot").items() if shown["description"].startswith("Taken with instance snapshot")}
+        for key in (self.incomplete_vms | linked) & self.state.keys():
             self.state.change(key, is_optional=True)
         for key in self.state if had_fault else []:  # a paused instance boots after a power cut
             model.powers(key, "Running", "Frozen", only_from={"Frozen"}).apply(self.state)

@@ -185,7 +185,8 @@ def undelete(user, key=None):
 @operation("snapshot-create", "snapshots", f"POST {INSTANCE}/snapshots", weight=2)
 def create_snapshot(user):
     key = user.instance()
-    return user.create(key.child("snapshot", user.new_name("snapshot")), source=key)
+    side_effects = ("volume-snapshot",) if is_vm(user.inventory[key]) else ()  # a VM's snapshot includes its block volumes
+    return user.create(key.child("snapshot", user.new_name("snapshot")), source=key, side_effects=side_effects)
 
 
 @operation("snapshot-restore", "snapshots", f"PUT {INSTANCE}", weight=2)

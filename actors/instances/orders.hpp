@@ -62,7 +62,11 @@ struct create {
   std::shared_ptr<const backup_request> files = nullptr;
   std::optional<instance> source{};  ///< the instance to copy the files from, for a local copy
 };
-struct start {};
+struct start {
+  /// The start follows a move or an evacuation, and is skipped if a user has stopped the instance
+  /// in the meantime.
+  bool is_resumption = false;
+};
 struct stop {
   bool force = false;
   int timeout_s = 30;

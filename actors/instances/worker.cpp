@@ -53,7 +53,10 @@ public:
       if (auto there = take_copy(subject_, how); !there) return there;
     return report(wake_arrived() ? instance_status::running : instance_status::stopped, "");
   }
-  status operator()(const orders::start&) { return start("started"); }
+  status operator()(const orders::start& how) {
+    const bool is_cancelled = how.is_resumption && !row_.config.contains(was_running_key);
+    return is_cancelled && intent_of(row_) == power::stopped ? ok() : start("started");
+  }
   status start(const char* action) {
     if (driver().pid_of(row_.head.id) != 0)
       return fail(errc::refused, "The instance is already running");
@@ -91,6 +94,8 @@ public:
         (row_.resume == power::stopped || !ends_intent))
       return what_.may_be_done ? ok()
                                : status(fail(errc::bad_request, "The instance is already stopped"));
+    if (ends_intent && !how.keeps_record)
+      if (auto cancelled = cancel_start_after_move(); !cancelled) return cancelled;
     const auto is_restart = std::holds_alternative<orders::restart>(what_.what);
     const auto resume = is_restart ? power::running : intent_of(row_);
     if (auto wanted = want(power::stopped, ends_intent ? power::stopped : resume); !wanted)
@@ -447,6 +452,14 @@ private:
     return erased ? driver().remove(box_) : status(erased.error());
   }
   instance_driver& driver() { return *with_.driver; }
+  /// Removes the key that makes a move or an evacuation start the instance again.
+  [[nodiscard]] status cancel_start_after_move() const {
+    auto unmarked = row_;
+    if (unmarked.config.erase(was_running_key) == 0) return ok();
+    const auto done =
+        with_.write(replace_object{unmarked, row_.head.modified}, what_.who, what_.trace);
+    return done ? ok() : status(done.error());
+  }
   status want(power wanted, power resume = power::stopped) {
     auto done =
         with_.write(want_instance{key_of(row_), wanted, {}, resume}, what_.who, what_.trace);

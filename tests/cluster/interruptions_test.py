@@ -75,6 +75,15 @@ class Interruptions(Holding):
         self.assertIsNone(self.change("c1", "start"))
         self.check_file("c1")
 
+    def test_stop_during_a_move_is_not_undone_by_the_move(self):
+        self.launch("c1", "n1")
+        with self.blocked_helper("POST", "/1.0/instances/c1?target=n2", {"migration": True, "live": True}) as (move, _):
+            stop = self.client().ask("PUT", "/1.0/instances/c1/state", {"action": "stop", "timeout": 30}).json["operation"]
+            time.sleep(2)  # the stop must be queued behind the move's own stop
+        self.assertEqual((self.error_of(stop), self.error_of(move)), ("", ""))
+        shown = self.client().get("/1.0/instances/c1").metadata
+        self.assertEqual((shown["location"], shown["status"], shown["config"].get("volatile.evacuate.power")), ("n2", "Stopped", None))
+
     def test_failed_start_after_an_evacuation_raises_a_warning_until_the_next_start(self):
         source = os.path.join(self.cluster.folder, "required")
         os.mkdir(source)

@@ -111,7 +111,8 @@ status ensure_running(const context& ctx, const caller& by, const instance& i) {
       ctx.server().local_view()->row<instance>(i.head.project, i.head.id).value_or(i);
   const bool was_paused =
       before.resume == power::frozen || value_in(before.config, was_running_key) == stopped_paused;
-  auto started = ctx.order(by, key_of(i), instances::orders::start{});
+  auto started =
+      ctx.order(by, key_of(i), instances::orders::start{i.config.contains(was_running_key)});
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   const bool is_so = now && now->owner == ctx.server().self() && now->wanted != power::stopped &&
                      ctx.driver().pid_of(i.head.id) != 0;
@@ -283,7 +284,12 @@ status move_stopped_instance(const context& ctx, const caller& by, const instanc
                                        {*now, *now, to, arrival_path(*now), "", true, to.id()});
     if (!sent && sent.error().code == errc::changed && attempt < attempts_max) continue;
     if (!sent) return sent;
-    if (auto settled = complete_arrival_on(ctx, by, *now, to, start); !settled) return settled;
+    // A user's stop during the transfer has removed the key.
+    const auto moved = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
+    const bool is_cancelled =
+        i.config.contains(was_running_key) && moved && !moved->config.contains(was_running_key);
+    const bool starts = start && !is_cancelled;
+    if (auto settled = complete_arrival_on(ctx, by, *now, to, starts); !settled) return settled;
     remove_moved_files(ctx, by, *now);
     // If the volumes' backups cannot be sent to the new owner, the move is still complete. The
     // periodic task that `make_backup_cleaner` returns sends them later.
@@ -406,6 +412,14 @@ status move_running_vm(const context& ctx, const caller& by, const instance& i, 
   return edit_config(ctx, by, key_of(i), after);
 }
 
+/// Returns whether an instance that a move has stopped temporarily is no longer meant to run.
+bool was_stopped_by_user(const context& ctx, const instance& i) {
+  const auto s = ctx.server().local_view();
+  const auto now = s->row<instance>(i.head.project, i.head.id);
+  const bool records_intent = s->only<cluster>().value_or(cluster{}).level >= levels::sixth;
+  return records_intent && now && intent_of(*now) == power::stopped;
+}
+
 /// Moves the instance: live if possible, and otherwise after stopping it.
 /// @param ran the value to store in `was_running_key` while the instance is stopped for the move
 status stop_and_move(const context& ctx, const caller& by, const instance& asked, const member& to,
@@ -443,10 +457,15 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
   const bool is_wanted = i->wanted != power::stopped;
   if (is_wanted) before[was_running_key] = ran;
   if (auto noted = edit_config(ctx, by, key_of(*i), before); !noted) return noted;
-  if (is_wanted || ctx.driver().pid_of(i->head.id) != 0)
-    if (auto down = shut_down_or_kill(ctx, by, *i, false, true); !down) return down;
-  const bool starts = start == start_after_move::at_once &&
-                      (is_wanted || !value_in(i->config, was_running_key).empty());
+  const bool needs_stop = is_wanted || ctx.driver().pid_of(i->head.id) != 0;
+  auto down = needs_stop ? shut_down_or_kill(ctx, by, *i, false, true) : ok();
+  // A user's stop that began just before the key was set could not remove the key.
+  if (is_wanted && was_stopped_by_user(ctx, *i))
+    down = edit_config(ctx, by, key_of(*i), {{was_running_key, ""}});
+  if (!down) return down;
+  i = find_arrival(ctx, i->head.project, i->head.id);
+  if (!i) return i.error();
+  const bool starts = start == start_after_move::at_once && i->config.contains(was_running_key);
   if (auto moved = move_stopped_instance(ctx, by, *i, to, starts); !moved) return moved;
   if (!reason.empty()) record_restart(ctx, by, *i, to, reason);
   return edit_config(ctx, by, key_of(*i), after);

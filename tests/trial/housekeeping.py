@@ -88,5 +88,5 @@ def finish(trial):
     for server in trial.evacuated & set(trial.cluster.members):
         succeeds(trial, "members", lambda: server in trial.evacuated and user.do(cluster.restore(user, server)))
     trial.expect("leftovers", lambda: leftovers.leftovers(trial))
-    trial.expect("leftovers", lambda: leftovers.image_files(trial), leftovers.IMAGE_FILE_DEADLINE_S)
+    trial.expect("leftovers", lambda: leftovers.late_files(trial), leftovers.LATE_FILE_DEADLINE_S)
     trial.expect("exclusive activity", trial.watch.check, 0)

@@ -14,8 +14,8 @@ PERMANENT_FILES = {
     "applied", "clock", "cluster.crt", "cluster.key", "data-dir", "guard", "identity", "incus.pid", "number", "running-clock", "server.crt", "server.key",
     "set-back", "unix.socket", "begun/old-ones-are-noted", "guestapi/sock", "made/pool-4", "storage-pools/default/.muster-pool"}
 PERMANENT_FILES |= {f"{name}.new" for name in PERMANENT_FILES}  # a power cut can leave the temporary file, until the next write
-IMAGE_FILE = re.compile(r"file image(s|-chunks)/[0-9a-f]{64}")
-IMAGE_FILE_DEADLINE_S = 12 * 60
+IMAGE_FILE = re.compile(r"image(s|-chunks)/[0-9a-f]{64}")
+LATE_FILE_DEADLINE_S = 17 * 60
 IMAGE_IMPORTS = ("image-create", "image-publish", "image-pull", "image-refresh")
 LISTINGS = {
     "interface": "ip -br link | cut -d' ' -f1 | cut -d@ -f1",
@@ -63,16 +63,25 @@ def shared_addresses(server):
             if address.startswith((PUBLIC_LINK, PUBLIC_LINK_6)) and address not in own]
 
 
-def image_files(trial):
-    """A file that arrives after the deletion of its image stays for ten minutes. To keep runs short, runs with an interrupted import skip this check."""
-    if not any(fault and name in IMAGE_IMPORTS and not succeeded for fault, results in trial.history for name, succeeded in results):
-        yield from (f"{server.name} keeps the file {path}" for server in trial.cluster.members
-                    for path in files(server) if IMAGE_FILE.fullmatch(f"file {path}"))
+def awaits_record(server, path):
+    """Returns whether muster keeps the file for up to 15 minutes, because the record of an image or a received volume may still arrive."""
+    if re.fullmatch(r"(begun|storage-pools/[^/]+/custom)/[0-9a-f-]{36}", path):
+        with contextlib.suppress(FileNotFoundError):
+            return bool(re.search(r"^arrival: ", pathlib.Path(server.dir, "begun", os.path.basename(path)).read_text(encoding="utf-8"), re.MULTILINE))
+    return bool(IMAGE_FILE.fullmatch(path))
+
+
+def late_files(trial):
+    """To keep runs short, image files are not awaited after an interrupted import."""
+    was_import_interrupted = any(fault and name in IMAGE_IMPORTS and not succeeded for fault, results in trial.history for name, succeeded in results)
+    for server in trial.cluster.members:
+        yield from (f"{server.name} keeps the file {path}" for path in files(server)
+                    if awaits_record(server, path) and not (was_import_interrupted and IMAGE_FILE.fullmatch(path)))
 
 
 def leftovers(trial):
     for server in trial.cluster.members:
-        now = {item for item in footprint(server) if not IMAGE_FILE.fullmatch(item)}
+        now = {item for item in footprint(server) if not awaits_record(server, item.removeprefix("file "))}
         yield from (f"{server.name} keeps the {item}" for item in sorted(now - server.empty_footprint))
         yield from (f"{server.name} has lost its {item}" for item in server.empty_footprint - now if item.startswith(("route ", "address ")))
     inventory = trial.read_inventory()

@@ -120,8 +120,9 @@ status may_begin(const pool_request& w, const std::string& folder, bool is_own) 
                                  (is_device ? "; set source.wipe=true to wipe it" : ""));
 }
 
-/// @errors errc::busy if this server will discard all remaining directories by itself, as it does
-///     after an interrupted operation; errc::refused if a directory will stay
+/// Checks that no directory of an instance or volume is left in a deleted pool.
+/// @errors errc::busy if this server created all remaining directories, and therefore discards them
+///     by itself; errc::refused if a directory may stay
 status check_no_instances_or_volumes(const std::string& data_dir, const std::string& place) {
   status empty = ok();
   for (const char* kind : {"/containers", "/custom"}) {
@@ -131,11 +132,13 @@ status check_no_instances_or_volumes(const std::string& data_dir, const std::str
       const auto origin = storage::load_provenance(data_dir, directory);
       if (!origin || !origin->moved_to.empty() ||
           !storage::is_created_here(data_dir, directory, origin->creation_token))
-        return fail(errc::refused, "The deleted storage pool still contains " + directory +
-                                       ", which muster does not delete: move that directory "
-                                       "away, and muster then removes the pool's directory");
+        return fail(errc::refused,
+                    "The storage pool was deleted, but cannot be cleaned up while it contains " +
+                        directory + ". muster keeps trying; if that directory stays, move it away");
       empty = fail(errc::busy, "waiting until " + directory + " has been discarded");
     }
+    if (failed && failed != std::errc::no_such_file_or_directory)
+      return fail(errc::refused, "Failed to list " + place + kind + ": " + failed.message());
   }
   return empty;
 }

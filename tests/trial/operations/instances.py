@@ -160,10 +160,11 @@ def move_to_project(user):
         user.do(user.update(key, {"profiles": ["default"], "devices": dict.fromkeys(user.inventory[key]["devices"].keys() - {"root"})}))
     user.project = user.choose(*TENANTS)
     new = user.new_key("instance")
-    # If the instance is stopped only because it has crashed, the warning does not follow it into the other project.
-    has_crashed = key in user.trial.state and user.trial.state[key].power != {"Stopped"}
-    return user.request("POST", key.url(), {"migration": True, "name": new.name, "project": new.project},
-                        *[model.powers(key, "Stopped")] if has_crashed else [], model.renames(key, new))
+    # A crashed instance loses its warning in the other project, and stays stopped. An instance that an evacuation has stopped starts at the restore.
+    should_run = key in user.trial.state and user.trial.state[key].power != {"Stopped"}
+    waits_for_restore = "volatile.evacuate.power" in user.inventory[key]["config"]
+    effects = [model.powers(key, "Stopped")] if should_run and not waits_for_restore else []
+    return user.request("POST", key.url(), {"migration": True, "name": new.name, "project": new.project}, *effects, model.renames(key, new))
 
 
 @operation("instance-rebuild", "images", f"POST {INSTANCE}/rebuild")

@@ -54,8 +54,9 @@ public:
     return report(wake_arrived() ? instance_status::running : instance_status::stopped, "");
   }
   status operator()(const orders::start& how) {
-    const bool is_cancelled = how.is_resumption && !row_.config.contains(was_running_key);
-    return is_cancelled && intent_of(row_) == power::stopped ? ok() : start("started");
+    const bool was_stopped_by_user =
+        !row_.config.contains(was_running_key) && intent_of(row_) == power::stopped;
+    return how.is_resumption && was_stopped_by_user ? ok() : start("started");
   }
   status start(const char* action) {
     if (driver().pid_of(row_.head.id) != 0)

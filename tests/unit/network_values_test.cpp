@@ -154,9 +154,11 @@ BOOST_AUTO_TEST_CASE(wireguard_configurations_are_compared_peer_by_peer) {
   };
   const std::string port = "[Interface]\nListenPort = 51820\n";
   const auto wanted = port + "PrivateKey = x\n" + peer("a", "10.0.0.1") + peer("b", "10.0.0.2");
-  BOOST_TEST(networks::has_same_peers(wanted, port + "PrivateKey = y\n\n" + peer("b", "10.0.0.2") + "\n" + peer("a", "10.0.0.1")));
-  BOOST_TEST(!networks::has_same_peers(wanted, port + peer("a", "10.0.0.2") + peer("b", "10.0.0.1")));
-  BOOST_TEST(!networks::has_same_peers(wanted, port + peer("a", "10.0.0.1")));
+  BOOST_TEST(networks::has_same_port_and_peers(
+      wanted, port + "PrivateKey = y\n\n" + peer("b", "10.0.0.2") + "\n" + peer("a", "10.0.0.1")));
+  BOOST_TEST(!networks::has_same_port_and_peers(
+      wanted, port + peer("a", "10.0.0.2") + peer("b", "10.0.0.1")));
+  BOOST_TEST(!networks::has_same_port_and_peers(wanted, port + peer("a", "10.0.0.1")));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -44,15 +44,16 @@ status wireguard::create_interface() const {
   return host_net::run({}, {"ip", "link", "set", "dev", name_, "netns", space().file()});
 }
 
-/// @param has_text whether WireGuard has this configuration already; the interface's address and
-///     MTU are set in any case
+/// Sets the interface's address and MTU, and then WireGuard's port and peers.
+/// @param is_address_only leaves the port and the peers as they are
 status wireguard::configure(const std::string& text, const state::member_host& self,
-                            bool has_text) const {
+                            bool is_address_only) const {
   host_net::batch commands;
   commands.add({"addr", "replace", wireguard_address(self.id).text() + "/8", "dev", name_});
   commands.add({"link", "set", "dev", name_, "mtu", wireguard_mtu, "up"});
   auto done = commands.run(space());
-  if (done && !has_text) done = host_net::run_with_file(space(), {"wg", "syncconf", name_}, text);
+  if (done && !is_address_only)
+    done = host_net::run_with_file(space(), {"wg", "syncconf", name_}, text);
   if (done) return done;
   return fail(errc::refused,
               "Failed to configure WireGuard, which needs exclusive use of UDP port " +
@@ -64,7 +65,7 @@ status wireguard::configure(const std::string& text, const state::member_host& s
 bool wireguard::has_configuration(const std::string& text, const std::string& public_key) const {
   const auto key = host_net::output_of(space(), {"wg", "show", name_, "public-key"});
   const auto present = host_net::output_of(space(), {"wg", "showconf", name_});
-  return key && *key == public_key && present && has_same_peers(*present, text);
+  return key && *key == public_key && present && has_same_port_and_peers(*present, text);
 }
 
 status wireguard::open(const std::string& cluster, const network_model& model) {

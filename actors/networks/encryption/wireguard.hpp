@@ -26,7 +26,7 @@ private:
   [[nodiscard]] bool has_configuration(const std::string& text,
                                        const std::string& public_key) const;
   [[nodiscard]] status configure(const std::string& text, const state::member_host& self,
-                                 bool has_text) const;
+                                 bool is_address_only) const;
 
   std::mutex lock_;
   std::string data_dir_;

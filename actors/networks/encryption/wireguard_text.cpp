@@ -63,7 +63,7 @@ std::string wireguard_text(const std::vector<network>& networks,
   return text;
 }
 
-bool has_same_peers(const std::string& one, const std::string& other) {
+bool has_same_port_and_peers(const std::string& one, const std::string& other) {
   return sections_of(one) == sections_of(other);
 }
 

@@ -13,6 +13,6 @@ std::string wireguard_text(const std::vector<network>& networks,
                            const state::member_host& self, const std::string& secret);
 /// Returns whether two configurations have the same port and peers, in any order. Private keys are
 /// not compared, because `wg showconf` prints a normalized key.
-bool has_same_peers(const std::string& one, const std::string& other);
+bool has_same_port_and_peers(const std::string& one, const std::string& other);
 
 }  // namespace muster::networks

@@ -284,7 +284,7 @@ status move_stopped_instance(const context& ctx, const caller& by, const instanc
                                        {*now, *now, to, arrival_path(*now), "", true, to.id()});
     if (!sent && sent.error().code == errc::changed && attempt < attempts_max) continue;
     if (!sent) return sent;
-    // A user's stop during the transfer has removed the key.
+    // If a user stops the instance during the transfer, that stop removes `was_running_key`.
     const auto moved = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
     const bool is_cancelled =
         i.config.contains(was_running_key) && moved && !moved->config.contains(was_running_key);
@@ -459,11 +459,12 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
   if (auto noted = edit_config(ctx, by, key_of(*i), before); !noted) return noted;
   const bool needs_stop = is_wanted || ctx.driver().pid_of(i->head.id) != 0;
   auto down = needs_stop ? shut_down_or_kill(ctx, by, *i, false, true) : ok();
-  // A user's stop that began just before the key was set could not remove the key.
+  // A user's stop that began just before `was_running_key` was set could not remove that key. The
+  // move's own stop may then have failed with "already stopped", which is no reason to give up.
   if (is_wanted && was_stopped_by_user(ctx, *i))
     down = edit_config(ctx, by, key_of(*i), {{was_running_key, ""}});
   if (!down) return down;
-  i = find_arrival(ctx, i->head.project, i->head.id);
+  i = find_arrival(ctx, i->head.project, i->head.id);  // the current record, after both stops
   if (!i) return i.error();
   const bool starts = start == start_after_move::at_once && i->config.contains(was_running_key);
   if (auto moved = move_stopped_instance(ctx, by, *i, to, starts); !moved) return moved;

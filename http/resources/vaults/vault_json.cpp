@@ -72,9 +72,10 @@ std::vector<std::string> idle_vaults(const state_view& s) {
   for (const auto& v : s.all<vault>()) {
     constexpr std::uint64_t creation_ms_max = 30'000;
     if (is_unfinished(v) && wall_ms() > v.head.created_ms + creation_ms_max)
-      all.push_back("vault " + v.name +
-                    " makes no backups, because its creation has not finished: muster vault run " +
-                    v.name);
+      all.push_back(
+          "vault " + v.name +
+          " makes no backups, because its creation has not finished; run: muster vault run " +
+          v.name);
     else if (is_paused(s, v) && !is_unfinished(v))
       all.push_back("vault " + v.name +
                     " is paused since the cluster was restored; when everything is " +

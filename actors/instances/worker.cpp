@@ -56,7 +56,8 @@ public:
   status operator()(const orders::start& how) {
     const bool was_stopped_by_user =
         !row_.config.contains(was_running_key) && intent_of(row_) == power::stopped;
-    return how.is_resumption && was_stopped_by_user ? ok() : start("started");
+    if (how.is_resumption && was_stopped_by_user) return ok();
+    return start("started");
   }
   status start(const char* action) {
     if (driver().pid_of(row_.head.id) != 0)

@@ -87,7 +87,7 @@ void end_left_machines(const instances_settings& with) {
     if (row &&
         with.write(want_instance{key_of(*row), row->wanted, {}, row->resume}, {}, "reconcile") &&
         of_another())
-      vms::kill_incoming(entry.path());
+      vms::abandon_incoming(with.data_dir, id);
   }
 }
 
@@ -194,6 +194,7 @@ void drop_left_arrivals(const instances_settings& with, const acting_member& me)
          !with.write(want_instance{key_of(rows[0]), rows[0].wanted, {}, rows[0].resume}, {},
                      "reconcile")))
       continue;
+    vms::abandon_incoming(with.data_dir, id);
     with.log("Moving " + container_directory(with.data_dir, id) +
              " to the trash: the move of its instance to this member was not completed");
     if (auto moved = move_to_trash(with.data_dir, id); !moved) with.log(moved.error().detail);

@@ -387,7 +387,7 @@ status begin_incoming(const helper_wish& w) {
     if (done) done = try_connections(c);
     if (done) done = start_migration_listeners(to, dir, *all);
   }
-  if (!done) kill_incoming(directory);
+  if (!done) abandon_incoming(c.data_dir, c.id);
   return done;
 }
 
@@ -421,6 +421,13 @@ void kill_incoming(const std::string& directory) {
   if (const auto one = find_incoming_vm(directory + incoming_name))
     (void)kill_process(one->qemu).ok();
   remove_directory(directory + incoming_name);
+}
+
+void abandon_incoming(const std::string& data_dir, object_id id) {
+  const auto directory = container_directory(data_dir, id);
+  if (!has_incoming(directory)) return;
+  kill_incoming(directory);
+  remove_cgroups(data_dir, id);
 }
 
 }  // namespace muster::instances::vms

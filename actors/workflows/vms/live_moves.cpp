@@ -325,7 +325,7 @@ status receive_live_move(const context& ctx, const caller& by, const instance& i
   const auto box =
       instances::container_of(*ctx.server().local_view(), here, ctx.server().data_dir());
   if (step == "end") {
-    machines::kill_incoming(directory);
+    machines::abandon_incoming(box.data_dir, box.id);
     return ok();
   }
   if (const auto why = failover::host_obstacle(ctx, *ctx.server().local_view(), i); !why.empty())

@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <charconv>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <map>
 #include <poll.h>
@@ -145,6 +146,17 @@ bool is_of_another(const container& c) {
   const auto who = load_container_identity(container_directory(c.data_dir, c.id));
   return who && !who->cluster.empty() &&
          (who->cluster != c.cluster || (!c.uuid.empty() && who->instance != c.uuid));
+}
+
+bool holds_nothing_own(const std::string& directory) {
+  std::error_code failed;
+  for (const auto& entry : std::filesystem::directory_iterator(directory, failed)) {
+    const auto name = entry.path().filename().string();
+    if (name != "lock" && name != "identity.new" && name != "lower" && name != "lxc.log" &&
+        name != "own" && !name.starts_with(arrived_name))
+      return false;
+  }
+  return !failed;
 }
 
 std::optional<process_mark> mark_of(pid_t pid) {

@@ -42,6 +42,9 @@ status store_container_identity(const std::string& directory, const container_id
 status check_container_identity(const container_identity& who, const container& c);
 /// Files of another cluster or instance lie in its place: they are nobody's business here.
 bool is_of_another(const container& c);
+/// Returns whether an instance's directory has no identity yet, and holds only what an interrupted
+/// creation or an incomplete move leaves behind.
+bool holds_nothing_own(const std::string& directory);
 
 struct process_mark {
   pid_t pid = 0;

@@ -256,6 +256,19 @@ class Kept(unittest.TestCase):
         self.unix.done("DELETE", "/1.0/storage-pools/brief")
         wait_for(lambda: "brief" not in names(self.cluster[1], "storage-pools"), 2 * LEFT)
 
+    def test_pool_can_be_deleted_right_after_an_interrupted_move_into_it(self):
+        for target in ("?target=n1", "?target=n2", "?target=n3", ""):
+            self.unix.done("POST", f"/1.0/storage-pools{target}", {"name": "moved", "driver": "dir"})
+        self.unix.done("POST", "/1.0/instances?target=n2", {"name": "mover", "source": {"type": "image", "alias": "tiny"},
+                                                            "devices": {"root": {"type": "disk", "path": "/", "pool": "moved"}}})
+        self.cut_short("move.before_record", "POST", "/1.0/instances/mover?target=n1", {"migration": True})
+        (left,) = names(self.cluster[0], "storage-pools/moved/containers")
+        self.unix.done("DELETE", "/1.0/instances/mover")
+        self.unix.done("DELETE", "/1.0/storage-pools/moved")
+        if left in names(self.cluster[0], "storage-pools/moved/containers"):
+            os.utime(os.path.join(self.cluster[0].dir, "containers", left), (0, 0))  # skips the grace period
+        wait_for(lambda: "moved" not in names(self.cluster[0], "storage-pools"), 2 * LEFT)
+
     def test_images_and_backups_move_to_a_volume_whole(self):
         n2 = self.cluster[1]
         before = names(n2, "images")

@@ -260,17 +260,6 @@ status take_backup(const helper_wish& w, layout how, const std::function<void()>
   return disk.sync();
 }
 
-bool holds_nothing_own(const std::string& directory) {
-  std::error_code failed;
-  for (const auto& entry : fs::directory_iterator(directory, failed)) {
-    const auto name = entry.path().filename().string();
-    if (name != "lock" && name != "identity.new" && name != "lower" && name != "lxc.log" &&
-        name != "own" && !name.starts_with(arrived_name))
-      return false;
-  }
-  return !failed;
-}
-
 status open_parcel(const container& c) {
   const auto directory = container_directory(c.data_dir, c.id);
   const auto whole = directory + "/" + arrived_name;

@@ -33,9 +33,6 @@ status settle_root(const std::string& folder, const std::string& to);
 /// Root file systems of a backup, which is the wish's `file`: its command has folders in there, and
 /// behind each the folder that it becomes. @param tell is called while it gets on
 status take_backup(const helper_wish& w, layout how, const std::function<void()>& tell);
-/// A container's directory of which nobody has said yet whose it is: a creation was cut short, or
-/// only what has come for it is there.
-bool holds_nothing_own(const std::string& directory);
 /// What has come becomes the container's own. Can be repeated; nothing has come: it is as it was.
 status open_parcel(const container& c);
 

@@ -120,18 +120,28 @@ status may_begin(const pool_request& w, const std::string& folder, bool is_own) 
                                  (is_device ? "; set source.wipe=true to wipe it" : ""));
 }
 
+/// Returns whether this server discards a directory by itself once its instance or volume is gone.
+bool is_discarded_automatically(const std::string& data_dir, const fs::path& directory) {
+  // An incomplete move has no provenance yet, but the data directory links to its files.
+  std::error_code failed;
+  const auto link = fs::path(instances::containers_directory(data_dir)) / directory.filename();
+  if (fs::equivalent(link, directory, failed) && instances::holds_nothing_own(directory))
+    return true;
+  const auto origin = storage::load_provenance(data_dir, directory);
+  return origin && origin->moved_to.empty() &&
+         storage::is_created_here(data_dir, directory, origin->creation_token);
+}
+
 /// Checks that no directory of an instance or volume is left in a deleted pool.
-/// @errors errc::busy if this server created all remaining directories, and therefore discards them
-///     by itself; errc::refused if a directory may stay
+/// @errors errc::busy if this server discards all remaining directories by itself; errc::refused if
+///     a directory may stay
 status check_no_instances_or_volumes(const std::string& data_dir, const std::string& place) {
   status empty = ok();
   for (const char* kind : {"/containers", "/custom"}) {
     std::error_code failed;
     for (const auto& entry : fs::directory_iterator(place + kind, failed)) {
       const auto directory = entry.path().string();
-      const auto origin = storage::load_provenance(data_dir, directory);
-      if (!origin || !origin->moved_to.empty() ||
-          !storage::is_created_here(data_dir, directory, origin->creation_token))
+      if (!is_discarded_automatically(data_dir, directory))
         return fail(errc::refused,
                     "The storage pool was deleted, but cannot be cleaned up while it contains " +
                         directory + ". muster keeps trying; if that directory stays, move it away");

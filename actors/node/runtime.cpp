@@ -10,6 +10,7 @@
 #include "schemas/basic/metrics.hpp"
 #include "schemas/codec/levels.hpp"
 #include "storage/condemned.hpp"
+#include "storage/disk/watched_object.hpp"
 #include "storage/log/raft_store.hpp"
 #include "storage/snapshots/snapshot_files.hpp"
 
@@ -46,7 +47,9 @@ status runtime::open_stores() {
   if (auto prepared = storage::prepare_state(with_.data_dir); !prepared) return prepared;
   auto log = storage::raft_store::open(with_.data_dir + "/raft");
   if (!log) return log.error();
-  log_ = *std::move(log);
+  auto watched = storage::share_watched(*std::move(log));
+  log_ = std::move(watched.object);
+  log_life_ = std::move(watched.life);
   auto state = storage::state_store::open(storage::state_directory(with_.data_dir), with_.env);
   if (!state) return state.error();
   holder_ = std::make_shared<state::state_holder>(*std::move(state));

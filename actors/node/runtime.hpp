@@ -131,7 +131,7 @@ public:
     std::weak_ptr<const void> state;
     [[nodiscard]] bool are_gone() const { return log.expired() && state.expired(); }
   };
-  [[nodiscard]] remains what_remains() const { return {log_, holder_->get()->life()}; }
+  [[nodiscard]] remains what_remains() const { return {log_life_, holder_->get()->life()}; }
 
 private:
   explicit runtime(runtime_settings with)
@@ -159,6 +159,7 @@ private:
   bool has_replaced_ = false;
   caf::actor_system* system_ = nullptr;
   std::shared_ptr<storage::raft_store> log_;
+  std::weak_ptr<const void> log_life_;
   std::shared_ptr<state::state_holder> holder_;
   std::shared_ptr<raft::write_waiters> waiters_;
   std::shared_ptr<raft::write_inbox> writes_ = std::make_shared<raft::write_inbox>();

@@ -331,8 +331,10 @@ rocksdb::Status derive_references(rocksdb::DB& db, log_index at) {
 
 }  // namespace
 
-state_store::state_store(std::shared_ptr<rocksdb::DB> db, raft::snapshot_meta meta)
-    : db_(std::move(db)), content_(std::make_shared<state_content>()) {
+state_store::state_store(watched_object<rocksdb::DB> db, raft::snapshot_meta meta)
+    : db_(std::move(db.object)),
+      life_(std::move(db.life)),
+      content_(std::make_shared<state_content>()) {
   content_->layers.disk = std::make_shared<disk_rows>(db_);
   content_->meta = std::move(meta);
 }
@@ -368,7 +370,7 @@ result<std::unique_ptr<state_store>> state_store::open(const std::string& path, 
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
   rocksdb::DB* raw = nullptr;
   const auto opened = rocksdb::DB::Open(options, path, &raw);
-  std::shared_ptr<rocksdb::DB> db(raw);
+  std::unique_ptr<rocksdb::DB> db(raw);
   if (!opened.ok())
     return fail(errc::corrupt, "cannot open the state store in " + path + ": " + opened.ToString());
   raft::snapshot_meta at;
@@ -382,7 +384,7 @@ result<std::unique_ptr<state_store>> state_store::open(const std::string& path, 
     return disk(read);
   }
   if (const auto derived = derive_references(*db, at.index); !derived.ok()) return disk(derived);
-  return std::unique_ptr<state_store>(new state_store(std::move(db), std::move(at)));
+  return std::unique_ptr<state_store>(new state_store(share_watched(std::move(db)), std::move(at)));
 }
 
 raft::snapshot_meta state_store::meta() const {

@@ -3,6 +3,7 @@
 #include "schemas/raft_types.hpp"
 #include "schemas/row_changes.hpp"
 #include "schemas/state_view.hpp"
+#include "storage/disk/watched_object.hpp"
 
 #include <memory>
 #include <mutex>
@@ -40,15 +41,16 @@ public:
   result<raft::snapshot_meta> flush();
   /// Lives as long as the store or any of its views: until then its directory cannot be opened
   /// anew.
-  [[nodiscard]] std::weak_ptr<const void> life() const { return db_; }
+  [[nodiscard]] std::weak_ptr<const void> life() const { return life_; }
   /// Hard-linked copy in `directory`, which must not exist, of this moment or a later one. Holds
   /// its own meta.
   status checkpoint(const std::string& directory);
 
 private:
-  state_store(std::shared_ptr<rocksdb::DB> db, raft::snapshot_meta meta);
+  state_store(watched_object<rocksdb::DB> db, raft::snapshot_meta meta);
 
   std::shared_ptr<rocksdb::DB> db_;
+  std::weak_ptr<const void> life_;
   std::shared_ptr<state_content> content_;
   std::mutex flushing_;
 };

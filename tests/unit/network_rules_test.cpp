@@ -103,6 +103,23 @@ BOOST_AUTO_TEST_CASE(each_address_is_leased_to_one_nic) {
       std::string::npos);
 }
 
+BOOST_AUTO_TEST_CASE(nic_and_forward_of_one_network_never_share_an_address) {
+  net_world w;
+  const auto forward_on = [&](const char* address) {
+    network_forward forward;
+    forward.head.project = {w.lan.value};
+    forward.name = address;
+    return create_object{forward};
+  };
+  w.must(forward_on("10.7.0.2"));
+  BOOST_TEST(w.address_of(w.must(create_object{w.on_lan("leased")})) == "10.7.0.3");
+  w.must(create_object{w.on_lan("fixed", {{"ipv4.address", "10.7.0.4"}})});
+  for (const char* used : {"10.7.0.3", "10.7.0.4"})
+    BOOST_TEST(w.refused(forward_on(used)).ends_with("overlaps with another network or NIC"));
+  BOOST_TEST(w.refused(create_object{w.on_lan("late", {{"ipv4.address", "10.7.0.2"}})})
+                 .ends_with("is the listen address of a forward or load balancer"));
+}
+
 BOOST_AUTO_TEST_CASE(only_changed_routes_are_updated) {
   networks::network_model model;
   model.self = {1};

@@ -211,4 +211,22 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(!w.state.get(key));
 }
 
+BOOST_AUTO_TEST_CASE(volume_cannot_be_attached_to_an_instance_that_awaits_a_promotion) {
+  referring_world w;
+  const auto key = w.put_instance([](instance& i) {
+    i.owner = {2};
+    i.holders = {{3}};
+    i.profiles = {"web"};
+  });
+  w.put_volume({3});
+  w.join("n2", "new", {2});
+  const string_map disk{{"type", "disk"}, {"pool", "fast"}, {"source", "v"}, {"path", "/v"}};
+  auto kept = std::get<instance>(*w.state.get(key));
+  auto web = std::get<profile>(*w.state.get(w.targets.at(table::profile)));
+  kept.devices["data"] = web.devices["data"] = disk;
+  const auto expected = needs_promotion(kept).detail;
+  BOOST_TEST(w.apply(replace_object{kept, kept.head.modified}).why.detail == expected);
+  BOOST_TEST(w.apply(replace_object{web, web.head.modified}).why.detail == expected);
+}
+
 BOOST_AUTO_TEST_SUITE_END()

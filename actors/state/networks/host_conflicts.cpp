@@ -1,5 +1,6 @@
 #include "actors/state/networks/host_conflicts.hpp"
 
+#include "actors/state/networks/leases.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/net/network_config.hpp"
@@ -229,7 +230,8 @@ status check_listen_address(const state_view& s, const network& on, const publis
   const auto hosts = member_hosts(s);
   if (!old) {
     if (const auto why = listen_conflict(hosts, next.listen); !why.empty()) return refused(why);
-    if (is_published_elsewhere(s, next.listen) || is_in_other_network(s, on, next.listen))
+    if (is_published_elsewhere(s, next.listen) || is_in_other_network(s, on, next.listen) ||
+        is_address_of_nic(s, on, next.listen.text()))
       return fail(errc::conflict, "Listen address " + in_quotes(next.listen.text()) +
                                       " overlaps with another network or NIC");
   }

@@ -2,6 +2,7 @@
 
 #include "actors/state/networks/acls.hpp"
 #include "actors/state/networks/host_conflicts.hpp"
+#include "actors/state/networks/leases.hpp"
 #include "actors/state/networks/network_checks.hpp"
 #include "actors/state/networks/network_users.hpp"
 #include "actors/state/restrictions/redaction.hpp"
@@ -10,6 +11,7 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
@@ -110,10 +112,15 @@ status check_addresses(const state_view& s, const instance_change& i, const std:
     const auto all = text_rules::lower(value_in(device, key));
     if (all.empty() || (all == "none" && may_be_none)) continue;
     if (link_of(before) == link && text_rules::lower(value_in(before, key)) == all) continue;
-    for (const auto& address : units::words(value_in(device, key)))
+    const auto on = find_network(s, i.row.head.project, link);
+    for (const auto& address : units::words(value_in(device, key))) {
       if (is_taken(s, i, link, key, text_rules::lower(address)))
         return bad_device(name, std::string(what) + " address " + in_quotes(address) +
                                     " already defined on another NIC");
+      if (on && is_listen_address(s, *on, address))
+        return bad_device(name, "IP address " + in_quotes(address) +
+                                    " is the listen address of a forward or load balancer");
+    }
   }
   return ok();
 }
@@ -212,12 +219,27 @@ std::string vm_device_obstacle(const state_view& s, const instance& i, const str
          "iso, without a \"path\"";
 }
 
+/// Refuses to attach another volume to an instance that awaits a promotion. Such an instance's
+/// volumes are taken to exist only in its replicas, and their records are deleted with it.
+status check_no_new_volume_before_promotion(const instance_change& i, const string_map& device) {
+  const auto is_same_volume = [&](const auto& had) {
+    return value_in(had.second, "pool") == value_in(device, "pool") &&
+           value_in(had.second, "source") == value_in(device, "source");
+  };
+  const bool is_volume = value_in(device, "type") == "disk" && !value_in(device, "pool").empty() &&
+                         !value_in(device, "source").empty();
+  if (!is_volume || !awaits_promotion(i.row) || std::ranges::any_of(i.was.devices, is_same_volume))
+    return ok();
+  return needs_promotion(i.row);
+}
+
 status check_devices(const state_view& s, const instance_change& i) {
   for (const auto& [name, device] : i.now.devices) {
     if (auto good = check_dns_name(s, i, device); !good) return good;
     const auto before = i.was.devices.find(name);
     if (before != i.was.devices.end() && before->second == device) continue;
     if (auto good = check_volume(s, i, name, device); !good) return good;
+    if (auto good = check_no_new_volume_before_promotion(i, device); !good) return good;
     if (s.only<cluster>().value_or(cluster{}).level >= levels::fifth)
       if (auto good = check_type_supports_device(s, i.row, name, device); !good) return good;
     if (auto good = check_nic_acls(s, i, name, device); !good) return good;

@@ -92,12 +92,13 @@ public:
       return wanted ? end_ephemeral() : wanted;
     }
     const bool ends_intent = !how.is_temporary && !what_.is_own;
-    if (!is_running && has_files && row_.wanted == power::stopped &&
-        (row_.resume == power::stopped || !ends_intent))
-      return what_.may_be_done ? ok()
-                               : status(fail(errc::bad_request, "The instance is already stopped"));
+    const bool is_stopped = !is_running && has_files && row_.wanted == power::stopped &&
+                            (row_.resume == power::stopped || !ends_intent);
+    if (is_stopped && !what_.may_be_done)
+      return fail(errc::bad_request, "The instance is already stopped");
     if (ends_intent && !how.keeps_record)
       if (auto cancelled = cancel_start_after_move(); !cancelled) return cancelled;
+    if (is_stopped) return ok();
     const auto is_restart = std::holds_alternative<orders::restart>(what_.what);
     const auto resume = is_restart ? power::running : intent_of(row_);
     if (auto wanted = want(power::stopped, ends_intent ? power::stopped : resume); !wanted)

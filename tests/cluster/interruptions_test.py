@@ -84,6 +84,24 @@ class Interruptions(Holding):
         shown = self.client().get("/1.0/instances/c1").metadata
         self.assertEqual((shown["location"], shown["status"], shown["config"].get("volatile.evacuate.power")), ("n2", "Stopped", None))
 
+    def change_member(self, name, action):
+        return self.client().ask("POST", f"/1.0/cluster/members/{name}/state", {"action": action}).json["operation"]
+
+    def test_stop_of_an_evacuated_instance_that_waits_for_its_start_is_not_undone(self):
+        self.launch("c1", "n1", config={"boot.autostart.priority": "1"})
+        self.launch("first", "n1", config={"boot.autostart.priority": "9", "boot.autostart.delay": "10"})
+        self.addCleanup(lambda: self.client().done("DELETE", "/1.0/instances/first"))
+        self.addCleanup(self.change, "first", "stop", force=True)
+        self.addCleanup(lambda: self.error_of(self.change_member("n1", "restore")))
+
+        def place(name):
+            shown = self.client().get(f"/1.0/instances/{name}").metadata
+            return shown["location"], shown["status"]
+        evacuation = self.change_member("n1", "evacuate")
+        wait_for(lambda: place("first") == ("n2", "Running"), 100)
+        self.assertIsNone(self.change("c1", "stop", force=True))
+        self.assertEqual((self.error_of(evacuation), place("c1")), ("", ("n2", "Stopped")))
+
     def test_failed_start_after_an_evacuation_raises_a_warning_until_the_next_start(self):
         source = os.path.join(self.cluster.folder, "required")
         os.mkdir(source)

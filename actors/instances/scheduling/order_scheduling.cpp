@@ -1,5 +1,7 @@
 #include "actors/instances/scheduling/order_scheduling.hpp"
 
+#include "schemas/intent.hpp"
+
 #include <algorithm>
 
 namespace muster::instances {
@@ -32,13 +34,20 @@ status force_stop_during_reads(const instances_settings& with, const order& what
   const auto row =
       me ? me->view->row<instance>(what.key.project, what.key.id) : std::optional<instance>{};
   if (!row || row->owner != me->self) return fail(errc::not_found, "Instance not found");
-  if (with.driver->pid_of(what.key.id) == 0)
+  const bool is_running = with.driver->pid_of(what.key.id) != 0;
+  auto unmarked = *row;
+  const bool starts_after_move = unmarked.config.erase(was_running_key) != 0;
+  if (!is_running && !(starts_after_move && row->resume != power::stopped))
     return fail(errc::bad_request, "The instance is already stopped");
   const auto say = [&](command_body body) -> status {
     auto said = with.write(std::move(body), what.who, what.trace);
     return said ? ok() : status(said.error());
   };
+  if (starts_after_move)
+    if (auto cancelled = say(replace_object{unmarked, row->head.modified}); !cancelled)
+      return cancelled;
   if (auto wanted = say(want_instance{what.key, power::stopped, {}}); !wanted) return wanted;
+  if (!is_running) return ok();
   if (auto ended = with.driver->kill_and_wait(what.key.id); !ended) return ended;
   return say(report_instance{what.key, row->generation, instance_status::stopped, "stopped"});
 }

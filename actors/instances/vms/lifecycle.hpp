@@ -41,7 +41,8 @@ status confirm_incoming(const std::string& directory);
 /// Kills the QEMU process in this directory that is waiting for an incoming live migration, or to
 /// be resumed after one. The VM's files are kept.
 void kill_incoming(const std::string& directory);
-/// Like `kill_incoming`, but also removes the cgroups, because the VM will not start here.
+/// Ends a live move to this member that will not be completed: kills the waiting QEMU process and
+/// removes its cgroups.
 void abandon_incoming(const std::string& data_dir, object_id id);
 
 }  // namespace muster::instances::vms

@@ -174,7 +174,10 @@ namespace {
 /// the move by itself.
 status complete_arrival_on(const context& ctx, const caller& by, const instance& i,
                            const member& to, bool start) {
-  return ask_member(ctx, by, to, "POST", arrival_path(i) + (start ? "&start=1" : ""));
+  const bool is_resumption = i.config.contains(was_running_key);
+  return ask_member(
+      ctx, by, to, "POST",
+      arrival_path(i) + (start ? "&start=1" : "") + (is_resumption ? "&resumption=1" : ""));
 }
 
 }  // namespace

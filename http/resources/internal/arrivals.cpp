@@ -4,6 +4,7 @@
 #include "http/resources/resources.hpp"
 #include "http/resources/travel/incoming_parcels.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/intent.hpp"
 
 /// Internal routes for instances that move between members.
 namespace muster::http {
@@ -53,8 +54,11 @@ response receive_files(api& a, const request& r) {
 response complete_arrival(api& a, const request& r) {
   const auto i = arriving_in(a, r);
   if (!i) return error(i.error());
-  return answer_of(
-      workflows::complete_arrival(a.work(), a.for_whom(r), *i, !r.parameter("start").empty()));
+  // A user's stop removes the key that the sender has seen.
+  const bool is_cancelled =
+      !r.parameter("resumption").empty() && !i->config.contains(was_running_key);
+  const bool starts = !r.parameter("start").empty() && !is_cancelled;
+  return answer_of(workflows::complete_arrival(a.work(), a.for_whom(r), *i, starts));
 }
 
 response relocate_instance(api& a, const request& r) {

@@ -134,9 +134,15 @@ def refresh(user):
 @operation("instance-move", "", f"POST {INSTANCE}", weight=3)
 def move(user, key=None):
     key = key or user.instance(user.choose("", "", "", "Running", "Frozen"))
-    target = user.server(other_than=user.inventory[key]["location"]).name
+    source = user.inventory[key]["location"]
+    target = user.server(other_than=source).name
+
+    def may_stay_stopped(state):
+        """An instance that an evacuation has stopped in place is not started by a user's move."""
+        if any(server.name == source for server in user.trial.evacuated):
+            state.change(key, power=state[key].power | {"Stopped"})
     return user.request("POST", key.url(target=target), {"migration": True, "live": user.inventory[key]["status"] != "Stopped"},
-                        model.updates(key, {"location": target}), side_effects=("volume location",), may_stop_halfway=True)
+                        model.updates(key, {"location": target}), may_stay_stopped, side_effects=("volume location",), may_stop_halfway=True)
 
 
 @operation("vm-move", "vms", f"POST {INSTANCE}", weight=3)

@@ -113,11 +113,19 @@ BOOST_AUTO_TEST_CASE(nic_and_forward_of_one_network_never_share_an_address) {
   };
   w.must(forward_on("10.7.0.2"));
   BOOST_TEST(w.address_of(w.must(create_object{w.on_lan("leased")})) == "10.7.0.3");
-  w.must(create_object{w.on_lan("fixed", {{"ipv4.address", "10.7.0.4"}})});
-  for (const char* used : {"10.7.0.3", "10.7.0.4"})
+  w.must(create_object{w.on_lan("fixed", {{"ipv4.address", "10.7.0.4"},
+                                          {"ipv6.address", "fd42:7::4"},
+                                          {"hwaddr", "02:00:00:00:00:01"}})});
+  for (const char* used : {"10.7.0.3", "10.7.0.4", "fd42:7::4", "fd42:7::ff:fe00:1"})
     BOOST_TEST(w.refused(forward_on(used)).ends_with("overlaps with another network or NIC"));
-  BOOST_TEST(w.refused(create_object{w.on_lan("late", {{"ipv4.address", "10.7.0.2"}})})
-                 .ends_with("is the listen address of a forward or load balancer"));
+  w.must(forward_on("fd42:7::2"));
+  for (const string_map& nic :
+       {string_map{{"ipv4.address", "10.7.0.2"}}, string_map{{"ipv6.address", "fd42:7:0::2"}}})
+    BOOST_TEST(w.refused(create_object{w.on_lan("late", nic)}).find("is used by a forward") !=
+               std::string::npos);
+  auto gateway = forward_on("10.7.0.1");
+  std::get<network_forward>(gateway.value).config["target_address"] = "10.7.0.3";
+  BOOST_TEST(w.refused(gateway).find("the network's gateway") != std::string::npos);
 }
 
 BOOST_AUTO_TEST_CASE(only_changed_routes_are_updated) {

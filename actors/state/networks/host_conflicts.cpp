@@ -1,6 +1,6 @@
 #include "actors/state/networks/host_conflicts.hpp"
 
-#include "actors/state/networks/leases.hpp"
+#include "actors/state/networks/network_users.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/net/network_config.hpp"
@@ -231,10 +231,15 @@ status check_listen_address(const state_view& s, const network& on, const publis
   if (!old) {
     if (const auto why = listen_conflict(hosts, next.listen); !why.empty()) return refused(why);
     if (is_published_elsewhere(s, next.listen) || is_in_other_network(s, on, next.listen) ||
-        is_address_of_nic(s, on, next.listen.text()))
+        is_address_of_nic(s, on, next.listen))
       return fail(errc::conflict, "Listen address " + in_quotes(next.listen.text()) +
                                       " overlaps with another network or NIC");
   }
+  const auto config = net::parse_network_config(on.config);
+  const auto gateway = (next.listen.is_v4() ? config.ipv4 : config.ipv6).gateway;
+  if (kind_of_network(on.type).is_cluster_wide && gateway && gateway->host == next.listen &&
+      next.default_target && !(old && old->default_target))
+    return refused("it is the network's gateway: add single ports instead of target_address");
   for (const auto& host : hosts)
     if (host.has_address(next.listen))
       if (const auto why = own_address_conflict(host, old, next); !why.empty()) return refused(why);

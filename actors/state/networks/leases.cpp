@@ -60,6 +60,14 @@ bool satisfies(const network_lease& l, const lease_request& w) {
                           : l.name == w.fixed);
 }
 
+bool is_listen_address(const state_view& s, const network& on, const std::string& address) {
+  const project_id within{on.head.id.value};
+  return kind_of_network(on.type).is_cluster_wide &&
+         (s.find(table::network_forward, within, address) ||
+          s.find(table::load_balancer, within, address)) &&
+         s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
+}
+
 /// Returns whether an address is neither leased nor configured, even by a stopped instance, and is
 /// not a listen address of the network.
 bool is_free(const state_view& s, const network& on, const std::string& address) {
@@ -109,24 +117,6 @@ result<std::string> free_address(const state_view& s, const lease_request& w) {
 }
 
 }  // namespace
-
-bool is_listen_address(const state_view& s, const network& on, const std::string& address) {
-  const project_id within{on.head.id.value};
-  return kind_of_network(on.type).is_cluster_wide &&
-         (s.find(table::network_forward, within, address) ||
-          s.find(table::load_balancer, within, address)) &&
-         s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
-}
-
-bool is_address_of_nic(const state_view& s, const network& on, const std::string& address) {
-  if (!kind_of_network(on.type).is_cluster_wide) return false;
-  bool is_used = s.find(table::network_lease, {on.head.id.value}, address).has_value();
-  each_user_of(s, by_address(on.name, address), [&](const instance& i) {
-    const auto its = find_network(s, i.head.project, on.name);
-    is_used = is_used || (its && its->head.id == on.head.id);
-  });
-  return is_used;
-}
 
 bool has_leases(const state_view& s, const instance& of) {
   const auto has = s.referring<network_lease>(by_id(table::instance, of.head.id));

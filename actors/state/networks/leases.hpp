@@ -14,11 +14,6 @@ inline constexpr const char* lent_key = "volatile.ipv4.lent";
 /// address if it is free.
 inline constexpr const char* held_key = "volatile.ipv4.held";
 
-/// Returns whether a forward or load balancer of a cluster-wide network listens on the address.
-/// A NIC with that address would be unreachable.
-bool is_listen_address(const state_view& s, const network& on, const std::string& address);
-/// Returns whether a NIC on a cluster-wide network has leased the address or is configured with it.
-bool is_address_of_nic(const state_view& s, const network& on, const std::string& address);
 /// Returns whether each NIC of the instance has the lease that its configuration asks for.
 bool has_leases(const state_view& s, const instance& of);
 /// Erases the leases of NICs that the instance no longer has, or that now ask for another address.

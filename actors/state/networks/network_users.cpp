@@ -5,6 +5,7 @@
 #include "actors/state/restrictions/principal.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
@@ -64,6 +65,27 @@ status check_nic_policy(const state_view& s, const instance& of, const string_ma
                        " do not apply on the shared network " + in_quotes(on->name) +
                        ": use a network of the project");
   return check_acl_names(s, home, value_in(nic, "security.acls"));
+}
+
+bool has_fixed_address(const string_map& nic, const net::address& address) {
+  return net::address::parse(value_in(nic, address.is_v4() ? "ipv4.address" : "ipv6.address")) ==
+         address;
+}
+
+/// Checks that no forward or load balancer of an overlay network would take the NIC's traffic.
+status check_no_listen_address(const state_view& s, const string_map& nic, const network& on) {
+  status free = ok();
+  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return free;
+  for (const auto where : {table::network_forward, table::load_balancer})
+    s.each(where, project_id{on.head.id.value}, [&](const object& row) {
+      const auto listen = net::address::parse(name_of(row));
+      if (listen && has_fixed_address(nic, *listen))
+        free = invalid_nic("IP address " + in_quotes(listen->text()) +
+                           " is used by a forward or load balancer of network " +
+                           in_quotes(on.name) + ": delete that, or choose another address");
+      return free.ok();
+    });
+  return free;
 }
 
 /// Checks that a NIC's static IPv6 address is within the overlay network's subnet and unique. The
@@ -143,7 +165,24 @@ status check_nic_on_network(const state_view& s, const instance& of, const strin
   const auto on = find_network(s, of.head.project, link_of(nic));
   if (auto good = check_nic_policy(s, of, nic, on); !good) return good;
   if (!on || !is_nic_on(*on, nic) || !kind_of_network(on->type).is_cluster_wide) return ok();
+  if (auto free = check_no_listen_address(s, nic, *on); !free) return free;
   return check_overlay_address6(s, of, nic, *on);
+}
+
+bool is_address_of_nic(const state_view& s, const network& on, const net::address& address) {
+  if (!kind_of_network(on.type).is_cluster_wide) return false;
+  bool is_used = s.find(table::network_lease, {on.head.id.value}, address.text()).has_value();
+  const auto subnet = net::parse_network_config(on.config).ipv6.gateway;
+  each_instance_on(s, on, [&](const instance& of, const device_map& nics) {
+    for (const auto& [name, nic] : nics) {
+      auto hwaddr = net::mac_address::parse(value_in(nic, "hwaddr"));
+      if (!hwaddr)
+        hwaddr = net::mac_address::parse(value_in(of.config, "volatile." + name + ".hwaddr"));
+      is_used = is_used || has_fixed_address(nic, address) ||
+                (subnet && hwaddr && net::eui64(*subnet, *hwaddr) == address);
+    }
+  });
+  return is_used;
 }
 
 status check_nic_policy_author(const state_view& s, const requestor& who, const object* old,

@@ -1,4 +1,5 @@
 #pragma once
+#include "schemas/net/address.hpp"
 #include "schemas/state_view.hpp"
 
 /// Finds and validates the NICs that are connected to a network. Does no I/O.
@@ -8,6 +9,10 @@ namespace muster::state {
 /// network. A NIC may name the network, or name a managed bridge as its parent.
 void each_instance_on(const state_view& s, const network& on,
                       const std::function<void(const instance&, const device_map& nics)>& visit);
+
+/// Returns whether a NIC on an overlay network has the address: leased, configured or derived from
+/// its MAC address.
+bool is_address_of_nic(const state_view& s, const network& on, const net::address& address);
 
 /// Returns whether a NIC has ACLs or default actions of its own.
 bool has_own_policy(const string_map& nic);

@@ -224,9 +224,48 @@ BOOST_AUTO_TEST_CASE(volume_cannot_be_attached_to_an_instance_that_awaits_a_prom
   auto kept = std::get<instance>(*w.state.get(key));
   auto web = std::get<profile>(*w.state.get(w.targets.at(table::profile)));
   kept.devices["data"] = web.devices["data"] = disk;
-  const auto expected = needs_promotion(kept).detail;
+  const auto expected = "Cannot attach storage volume \"v\": " + needs_promotion(kept).detail;
   BOOST_TEST(w.apply(replace_object{kept, kept.head.modified}).why.detail == expected);
   BOOST_TEST(w.apply(replace_object{web, web.head.modified}).why.detail == expected);
+}
+
+BOOST_AUTO_TEST_CASE(volume_that_exists_only_in_replicas_stays_with_its_instance) {
+  referring_world w;
+  const string_map disk{{"type", "disk"}, {"pool", "fast"}, {"source", "v"}, {"path", "/v"}};
+  auto web = std::get<profile>(*w.state.get(w.targets.at(table::profile)));
+  web.devices["data"] = disk;
+  w.put(web);
+  const auto key = w.put_instance([](instance& i) {
+    i.owner = {2};
+    i.holders = {{3}};
+    i.profiles = {"web"};
+  });
+  const auto kept_volume = w.put_volume({2});
+  w.join("n2", "new", {2});
+  web = std::get<profile>(*w.state.get(key_of(web)));
+  web.devices.clear();
+  BOOST_TEST(
+      w.apply(replace_object{web, web.head.modified}).why.detail.starts_with("Cannot detach"));
+  auto other = an_instance(w, "c2");
+  other.owner = {3};
+  other.devices["data"] = disk;
+  BOOST_TEST(w.apply(create_object{other}).why.detail.starts_with("Cannot attach"));
+  BOOST_REQUIRE(w.apply(erase_object{key, {}}).done);
+  BOOST_TEST(!w.state.get(kept_volume));
+}
+
+BOOST_AUTO_TEST_CASE(volume_of_the_replica_member_survives_an_instance_that_awaits_a_promotion) {
+  referring_world w;
+  const auto key = w.put_instance([](instance& i) {
+    i.owner = {2};
+    i.holders = {{3}};
+    i.devices["data"] = {
+        {"type", "disk"}, {"pool", "fast"}, {"source", "v"}, {"path", "/v"}, {"required", "false"}};
+  });
+  const auto real = w.put_volume({3});
+  w.join("n2", "new", {2});
+  BOOST_REQUIRE(w.apply(erase_object{key, {}}).done);
+  BOOST_TEST(!!w.state.get(real));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -68,7 +68,8 @@ outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
     return refuse(go.error());
   const bool was_kept = awaits_promotion(*row);
   if (was_kept)  // the member that stored the detached volumes was removed
-    for (const auto& v : detached) erase_kept_volume(tx, v);
+    for (const auto& v : detached)
+      if (v.config.contains(kept_for_key)) erase_kept_volume(tx, v);
   const auto from = was_kept ? "" : tx.row<member>({}, {row->owner.value}).value_or(member{}).name;
   if (row->carried == 0) row->carried = row->generation;
   row->lost.push_back(row->generation);

@@ -1,6 +1,7 @@
 #include "actors/state/commands/moved_volumes.hpp"
 
 #include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/references/kept_instances.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
 
@@ -28,6 +29,7 @@ status plan_volume(const transaction& tx, const attached_volume& v, member_id to
   if (!set_target_uuid(row, directories))
     return fail(errc::changed, its + "was attached or restored in the meantime");
   row.owner = to;
+  row.config.erase(kept_for_key);
   for (auto& one : tx.all<volume_snapshot>(project_id{row.head.id.value})) {
     if (!set_target_uuid(one, directories))
       return fail(errc::changed, its + "got the snapshot \"" + one.name + "\" in the meantime");

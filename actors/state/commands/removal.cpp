@@ -25,8 +25,8 @@ void erase_kept_volume(transaction& tx, const volume& v) {
 }
 
 void erase_dependents(transaction& tx, const object& row) {
-  if (const auto* kept = std::get_if<instance>(&row); kept && awaits_promotion(*kept))
-    for (const auto& v : volumes_of(tx, *kept))
+  if (const auto* kept = std::get_if<instance>(&row); kept)
+    for (const auto& v : kept_volumes_of(tx, *kept))
       if (!v.is_shared) erase_kept_volume(tx, v.row);
   std::vector<row_key> keys;
   const auto collect = [&](const object& o) {

@@ -1,10 +1,11 @@
 #include "actors/state/references/kept_instances.hpp"
 
 #include "actors/state/spreads/warnings.hpp"
-#include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
+
+#include <charconv>
 
 namespace muster::state {
 
@@ -28,9 +29,10 @@ std::vector<member> surviving_replica_members(const state_view& s, const instanc
 }
 
 void keep_for_promotion(transaction& tx, instance i, const member& gone, member_id stand_in) {
-  for (auto& v : volumes_of(tx, i)) {
+  for (auto& v : awaits_promotion(i) ? kept_volumes_of(tx, i) : volumes_of(tx, i)) {
     if (v.is_shared) continue;  // no replica contains a shared volume
     v.row.owner = stand_in;
+    v.row.config[kept_for_key] = std::to_string(i.head.id.value);
     tx.put(v.row);
   }
   for (auto& stored : tx.all<backup>(project_id{i.head.id.value})) {
@@ -46,6 +48,26 @@ void keep_for_promotion(transaction& tx, instance i, const member& gone, member_
 }
 
 }  // namespace
+
+std::optional<instance> instance_keeping(const state_view& s, const volume& v) {
+  const auto text = value_in(v.config, kept_for_key);
+  object_id id;
+  if (std::from_chars(text.data(), text.data() + text.size(), id.value).ec != std::errc{})
+    return std::nullopt;
+  for (auto& i : s.referring<instance>(by_id(table::instance, id)))
+    if (awaits_promotion(i) && i.owner == v.owner &&
+        home_of(s, i.head.project, "storage.volumes") == v.head.project)
+      return std::move(i);
+  return std::nullopt;
+}
+
+std::vector<attached_volume> kept_volumes_of(const state_view& s, const instance& i) {
+  auto all = awaits_promotion(i) ? volumes_of(s, i) : std::vector<attached_volume>{};
+  std::erase_if(all, [&](const attached_volume& v) {
+    return value_in(v.row.config, kept_for_key) != std::to_string(i.head.id.value);
+  });
+  return all;
+}
 
 std::string keep_replicated_instances(transaction& tx, const member& gone) {
   std::string kept;

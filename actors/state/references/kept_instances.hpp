@@ -1,9 +1,19 @@
 #pragma once
 #include "actors/state/transaction.hpp"
+#include "schemas/attached_volumes.hpp"
 
 namespace muster::state {
 
 constexpr const char* promotion_awaited = "Instance awaits the promotion of a replica";
+
+/// Volatile key of a volume whose files exist only inside replicas: the id of the instance that
+/// awaits the promotion of one of those replicas.
+constexpr const char* kept_for_key = "volatile.kept_for";
+
+/// Returns the instance whose replicas hold the only copy of the volume, if there is one.
+std::optional<instance> instance_keeping(const state_view& s, const volume& v);
+/// Returns those volumes of the instance that exist only inside its replicas.
+std::vector<attached_volume> kept_volumes_of(const state_view& s, const instance& i);
 
 /// When a member is removed, keeps those of its instances that have replicas in the cluster state,
 /// together with their volumes, and raises a warning for each instance. See `awaits_promotion`.

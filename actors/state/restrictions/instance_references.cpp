@@ -2,9 +2,9 @@
 
 #include "actors/state/networks/acls.hpp"
 #include "actors/state/networks/host_conflicts.hpp"
-#include "actors/state/networks/leases.hpp"
 #include "actors/state/networks/network_checks.hpp"
 #include "actors/state/networks/network_users.hpp"
+#include "actors/state/references/kept_instances.hpp"
 #include "actors/state/restrictions/redaction.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -112,15 +112,10 @@ status check_addresses(const state_view& s, const instance_change& i, const std:
     const auto all = text_rules::lower(value_in(device, key));
     if (all.empty() || (all == "none" && may_be_none)) continue;
     if (link_of(before) == link && text_rules::lower(value_in(before, key)) == all) continue;
-    const auto on = find_network(s, i.row.head.project, link);
-    for (const auto& address : units::words(value_in(device, key))) {
+    for (const auto& address : units::words(value_in(device, key)))
       if (is_taken(s, i, link, key, text_rules::lower(address)))
         return bad_device(name, std::string(what) + " address " + in_quotes(address) +
                                     " already defined on another NIC");
-      if (on && is_listen_address(s, *on, address))
-        return bad_device(name, "IP address " + in_quotes(address) +
-                                    " is the listen address of a forward or load balancer");
-    }
   }
   return ok();
 }
@@ -219,27 +214,46 @@ std::string vm_device_obstacle(const state_view& s, const instance& i, const str
          "iso, without a \"path\"";
 }
 
-/// Refuses to attach another volume to an instance that awaits a promotion. Such an instance's
-/// volumes are taken to exist only in its replicas, and their records are deleted with it.
-status check_no_new_volume_before_promotion(const instance_change& i, const string_map& device) {
-  const auto is_same_volume = [&](const auto& had) {
-    return value_in(had.second, "pool") == value_in(device, "pool") &&
-           value_in(had.second, "source") == value_in(device, "source");
-  };
-  const bool is_volume = value_in(device, "type") == "disk" && !value_in(device, "pool").empty() &&
-                         !value_in(device, "source").empty();
-  if (!is_volume || !awaits_promotion(i.row) || std::ranges::any_of(i.was.devices, is_same_volume))
+failure waits_for_promotion(const std::string& what, const instance& kept) {
+  return fail(errc::bad_request, what + ": " + needs_promotion(kept).detail);
+}
+
+bool uses_volume(const device_map& devices, const std::string& pool, const std::string& name) {
+  return std::ranges::any_of(devices, [&](const auto& device) {
+    return value_in(device.second, "pool") == pool &&
+           volume_in(value_in(device.second, "source")) == name;
+  });
+}
+
+/// Checks a new or changed device. An instance that awaits a promotion cannot get further volumes,
+/// and other instances cannot use the volumes that exist only inside its replicas.
+status check_kept_volumes(const state_view& s, const instance_change& i, const string_map& device) {
+  const auto pool = value_in(device, "pool");
+  const std::string name(volume_in(value_in(device, "source")));
+  if (value_in(device, "type") != "disk" || pool.empty() || name.empty() ||
+      uses_volume(i.was.devices, pool, name))
     return ok();
-  return needs_promotion(i.row);
+  const auto refusal = "Cannot attach storage volume " + in_quotes(name);
+  if (awaits_promotion(i.row)) return waits_for_promotion(refusal, i.row);
+  const auto all = volumes_named(s, home_of(s, i.row.head.project, "storage.volumes"), pool, name);
+  for (const auto& v : all)
+    if (const auto kept = instance_keeping(s, v);
+        kept && kept->head.id != i.row.head.id &&
+        (i.row.owner ? v.owner == i.row.owner : all.size() == 1))
+      return waits_for_promotion(refusal, *kept);
+  return ok();
 }
 
 status check_devices(const state_view& s, const instance_change& i) {
+  for (const auto& v : i.under ? kept_volumes_of(s, i.row) : std::vector<attached_volume>{})
+    if (!uses_volume(i.now.devices, v.pool, v.row.name))
+      return waits_for_promotion("Cannot detach storage volume " + in_quotes(v.row.name), i.row);
   for (const auto& [name, device] : i.now.devices) {
     if (auto good = check_dns_name(s, i, device); !good) return good;
     const auto before = i.was.devices.find(name);
     if (before != i.was.devices.end() && before->second == device) continue;
     if (auto good = check_volume(s, i, name, device); !good) return good;
-    if (auto good = check_no_new_volume_before_promotion(i, device); !good) return good;
+    if (auto good = check_kept_volumes(s, i, device); !good) return good;
     if (s.only<cluster>().value_or(cluster{}).level >= levels::fifth)
       if (auto good = check_type_supports_device(s, i.row, name, device); !good) return good;
     if (auto good = check_nic_acls(s, i, name, device); !good) return good;

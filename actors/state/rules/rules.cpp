@@ -5,6 +5,7 @@
 #include "actors/state/networks/forwards.hpp"
 #include "actors/state/networks/network_checks.hpp"
 #include "actors/state/networks/zones.hpp"
+#include "actors/state/references/kept_instances.hpp"
 #include "actors/state/rules/applications.hpp"
 #include "actors/state/rules/projects.hpp"
 #include "actors/state/rules/vaults.hpp"
@@ -158,7 +159,7 @@ status may_replace_instance(const state_view& state, const object& old, const ob
   const auto& before = std::get<instance>(old);
   if (!awaits_promotion(before)) return ok();
   const auto kept = volumes_of(state, std::get<instance>(next));
-  for (const auto& v : volumes_of(state, before))
+  for (const auto& v : kept_volumes_of(state, before))
     if (std::none_of(kept.begin(), kept.end(), [&](const auto& one) { return one.row == v.row; }))
       return needs_promotion(before);
   return ok();

@@ -122,10 +122,11 @@ class Exec(unittest.TestCase):
             wait_for(lambda: not self.processes(f"sleep {word} & wait"))
 
     def test_signals_go_to_the_command(self):
-        op, fds = self.begin(["sh", "-c", "echo up; exec sleep 1000"])
+        seconds = 70000000 + os.getpid()  # identifies the process among those of other tests on this host
+        op, fds = self.begin(["sh", "-c", f"echo up; exec sleep {seconds}"])
         ws = {n: self.dial(op, fds[n]) for n in NAMES}
         self.assertEqual(ws["1"].read()[1], b"up\n")
-        [pid] = wait_for(lambda: self.processes("sleep\x001000"))
+        [pid] = wait_for(lambda: self.processes(f"sleep\x00{seconds}"))
 
         def state():
             with open(f"/proc/{pid}/stat") as f:

@@ -142,7 +142,8 @@ def move(user, key=None):
         if any(server.name == source for server in user.trial.evacuated):
             state.change(key, power=state[key].power | {"Stopped"})
     return user.request("POST", key.url(target=target), {"migration": True, "live": user.inventory[key]["status"] != "Stopped"},
-                        model.updates(key, {"location": target}), may_stay_stopped, side_effects=("volume location",), may_stop_halfway=True)
+                        model.updates(key, {"location": target}), model.Effect((key,), may_stay_stopped),
+                        side_effects=("volume location",), may_stop_halfway=True)
 
 
 @operation("vm-move", "vms", f"POST {INSTANCE}", weight=3)

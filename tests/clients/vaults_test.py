@@ -36,6 +36,14 @@ class Vaults(unittest.TestCase):
         self.addCleanup(self.c.vault, "delete", name)
         return place
 
+    def test_generated_name_of_a_restored_volume_is_unused_on_all_members(self) -> None:
+        c = self.c
+        c.fill("twin", "n2")
+        self.create("twins", "twin")
+        c.vault("run", "twins")
+        c[0].unix(60).done("POST", "/1.0/storage-pools/default/volumes/custom?target=n1", {"name": "twin-data-restored"})
+        self.assertIn("volume twin-data-restored2 was restored", c.vault("restore", "twins", "twin", "--as", "second-twin", "--target", "n2"))
+
     def test_an_instance_is_restored_with_its_files_and_metadata(self) -> None:
         c = self.c
         files = c.fill("web", "n2", "-c", "user.note=a secret of ours")

@@ -406,7 +406,13 @@ private:
     }
     if (keeps_origin) row.head.created_ms = creation_of_origin(v.origin);
     constexpr std::size_t stem_max = 48;
-    for (int n = 1; volume_with_same_name(row); ++n)
+    // A generated name must be unused on all members, so that commands need no --target for it.
+    const auto is_used_anywhere = [&] {
+      return !state::volumes_named(trial_, row.head.project, state::pool_name(trial_, row),
+                                   row.name)
+                  .empty();
+    };
+    for (int n = 1; n == 1 ? volume_with_same_name(row).has_value() : is_used_anywhere(); ++n)
       row.name = v.row.name.substr(0, stem_max) + "-restored" + (n == 1 ? "" : std::to_string(n));
     if (keeps_origin && row.name != v.row.name)
       plan_.remarks.push_back("another volume has the name " + v.row.name +

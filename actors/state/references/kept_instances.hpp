@@ -6,8 +6,8 @@ namespace muster::state {
 
 constexpr const char* promotion_awaited = "Instance awaits the promotion of a replica";
 
-/// Volatile key of a volume whose files exist only inside replicas: the id of the instance that
-/// awaits the promotion of one of those replicas.
+/// The configuration key that marks a volume whose files exist only inside an instance's replicas.
+/// Its value is the id of that instance.
 constexpr const char* kept_for_key = "volatile.kept_for";
 
 /// Returns the instance whose replicas hold the only copy of the volume, if there is one.

@@ -45,6 +45,15 @@ std::string new_token() {
   return uuid ? uuid->substr(0, uuid->find('\n')) : std::string{};
 }
 
+std::string text_of(const provenance& what) {
+  auto text = "life: " + what.lineage_id + "\nbirth: " + what.creation_token + "\n";
+  if (!what.arrival_token.empty()) text += "arrival: " + what.arrival_token + "\n";
+  for (const auto& name : what.spared) text += "spared: " + name + "\n";
+  if (!what.moved_to.empty()) text += "moved to: " + what.moved_to + "\n";
+  if (!what.undelete_token.empty()) text += "undelete: " + what.undelete_token + "\n";
+  return text;
+}
+
 }  // namespace
 
 status begin_new_lineage(const std::string& data_dir) {
@@ -71,7 +80,8 @@ std::optional<provenance> load_provenance(const std::string& data_dir,
       {"life", &provenance::lineage_id},
       {"birth", &provenance::creation_token},
       {"arrival", &provenance::arrival_token},
-      {"moved to", &provenance::moved_to}};
+      {"moved to", &provenance::moved_to},
+      {"undelete", &provenance::undelete_token}};
   provenance was;
   std::istringstream lines(*text);
   for (std::string line; std::getline(lines, line);) {
@@ -86,13 +96,9 @@ std::optional<provenance> load_provenance(const std::string& data_dir,
 
 status store_provenance(const std::string& data_dir, const std::string& directory,
                         const provenance& what) {
-  auto text = "life: " + what.lineage_id + "\nbirth: " + what.creation_token + "\n";
-  if (!what.arrival_token.empty()) text += "arrival: " + what.arrival_token + "\n";
-  for (const auto& name : what.spared) text += "spared: " + name + "\n";
-  if (!what.moved_to.empty()) text += "moved to: " + what.moved_to + "\n";
   std::error_code failed;
   fs::create_directories(data_dir + provenance_directory, failed);
-  return write_passing_file(provenance_path(data_dir, directory), text);
+  return write_passing_file(provenance_path(data_dir, directory), text_of(what));
 }
 
 std::string record_creation(const std::string& data_dir, const std::string& directory) {
@@ -134,6 +140,15 @@ status record_arrival(const std::string& data_dir, const std::string& directory)
     return fail(errc::not_found, directory + " has no record of being created on this server");
   was->arrival_token = new_token();
   return store_provenance(data_dir, directory, *was);
+}
+
+status record_undelete(const std::string& data_dir, const std::string& directory,
+                       const std::string& creation_token) {
+  provenance restored{lineage_id_of(data_dir), creation_token};
+  restored.undelete_token = new_token();
+  std::error_code failed;
+  fs::create_directories(data_dir + provenance_directory, failed);
+  return write_file_durably(provenance_path(data_dir, directory), text_of(restored));
 }
 
 bool predates_lineage(const std::string& data_dir, const std::string& file) {

@@ -34,6 +34,8 @@ struct provenance {
   /// After a move, the UUID of the copy on the other member. The local files are kept until that
   /// member has the copy.
   std::string moved_to{};
+  /// A random token that is set while the directory is restored from the trash and has no record.
+  std::string undelete_token{};
   bool operator==(const provenance&) const = default;
 };
 std::optional<provenance> load_provenance(const std::string& data_dir,
@@ -61,6 +63,12 @@ void record_legacy_provenance(const std::string& data_dir,
 /// Records that the directory was received from another member, which is about to write its record
 /// to the cluster state. The sender may stall, so the directory is kept for a long time.
 status record_arrival(const std::string& data_dir, const std::string& directory);
+
+/// Records durably that the directory is about to be restored from the trash. If the undelete is
+/// interrupted before it commits the record, the directory returns to the trash.
+/// @param creation_token the token stored in the directory
+status record_undelete(const std::string& data_dir, const std::string& directory,
+                       const std::string& creation_token);
 
 /// Returns whether an image file, which can be fetched again, existed before the last restore,
 /// recovery, reset or join.

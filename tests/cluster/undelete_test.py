@@ -207,6 +207,38 @@ class Undelete(Holding):
         self.assertEqual(client.get("/1.0/instances/web").metadata["location"], "n2")
 
 
+class InterruptedUndelete(Holding):
+    def crash_during_undelete(self, name: str, fault: str) -> None:
+        self.member.kill(15)
+        self.member.start(env={"MUSTER_TEST_FAULT": fault}).wait_ready()
+        self.assertNotEqual(self.member.muster("undelete", name, timeout=60).returncode, 0)
+        self.member.process.wait(60)
+        self.member.start().wait_ready()
+
+    def test_volume_is_listed_again_and_can_be_undeleted(self) -> None:
+        client = self.client()
+        client.done("POST", VOLUMES, {"name": "v"})
+        client.done("POST", f"{VOLUMES}/v/files?path=/data", "written", headers={"X-Incus-type": "file"})
+        client.done("POST", f"{VOLUMES}/v/snapshots", {"name": "s"})
+        client.done("DELETE", f"{VOLUMES}/v")
+        self.crash_during_undelete("v", "undelete.before_volume_record")
+        wait_for(lambda: not glob.glob(f"{self.member.dir}/storage-pools/default/custom/*"), 90)
+        self.assertIn("volume v was restored", self.member.muster("undelete", "v", timeout=60).stdout)
+        client = self.client()
+        client.done("PUT", f"{VOLUMES}/v", {"restore": "s"})
+        self.assertEqual(client.get(f"{VOLUMES}/v/files?path=/data").body, b"written")
+
+    def test_instance_can_be_undeleted_again_with_its_files(self) -> None:
+        self.launch("c1")
+        self.write_file("c1")
+        self.stop("c1")
+        self.client().done("DELETE", "/1.0/instances/c1")
+        self.crash_during_undelete("c1", "recovery.after_instance_record")
+        wait_for(lambda: self.member.muster("undelete", "c1", timeout=60).returncode == 0, 60, 1)
+        self.client().done("PUT", "/1.0/instances/c1/state", {"action": "start"})
+        self.check_file("c1")
+
+
 class OnlyCopy(Holding):
     count = 3
 

@@ -323,6 +323,10 @@ result<lost_one> put_volume_back(const lost_one& deleted, const std::string& dat
   ::chmod(place.c_str(), 0711);
   const auto put_back = [&](const std::string& from, const std::string& uuid) -> status {
     if (::access((place + uuid).c_str(), F_OK) == 0) return ok();
+    const auto who = load_container_identity(from);
+    if (auto noted = storage::record_undelete(data_dir, place + uuid, who ? who->birth : "");
+        !noted)
+      return noted;
     if (::rename(from.c_str(), (place + uuid).c_str()) == 0) return ok();
     return cannot_take_up(from);
   };

@@ -64,7 +64,8 @@ std::vector<volume_key> set_volumes_apart(const state_view& s, instance& left);
 /// snapshots.
 std::set<std::string> volumes_left_behind(const state_view& s,
                                           const std::vector<std::string>& folders);
-/// Folders of a deleted volume and its snapshots, which have no records, lie where they were.
+/// Moves the directories of a deleted volume and its snapshots from the trash back to their pool.
+/// They return to the trash if they get no record.
 /// @errors errc::refused
 result<lost_one> put_volume_back(const lost_one& deleted, const std::string& data_dir);
 

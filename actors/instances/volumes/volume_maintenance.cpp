@@ -62,6 +62,8 @@ orphaned_directory describe_orphan(const volumes::place& place,
                                    const std::set<std::string>& behind) {
   const auto directory = place.directory();
   const auto was = storage::load_provenance(place.data_dir, directory);
+  if (was && !was->undelete_token.empty())
+    return {directory + " " + was->undelete_token, orphan_min_age_ms};
   // A directory may still carry the token of the transfer that brought it, although its volume has
   // since been in use on this member. The token is ignored in that case.
   const auto last =

@@ -6,6 +6,7 @@
 #include "actors/workflows/applications/revisions.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/application_replicas.hpp"
+#include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
@@ -153,6 +154,7 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   if (!made && were_thrown_away && made.error().code != errc::unknown_outcome)
     (void)instances::move_backup_to_trash(ctx.server().data_dir(), backups).ok();
   if (!made) return made.error();
+  fault_point("recovery.after_instance_record");
   i.head.id = made->id;
   const auto next = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
   // To tell whether the lost instance still runs, compare the directory too: a process under its

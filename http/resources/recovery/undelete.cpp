@@ -2,6 +2,7 @@
 #include "actors/volumes/volume_files.hpp"
 #include "actors/workflows/recovery/recover_files.hpp"
 #include "http/resources/resources.hpp"
+#include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/intent.hpp"
@@ -147,6 +148,7 @@ status undelete_object(api& a, const request& r, const state_view& s, const dele
                 "another volume named \"" + name + "\" exists: rename it, and try again");
   const auto back = instances::put_volume_back(one.what, a.server().data_dir());
   if (!back) return back.error();
+  fault_point("undelete.before_volume_record");
   auto taken = workflows::recover_lost(a.work(), a.for_whom(r), s, *back);
   if (!taken && taken.error().code != errc::unknown_outcome) return_to_trash(a, one);
   return taken;

@@ -44,6 +44,12 @@ class Removal(ProtectedCluster):
         self.assertEqual(self.api.get("/1.0/instances/bare").status, 404)
         self.assertEqual(set(self.warnings("Instance awaits the promotion of a replica")), {"kept", "undeleted"})
         self.assertIn("muster replica promote kept", self.error_of("PUT", "/1.0/instances/kept/state", {"action": "start"}))
+        self.assertEqual(self.error_of("PUT", f"{VOLUMES}/own", {"config": {}}), "")
+        self.assertIn("volatile.kept_for", self.api.get(f"{VOLUMES}/own").metadata["config"])
+        self.assertIn("set by the server only", self.error_of("PATCH", f"{VOLUMES}/own", {"config": {"volatile.kept_for": "1"}}))
+        self.api.done("POST", "/1.0/projects", {"name": "other", "config": {"features.storage.volumes": "false", "features.profiles": "false"}})
+        intruder = {"name": "c", "source": {"type": "none"}, "devices": self.shown("kept")["devices"]}
+        self.assertIn("an instance in another project", self.error_of("POST", "/1.0/instances?project=other", intruder))
         self.assertIn("only copy of its volumes", self.error_of("DELETE", "/1.0/instances/kept"))
         self.assertIn("muster replica promote kept", self.error_of("PUT", "/1.0/instances/kept", {**self.shown("kept"), "devices": {}}))
         self.assertIn("default/undeleted", self.muster("undelete"))

@@ -214,7 +214,7 @@ std::string vm_device_obstacle(const state_view& s, const instance& i, const str
          "iso, without a \"path\"";
 }
 
-failure waits_for_promotion(const std::string& what, const instance& kept) {
+failure promotion_required(const std::string& what, const instance& kept) {
   return fail(errc::bad_request, what + ": " + needs_promotion(kept).detail);
 }
 
@@ -234,20 +234,26 @@ status check_kept_volumes(const state_view& s, const instance_change& i, const s
       uses_volume(i.was.devices, pool, name))
     return ok();
   const auto refusal = "Cannot attach storage volume " + in_quotes(name);
-  if (awaits_promotion(i.row)) return waits_for_promotion(refusal, i.row);
+  if (awaits_promotion(i.row)) return promotion_required(refusal, i.row);
   const auto all = volumes_named(s, home_of(s, i.row.head.project, "storage.volumes"), pool, name);
   for (const auto& v : all)
     if (const auto kept = instance_keeping(s, v);
         kept && kept->head.id != i.row.head.id &&
         (i.row.owner ? v.owner == i.row.owner : all.size() == 1))
-      return waits_for_promotion(refusal, *kept);
+      // An instance of another project is not named, because the client may be restricted.
+      return kept->head.project == i.row.head.project
+                 ? promotion_required(refusal, *kept)
+                 : fail(errc::bad_request,
+                        refusal +
+                            ": it exists only in the replicas of an instance in another project. "
+                            "Ask an administrator to promote one of these replicas");
   return ok();
 }
 
 status check_devices(const state_view& s, const instance_change& i) {
   for (const auto& v : i.under ? kept_volumes_of(s, i.row) : std::vector<attached_volume>{})
     if (!uses_volume(i.now.devices, v.pool, v.row.name))
-      return waits_for_promotion("Cannot detach storage volume " + in_quotes(v.row.name), i.row);
+      return promotion_required("Cannot detach storage volume " + in_quotes(v.row.name), i.row);
   for (const auto& [name, device] : i.now.devices) {
     if (auto good = check_dns_name(s, i, device); !good) return good;
     const auto before = i.was.devices.find(name);

@@ -123,6 +123,17 @@ class RestartedLeader(ProtectedCluster):
         self.assertEqual(self.wait_runs_elsewhere("db", "n3"), "n2")
 
 
+class RenamedMember(ProtectedCluster):
+    threshold_s = 8
+
+    def test_member_that_is_not_heard_after_its_rename_still_fails_over(self):
+        self.launch("db", "n3", PROTECTED)
+        self.wait_protected("db")
+        self.power_off("n3")
+        self.api.done("POST", "/1.0/cluster/members/n3", {"server_name": "renamed"})
+        wait_for(lambda: self.where("db") in (("n1", "Running"), ("n2", "Running")), 60, 0.2)
+
+
 class FailedFailover(ProtectedCluster):
     def test_an_unexpected_failure_during_a_failover_raises_a_warning_until_the_failover_succeeds(self):
         self.launch("db", "n3", PROTECTED)

@@ -116,16 +116,29 @@ BOOST_AUTO_TEST_CASE(nic_and_forward_of_one_network_never_share_an_address) {
   w.must(create_object{w.on_lan("fixed", {{"ipv4.address", "10.7.0.4"},
                                           {"ipv6.address", "fd42:7::4"},
                                           {"hwaddr", "02:00:00:00:00:01"}})});
-  for (const char* used : {"10.7.0.3", "10.7.0.4", "fd42:7::4", "fd42:7::ff:fe00:1"})
+  for (const char* used :
+       {"10.7.0.3", "10.7.0.4", "fd42:7::4", "fd42:7::ff:fe00:1", "fd42:7::1266:6aff:fe12:3456"})
     BOOST_TEST(w.refused(forward_on(used)).ends_with("overlaps with another network or NIC"));
   w.must(forward_on("fd42:7::2"));
+  w.must(forward_on("fd42:7::ff:fe00:2"));
   for (const string_map& nic :
-       {string_map{{"ipv4.address", "10.7.0.2"}}, string_map{{"ipv6.address", "fd42:7:0::2"}}})
+       {string_map{{"ipv4.address", "10.7.0.2"}}, string_map{{"ipv6.address", "fd42:7:0::2"}},
+        string_map{{"hwaddr", "02:00:00:00:00:02"}}})
     BOOST_TEST(w.refused(create_object{w.on_lan("late", nic)}).find("is used by a forward") !=
                std::string::npos);
   auto gateway = forward_on("10.7.0.1");
   std::get<network_forward>(gateway.value).config["target_address"] = "10.7.0.3";
   BOOST_TEST(w.refused(gateway).find("the network's gateway") != std::string::npos);
+  auto dns = forward_on("10.7.0.1");
+  std::get<network_forward>(dns.value).ports = {{"udp", "50-60", "10.7.0.3", "", ""}};
+  BOOST_TEST(w.refused(dns).find("the network's gateway") != std::string::npos);
+  auto whole = forward_on("10.7.0.254");
+  std::get<network_forward>(whole.value).config["target_address"] = "10.7.0.3";
+  w.must(whole);
+  auto lan = *w.state.row<network>({}, w.lan);
+  lan.config["ipv4.address"] = "10.7.0.254/24";
+  BOOST_TEST(w.refused(replace_object{lan, lan.head.modified}).find("takes its DNS port") !=
+             std::string::npos);
 }
 
 BOOST_AUTO_TEST_CASE(only_changed_routes_are_updated) {

@@ -221,6 +221,15 @@ status check_subnets(const state_view& s, const network* old, const network& nex
   return ok();
 }
 
+bool hides_gateway_dns(const network& on, const published_address& published) {
+  constexpr std::uint16_t dns_port = 53;
+  const auto config = net::parse_network_config(on.config);
+  const auto gateway = (published.listen.is_v4() ? config.ipv4 : config.ipv6).gateway;
+  const auto has_dns_port = [](const port_mapping& one) { return one.listen.contains(dns_port); };
+  return kind_of_network(on.type).is_cluster_wide && gateway && gateway->host == published.listen &&
+         (published.default_target || std::ranges::any_of(published.ports, has_dns_port));
+}
+
 status check_listen_address(const state_view& s, const network& on, const published_address* old,
                             const published_address& next) {
   const auto refused = [&](const std::string& why) {
@@ -235,11 +244,10 @@ status check_listen_address(const state_view& s, const network& on, const publis
       return fail(errc::conflict, "Listen address " + in_quotes(next.listen.text()) +
                                       " overlaps with another network or NIC");
   }
-  const auto config = net::parse_network_config(on.config);
-  const auto gateway = (next.listen.is_v4() ? config.ipv4 : config.ipv6).gateway;
-  if (kind_of_network(on.type).is_cluster_wide && gateway && gateway->host == next.listen &&
-      next.default_target && !(old && old->default_target))
-    return refused("it is the network's gateway: add single ports instead of target_address");
+  if (hides_gateway_dns(on, next) && !(old && hides_gateway_dns(on, *old)))
+    return refused(
+        "the network's gateway serves DNS there. Forward single ports other than 53, without "
+        "target_address");
   for (const auto& host : hosts)
     if (host.has_address(next.listen))
       if (const auto why = own_address_conflict(host, old, next); !why.empty()) return refused(why);

@@ -11,6 +11,9 @@ std::string route_conflict(const std::vector<member_host>& hosts, const net::pre
 
 /// Checks the subnets and routes that a change adds to a network. @errors errc::bad_request
 status check_subnets(const state_view& s, const network* old, const network& next);
+
+/// Returns whether a forward or load balancer takes the DNS port of its overlay network's gateway.
+bool hides_gateway_dns(const network& on, const published_address& published);
 /// Checks the listen address and the ports that a change adds to a forward or load balancer.
 /// @errors errc::bad_request, errc::conflict
 status check_listen_address(const state_view& s, const network& on, const published_address* old,

@@ -79,12 +79,29 @@ status check_uplink_stays(const state_view& s, const network& old, const network
                                      "delete them before you set network=none");
 }
 
+status check_gateway_stays_reachable(const state_view& s, const network& old, const network& next) {
+  status verdict = ok();
+  for (const auto where : {table::network_forward, table::load_balancer})
+    s.each(where, project_id{next.head.id.value}, [&](const object& row) {
+      const auto published = published_in(row);
+      if (published && hides_gateway_dns(next, *published) && !hides_gateway_dns(old, *published))
+        verdict = fail(errc::bad_request,
+                       "Network " + in_quotes(next.name) + " cannot use the gateway " +
+                           published->listen.text() +
+                           ", because a forward or load balancer takes its DNS port. Choose "
+                           "another address");
+      return verdict.ok();
+    });
+  return verdict;
+}
+
 status check_network_row(const state_view& s, const requestor& who, const network* old,
                          const network& next) {
   if (auto may = check_isolation_change(s, who, old, next); !may) return may;
   if (auto free = check_subnets(s, old, next); !free) return free;
   if (!old) return check_network_count(s, next);
   if (auto stays = check_uplink_stays(s, *old, next); !stays) return stays;
+  if (auto stays = check_gateway_stays_reachable(s, *old, next); !stays) return stays;
   return check_nics_stay_valid(s, *old, next);
 }
 

@@ -10,6 +10,7 @@
 #include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/relations/identities.hpp"
 
 #include <algorithm>
 #include <set>
@@ -67,9 +68,22 @@ status check_nic_policy(const state_view& s, const instance& of, const string_ma
   return check_acl_names(s, home, value_in(nic, "security.acls"));
 }
 
-bool has_fixed_address(const string_map& nic, const net::address& address) {
+/// Returns whether the NIC's keys give it this address, directly or through its MAC address.
+bool has_fixed_address(const network& on, const string_map& nic, const net::address& address) {
+  const auto subnet = net::parse_network_config(on.config).ipv6.gateway;
+  const auto hwaddr = net::mac_address::parse(value_in(nic, "hwaddr"));
+  if (subnet && hwaddr && net::eui64(*subnet, *hwaddr) == address) return true;
   return net::address::parse(value_in(nic, address.is_v4() ? "ipv4.address" : "ipv6.address")) ==
          address;
+}
+
+/// Returns whether a present or future NIC may derive the address from a generated MAC address.
+bool is_derived_from_generated_mac(const network& on, const net::address& address) {
+  const auto subnet = net::parse_network_config(on.config).ipv6.gateway;
+  auto hwaddr = net::mac_address::parse(std::string(generated_mac_prefix) + "00:00:00");
+  if (!subnet || !hwaddr) return false;
+  std::copy(address.bytes.end() - 3, address.bytes.end(), hwaddr->bytes.end() - 3);
+  return net::eui64(*subnet, *hwaddr) == address;
 }
 
 /// Checks that no forward or load balancer of an overlay network would take the NIC's traffic.
@@ -79,10 +93,11 @@ status check_no_listen_address(const state_view& s, const string_map& nic, const
   for (const auto where : {table::network_forward, table::load_balancer})
     s.each(where, project_id{on.head.id.value}, [&](const object& row) {
       const auto listen = net::address::parse(name_of(row));
-      if (listen && has_fixed_address(nic, *listen))
-        free = invalid_nic("IP address " + in_quotes(listen->text()) +
-                           " is used by a forward or load balancer of network " +
-                           in_quotes(on.name) + ": delete that, or choose another address");
+      if (listen && has_fixed_address(on, nic, *listen))
+        free =
+            invalid_nic("IP address " + in_quotes(listen->text()) +
+                        " is used by a forward or load balancer of network " + in_quotes(on.name) +
+                        ": delete that forward or load balancer, or choose another address");
       return free.ok();
     });
   return free;
@@ -171,16 +186,10 @@ status check_nic_on_network(const state_view& s, const instance& of, const strin
 
 bool is_address_of_nic(const state_view& s, const network& on, const net::address& address) {
   if (!kind_of_network(on.type).is_cluster_wide) return false;
-  bool is_used = s.find(table::network_lease, {on.head.id.value}, address.text()).has_value();
-  const auto subnet = net::parse_network_config(on.config).ipv6.gateway;
-  each_instance_on(s, on, [&](const instance& of, const device_map& nics) {
-    for (const auto& [name, nic] : nics) {
-      auto hwaddr = net::mac_address::parse(value_in(nic, "hwaddr"));
-      if (!hwaddr)
-        hwaddr = net::mac_address::parse(value_in(of.config, "volatile." + name + ".hwaddr"));
-      is_used = is_used || has_fixed_address(nic, address) ||
-                (subnet && hwaddr && net::eui64(*subnet, *hwaddr) == address);
-    }
+  bool is_used = is_derived_from_generated_mac(on, address) ||
+                 s.find(table::network_lease, {on.head.id.value}, address.text()).has_value();
+  each_instance_on(s, on, [&](const instance&, const device_map& nics) {
+    for (const auto& [name, nic] : nics) is_used = is_used || has_fixed_address(on, nic, address);
   });
   return is_used;
 }

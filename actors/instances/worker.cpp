@@ -94,9 +94,11 @@ public:
     const bool ends_intent = !how.is_temporary && !what_.is_own;
     const bool is_stopped = !is_running && has_files && row_.wanted == power::stopped &&
                             (row_.resume == power::stopped || !ends_intent);
-    if (is_stopped && !what_.may_be_done)
+    const bool cancels_start =
+        ends_intent && !how.keeps_record && row_.config.contains(was_running_key);
+    if (is_stopped && !what_.may_be_done && !cancels_start)
       return fail(errc::bad_request, "The instance is already stopped");
-    if (ends_intent && !how.keeps_record)
+    if (cancels_start)
       if (auto cancelled = cancel_start_after_move(); !cancelled) return cancelled;
     if (is_stopped) return ok();
     const auto is_restart = std::holds_alternative<orders::restart>(what_.what);
@@ -458,7 +460,7 @@ private:
   /// Removes the key that makes a move or an evacuation start the instance again.
   [[nodiscard]] status cancel_start_after_move() const {
     auto unmarked = row_;
-    if (unmarked.config.erase(was_running_key) == 0) return ok();
+    unmarked.config.erase(was_running_key);
     const auto done =
         with_.write(replace_object{unmarked, row_.head.modified}, what_.who, what_.trace);
     return done ? ok() : status(done.error());

@@ -72,6 +72,16 @@ class Evacuation(WithImage):
         self.assertEqual([key for key in config if key.startswith("volatile.evacuate")], [])
         wait_for(lambda: [len(self.containers_of(m)) for m in self.cluster.members] == [3, 1, 0])
 
+    def test_instance_stopped_by_an_evacuation_stays_stopped_after_a_users_stop_or_move(self):
+        for name in ("stopped", "moved"):
+            self.launch(name, "n1", **{"cluster.evacuate": "stop"})
+        self.turn("n1", "evacuate")
+        self.unix.done("PUT", "/1.0/instances/stopped/state", {"action": "stop"})
+        self.unix.done("POST", "/1.0/instances/moved?target=n2", {"migration": True})
+        for member, action in (("n1", "restore"), ("n2", "evacuate"), ("n2", "restore")):
+            self.turn(member, action)
+        self.assertEqual([self.shown("stopped"), self.shown("moved")], [("n1", "Stopped"), ("n2", "Stopped")])
+
     def warnings_of(self, name):
         return [w["last_message"] for w in self.unix.get("/1.0/warnings?recursion=1").metadata
                 if w["status"] != "resolved" and w["entity_url"].startswith(f"/1.0/instances/{name}")]

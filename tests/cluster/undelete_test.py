@@ -193,6 +193,17 @@ class Undelete(Holding):
             return bool(trashed)
         wait_for(returns_from_the_trash, 60, 2)
 
+    def test_instance_that_an_evacuation_had_stopped_stays_stopped_after_its_undelete(self) -> None:
+        client = self.client()
+        self.launch("c1", target="n2", config={"cluster.evacuate": "stop", "boot.host_shutdown_timeout": "1"})
+        client.done("POST", "/1.0/cluster/members/n2/state", {"action": "evacuate"})
+        client.done("DELETE", "/1.0/instances/c1")
+        client.done("POST", "/1.0/cluster/members/n2/state", {"action": "restore"})
+        self.undelete("c1")
+        for action in ("evacuate", "restore"):
+            client.done("POST", "/1.0/cluster/members/n2/state", {"action": action})
+        self.assertEqual(client.get("/1.0/instances/c1").metadata["status"], "Stopped")
+
     def test_moved_instance_is_not_listed_as_deleted(self) -> None:
         client = self.client()
         self.launch("m1", target="n1")

@@ -6,6 +6,7 @@
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/instances/refresh_changes.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 
@@ -116,7 +117,10 @@ status remake_and_move(const context& ctx, const caller& by, const instance& i,
                              "the other member: " +
                                  moved.error().detail))
                : moved;
-  return edit_config(ctx, by, key_of(*now), notes);
+  // An instance that an evacuation has stopped in place stays stopped after a user's move.
+  auto changes = notes;
+  if (now->config.contains(was_running_key)) changes[was_running_key] = "";
+  return edit_config(ctx, by, key_of(*now), changes);
 }
 
 instance with_image(instance i, const std::string& fingerprint, const std::string& architecture,

@@ -142,7 +142,9 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
     i.config["boot.autostart"] = "false";
   // Detach the instance from its application, which would otherwise delete it as surplus.
   release_replica(i.config);
-  i.wanted = power::stopped;
+  // An evacuation may have stopped the instance. No later restore of a member may start it.
+  i.config.erase(was_running_key);
+  i.wanted = i.resume = power::stopped;
   i.status = instance_status::creating;
   if (i.tree.empty() && !instances::has_no_files_yet(lost)) i.tree = "tree-" + i.uuid;
   const auto backups = instances::backups_directory(ctx.server().data_dir(), i.uuid);

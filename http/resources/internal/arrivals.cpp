@@ -54,8 +54,8 @@ response receive_files(api& a, const request& r) {
 response complete_arrival(api& a, const request& r) {
   const auto i = arriving_in(a, r);
   if (!i) return error(i.error());
-  // "resumption" means that the sender saw `was_running_key`. If that key is gone now, a user has
-  // stopped the instance since then.
+  // "resumption" means that the instance was stopped for the move (`was_running_key`). If that key
+  // is gone now, a user has stopped the instance since then.
   const bool is_cancelled =
       !r.parameter("resumption").empty() && !i->config.contains(was_running_key);
   const bool starts = !r.parameter("start").empty() && !is_cancelled;

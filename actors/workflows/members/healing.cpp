@@ -151,9 +151,10 @@ node::operation make_failover_operation(const context& ctx, const member& lost) 
   return o;
 }
 
+/// A failover can mark a member as lost before `cluster.offline_threshold` has passed.
 bool is_shown_offline(const context& ctx, const state_view& s, const member& m) {
-  return s.row<member_standing>({}, m.head.id).value_or(member_standing{}).is_offline &&
-         !ctx.online().contains(m.id());
+  const auto standing = s.row<member_standing>({}, m.head.id).value_or(member_standing{});
+  return (standing.is_offline || is_lost(m)) && !ctx.online().contains(m.id());
 }
 
 failover::promotion requested_promotion(const context& ctx, member_id lost) {

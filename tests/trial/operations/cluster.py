@@ -130,6 +130,11 @@ def lose(user):
         result = send(client, "DELETE", key.url(force=1))
         if not result:
             trial.cluster.members.append(server.power_on())
+            return result
+        for kept in sorted(survivors & hosted.keys()):
+            if kept.kind == "instance" and (send(client, "GET", kept.url()).metadata or {}).get("status") == "Error":
+                options = ["--no-start"] * (hosted[kept]["status"] == "Stopped")
+                trial.log(f"    promotion of {kept} {trial.cluster[0].command('replica', 'promote', kept.name, '--project', kept.project, *options)}")
         return result
     effects = [effect for lost in hosted.keys() - survivors for effect in (model.may_delete(lost), model.redefines(lost))]
     effects += [model.may_delete(backup) for backup in user.inventory.of("volume-backup") if backup.parent in hosted]  # replicas have no backups

@@ -1,9 +1,11 @@
 #include "schemas/attached_volumes.hpp"
 
 #include "schemas/expanded.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
+#include <charconv>
 
 namespace muster {
 
@@ -54,9 +56,31 @@ std::vector<attached_volume> volumes_of(const state_view& s, const instance& i) 
   std::vector<attached_volume> all;
   const auto home = home_of(s, i.head.project, "storage.volumes");
   for (const auto& at : volume_references_in(expand(s, i).devices))
-    for (auto& v : volumes_with_same_name(s, home, at.first, at.second))
-      if (v.owner == i.owner)
-        all.push_back({std::move(v), at.first, has_other_users(s, i, home, at)});
+    for (auto& v : volumes_with_same_name(s, home, at.first, at.second)) {
+      const auto holder = instance_with_only_copy(s, v);
+      if (v.owner == i.owner && (!holder || holder->head.id == i.head.id))
+        all.push_back({std::move(v), at.first, !holder && has_other_users(s, i, home, at)});
+    }
+  return all;
+}
+
+std::optional<instance> instance_with_only_copy(const state_view& s, const volume& v) {
+  const auto text = value_in(v.config, kept_for_key);
+  object_id id;
+  if (std::from_chars(text.data(), text.data() + text.size(), id.value).ec != std::errc{})
+    return std::nullopt;
+  for (auto& i : s.referring<instance>(by_id(table::instance, id)))
+    if (awaits_promotion(i) && i.owner == v.owner &&
+        home_of(s, i.head.project, "storage.volumes") == v.head.project)
+      return std::move(i);
+  return std::nullopt;
+}
+
+std::vector<attached_volume> kept_volumes_of(const state_view& s, const instance& i) {
+  auto all = awaits_promotion(i) ? volumes_of(s, i) : std::vector<attached_volume>{};
+  std::erase_if(all, [&](const attached_volume& v) {
+    return value_in(v.row.config, kept_for_key) != std::to_string(i.head.id.value);
+  });
   return all;
 }
 

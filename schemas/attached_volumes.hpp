@@ -7,14 +7,23 @@ namespace muster {
 /// the object removes the key, and `muster adopt` overwrites only objects that still have it.
 constexpr const char* adopted_unused_key = "user.adopted.unused";
 
+/// The configuration key that marks a volume whose files exist only inside an instance's replicas.
+/// Its value is the id of that instance.
+constexpr const char* kept_for_key = "volatile.kept_for";
+
 /// A custom volume that is attached to an instance on its member.
 struct attached_volume {
   volume row;
   std::string pool;        ///< the pool's name
   bool is_shared = false;  ///< whether another instance on the same member uses the volume too
 };
-/// Returns the instance's custom volumes, each once.
+/// Returns the instance's custom volumes, each once. A volume that exists only inside the replicas
+/// of an instance belongs to that instance alone, even if devices of other instances name it.
 std::vector<attached_volume> volumes_of(const state_view& s, const instance& i);
+/// Returns those volumes of the instance that exist only inside its replicas.
+std::vector<attached_volume> kept_volumes_of(const state_view& s, const instance& i);
+/// Returns the instance whose replicas hold the only copy of the volume, if there is one.
+std::optional<instance> instance_with_only_copy(const state_view& s, const volume& v);
 
 /// Returns why the volume cannot move to other members with its instance's files; empty if it can.
 /// @param root_pool the pool of the instance's files

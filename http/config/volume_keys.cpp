@@ -1,7 +1,7 @@
 #include "http/config/volume_keys.hpp"
 
 #include "actors/instances/trees/schedule.hpp"
-#include "actors/state/references/kept_instances.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
 namespace muster::http {
 
@@ -47,7 +47,7 @@ status check_volume_config(const string_map& config, const string_map& before) {
   if (auto good = text_rules::check_config(config); !good) return good;
   for (const auto& [key, value] : config) {
     if (value_in(before, key) == value) continue;
-    if (key == state::kept_for_key)
+    if (key == kept_for_key)
       return fail(errc::bad_request, "The volume key \"" + key + "\" is set by the server only");
     const auto* known = find_key(volume_keys().keys, key);
     if (!known) return fail(errc::bad_request, "Invalid option for volume: \"" + key + "\"");

@@ -63,6 +63,30 @@ class Removal(ProtectedCluster):
         self.assertEqual(self.wait_protected("survivor")["to"], "n2")
 
 
+class ConflictingVolumes(ProtectedCluster):
+    def test_kept_volumes_are_promoted_although_the_replica_member_uses_their_names(self):
+        def disk(source, **more):
+            return {"type": "disk", "pool": "default", "source": source, "path": f"/{source}", **more}
+        self.api.done("PATCH", "/1.0/cluster/members/n2", {"config": {"scheduler.instance": "manual"}})
+        for name, member in (("twin", "n3"), ("named", "n3"), ("real", "n1")):
+            self.api.done("POST", f"{VOLUMES}?target={member}", {"name": name})
+        self.launch("db", "n3", BY_HAND, devices={"a": disk("twin"), "b": disk("named"), "c": disk("real", required="false")})
+        self.shell("db", "echo one > /twin/data; echo two > /named/data")
+        wait_for(lambda: self.verdict("db")["replicas"], 30, 0.2)
+        self.muster("replica", "sync", "db")
+        self.power_off("n3")
+        self.api.done("POST", f"{VOLUMES}?target=n1", {"name": "twin"})
+        self.launch("reader", "n1", devices={"b": disk("named", required="false")}, start=False)
+        self.wait_offline("n3")
+        self.assertEqual(self.error_of("DELETE", "/1.0/cluster/members/n3?force=1"), "")
+        self.assertEqual(self.shown("db")["devices"]["a"]["source"], "twin-1")
+        found = self.api.ask("POST", "/internal/recover/validate", {"pools": [{"name": "default"}]}).metadata
+        self.assertFalse(found["UnknownVolumes"])
+        self.assertIn("muster replica promote db", self.error_of("POST", f"{VOLUMES}/named/snapshots", {"name": "s"}))
+        self.muster("replica", "promote", "db")
+        self.assertEqual(self.shell("db", "cat /twin/data /named/data").split(), ["one", "two"])
+
+
 class HealOnRequest(ProtectedCluster):
     def test_manual_failover_moves_replicated_instances_and_names_those_without_a_replica(self):
         self.configure({"cluster.healing_failback": "true"})
@@ -101,6 +125,20 @@ class HealOnRequest(ProtectedCluster):
     def attach_late_volume(self):
         """Attaches a volume through a profile while the instance's member is down, so that no replica contains the volume."""
         self.error_of("PATCH", "/1.0/profiles/late", {"devices": {"v": {"type": "disk", "pool": "default", "source": "late", "path": "/v"}}})
+
+
+class LostBeforeOffline(ProtectedCluster):
+    def test_manual_failover_is_accepted_as_soon_as_the_member_is_lost(self):
+        self.configure({"cluster.offline_threshold": "300"})
+        for name, config in (("automatic", PROTECTED), ("manual", BY_HAND)):
+            self.launch(name, "n3", config)
+            wait_for(lambda: self.verdict(name)["replicas"], 30, 0.2)
+            self.muster("replica", "sync", name)
+        self.wait_protected("automatic")
+        self.power_off("n3")
+        self.wait_runs_elsewhere("automatic", "n3")
+        self.assertEqual(self.change_member("n3", "evacuate", "heal"), "")
+        self.wait_runs_elsewhere("manual", "n3")
 
 
 class Rejoin(ProtectedCluster):

@@ -71,8 +71,7 @@ std::set<std::string> volumes_known(const state_view& s) {
   std::set<std::string> all;
   std::set<object_id> without_files;
   for (const auto& i : s.all<instance>())
-    if (awaits_promotion(i))
-      for (const auto& v : volumes_of(s, i)) without_files.insert(v.row.head.id);
+    for (const auto& v : kept_volumes_of(s, i)) without_files.insert(v.row.head.id);
   for (const auto& v : s.all<volume>())
     if (!without_files.contains(v.head.id)) all.insert(v.uuid);
   return all;

@@ -1,7 +1,6 @@
 #include "actors/state/commands/moved_volumes.hpp"
 
 #include "actors/state/commands/lifecycle.hpp"
-#include "actors/state/references/kept_instances.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
 

@@ -26,8 +26,7 @@ void erase_kept_volume(transaction& tx, const volume& v) {
 
 void erase_dependents(transaction& tx, const object& row) {
   if (const auto* kept = std::get_if<instance>(&row); kept)
-    for (const auto& v : kept_volumes_of(tx, *kept))
-      if (!v.is_shared) erase_kept_volume(tx, v.row);
+    for (const auto& v : kept_volumes_of(tx, *kept)) erase_kept_volume(tx, v.row);
   std::vector<row_key> keys;
   const auto collect = [&](const object& o) {
     keys.push_back(key_of(o));

@@ -4,9 +4,9 @@
 #include "actors/state/networks/host_conflicts.hpp"
 #include "actors/state/networks/network_checks.hpp"
 #include "actors/state/networks/network_users.hpp"
-#include "actors/state/references/kept_instances.hpp"
 #include "actors/state/restrictions/redaction.hpp"
 #include "actors/state/volumes.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
@@ -237,7 +237,7 @@ status check_kept_volumes(const state_view& s, const instance_change& i, const s
   if (awaits_promotion(i.row)) return promotion_required(refusal, i.row);
   const auto all = volumes_named(s, home_of(s, i.row.head.project, "storage.volumes"), pool, name);
   for (const auto& v : all)
-    if (const auto kept = instance_keeping(s, v);
+    if (const auto kept = instance_with_only_copy(s, v);
         kept && kept->head.id != i.row.head.id &&
         (i.row.owner ? v.owner == i.row.owner : all.size() == 1))
       // An instance of another project is not named, because the client may be restricted.

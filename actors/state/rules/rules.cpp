@@ -5,7 +5,6 @@
 #include "actors/state/networks/forwards.hpp"
 #include "actors/state/networks/network_checks.hpp"
 #include "actors/state/networks/zones.hpp"
-#include "actors/state/references/kept_instances.hpp"
 #include "actors/state/rules/applications.hpp"
 #include "actors/state/rules/projects.hpp"
 #include "actors/state/rules/vaults.hpp"

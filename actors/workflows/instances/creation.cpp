@@ -99,7 +99,7 @@ status check_protection(const state_view& s, const instance& i) {
 status check_deletion(const context& ctx, const state_view& s, const instance& i) {
   const bool is_down = i.status == instance_status::stopped && ctx.driver().pid_of(i.head.id) == 0;
   if (i.wanted != power::stopped && !is_down) return fail(errc::bad_request, "Instance is running");
-  if (awaits_promotion(i) && !i.seeded.empty() && !volumes_of(s, i).empty())
+  if (!i.seeded.empty() && !kept_volumes_of(s, i).empty())
     return fail(errc::bad_request,
                 "The replicas of \"" + i.name +
                     "\" hold the only copy of its volumes. Run \"muster replica promote " + i.name +

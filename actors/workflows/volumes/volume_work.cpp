@@ -9,7 +9,9 @@
 #include "actors/volumes/volume_upkeep.hpp"
 #include "actors/workflows/volumes/stable_copy.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/basic/units.hpp"
 
 #include <charconv>
@@ -45,6 +47,8 @@ status check_closed(const context& ctx, const volume& v) {
 }
 
 result<volumes::volume_lock> lock_unused_volume(const context& ctx, const volume& v) {
+  if (const auto holder = instance_with_only_copy(*ctx.server().local_view(), v))
+    return needs_promotion(*holder);
   auto held = volumes::take_at_rest([&ctx] { return ctx.server().local_view(); },
                                     [&ctx](object_id id) { return ctx.driver().pid_of(id) != 0; },
                                     ctx.server().data_dir(), v);
@@ -62,6 +66,8 @@ result<volumes::volume_lock> lock_for_replacement(const context& ctx, const volu
 
 result<int> begin_file_session(const context& ctx, const volume& v) {
   using volumes::volume_lock;
+  if (const auto holder = instance_with_only_copy(*ctx.server().local_view(), v))
+    return needs_promotion(*holder);
   const auto place = place_of(ctx, *ctx.server().local_view(), v);
   for (const auto end = clock::now() + std::chrono::seconds(10); clock::now() < end;
        std::this_thread::sleep_for(std::chrono::milliseconds(10))) {

@@ -2,7 +2,7 @@
 
 #include "actors/node/secrets.hpp"
 #include "actors/state/commands/lifecycle.hpp"
-#include "actors/state/references/kept_instances.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules/rules.hpp"
 #include "http/config/volume_keys.hpp"
@@ -180,7 +180,7 @@ response update_volume(api& a, const request& r, const state_view& s, const volu
   if (is_whole) next.config.clear();
   for (auto& [key, value] : body->map("config").value_or(string_map{})) next.config[key] = value;
   std::erase_if(next.config, [](const auto& item) { return item.second.empty(); });
-  if (const auto marker = v.config.find(state::kept_for_key); marker != v.config.end())
+  if (const auto marker = v.config.find(kept_for_key); marker != v.config.end())
     next.config.insert(*marker);
   next.description = body->text("description", is_whole ? "" : v.description);
   if (auto good = body->good(); !good) return error(good.error());

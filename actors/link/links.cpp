@@ -237,8 +237,8 @@ void links::impl::set_peers(const std::vector<peer>& peers) {
     if (!old.empty()) caf::anon_send_exit(old.mapped().actor, caf::exit_reason::user_shutdown);
     auto board = std::make_shared<link_board>();
     begin_to_count(*board);
-    // The member only has a new name, address or certificate. A level of 0 would mean that it has
-    // never been heard, and its instances would fail over minutes late.
+    // The member only has a new name, address or certificate. Without the format level from its
+    // last hello, it would count as never heard, and its instances would fail over minutes late.
     if (!old.empty()) board->level = old.mapped().board->level.load();
     board->is_wanted = plan.links(self, p.id);
     auto actor = system.middleman().spawn_broker(

@@ -64,7 +64,7 @@ class Removal(ProtectedCluster):
 
 
 class ConflictingVolumes(ProtectedCluster):
-    def test_kept_volumes_are_promoted_although_the_replica_member_uses_their_names(self):
+    def test_no_volume_is_lost_if_the_replica_member_uses_its_name(self):
         def disk(source, **more):
             return {"type": "disk", "pool": "default", "source": source, "path": f"/{source}", **more}
         self.api.done("PATCH", "/1.0/cluster/members/n2", {"config": {"scheduler.instance": "manual"}})
@@ -78,11 +78,14 @@ class ConflictingVolumes(ProtectedCluster):
         self.api.done("POST", f"{VOLUMES}?target=n1", {"name": "twin"})
         self.launch("reader", "n1", devices={"b": disk("named", required="false")}, start=False)
         self.wait_offline("n3")
+        self.assertIn('has another storage volume named "twin"', self.error_of("DELETE", "/1.0/cluster/members/n3?force=1"))
+        self.api.done("POST", f"{VOLUMES}/twin?target=n1", {"name": "other"})
         self.assertEqual(self.error_of("DELETE", "/1.0/cluster/members/n3?force=1"), "")
-        self.assertEqual(self.shown("db")["devices"]["a"]["source"], "twin-1")
         found = self.api.ask("POST", "/internal/recover/validate", {"pools": [{"name": "default"}]}).metadata
         self.assertFalse(found["UnknownVolumes"])
         self.assertIn("muster replica promote db", self.error_of("POST", f"{VOLUMES}/named/snapshots", {"name": "s"}))
+        copy = {"name": "copy", "source": {"type": "copy", "source": "db"}}
+        self.assertIn("muster replica promote db", self.error_of("POST", "/1.0/instances", copy))
         self.muster("replica", "promote", "db")
         self.assertEqual(self.shell("db", "cat /twin/data /named/data").split(), ["one", "two"])
 

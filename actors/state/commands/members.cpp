@@ -222,6 +222,9 @@ outcome handle(transaction& tx, const requestor& who, const join_member& b) {
                         ? with_inherited_keys(tx, ticket->replaces, b.config)
                         : b.config;
   if (auto good = check_member_keys(tx, keys); !good) return refuse(good.error());
+  if (ticket->replaces)
+    if (auto may = check_instances_can_be_kept(tx, ticket->replaces); !may)
+      return refuse(may.error());
   tx.erase(key_of(*ticket));
   member row = b.value;
   row.head = {};

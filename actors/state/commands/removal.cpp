@@ -169,6 +169,7 @@ outcome handle(transaction& tx, const requestor& who, const remove_member& b) {
     return refuse(errc::refused, "Member is the only member in the cluster");
   if (!b.force)
     if (auto empty = check_holds_nothing(tx, b.who); !empty) return refuse(empty.error());
+  if (auto may = check_instances_can_be_kept(tx, b.who); !may) return refuse(may.error());
   const auto kept = keep_replicated_instances(tx, *m);
   erase_what_it_held(tx, who, b.who);
   release_member(tx, *m, nullptr);

@@ -1,12 +1,10 @@
 #include "actors/state/references/kept_instances.hpp"
 
 #include "actors/state/spreads/warnings.hpp"
-#include "schemas/basic/limits.hpp"
+#include "schemas/basic/quotes.hpp"
 #include "schemas/codec/levels.hpp"
-#include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
-#include "schemas/relations/references.hpp"
 
 #include <algorithm>
 
@@ -15,47 +13,25 @@ namespace muster::state {
 namespace {
 
 /// Returns the members that hold a replica of the instance and can become its owner in place of the
-/// member `gone`. Members with a current replica come first, and among them those that have no
-/// volume with the same name as one of the instance's volumes.
+/// member `gone`. Members with a current replica come first.
 std::vector<member> surviving_replica_members(const state_view& s, const instance& i,
                                               member_id gone) {
   const auto volumes = volumes_of(s, i);
   std::vector<member> all;
-  for (const auto id : i.holders)
-    if (const auto m = s.row<member>({}, {id.value}); m && id != gone)
-      all.insert(std::ranges::count(i.seeded, id) != 0 ? all.begin() : all.end(), *m);
-  std::ranges::stable_sort(all, {}, [&](const member& m) {
+  for (const auto id : i.holders) {
+    const auto m = s.row<member>({}, {id.value});
     const auto is_taken = [&](const attached_volume& v) {
-      return has_volume_with_same_name(s, v.row, m.id());
+      return has_volume_with_same_name(s, v.row, id);
     };
-    return std::pair(std::ranges::count(i.seeded, m.id()) == 0,
-                     std::ranges::any_of(volumes, is_taken));
-  });
+    if (!m || id == gone || std::ranges::any_of(volumes, is_taken)) continue;
+    all.insert(std::ranges::count(i.seeded, id) != 0 ? all.begin() : all.end(), *m);
+  }
   return all;
-}
-
-/// Renames the volume to NAME-1, NAME-2 and so on until its name is free on the member `on`, and
-/// changes the instance's devices to match. Replicas refer to volumes by id.
-void rename_if_taken(const state_view& s, instance& i, attached_volume& v, member_id on) {
-  const auto former = v.row.name;
-  for (unsigned n = 1; has_volume_with_same_name(s, v.row, on); ++n) {
-    const auto suffix = "-" + std::to_string(n);
-    v.row.name = former.substr(0, limits::name_bytes_max - 1 - suffix.size()) + suffix;
-  }
-  if (v.row.name == former) return;
-  const auto devices = expand(s, i).devices;
-  for (const auto& [name, device] : devices) {
-    const auto source = value_in(device, "source");
-    if (value_in(device, "pool") != v.pool || volume_in(source) != former) continue;
-    i.devices[name] = device;
-    i.devices[name]["source"] = v.row.name + source.substr(former.size());
-  }
 }
 
 void keep_for_promotion(transaction& tx, instance i, const member& gone, member_id stand_in) {
   for (auto& v : awaits_promotion(i) ? kept_volumes_of(tx, i) : volumes_of(tx, i)) {
     if (v.is_shared) continue;  // no replica contains a shared volume
-    rename_if_taken(tx, i, v, stand_in);
     v.row.owner = stand_in;
     v.row.config[kept_for_key] = std::to_string(i.head.id.value);
     tx.put(v.row);
@@ -73,6 +49,24 @@ void keep_for_promotion(transaction& tx, instance i, const member& gone, member_
 }
 
 }  // namespace
+
+status check_instances_can_be_kept(const state_view& s, member_id gone) {
+  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return ok();
+  for (const auto& i : s.referring<instance>(by_id(table::member, gone))) {
+    if (!surviving_replica_members(s, i, gone).empty()) continue;
+    for (const auto& v : volumes_of(s, i))
+      for (const auto id : i.holders)
+        if (const auto m = s.row<member>({}, {id.value});
+            m && id != gone && has_volume_with_same_name(s, v.row, id))
+          return fail(errc::conflict,
+                      "The replica of instance " + in_quotes(i.name) + " in project " +
+                          in_quotes(project_name(s, i.head.project)) +
+                          " would be lost, because its member " + in_quotes(m->name) +
+                          " has another storage volume named " + in_quotes(v.row.name) +
+                          " in pool " + in_quotes(v.pool) + ". Rename that volume, and try again");
+  }
+  return ok();
+}
 
 std::string keep_replicated_instances(transaction& tx, const member& gone) {
   std::string kept;

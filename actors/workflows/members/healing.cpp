@@ -151,8 +151,9 @@ node::operation make_failover_operation(const context& ctx, const member& lost) 
   return o;
 }
 
-/// A failover can mark a member as lost before `cluster.offline_threshold` has passed.
-bool is_shown_offline(const context& ctx, const state_view& s, const member& m) {
+/// Returns whether the member is unreachable and recorded as offline or lost. A failover can mark a
+/// member as lost before `cluster.offline_threshold` has passed.
+bool is_known_to_be_down(const context& ctx, const state_view& s, const member& m) {
   const auto standing = s.row<member_standing>({}, m.head.id).value_or(member_standing{});
   return (standing.is_offline || is_lost(m)) && !ctx.online().contains(m.id());
 }
@@ -210,7 +211,7 @@ void return_instances_to_lost_member(const context& ctx) {
 }
 
 result<node::operation> heal_at_request(const context& ctx, const caller& by, const member& lost) {
-  if (!is_shown_offline(ctx, *ctx.server().local_view(), lost))
+  if (!is_known_to_be_down(ctx, *ctx.server().local_view(), lost))
     return fail(errc::bad_request, "Cluster member \"" + lost.name +
                                        "\" is not offline: evacuate it without this action");
   return ctx.begin(
@@ -227,7 +228,7 @@ result<node::operation> promote_at_request(const context& ctx, const caller& by,
                                            const promotion_request& asked) {
   const auto s = ctx.server().local_view();
   const auto owner = s->row<member>({}, {i.owner.value}).value_or(member{});
-  if (!awaits_promotion(i) && !is_shown_offline(ctx, *s, owner))
+  if (!awaits_promotion(i) && !is_known_to_be_down(ctx, *s, owner))
     return fail(errc::bad_request, "Cannot promote a replica of \"" + i.name +
                                        "\": its cluster member " + owner.name +
                                        " is not offline. Use \"incus move\", which loses no data");

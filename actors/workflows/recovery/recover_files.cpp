@@ -142,7 +142,7 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
     i.config["boot.autostart"] = "false";
   // Detach the instance from its application, which would otherwise delete it as surplus.
   release_replica(i.config);
-  // An evacuation may have stopped the instance. No later restore of a member may start it.
+  // Remove an evacuation's marker, so that restoring a member does not start the instance.
   i.config.erase(was_running_key);
   i.wanted = i.resume = power::stopped;
   i.status = instance_status::creating;

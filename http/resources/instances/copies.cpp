@@ -11,6 +11,7 @@
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/instances/targets.hpp"
 #include "http/resources/validation/instance_validation.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 
 /// New instances from others, or from their snapshots.
@@ -28,6 +29,7 @@ result<workflows::copy_source> find_source(api& a, const state_view& s, const re
   if (!home) return home.error();
   const auto of = s.by_name<instance>(*home, path.substr(0, slash));
   if (!of) return fail(errc::not_found, "Instance not found");
+  if (awaits_promotion(*of)) return needs_promotion(*of);
   workflows::copy_source from{*of, {}, {}};
   if (slash == path.size()) {
     if (!source.flag("instance_only") && !source.flag("container_only"))

@@ -11,8 +11,8 @@
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
-#include "schemas/intent.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/intent.hpp"
 
 #include <charconv>
 

@@ -20,8 +20,10 @@ import debian
 HOST_ADDRESS = "10.77.0.1"
 TIMEOUT_S = 600  # timeout of a single step; emulation on a busy host is very slow
 MACHINES = {  # maps an architecture to its QEMU command and kernel options
-    "amd64": (["qemu-system-x86_64", "-M", "q35", "-cpu", "Nehalem"], "console=ttyS0"),
-    "arm64": (["qemu-system-aarch64", "-M", "virt", "-cpu", "cortex-a57"], "console=ttyAMA0 apparmor=0"),  # nothing in that guest loads AppArmor profiles
+    # With a thread for each processor, the guest can freeze when it gets its first CPU quota, for which the kernel patches its own code.
+    "amd64": (["qemu-system-x86_64", "-M", "q35", "-cpu", "Nehalem", "-accel", "tcg,thread=single"], "console=ttyS0"),
+    "arm64": (["qemu-system-aarch64", "-M", "virt", "-cpu", "cortex-a57", "-accel", "tcg"],
+              "console=ttyAMA0 apparmor=0"),  # nothing in that guest loads AppArmor profiles
 }
 KERNEL_OPTIONS = "rw quiet panic=-1 mitigations=off cryptomgr.notests no_timer_check net.ifnames=0 systemd.journald.forward_to_console=1"
 
@@ -78,7 +80,7 @@ class Guest:
 
     def command(self, port_descriptor: int) -> list[str]:
         machine, options = MACHINES[self.architecture]
-        return [*machine, "-accel", "tcg", *self.processors, "-m", "2G", "-nodefaults", "-display", "none", "-no-reboot", "-serial", "stdio",
+        return [*machine, *self.processors, "-m", "2G", "-nodefaults", "-display", "none", "-no-reboot", "-serial", "stdio",
                 "-kernel", str(self.image / "kernel"), "-initrd", str(self.image / "initrd"), "-append", f"{options} {KERNEL_OPTIONS}",
                 "-drive", f"file={self.image / 'disk'},format=raw,if=none,id=root,snapshot=on", "-device", "virtio-blk-pci,drive=root",
                 "-drive", f"file={self.archive},format=raw,if=none,id=files,readonly=on", "-device", "virtio-blk-pci,drive=files",

@@ -48,8 +48,8 @@ class Removal(ProtectedCluster):
         self.assertIn("volatile.kept_for", self.api.get(f"{VOLUMES}/own").metadata["config"])
         self.assertIn("set by the server only", self.error_of("PATCH", f"{VOLUMES}/own", {"config": {"volatile.kept_for": "1"}}))
         self.api.done("POST", "/1.0/projects", {"name": "other", "config": {"features.storage.volumes": "false", "features.profiles": "false"}})
-        intruder = {"name": "c", "source": {"type": "none"}, "devices": self.shown("kept")["devices"]}
-        self.assertIn("an instance in another project", self.error_of("POST", "/1.0/instances?project=other", intruder))
+        second_user = {"name": "c", "source": {"type": "none"}, "devices": self.shown("kept")["devices"]}
+        self.assertIn("an instance in another project", self.error_of("POST", "/1.0/instances?project=other", second_user))
         self.assertIn("only copy of its volumes", self.error_of("DELETE", "/1.0/instances/kept"))
         self.assertIn("muster replica promote kept", self.error_of("PUT", "/1.0/instances/kept", {**self.shown("kept"), "devices": {}}))
         self.assertIn("default/undeleted", self.muster("undelete"))
@@ -83,7 +83,9 @@ class ConflictingVolumes(ProtectedCluster):
         self.assertEqual(self.error_of("DELETE", "/1.0/cluster/members/n3?force=1"), "")
         found = self.api.ask("POST", "/internal/recover/validate", {"pools": [{"name": "default"}]}).metadata
         self.assertFalse(found["UnknownVolumes"])
-        self.assertIn("muster replica promote db", self.error_of("POST", f"{VOLUMES}/named/snapshots", {"name": "s"}))
+        self.assertEqual(self.error_of("POST", f"{VOLUMES}/named/snapshots", {"name": "s"}),
+                         'Storage volume "named" exists only in the replicas of an instance whose cluster member was removed. '
+                         'An administrator must run "muster replica promote" for that instance')
         copy = {"name": "copy", "source": {"type": "copy", "source": "db"}}
         self.assertIn("muster replica promote db", self.error_of("POST", "/1.0/instances", copy))
         self.muster("replica", "promote", "db")

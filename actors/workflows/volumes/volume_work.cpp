@@ -12,7 +12,6 @@
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/intent.hpp"
 
 #include <charconv>
 
@@ -46,9 +45,22 @@ status check_closed(const context& ctx, const volume& v) {
               "its new disk source at its next start: restart it first");
 }
 
+namespace {
+
+/// Fails if the volume exists only inside replicas. The error does not name their instance, which
+/// may be in a project that the client is not allowed to see.
+status check_has_files(const context& ctx, const volume& v) {
+  if (!instance_with_only_copy(*ctx.server().local_view(), v)) return ok();
+  return fail(errc::bad_request,
+              "Storage volume \"" + v.name +
+                  "\" exists only in the replicas of an instance whose cluster member was removed. "
+                  "An administrator must run \"muster replica promote\" for that instance");
+}
+
+}  // namespace
+
 result<volumes::volume_lock> lock_unused_volume(const context& ctx, const volume& v) {
-  if (const auto holder = instance_with_only_copy(*ctx.server().local_view(), v))
-    return needs_promotion(*holder);
+  if (auto stored = check_has_files(ctx, v); !stored) return stored.error();
   auto held = volumes::take_at_rest([&ctx] { return ctx.server().local_view(); },
                                     [&ctx](object_id id) { return ctx.driver().pid_of(id) != 0; },
                                     ctx.server().data_dir(), v);
@@ -66,8 +78,7 @@ result<volumes::volume_lock> lock_for_replacement(const context& ctx, const volu
 
 result<int> begin_file_session(const context& ctx, const volume& v) {
   using volumes::volume_lock;
-  if (const auto holder = instance_with_only_copy(*ctx.server().local_view(), v))
-    return needs_promotion(*holder);
+  if (auto stored = check_has_files(ctx, v); !stored) return stored.error();
   const auto place = place_of(ctx, *ctx.server().local_view(), v);
   for (const auto end = clock::now() + std::chrono::seconds(10); clock::now() < end;
        std::this_thread::sleep_for(std::chrono::milliseconds(10))) {

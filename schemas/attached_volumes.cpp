@@ -57,9 +57,9 @@ std::vector<attached_volume> volumes_of(const state_view& s, const instance& i) 
   const auto home = home_of(s, i.head.project, "storage.volumes");
   for (const auto& at : volume_references_in(expand(s, i).devices))
     for (auto& v : volumes_with_same_name(s, home, at.first, at.second)) {
-      const auto holder = instance_with_only_copy(s, v);
-      if (v.owner == i.owner && (!holder || holder->head.id == i.head.id))
-        all.push_back({std::move(v), at.first, !holder && has_other_users(s, i, home, at)});
+      const auto kept = instance_with_only_copy(s, v);
+      if (v.owner == i.owner && (!kept || kept->head.id == i.head.id))
+        all.push_back({std::move(v), at.first, !kept && has_other_users(s, i, home, at)});
     }
   return all;
 }

@@ -20,7 +20,7 @@ import debian
 HOST_ADDRESS = "10.77.0.1"
 TIMEOUT_S = 600  # timeout of a single step; emulation on a busy host is very slow
 MACHINES = {  # maps an architecture to its QEMU command and kernel options
-    # With a thread for each processor, the guest can freeze when it gets its first CPU quota, for which the kernel patches its own code.
+    # The kernel patches its own code when the first CPU quota is set. With multi-threaded emulation, the guest has frozen at that point.
     "amd64": (["qemu-system-x86_64", "-M", "q35", "-cpu", "Nehalem", "-accel", "tcg,thread=single"], "console=ttyS0"),
     "arm64": (["qemu-system-aarch64", "-M", "virt", "-cpu", "cortex-a57", "-accel", "tcg"],
               "console=ttyAMA0 apparmor=0"),  # nothing in that guest loads AppArmor profiles

@@ -412,8 +412,11 @@ private:
                                    row.name)
                   .empty();
     };
-    for (int n = 1; n == 1 ? volume_with_same_name(row).has_value() : is_used_anywhere(); ++n)
-      row.name = v.row.name.substr(0, stem_max) + "-restored" + (n == 1 ? "" : std::to_string(n));
+    if (volume_with_same_name(row)) {
+      const auto generated = v.row.name.substr(0, stem_max) + "-restored";
+      row.name = generated;
+      for (int n = 2; is_used_anywhere(); ++n) row.name = generated + std::to_string(n);
+    }
     if (keeps_origin && row.name != v.row.name)
       plan_.remarks.push_back("another volume has the name " + v.row.name +
                               " now, and is not attached");

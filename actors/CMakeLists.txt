@@ -1,5 +1,4 @@
-foreach(folder host roles raft state health events images scheduler volumes instances fence scriptlet keeper networks link snapshots node workflows)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
-    add_subdirectory(${folder})
-  endif()
+# In dependency order, the lowest first: see docs/development/architecture.md.
+foreach(directory host link raft state roles health events node rpc reconcile membership networks pools instances fence scheduler images replicas workflows vaults applications)
+  add_subdirectory(${directory})
 endforeach()

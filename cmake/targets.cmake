@@ -1,5 +1,4 @@
-# How targets are made here. The arrows of the house (tools -> http -> actors -> storage -> schemas)
-# hold because a target sees only the folders of what it links.
+# Functions that declare libraries and programs. tests/unit/dependencies_test.py enforces which directory may include which.
 add_library(muster_warnings INTERFACE)
 target_compile_options(muster_warnings INTERFACE
   -Wall -Wextra -Wpedantic -Wconversion -Wshadow
@@ -64,6 +63,16 @@ function(muster_library name)
   muster_headers(${name} ${ARG_LINKS})
 endfunction()
 
+# muster_sources(VARIABLE DIRECTORY...): the sources in the directories and below, except those of the cores declared so far.
+function(muster_sources variable)
+  list(TRANSFORM ARGN APPEND /*.cpp)
+  file(GLOB_RECURSE found CONFIGURE_DEPENDS ${ARGN})
+  list(TRANSFORM found REPLACE "/\\./" "/")
+  get_property(cores GLOBAL PROPERTY MUSTER_CORE_SOURCES)
+  list(REMOVE_ITEM found ${cores})
+  set(${variable} ${found} PARENT_SCOPE)
+endfunction()
+
 # muster_core(NAME SOURCES ... LINKS ...): a pure core. It may link records and other cores, nothing else.
 function(muster_core name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINKS" ${ARGN})
@@ -73,6 +82,8 @@ function(muster_core name)
     endif()
   endforeach()
   muster_library(${name} SOURCES ${ARG_SOURCES} LINKS muster_records ${ARG_LINKS})
+  list(TRANSFORM ARG_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+  set_property(GLOBAL APPEND PROPERTY MUSTER_CORE_SOURCES ${ARG_SOURCES})
 endfunction()
 
 function(muster_executable name)

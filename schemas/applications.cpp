@@ -1,6 +1,5 @@
 #include "schemas/applications.hpp"
 
-#include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"

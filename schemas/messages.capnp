@@ -103,6 +103,9 @@ struct LinkMessage {
     handOver @13 :Bool;
     presence @15 :Presence;
     eventForAll @16 :Text;    # like operationEvent, but the receiver forwards it to all who listen
+    # Replaces operationEvent and eventForAll from format level 11. `event` is a MemberEvent of
+    # calls/reports.capnp.
+    memberEvent :group { event @17 :Data; isForAll @18 :Bool; }
   }
   wallMs @14 :UInt64;         # in a beat: the sender's wall clock
 }

@@ -39,7 +39,8 @@ std::string pool_sync_obstacle(const state_view& s, const std::string& pool) {
 
 bool has_subvolume_syncs(const state_view& s, const std::string& pool) {
   const auto row = s.by_name<storage_pool>({}, pool);
-  return row && row->driver == "btrfs" && pool != "default";
+  if (!row || row->driver == "dir" || row->driver == "tmpfs") return false;
+  return row->driver != "btrfs" || pool != "default";
 }
 
 std::optional<std::uint64_t> replica_interval_ms(std::string_view text) {

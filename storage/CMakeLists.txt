@@ -1,8 +1,9 @@
 muster_library(muster_map_view SOURCES rows/map_view.cpp LINKS muster_records)
 # Files, and what the disk has room for.
 muster_library(muster_files
-  SOURCES disk/sha256.cpp disk/disk_room.cpp disk/steady_file.cpp disk/log_pace.cpp write_error_watch.cpp applied_mark.cpp disk/folder_modes.cpp identity.cpp condemned.cpp owners/provenance.cpp owners/pool_mark.cpp owners/settled_clock.cpp owners/running_clock.cpp
-          sizes/counted_folder.cpp sizes/subvolumes.cpp sizes/projects.cpp subvolumes/readonly_snapshot.cpp
+  SOURCES disk/sha256.cpp disk/resource_lock.cpp disk/disk_room.cpp disk/steady_file.cpp disk/log_pace.cpp write_error_watch.cpp data_layout.cpp applied_mark.cpp disk/folder_modes.cpp identity.cpp condemned.cpp owners/provenance.cpp owners/pool_mark.cpp owners/settled_clock.cpp owners/running_clock.cpp
+          sizes/counted_folder.cpp sizes/subvolumes.cpp sizes/projects.cpp sizes/driver_limits.cpp subvolumes/readonly_snapshot.cpp
+          driver_volumes/anchors.cpp driver_volumes/mount_points.cpp driver_pools/volume_pools.cpp driver_volumes/volumes.cpp
   LINKS muster_records OpenSSL::Crypto)
 # What differs between two trees of files.
 muster_library(muster_differences
@@ -13,8 +14,11 @@ muster_library(muster_raft_log
   LINKS muster_codec muster_files)
 muster_library(muster_storage
   SOURCES rows/keys.cpp rows/state_store.cpp snapshots/snapshot_files.cpp snapshots/snapshot_manifest.cpp
-          snapshots/outgoing_snapshots.cpp snapshots/incoming_snapshot.cpp snapshots/backup_file.cpp disk/forgetful_env.cpp
+          snapshots/outgoing_snapshots.cpp snapshots/incoming_snapshot.cpp snapshots/backup_file.cpp disk/forgetful_env.cpp owners/made_files.cpp
   LINKS muster_raft_log PkgConfig::ROCKSDB)
 muster_library(muster_image_files
   SOURCES images/image_files.cpp images/image_archive.cpp images/image_writer.cpp images/tarball.cpp images/parts/backup_index.cpp images/parts/gzip_reader.cpp images/parts/modest_yaml.cpp images/parts/tar_bytes.cpp images/content_cuts.cpp images/compressed_pieces.cpp images/image_chunks.cpp images/incoming_image.cpp
   LINKS muster_files PkgConfig::ARCHIVE PkgConfig::YAML PkgConfig::ZLIB)
+muster_core(muster_instance_files_core SOURCES instances/replicas_core.cpp instances/stream_plan.cpp instances/schedule.cpp instances/snapshot_names.cpp)
+muster_sources(sources instances)
+muster_library(muster_instance_files SOURCES ${sources} LINKS muster_instance_files_core muster_image_files)

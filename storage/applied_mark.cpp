@@ -1,5 +1,7 @@
 #include "storage/applied_mark.hpp"
 
+#include "storage/data_layout.hpp"
+
 #include <fcntl.h>
 #include <sstream>
 #include <unistd.h>
@@ -16,7 +18,7 @@ constexpr std::size_t applied_mark_bytes = 256;
 applied_mark::applied_mark(const std::string& data_dir, const identity& who)
     : whose_(who.cluster_uuid + " " + std::to_string(who.epoch_counter) + " " +
              std::to_string(who.epoch_random) + " " + std::to_string(who.member.value) + "\n"),
-      file_(::open((data_dir + "/applied").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600)) {}
+      file_(::open((data_dir + paths::applied).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600)) {}
 
 applied_mark::place applied_mark::read() const {
   std::string text(applied_mark_bytes, '\0');

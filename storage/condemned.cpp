@@ -1,5 +1,6 @@
 #include "storage/condemned.hpp"
 
+#include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
 
 #include <filesystem>
@@ -8,7 +9,7 @@ namespace muster::storage {
 
 namespace {
 
-std::string mark_of(const std::string& data_dir) { return data_dir + "/condemned"; }
+std::string mark_of(const std::string& data_dir) { return data_dir + paths::diverged; }
 
 }  // namespace
 

@@ -2,7 +2,7 @@ find_package(CAF 0.17.6 REQUIRED COMPONENTS core io)
 pkg_check_modules(SPDLOG REQUIRED IMPORTED_TARGET spdlog)
 
 muster_library(muster_daemon
-  SOURCES daemon.cpp daemon_sockets.cpp data_dir.cpp log.cpp service/options.cpp service/host_shutdown.cpp service/invitation.cpp service/notify.cpp
+  SOURCES daemon.cpp daemon_actors.cpp daemon_sockets.cpp data_dir.cpp log.cpp service/options.cpp service/host_shutdown.cpp service/invitation.cpp service/notify.cpp
   service/free_memory.cpp service/sudden_end.cpp service/syslog_socket.cpp
   LINKS muster_http muster_node PkgConfig::SPDLOG PkgConfig::SYSTEMD PkgConfig::YAML)
 
@@ -12,7 +12,7 @@ muster_library(muster_offline
 
 muster_library(muster_daemon_main SOURCES musterd.cpp LINKS muster_daemon muster_offline)
 muster_executable(musterd SOURCES service/program_level.cpp LINKS muster_daemon_main)
-muster_executable(muster-box SOURCES box/muster_box.cpp LINKS muster_box_verbs muster_guard)
+add_subdirectory(box)
 add_dependencies(musterd muster-box)
 add_subdirectory(agent)
 # The same, one level on: tests upgrade a cluster to it.
@@ -33,7 +33,7 @@ add_subdirectory(doctor)
 file(GLOB commands CONFIGURE_DEPENDS commands/*.cpp)  # a file each, see commands.hpp
 muster_executable(muster
   SOURCES muster.cpp ${commands}
-          page/local_proxy.cpp failover/replicas.cpp failover/what_if.cpp status/next_steps.cpp status/screen.cpp vault/vault_screens.cpp status/status.cpp support/masked.cpp support/support.cpp
+          page/local_proxy.cpp status/replicas.cpp status/what_if.cpp status/next_steps.cpp status/screen.cpp status/vault_screens.cpp  support/masked.cpp support/support.cpp
   LINKS muster_adopt muster_doctor muster_offline PkgConfig::ARCHIVE)
 # CLI11 is compiled once for all subcommands.
 set_target_properties(muster PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_BATCH_SIZE 0)
@@ -60,7 +60,7 @@ muster_library(muster_load
 muster_executable(muster-load SOURCES load/load_main.cpp LINKS muster_load)
 muster_executable(muster-limit SOURCES load/limit_main.cpp)
 muster_executable(muster-place-bench SOURCES bench/placement_speed.cpp LINKS muster_scheduler_core)
-muster_executable(muster-virtual-box SOURCES bench/virtual_box.cpp LINKS muster_box_verbs muster_guard)
-muster_executable(muster-bare-start SOURCES bench/bare_start.cpp LINKS muster_instances)
+muster_executable(muster-virtual-box SOURCES bench/virtual_box.cpp LINKS muster_box_commands)
+muster_executable(muster-bare-start SOURCES bench/bare_start.cpp LINKS muster_box_commands)
 muster_executable(muster-scriptlet-bench SOURCES bench/scriptlet_speed.cpp LINKS muster_scriptlet)
 add_dependencies(muster-scriptlet-bench muster-scriptlet)

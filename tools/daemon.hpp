@@ -1,17 +1,23 @@
 #pragma once
+#include "actors/events/event_hub.hpp"
 #include "actors/events/event_log.hpp"
 #include "actors/fence/fence.hpp"
+#include "actors/fence/healer.hpp"
+#include "actors/images/image_refresher.hpp"
 #include "actors/images/images_actor.hpp"
 #include "actors/images/replicator.hpp"
-#include "actors/keeper/keeper_actor.hpp"
+#include "actors/instances/instances_actor.hpp"
 #include "actors/link/caf_system.hpp"
 #include "actors/link/probe.hpp"
+#include "actors/membership/membership_actor.hpp"
 #include "actors/networks/networks_actor.hpp"
-#include "actors/workflows/images/image_refresher.hpp"
-#include "actors/workflows/members/healer.hpp"
-#include "actors/workflows/replicas/replica_reconciler.hpp"
-#include "http/resources/operations/remote_operations.hpp"
+#include "actors/node/node.hpp"
+#include "actors/pools/pools_actor.hpp"
+#include "actors/replicas/replica_reconciler.hpp"
+#include "actors/scheduler/scheduler_actor.hpp"
+#include "http/reports/remote_operations.hpp"
 #include "http/routing/api.hpp"
+#include "tools/service/own_address.hpp"
 #include "tools/service/syslog_socket.hpp"
 
 #include <caf/actor_system.hpp>
@@ -62,8 +68,8 @@ private:
   node::node_settings hooks();
   void show_operation(const node::operation& o);
   void show_events(const std::vector<event>& all);
-  void show_changes(const row_changes& changes);
-  void show_replaced();
+  void subscribe_all();
+  void make_front();
   void spawn_event_hub();
   void spawn_keepers();
   void spawn_workflows();
@@ -71,8 +77,8 @@ private:
   void make_listeners();
   status give_to_group(const std::string& path) const;
   status end_instances();
-  std::vector<std::optional<std::string>> ask_all(
-      const std::vector<std::pair<member_id, std::string>>& targets) const;
+  void stop_node();
+  void show_member_event(const codec::link_body& body);
   void spawn_keeper();
   void spawn_networks();
   std::optional<bool> follow_networks(const networks::reconcile_scope& scope, bool reports_host);
@@ -81,7 +87,9 @@ private:
   void settle_folders();
   void settle_syslog();
   status serve_guests();
-  void follow_address();
+  /// Follows a change of the interface or name in `--address`. Returns the time until the next
+  /// check.
+  std::chrono::milliseconds follow_address(address_watch& watch);
   /// Opens the listeners that this member's own keys ask for, and logs those that fail.
   void listen_at_own_addresses(const string_map& own_config);
   status move_to(const std::string& address);
@@ -90,6 +98,11 @@ private:
   link::caf_config config_;
   caf::actor_system system_;
   events::hub_access events_;
+  reconcile::subscriptions subscriptions_;
+  reconcile::change_counter replica_changes_;
+  reconcile::change_counter vault_changes_;
+  reconcile::change_counter rollout_changes_;
+  reconcile::change_counter health_changes_;
   workflows::record_signal rows_;
   std::unique_ptr<http::listeners> addresses_;
   std::atomic<bool> has_ended_instances_{false};
@@ -101,14 +114,16 @@ private:
   std::atomic<bool> is_stopping_ = false;
   std::atomic<bool> has_new_settings_ = false;
   std::uint64_t minutes_ = 0;  ///< since the start
-  std::mutex settling_lock_;
+
   std::thread settling_;  ///< images and backups on their way to a volume
-  std::thread following_;
+
   bool is_socket_kept_ = false;  ///< the unix socket, by a service manager
   std::unique_ptr<node::node> node_;
+  std::unique_ptr<rpc::member_client> peers_;
+  membership::membership_handle membership_;
   std::unique_ptr<events::event_log> event_log_;
-  std::unique_ptr<http::remote_operations> elsewhere_;
-  std::shared_ptr<instances::instance_driver> driver_;
+  http::remote_operations_handle remote_operations_;
+  instances::instance_drivers drivers_;
   std::shared_ptr<fence::fence> fence_;
   caf::actor fences_;  ///< looks after it
   instances::instances_handle instances_;
@@ -118,19 +133,22 @@ private:
   std::shared_ptr<scheduler::changed_rows> scheduled_ = std::make_shared<scheduler::changed_rows>();
   images::reader_handle reader_;
   std::unique_ptr<images::fetcher> fetcher_;
-  keeper::keeper_handle keeper_;
+  keeper::pools_handle keeper_;
   networks::networks_handle networks_;
   std::unique_ptr<link::probe_host> probe_;
   std::unique_ptr<workflows::context> work_;
   workflows::healer_handle healer_;
   std::vector<caf::actor> periodic_;
-  workflows::replicas_handle replicas_;
+  replicas::replicas_handle replicas_;
   workflows::refresher_handle refresher_;
   std::unique_ptr<http::api> api_;
   std::unique_ptr<http::front> front_;
   std::unique_ptr<http::front> guests_;  ///< programs inside instances
-  std::mutex syslog_lock_;
-  std::unique_ptr<syslog_socket> syslog_;
+
+  std::unique_ptr<syslog_socket> syslog_;  ///< guarded by the `resource_lock` of the socket's path
 };
+
+/// Ends the process after an error that this member cannot recover from.
+[[noreturn]] void stop_member(const failure& why);
 
 }  // namespace muster::tools

@@ -1,9 +1,10 @@
 #include "http/resources/guest/guest_api.hpp"
 #include "http/server/listen.hpp"
 #include "schemas/basic/units.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/resource_lock.hpp"
 #include "tools/daemon.hpp"
 #include "tools/log.hpp"
-#include "tools/service/own_address.hpp"
 
 #include <cstring>
 #include <filesystem>
@@ -16,14 +17,15 @@ namespace muster::tools {
 
 void daemon::make_listeners() {
   http::listeners_settings l;
-  l.file = with_.data_dir + "/addresses";
+  l.file = with_.data_dir + paths::addresses;
   l.open = [this](const std::string& address, bool only_metrics) -> status {
     auto port = front_->listen_tls(address, node_->contexts(), {only_metrics, !is_ready_});
     return port ? ok() : status(port.error());
   };
   l.close = [this](const std::string& address) { front_->stop_listening(address); };
-  l.told = [this](const std::string& address) { node_->set_address(address); };
-  addresses_ = std::make_unique<http::listeners>(std::move(l));
+  l.stop = stop_member;
+  l.on_moved = [this](const std::string& address) { node_->set_address(address); };
+  addresses_ = std::make_unique<http::listeners>(system_, std::move(l));
 }
 
 void daemon::listen_at_own_addresses(const string_map& own_config) {
@@ -36,24 +38,17 @@ void daemon::listen_at_own_addresses(const string_map& own_config) {
     log_error("Failed to listen at cluster.transfer_address: " + listening.error().detail);
 }
 
-void daemon::follow_address() {
-  constexpr auto poll_interval = std::chrono::seconds(5);
-  address_watch watch(with_.address_as_given);
-  do watch.look(node_->address(), [this](const std::string& now) { return move_to(now); });
-  while (!rows_.wait_until(node::clock::now() + poll_interval,
-                           [this] { return is_stopping_.load(); }));
+std::chrono::milliseconds daemon::follow_address(address_watch& watch) {
+  watch.look(node_->address(), [this](const std::string& now) { return move_to(now); });
+  return std::chrono::seconds(5);
 }
 
 /// Changes the daemon's listen address. An unchanged host name may resolve to a new IP address, so
 /// its listener is reopened.
 status daemon::move_to(const std::string& address) {
   if (is_stopping_) return fail(errc::unavailable, "This server is shutting down");
-  if (address != node_->address()) return addresses_->set({address, address});
-  const auto listening = http::listeners_of(addresses_->now());
-  if (std::find(listening.begin(), listening.end(), address) == listening.end()) return ok();
-  front_->stop_listening(address);
-  const auto port = front_->listen_tls(address, node_->contexts());
-  return port ? ok() : status(port.error());
+  return address == node_->address() ? addresses_->reopen(address)
+                                     : addresses_->set({address, address});
 }
 
 status daemon::give_to_group(const std::string& path) const {
@@ -68,7 +63,7 @@ status daemon::give_to_group(const std::string& path) const {
 /// Serves the guest API on a socket of its own, in a directory that every instance can see. The
 /// socket serves no other API.
 status daemon::serve_guests() {
-  const auto directory = with_.data_dir + "/guestapi";
+  const auto directory = with_.data_dir + paths::guest_api;
   std::error_code failed;
   std::filesystem::create_directories(directory, failed);
   ::chmod(directory.c_str(), 0755);
@@ -95,7 +90,7 @@ status daemon::serve_guests() {
 }
 
 void daemon::settle_syslog() {
-  const std::lock_guard guard(syslog_lock_);
+  const storage::resource_lock one_at_a_time(with_.data_dir + paths::syslog_socket);
   if (!syslog_) return;
   const auto own = node_->local_view()->row<member>({}, {node_->self().value}).value_or(member{});
   const bool is_wanted = units::is_true(value_in(own.own_config, "core.syslog_socket"));

@@ -1,6 +1,7 @@
 #include "tools/data_dir.hpp"
 
-#include "actors/instances/running.hpp"
+#include "actors/host/limits/running.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/disk/folder_modes.hpp"
 #include "storage/identity.hpp"
 #include "tools/log.hpp"
@@ -61,7 +62,7 @@ void await_room(const std::string& data_dir, const std::function<void()>& pause)
     if (is_first)
       log_error("the disk of " + data_dir +
                 " is full: this server starts when it has room for 32 MiB and 100 files");
-    tell_waiting("the disk of " + data_dir + " is full", data_dir + "/unix.socket");
+    tell_waiting("the disk of " + data_dir + " is full", data_dir + paths::unix_socket);
     pause();
   }
 }

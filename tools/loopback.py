@@ -258,6 +258,10 @@ class Member:
         wait_for(ready, deadline_s)
         return self
 
+    def wait_for_quorum(self) -> None:
+        """A member refuses writes after a second without contact to a quorum, and until its connections are back."""
+        wait_for(lambda: self.unix().get("/1.0/profiles?consistency=strict").status == 200, 40)
+
     def log_text(self):
         with open(self.log, errors="replace") as f:
             return f.read()

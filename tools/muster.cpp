@@ -1,3 +1,4 @@
+#include "actors/host/volume_drivers/driver_table.hpp"
 #include "actors/node/node.hpp"
 #include "schemas/texts/version.hpp"
 #include "tools/commands/commands.hpp"
@@ -35,6 +36,7 @@ int main_of(int argc, char** argv) {
 }  // namespace muster::tools
 
 int main(int argc, char** argv) {
+  muster::storage::registered_volume_drivers = muster::host::volume_drivers();
   std::signal(SIGPIPE, SIG_IGN);
   const int code = muster::tools::main_of(argc, argv);
   std::fflush(stdout);

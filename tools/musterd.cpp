@@ -1,3 +1,4 @@
+#include "actors/host/volume_drivers/driver_table.hpp"
 #include "actors/node/member_files.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/texts/version.hpp"
@@ -234,6 +235,7 @@ int incusd_main(int argc, char** argv) {
 }
 
 int main(int argc, char** argv) {
+  muster::storage::registered_volume_drivers = muster::host::volume_drivers();
   std::signal(SIGCHLD, SIG_DFL);  // a parent's SIG_IGN would take the ends of all helpers
   const int words = argc > 2 && std::string(argv[1]) == "admin" ? 2 : 1;
   if (argc > words && std::string(argv[words]) == "cluster")

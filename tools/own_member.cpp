@@ -2,6 +2,7 @@
 
 #include "actors/link/tls/https_client.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "storage/data_layout.hpp"
 #include "tools/incus_remote.hpp"
 #include "tools/progress.hpp"
 
@@ -24,11 +25,11 @@ bool uses_remote() { return remote_in_use.has_value(); }
 result<std::shared_ptr<tls::stream>> dial_member(const std::string& data_dir,
                                                  tls::clock::time_point deadline) {
   if (!remote_in_use) {
-    auto stream = tls::dial_unix(data_dir + "/unix.socket", deadline);
+    auto stream = tls::dial_unix(data_dir + paths::unix_socket, deadline);
     if (stream) return stream;
     return fail(errc::unavailable,
-                "Failed to connect to musterd at " + data_dir +
-                    "/unix.socket. Check that it runs, and that you are root or in its group");
+                "Failed to connect to musterd at " + data_dir + paths::unix_socket +
+                    ". Check that it runs, and that you are root or in its group");
   }
   const auto remote = load_incus_remote(*remote_in_use);
   if (!remote) return remote.error();

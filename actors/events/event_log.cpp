@@ -36,39 +36,26 @@ void log_event(const event& e, std::string_view location) {
 }
 
 event_log::event_log(std::function<logging_member()> member_now)
-    : member_now_(std::move(member_now)), thread_([this] { run(); }) {}
+    : member_now_(std::move(member_now)), queued_(queued_events_max), thread_([this] { run(); }) {}
 
 void event_log::put(const std::vector<event>& events) {
-  const std::lock_guard guard(lock_);
-  if (is_stopping_) return;
-  if (queued_.size() >= queued_events_max) {
-    dropped_ += events.size();
-    return;
-  }
-  if (queued_.empty()) changed_.notify_one();
-  queued_.insert(queued_.end(), events.begin(), events.end());
+  for (const auto& e : events)
+    if (queued_.push(e) == 0 && !is_stopping_) ++dropped_;
 }
 
 void event_log::stop() {
-  {
-    const std::lock_guard guard(lock_);
-    if (std::exchange(is_stopping_, true)) return;
-  }
-  changed_.notify_one();
+  if (is_stopping_.exchange(true)) return;
+  queued_.close();
   thread_.join();
 }
 
 void event_log::run() {
   ::pthread_setname_np(::pthread_self(), "event log");
-  for (bool is_last = false; !is_last;) {
-    std::unique_lock guard(lock_);
-    changed_.wait(guard, [this] { return is_stopping_ || !queued_.empty(); });
-    is_last = changed_.wait_for(guard, log_gathers_for, [this] { return is_stopping_; });
-    auto events = std::exchange(queued_, {});
-    const auto dropped = std::exchange(dropped_, 0);
-    guard.unlock();
+  while (queued_.wait_until(std::chrono::steady_clock::now() + std::chrono::hours(1))) {
+    if (!is_stopping_) std::this_thread::sleep_for(log_gathers_for);
+    auto events = queued_.take();
     write(events);
-    if (dropped != 0)
+    if (const auto dropped = dropped_.exchange(0); dropped != 0)
       log_line(log_part::events, log_level::warning,
                std::to_string(dropped) +
                    " events came too fast to be logged; `muster history` shows them");

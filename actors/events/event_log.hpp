@@ -1,11 +1,11 @@
 #pragma once
 #include "schemas/state_view.hpp"
+#include "storage/threads/channel.hpp"
 
-#include <condition_variable>
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <thread>
 
 namespace muster::events {
@@ -46,11 +46,9 @@ private:
   const std::string& name_of_member(const state_view* view, member_id id);
 
   std::function<logging_member()> member_now_;
-  std::mutex lock_;
-  std::condition_variable changed_;
-  std::vector<event> queued_;
-  std::size_t dropped_ = 0;
-  bool is_stopping_ = false;
+  storage::channel<event> queued_;
+  std::atomic<std::size_t> dropped_ = 0;
+  std::atomic<bool> is_stopping_ = false;
   // Only the logging thread uses `first_logged_` and `names_`. Both fields stay valid when the
   // local cluster member stops running.
   std::optional<log_index> first_logged_;

@@ -1,6 +1,3 @@
-muster_core(muster_fence_core SOURCES lease.cpp healing_conditions.cpp)
+muster_core(muster_fence_core SOURCES lease.cpp LINKS muster_state_core)
 
-muster_library(muster_guard SOURCES guard.cpp LINKS muster_container_files)
-
-muster_library(muster_fence SOURCES fence.cpp
-               LINKS muster_fence_core muster_guard muster_state_core CAF::core)
+muster_library(muster_fence SOURCES fence.cpp healer.cpp LINKS muster_fence_core muster_host_instances CAF::core)

@@ -1,7 +1,8 @@
 #include "actors/fence/fence.hpp"
 
 #include "actors/fence/lease.hpp"
-#include "actors/instances/box/process.hpp"
+#include "actors/host/process/box_client.hpp"
+#include "actors/host/process/process.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/units.hpp"
@@ -57,7 +58,7 @@ status fence::open() {
 
 void fence::ensure_guard() {
   if (board_->has_guard()) return;
-  auto begun = instances::run_box({guard_word, with_.data_dir}, std::chrono::seconds(5));
+  auto begun = box::run(box::container_guard{with_.data_dir}, std::chrono::seconds(5));
   if (!begun)
     log_line(
         log_part::instances, log_level::error,
@@ -207,7 +208,8 @@ status fence::admit(const state_view& s, const instance& i) {
     const std::lock_guard guard(lock_);
     if (auto added = board_->add(i.head.id); !added) return added;
   }
-  if (boot_clock_ms() >= board_->until_ms()) (void)look();
+  // The guard may have been killed, or the actor may be starting it for the first lease.
+  if (boot_clock_ms() >= board_->until_ms() || !board_->has_guard()) (void)look();
   if (boot_clock_ms() < board_->until_ms() && board_->has_guard()) return ok();
   return fail(errc::unavailable,
               "the instance is protected by failover, and this member has had no recent contact "

@@ -1,7 +1,7 @@
 #pragma once
-#include "actors/fence/guard.hpp"
-#include "actors/fence/healing_conditions.hpp"
+#include "actors/host/limits/guard_board.hpp"
 #include "actors/raft/guarded.hpp"
+#include "actors/state/healing_conditions.hpp"
 #include "schemas/acting_member.hpp"
 #include "schemas/commands.hpp"
 

@@ -105,7 +105,7 @@ void watcher::log_quorum(const raft::board_view& board) {
 
 /// Warns of voters that answer heartbeats and accept no entries. A silent member is offline
 /// instead.
-void watcher::note_stalls(const state::cluster_facts& facts, const raft::status_view& raft) {
+void watcher::note_stalls(const cluster_facts& facts, const raft::status_view& raft) {
   using finding = entry_progress::finding;
   if (std::exchange(progress_term_, raft.term) != raft.term) progress_.clear();
   if (const auto* self = facts.find(with_.self); self && self->is_stalled)
@@ -132,9 +132,8 @@ void watcher::note_stalls(const state::cluster_facts& facts, const raft::status_
 }
 
 /// Who has applied the warning has applied the certificate before it, and shows it.
-void watcher::settle_certificates(const state::cluster_facts& facts,
-                                  const raft::status_view& raft) {
-  const auto has_applied = [&](const state::member_facts& m) {
+void watcher::settle_certificates(const cluster_facts& facts, const raft::status_view& raft) {
+  const auto has_applied = [&](const member_facts& m) {
     return m.id == with_.self ||  // the facts are what is applied here
            std::any_of(raft.progress.begin(), raft.progress.end(), [&](const auto& p) {
              return p.peer == m.id && p.applied >= m.certificate_missed;
@@ -146,7 +145,7 @@ void watcher::settle_certificates(const state::cluster_facts& facts,
 }
 
 /// Everything that was committed when its session came up has been applied there.
-bool watcher::is_whole(const state::member_facts& m, bool is_up, const raft::status_view& raft) {
+bool watcher::is_whole(const member_facts& m, bool is_up, const raft::status_view& raft) {
   if (!is_up) {
     whole_at_.erase(m.id);
     return false;
@@ -187,7 +186,7 @@ void watcher::note_clocks(const std::vector<clock_verdict>& verdicts, bool are_m
 }
 
 /// From what is noted of all, so that every leader comes to the same.
-void watcher::raise_common_level(const state::cluster_facts& facts) {
+void watcher::raise_common_level(const cluster_facts& facts) {
   std::vector<build> all;
   for (const auto& m : facts.members)
     all.push_back({!m.is_offline || (!m.role.empty() && m.role != "spare"), m.level});

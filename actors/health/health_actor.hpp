@@ -20,7 +20,7 @@ struct health_settings {
   member_id self;
   std::uint32_t level = 1;  ///< of this build
   std::function<raft::board_view()> board;
-  std::function<std::shared_ptr<const state::cluster_facts>()> facts;
+  std::function<std::shared_ptr<const cluster_facts>()> facts;
   std::function<std::vector<link::peer_health>()> peers;
   /// Gives a command to the log; `ended` is called once, from any thread.
   std::function<void(command_body, std::function<void()> ended)> write;
@@ -35,12 +35,11 @@ public:
   void look();
 
 private:
-  [[nodiscard]] bool is_whole(const state::member_facts& m, bool is_up,
-                              const raft::status_view& raft);
-  void settle_certificates(const state::cluster_facts& facts, const raft::status_view& raft);
+  [[nodiscard]] bool is_whole(const member_facts& m, bool is_up, const raft::status_view& raft);
+  void settle_certificates(const cluster_facts& facts, const raft::status_view& raft);
   void note_clocks(const std::vector<clock_verdict>& verdicts, bool are_most);
-  void raise_common_level(const state::cluster_facts& facts);
-  void note_stalls(const state::cluster_facts& facts, const raft::status_view& raft);
+  void raise_common_level(const cluster_facts& facts);
+  void note_stalls(const cluster_facts& facts, const raft::status_view& raft);
   void log_quorum(const raft::board_view& board);
   void write(command_body body);
   void note(const std::vector<verdict>& verdicts, const std::vector<observed>& all);

@@ -1,6 +1,19 @@
-muster_library(muster_host SOURCES net_interfaces.cpp background.cpp tree.cpp machine.cpp personalities.cpp devices.cpp LINKS muster_storage)
+muster_library(muster_host SOURCES net_interfaces.cpp background.cpp bridge_state.cpp tree.cpp machine.cpp personalities.cpp devices.cpp LINKS muster_storage)
 
-muster_library(muster_host_net
-  SOURCES net/netns.cpp net/programs.cpp net/netlink.cpp net/links.cpp net/routes.cpp net/qdiscs.cpp net/nftables.cpp net/connections.cpp
-          net/daemon_program.cpp net/firewall_watch.cpp
-  LINKS muster_process muster_files PkgConfig::MNL)
+muster_sources(sources process)
+muster_library(muster_process SOURCES ${sources} LINKS muster_box_requests)
+
+muster_sources(sources net)
+muster_library(muster_host_net SOURCES ${sources} LINKS muster_process muster_files PkgConfig::MNL)
+
+muster_library(muster_sftp SOURCES sftp/packets.cpp sftp/server.cpp LINKS muster_files)
+
+muster_sources(sources volume_drivers)
+muster_library(muster_volume_drivers SOURCES ${sources} LINKS muster_process muster_files)
+
+# The code for instances that both musterd and muster-box use.
+muster_core(muster_host_instances_core
+  SOURCES limits/limits_core.cpp limits/cpu_assignment.cpp limits/lxc_lines.cpp limits/rates.cpp limits/shared_ids.cpp limits/id_ranges.cpp
+          instance_devices/proxy_address.cpp instance_devices/nic_filter.cpp qemu/hardware.cpp qemu/changes.cpp)
+muster_sources(sources instance_devices limits qemu)
+muster_library(muster_host_instances SOURCES ${sources} LINKS muster_host_instances_core muster_host_net muster_instance_files muster_volume_drivers muster_json)

@@ -143,4 +143,7 @@ struct system_about {
 };
 system_about look_at_system(const std::string& root = {});
 
+/// Returns a field of /etc/os-release, or an empty string.
+std::string os_release_field(const char* field);
+
 }  // namespace muster::host

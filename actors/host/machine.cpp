@@ -1,5 +1,6 @@
 #include "actors/host/hardware.hpp"
 #include "actors/host/tree.hpp"
+#include "storage/identity.hpp"
 
 #include <algorithm>
 #include <map>
@@ -51,7 +52,7 @@ std::vector<cpu_cache> caches_of(const std::string& cpu) {
 
 /// The one with this number, made if it is new.
 template <class T>
-T& one_of(std::vector<T>& all, std::uint64_t T::*number, std::uint64_t wanted) {
+T& one_of(std::vector<T>& all, std::uint64_t T::* number, std::uint64_t wanted) {
   const auto at =
       std::find_if(all.begin(), all.end(), [&](const T& one) { return one.*number == wanted; });
   if (at != all.end()) return *at;
@@ -203,6 +204,17 @@ machine look_at_machine(const std::string& root) {
   }
   m.load = load_in(text_in(root + "/proc/loadavg"));
   return m;
+}
+
+std::string os_release_field(const char* field) {
+  auto content = storage::read_file("/etc/os-release");
+  if (!content) return "";
+  const auto at = content->find(std::string(field) + "=");
+  if (at == std::string::npos) return "";
+  auto value = content->substr(at + std::string(field).size() + 1);
+  value = value.substr(0, value.find('\n'));
+  if (value.size() >= 2 && value.front() == '"') value = value.substr(1, value.size() - 2);
+  return value;
 }
 
 }  // namespace muster::host

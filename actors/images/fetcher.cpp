@@ -1,6 +1,7 @@
 #include "actors/images/fetcher.hpp"
 
 #include "actors/host/background.hpp"
+#include "actors/images/calls.hpp"
 #include "actors/images/image_places.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
@@ -16,14 +17,24 @@ namespace muster::images {
 
 namespace {
 
-using clock = node::clock;
+using clock = rpc::clock;
 constexpr auto transfer_time_max = std::chrono::minutes(30);
 constexpr auto silence_max = std::chrono::seconds(15);   ///< of a member that sends a file
 constexpr auto begins_within = std::chrono::seconds(3);  ///< a transfer that was ordered
 constexpr auto describe_time_max = std::chrono::minutes(2);
 constexpr std::size_t transfers_max = 4;
-constexpr std::size_t chunks_text_max = 4u << 20;
 constexpr int rounds_max = 2;  ///< how often each source is tried
+
+status read_from(const rpc::client& peers, const member& from, const read_image& request,
+                 clock::time_point deadline, const part_sink& take) {
+  bool was_answered = false;
+  // A file may need many ranges, so the calls share a connection.
+  const auto read = peers.call({{}, {}, deadline}, from, request,
+                               {transfer_time_max, true, take, silence_max, {}, &was_answered});
+  if (read) return ok();
+  return was_answered ? fail(errc::unavailable, from.name + " does not have the image file")
+                      : read.error();
+}
 
 }  // namespace
 
@@ -130,20 +141,12 @@ status fetcher::get_from_any(const std::string& fingerprint, std::vector<member_
 }
 
 /// The first release cuts no files.
-status fetcher::get_whole(tls::stream& on, const member& from, const std::string& fingerprint,
+status fetcher::get_whole(const member& from, const std::string& fingerprint,
                           clock::time_point deadline) const {
   auto file = storage::image_upload::begin(data_dir_);
   if (!file) return file.error();
-  tls::http_request ask;
-  ask.target = "/internal/images/" + fingerprint;
-  tls::http_options how;
-  how.deadline = deadline;
-  how.silence_max = silence_max;
-  how.take = [&](std::string_view part) { return (*file)->take(part); };
-  const auto answer = tls::ask(on, ask, how);
-  if (!answer) return answer.error();
-  if (answer->status != 200)
-    return fail(errc::unavailable, from.name + " does not have the image file");
+  const auto take = [&](std::string_view part) { return (*file)->take(part); };
+  if (auto read = read_from(peers_, from, {fingerprint}, deadline, take); !read) return read;
   if ((*file)->finish() != fingerprint)
     return fail(errc::unavailable, "the copy on " + from.name + " is damaged");
   return (*file)->keep();
@@ -152,17 +155,14 @@ status fetcher::get_whole(tls::stream& on, const member& from, const std::string
 /// @errors errc::not_leader if the member cannot be reached
 status fetcher::get_from(const member& from, const std::string& fingerprint,
                          clock::time_point deadline) {
-  auto stream =
-      server_.dial_member(from.address, from.fingerprint, clock::now() + limits::dial_deadline);
-  if (!stream) return fail(errc::not_leader, stream.error().detail);
-  tls::http_request ask;
-  ask.target = "/internal/images/" + fingerprint + "/chunks";
-  auto cut = tls::ask(**stream, ask, {clock::now() + describe_time_max, chunks_text_max, {}});
-  if (!cut) return cut.error();
-  if (cut->status == 404) return get_whole(**stream, from, fingerprint, deadline);
-  if (cut->status != 200)
-    return fail(errc::unavailable, from.name + " does not have the image file");
-  auto chunks = storage::parse_chunks(cut->body);
+  bool was_answered = false;
+  const auto cut = peers_.call({}, from, list_chunks{fingerprint},
+                               {.timeout = describe_time_max, .was_answered = &was_answered});
+  if (!cut && !was_answered)
+    return cut.error().code == errc::unavailable ? fail(errc::not_leader, cut.error().detail)
+                                                 : cut.error();
+  if (!cut) return get_whole(from, fingerprint, deadline);
+  auto chunks = storage::parse_chunks(cut->data);
   if (!chunks) return chunks.error();
   auto begun = storage::incoming_image::begin(data_dir_, fingerprint, *std::move(chunks));
   if (!begun) return begun.error();
@@ -180,24 +180,17 @@ status fetcher::get_from(const member& from, const std::string& fingerprint,
   for (;;) {
     if (auto copied = file->take(known); !copied) return copied;
     if (file->here() == file->chunks().size_bytes) break;
-    ask.target = "/internal/images/" + fingerprint;
-    ask.headers["Range"] = "bytes=" + std::to_string(file->here()) + "-" +
-                           std::to_string(file->missing_until(known) - 1);
-    tls::http_options how;
-    how.deadline = deadline;
-    how.silence_max = silence_max;
+    const read_image missing{fingerprint, file->here(), file->missing_until(known) - file->here()};
     status taken = ok();
-    how.take = [&](std::string_view part) {
+    const auto take = [&](std::string_view part) {
       fault_point("image.part");
       taken = file->take(part);
       return taken;
     };
-    auto answer = tls::ask(**stream, ask, how);
+    const auto read = read_from(peers_, from, missing, deadline, take);
     if (!taken && taken.error().code == errc::corrupt) (void)has_whole(from, fingerprint);
     if (!taken) return taken;
-    if (!answer) return answer.error();
-    if (answer->status != 206 && answer->status != 200)
-      return fail(errc::unavailable, from.name + " did not send the image file");
+    if (!read) return read;
   }
   auto kept = file->keep();
   if (!kept && kept.error().code == errc::corrupt) {
@@ -210,14 +203,8 @@ status fetcher::get_from(const member& from, const std::string& fingerprint,
 
 /// It reads its file, and drops it if it is damaged.
 bool fetcher::has_whole(const member& where, const std::string& fingerprint) const {
-  auto stream =
-      server_.dial_member(where.address, where.fingerprint, clock::now() + limits::dial_deadline);
-  if (!stream) return false;
-  tls::http_request ask;
-  ask.method = "POST";
-  ask.target = "/internal/images/" + fingerprint + "/check";
-  const auto answer = tls::ask(**stream, ask, {clock::now() + describe_time_max, 1u << 16, {}});
-  return answer && answer->status == 200 && answer->body == "good";
+  const auto is_intact = peers_.call({}, where, check_image{fingerprint}, {describe_time_max});
+  return is_intact && is_intact->value;
 }
 
 bool fetcher::is_whole_somewhere(const std::string& fingerprint) {
@@ -306,6 +293,24 @@ result<bool> fetcher::check(const std::string& fingerprint) {
   storage::forget_chunks(data_dir_, fingerprint);
   if (auto told = locate(fingerprint, false); !told) return told.error();
   return false;
+}
+
+void add_call_handlers(rpc::handlers& calls, fetcher& files) {
+  const auto unknown = fail(errc::not_found, "Image not found");
+  calls.on<list_chunks>([&files, unknown](const rpc::incoming&, const list_chunks& r) {
+    const auto text =
+        storage::is_fingerprint(r.fingerprint) ? files.chunks_of(r.fingerprint) : unknown;
+    return rpc::as_bulk(text ? text : fail(errc::not_found, text.error().detail));
+  });
+  calls.on<check_image>([&files, unknown](const rpc::incoming&, const check_image& r) {
+    const auto is_intact =
+        storage::is_fingerprint(r.fingerprint) ? files.check(r.fingerprint) : unknown;
+    return is_intact ? result<rpc::flag>(rpc::flag{*is_intact}) : is_intact.error();
+  });
+  calls.on<fetch_image>([&files, unknown](const rpc::incoming&, const fetch_image& r) {
+    return storage::is_fingerprint(r.fingerprint) ? files.fetch_file(r.fingerprint, r.sources)
+                                                  : unknown;
+  });
 }
 
 }  // namespace muster::images

@@ -1,5 +1,7 @@
 #pragma once
-#include "actors/node/node.hpp"
+#include "actors/node/local_member.hpp"
+#include "actors/rpc/client.hpp"
+#include "actors/rpc/handlers.hpp"
 #include "storage/images/incoming_image.hpp"
 
 #include <condition_variable>
@@ -15,8 +17,8 @@ namespace muster::images {
 /// file once however many ask for it. Thread-safe.
 class fetcher {
 public:
-  fetcher(node::node& server, std::string data_dir)
-      : server_(server), data_dir_(std::move(data_dir)) {}
+  fetcher(node::local_member& server, const rpc::client& peers, std::string data_dir)
+      : server_(server), peers_(peers), data_dir_(std::move(data_dir)) {}
 
   /// The file is here, and the records of all projects say so. A file that is here is asked of
   /// nobody. @errors errc::not_found, errc::unavailable, errc::timed_out
@@ -50,23 +52,28 @@ private:
   };
   status locate(const std::string& fingerprint, bool is_here);
   status get(const std::string& fingerprint, const std::vector<member_id>& sources,
-             node::clock::time_point deadline);
+             rpc::clock::time_point deadline);
   status get_from_any(const std::string& fingerprint, std::vector<member_id> sources,
-                      node::clock::time_point deadline);
+                      rpc::clock::time_point deadline);
   status get_from(const member& from, const std::string& fingerprint,
-                  node::clock::time_point deadline);
-  status get_whole(tls::stream& on, const member& from, const std::string& fingerprint,
-                   node::clock::time_point deadline) const;
+                  rpc::clock::time_point deadline);
+  status get_whole(const member& from, const std::string& fingerprint,
+                   rpc::clock::time_point deadline) const;
   std::set<member_id> holders_of(const std::string& fingerprint) const;
   [[nodiscard]] failure nobody_has(const std::set<member_id>& holders) const;
   bool has_whole(const member& where, const std::string& fingerprint) const;
 
-  node::node& server_;
+  node::local_member& server_;
+  const rpc::client& peers_;
   const std::string data_dir_;
   mutable std::mutex lock_;
   std::condition_variable changed_;
   std::map<std::string, std::shared_ptr<transfer>> transfers_;  ///< by fingerprint
   std::size_t running_ = 0;
 };
+
+/// Registers the handlers for calls.hpp, except for `read_image`, whose reply the HTTP front
+/// streams.
+void add_call_handlers(rpc::handlers& calls, fetcher& files);
 
 }  // namespace muster::images

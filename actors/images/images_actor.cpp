@@ -127,7 +127,7 @@ images_handle::behavior_type images_actor(images_handle::stateful_pointer<images
   };
   return {
       [=](const drop_files& m) { drop_all(self->state.with, m.fingerprints); },
-      [=](const tell_when_dropped& m) { m.then(); },
+      [](await_deletions) { return true; },
       [=](compare_files) { compare(); },
       [=](sweep_files) {
         sweep(self->state.with);
@@ -152,6 +152,18 @@ reader_handle::behavior_type image_reader(reader_handle::stateful_pointer<reader
       return;
     }
   }};
+}
+
+void subscribe(reconcile::subscriptions& to, const images_handle& actor) {
+  const auto on_change = [actor](const row_changes& changes) {
+    drop_files drop;
+    const auto first = changes.names.lower_bound({table::image, {}, {}});
+    for (auto at = first; at != changes.names.end() && at->first.where == table::image; ++at)
+      if (!at->second) drop.fingerprints.push_back(at->first.name);
+    if (!drop.fingerprints.empty()) caf::anon_send(actor, std::move(drop));
+    caf::anon_send(actor, compare_files{});
+  };
+  to.add({{table::image}, on_change, [actor] { caf::anon_send(actor, sweep_files{}); }});
 }
 
 }  // namespace muster::images

@@ -1,29 +1,10 @@
 #pragma once
 #include "actors/images/fetcher.hpp"
-
-#include <caf/allowed_unsafe_message_type.hpp>
-#include <caf/typed_actor.hpp>
+#include "actors/images/protocol.hpp"
+#include "actors/node/node.hpp"
+#include "actors/reconcile/subscriptions.hpp"
 
 namespace muster::images {
-
-/// Records of images are gone: so go their files.
-struct drop_files {
-  std::vector<std::string> fingerprints;
-};
-/// Whoever waits for that is told when all that was asked before has been done.
-struct tell_when_dropped {
-  std::function<void()> then;
-};
-/// Records of images have changed: a file that is noted on other members and not here goes, one
-/// that is noted here and not there is noted no more.
-struct compare_files {};
-
-/// Files that no record wants go: the record went while this member was off, or never came.
-struct sweep_files {};
-
-using images_handle =
-    caf::typed_actor<caf::reacts_to<drop_files>, caf::reacts_to<tell_when_dropped>,
-                     caf::reacts_to<compare_files>, caf::reacts_to<sweep_files>>;
 
 struct images_settings {
   node::node* server = nullptr;
@@ -45,10 +26,6 @@ struct images_state {
 images_handle::behavior_type images_actor(images_handle::stateful_pointer<images_state> self,
                                           images_settings with);
 
-/// Reads one file that was not read for a day: damage is found before the copy is needed.
-struct read_a_file {};
-using reader_handle = caf::typed_actor<caf::reacts_to<read_a_file>>;
-
 struct reader_settings {
   std::string data_dir;
   fetcher* files = nullptr;
@@ -64,10 +41,7 @@ struct reader_state {
 reader_handle::behavior_type image_reader(reader_handle::stateful_pointer<reader_state> self,
                                           reader_settings with);
 
-}  // namespace muster::images
+/// Subscribes the actor to the tables that it reads.
+void subscribe(reconcile::subscriptions& to, const images_handle& actor);
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::images::read_a_file)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::images::drop_files)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::images::sweep_files)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::images::tell_when_dropped)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::images::compare_files)
+}  // namespace muster::images

@@ -1,10 +1,13 @@
 #include "actors/images/replicator.hpp"
 
+#include "actors/images/calls.hpp"
 #include "actors/images/image_places.hpp"
 #include "actors/raft/guarded.hpp"
 #include "actors/state/log_rules.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/limits.hpp"
+
+#include <caf/send.hpp>
 
 #include <algorithm>
 #include <limits>
@@ -73,7 +76,6 @@ std::set<member_id> keepers_of(const std::string& fingerprint,
 /// Of copies that have ended.
 void replicator::take_results() {
   orders_.remove_if([&](order& o) {
-    const std::lock_guard guard(o.lock);
     if (!o.is_over) return false;
     const key what{o.what.fingerprint, o.what.to};
     if (o.is_reading) {
@@ -162,11 +164,8 @@ void replicator::begin(const copy& c, const std::function<void()>& wake) {
 
 void replicator::begin(order& o, const std::function<void()>& wake) {
   o.works = with_.ask(o.what, o.is_reading, [&o, wake](status how) {
-    {
-      const std::lock_guard guard(o.lock);
-      o.how = std::move(how);
-      o.is_over = true;
-    }
+    o.how = std::move(how);
+    o.is_over = true;
     wake();
   });
 }
@@ -218,55 +217,27 @@ void replicator::warn(const std::map<std::string, std::string>& said, const stat
 
 namespace {
 
-/// The request of one copy, on a thread of its own. The other answers when the file is there, or
-/// was read.
-class copy_request {
-public:
-  copy_request(node::node& server, copy what, bool is_reading, std::function<void(status)> then)
-      : works_([this, &server, what = std::move(what), is_reading, then = std::move(then)] {
-          then(ask(server, what, is_reading));
-        }) {}
-  ~copy_request() {
-    const std::lock_guard guard(lock_);
-    stops_ = true;
-    if (asked_) asked_->shutdown();
-  }
-  copy_request(const copy_request&) = delete;
-  copy_request& operator=(const copy_request&) = delete;
-
-private:
-  status ask(node::node& server, const copy& what, bool is_reading) {
-    const auto who = server.local_view()->row<member>({}, {what.to.value});
-    if (!who) return fail(errc::not_found, "the member is not known");
-    auto stream =
-        server.dial_member(who->address, who->fingerprint, clock::now() + limits::dial_deadline);
-    if (!stream)
-      return fail(errc::unavailable, who->name + " cannot be reached: " + stream.error().detail);
-    {
-      const std::lock_guard guard(lock_);
-      if (stops_) return fail(errc::unavailable, "this member is shutting down");
-      asked_ = *stream;
-    }
-    tls::http_request wish;
-    wish.method = "POST";
-    wish.target = "/internal/images/" + what.fingerprint + (is_reading ? "/check" : "/fetch?from=");
-    for (const auto id : what.sources) wish.target += std::to_string(id.value) + ",";
-    auto answer = tls::ask(**stream, wish, {clock::now() + copy_time_max, 1u << 16, {}});
-    if (!answer) return answer.error();
-    if (answer->status == 200 && (!is_reading || answer->body == "good")) return ok();
-    return fail(errc::unavailable,
-                who->name + ": " + answer->body.substr(0, log_rules::reason_bytes_max));
-  }
-
-  std::mutex lock_;
-  std::shared_ptr<tls::stream> asked_;  ///< shut down to end it early
-  bool stops_ = false;
-  std::jthread works_;  ///< last: begins when all else is there
-};
+/// Asks a member to fetch an image file, or to check its copy.
+status request_copy(const node::local_member& server, const rpc::client& peers, const copy& what,
+                    bool is_reading, const std::stop_token& stop) {
+  const auto who = server.local_view()->row<member>({}, {what.to.value});
+  if (!who) return fail(errc::not_found, "the member is not known");
+  const rpc::call_options how{.timeout = copy_time_max, .stop = stop};
+  status done = ok();
+  if (!is_reading)
+    done = peers.call({}, *who, fetch_image{what.fingerprint, what.sources}, how);
+  else if (const auto is_intact = peers.call({}, *who, check_image{what.fingerprint}, how);
+           !is_intact || !is_intact->value)
+    done = is_intact ? fail(errc::corrupt, "damaged") : is_intact.error();
+  if (done) return done;
+  return fail(errc::unavailable,
+              who->name + ": " + done.error().detail.substr(0, log_rules::reason_bytes_max));
+}
 
 }  // namespace
 
-replicator_settings replicator_of(node::node& server, raft::stop_member stop) {
+replicator_settings replicator_of(node::node& server, const rpc::client& peers,
+                                  raft::stop_member stop) {
   replicator_settings with;
   with.leading = [&server]() -> std::optional<acting_member> {
     const auto running = server.now();
@@ -278,8 +249,12 @@ replicator_settings replicator_of(node::node& server, raft::stop_member stop) {
   with.write = [&server](command_body body) {
     (void)server.write(std::move(body), {}, "images", clock::now() + limits::write_deadline).ok();
   };
-  with.ask = [&server](const copy& what, bool is_reading, std::function<void(status)> then) {
-    return std::make_shared<copy_request>(server, what, is_reading, std::move(then));
+  with.ask = [&server, &peers](const copy& what, bool is_reading,
+                               std::function<void(status)> then) {
+    return std::make_shared<std::jthread>([&server, &peers, what, is_reading,
+                                           then = std::move(then)](const std::stop_token& stopped) {
+      then(request_copy(server, peers, what, is_reading, stopped));
+    });
   };
   with.stop = std::move(stop);
   return with;
@@ -303,6 +278,11 @@ replicator_handle::behavior_type image_replicator(
         self->delayed_send(self, look_every, look_at_copies_again{});
       },
   };
+}
+
+void subscribe(reconcile::subscriptions& to, const replicator_handle& actor) {
+  to.add({table::image, table::server_config},
+         [actor] { caf::anon_send(actor, look_at_copies{}); });
 }
 
 }  // namespace muster::images

@@ -1,25 +1,19 @@
 #pragma once
 #include "actors/images/images_core.hpp"
+#include "actors/images/protocol.hpp"
 #include "actors/node/node.hpp"
+#include "actors/reconcile/subscriptions.hpp"
+#include "actors/rpc/client.hpp"
 
-#include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <list>
-#include <mutex>
 
 namespace muster::images {
-
-/// Images or what is wanted of them have changed, or a copy has ended.
-struct look_at_copies {};
-/// Now and then.
-struct look_at_copies_again {};
-
-using replicator_handle =
-    caf::typed_actor<caf::reacts_to<look_at_copies>, caf::reacts_to<look_at_copies_again>>;
 
 struct replicator_settings {
   /// What it acts on; none: this member does not lead.
@@ -35,7 +29,8 @@ struct replicator_settings {
   std::function<std::chrono::steady_clock::time_point()> now = std::chrono::steady_clock::now;
 };
 /// What the replicator of a running member is made of.
-replicator_settings replicator_of(node::node& server, raft::stop_member stop);
+replicator_settings replicator_of(node::node& server, const rpc::client& peers,
+                                  raft::stop_member stop);
 
 /// Has image files copied to as many members as they should be on, and dropped where they are too
 /// many, while this member leads. What it has begun it remembers until it ends; a new leader begins
@@ -51,8 +46,7 @@ private:
   struct order {
     copy what;
     bool is_reading = false;
-    std::mutex lock;
-    bool is_over = false;  ///< under the lock, as what follows
+    std::atomic<bool> is_over = false;  ///< set after `how` is written
     status how = ok();
     std::shared_ptr<void> works{};  ///< last: ends first
   };
@@ -91,7 +85,7 @@ struct replicator_state {
 replicator_handle::behavior_type image_replicator(
     replicator_handle::stateful_pointer<replicator_state> self, replicator_settings with);
 
-}  // namespace muster::images
+/// Subscribes the actor to the tables that it reads.
+void subscribe(reconcile::subscriptions& to, const replicator_handle& actor);
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::images::look_at_copies)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::images::look_at_copies_again)
+}  // namespace muster::images

@@ -149,13 +149,14 @@ void exec_process::signal(int number) const {
   if (number > 0 && number < NSIG) ::sigqueue(helper, SIGRTMIN, value);
 }
 
-result<exec_process> begin_exec(const instance_driver& driver, const container& c,
+result<exec_process> begin_exec(const instance_drivers& drivers, const container& c,
                                 const exec_spec& what, unsigned columns, unsigned rows) {
   exec_process p;
   child_descriptors child;
   const bool made =
       what.with_terminal
-          ? make_terminal(p, child, what.is_console || c.is_machine ? 0 : driver.pid_of(c.id),
+          ? make_terminal(p, child,
+                          what.is_console || c.is_machine ? 0 : drivers.processes->pid_of(c.id),
                           columns, rows)
           : make_pipe(child.in, p.in, false) && make_pipe(p.out, child.out, true) &&
                 make_pipe(p.err, child.err, true);
@@ -164,7 +165,7 @@ result<exec_process> begin_exec(const instance_driver& driver, const container& 
     ::cfmakeraw(&how);  // line editing is done by the terminal inside the instance
     ::tcsetattr(child.in, TCSANOW, &how);
   }
-  auto helper = driver.exec(c, what, {child.in, child.out, child.err});
+  auto helper = drivers.runtime_of(c).exec(c, what, {child.in, child.out, child.err});
   if (!helper) return helper.error();
   p.helper = *helper;
   p.exited = static_cast<int>(::syscall(SYS_pidfd_open, p.helper, 0));

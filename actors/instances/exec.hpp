@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/instances/instance_driver.hpp"
+#include "actors/instances/drivers/drivers.hpp"
 
 namespace muster::instances {
 
@@ -28,7 +28,7 @@ public:
 
 /// Starts a command in the instance, with pipes or with a terminal of the given size. The returned
 /// descriptors are non-blocking.
-result<exec_process> begin_exec(const instance_driver& driver, const container& c,
+result<exec_process> begin_exec(const instance_drivers& drivers, const container& c,
                                 const exec_spec& what, unsigned columns, unsigned rows);
 
 }  // namespace muster::instances

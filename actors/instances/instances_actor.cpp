@@ -1,26 +1,23 @@
 #include "actors/instances/instances_actor.hpp"
 
+#include "actors/host/limits/disk_size.hpp"
 #include "actors/instances/applications/program_exit.hpp"
-#include "actors/instances/boot/boot_intent.hpp"
-#include "actors/instances/boot/exit_causes.hpp"
-#include "actors/instances/devices/current_devices.hpp"
-#include "actors/instances/limits/disk_size.hpp"
-#include "actors/instances/limits/holding.hpp"
-#include "actors/instances/limits/size_warning.hpp"
-#include "actors/instances/lost/lost.hpp"
-#include "actors/instances/lost/record_files.hpp"
+#include "actors/instances/boot_intent.hpp"
+#include "actors/instances/current_devices.hpp"
+#include "actors/instances/drivers/settling.hpp"
+#include "actors/instances/holding.hpp"
 #include "actors/instances/order_log.hpp"
-#include "actors/instances/scheduling/order_scheduling.hpp"
-#include "actors/instances/trash.hpp"
-#include "actors/instances/travel/carrying.hpp"
-#include "actors/instances/travel/settling.hpp"
-#include "actors/instances/trees/shown_names.hpp"
-#include "actors/instances/trees/upkeep.hpp"
-#include "actors/instances/vms/vm_files.hpp"
+#include "actors/instances/order_scheduling.hpp"
+#include "actors/instances/recovery/lost.hpp"
+#include "actors/instances/recovery/record_files.hpp"
+#include "actors/instances/size_warning.hpp"
+#include "actors/instances/snapshots/shown_names.hpp"
+#include "actors/instances/snapshots/upkeep.hpp"
+#include "actors/instances/transfer/carrying.hpp"
 #include "actors/instances/vms/vm_warnings.hpp"
-#include "actors/instances/volumes/volume_maintenance.hpp"
+#include "actors/instances/volume_maintenance.hpp"
 #include "actors/instances/worker.hpp"
-#include "actors/state/restrictions/instance_references.hpp"
+#include "actors/state/instance_references.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/log_lines.hpp"
@@ -31,6 +28,9 @@
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
+#include "storage/instances/exit_causes.hpp"
+#include "storage/instances/trash.hpp"
+#include "storage/instances/vm_files.hpp"
 #include "storage/owners/provenance.hpp"
 #include "storage/owners/settled_clock.hpp"
 
@@ -135,7 +135,7 @@ void take_asked(self_pointer self, const order_ptr& what) {
   const bool is_stop = std::holds_alternative<orders::stop>(what->what);
   what->may_be_done = now != order_schedule::waits || (is_stop && is_waiting_for_stop(first));
   if (now == order_schedule::ends_first)
-    with.driver->kill(what->key.id);
+    with.drivers.processes->kill(what->key.id);
   else if (what->may_be_done && !how.force && how.timeout_s > 0)
     self->delayed_send(self, std::chrono::seconds(how.timeout_s), lose_patience{what});
   take_order(self, what);
@@ -211,7 +211,8 @@ void abandon(const instances_settings& with, const instance& row) {
   c.data_dir = with.data_dir;
   c.id = row.head.id;
   with.log("instance " + row.name + " now belongs to another member: stopping it on this member");
-  if (auto stopped = with.driver->stop(c, true, 0); !stopped) with.log(stopped.error().detail);
+  if (auto stopped = with.drivers.runtime_of(c).stop(c, true, 0); !stopped)
+    with.log(stopped.error().detail);
 }
 
 /// It is not wanted any more; an ephemeral one goes, and with its record its files.
@@ -280,16 +281,17 @@ void limit(self_pointer self, const instance& row) {
   const auto me = with.acting();
   if (!me) return;
   self->state.known[row.head.id].limited = me->view->applied();
-  const auto init = self->state.known[row.head.id].init = with.driver->pid_of(row.head.id);
+  const auto init = self->state.known[row.head.id].init =
+      with.drivers.processes->pid_of(row.head.id);
   const auto pending = pending_restart_file(with.data_dir, row.head.id);
   // A reboot inside the container completes the restart.
   if (pid_t former = 0; init != 0 && std::ifstream(pending) >> former && former != init)
     ::unlink(pending.c_str());
-  if (auto held = hold_to_limits(*with.driver, state_of(with), with.data_dir, key_of(row)); !held)
+  if (auto held = hold_to_limits(with.drivers, state_of(with), with.data_dir, key_of(row)); !held)
     with.log("instance " + row.name + ": " + held.error().detail);
   const auto c = container_of(*me->view, row, with.data_dir);
   note_size(self, *me, pool_of(with.data_dir, c.id), check_disk_size(c));
-  if (has_current_devices(*with.driver, *me->view, row, c)) return;
+  if (has_current_devices(with.drivers, *me->view, row, c)) return;
   if (self->state.queues.size() < fits_at_once_max)
     take_order(self, own_order(orders::apply_devices{}, key_of(row)));
   else
@@ -365,8 +367,8 @@ void sweep(self_pointer self) {
   if (now - state.swept < sweep_every && !is_trash_in_the_way(state.with->data_dir)) return;
   state.swept = now;
   *state.is_sweeping = true;
-  begin_work(self, [driver = state.with->driver, goes_on = state.is_sweeping] {
-    driver->sweep_trash();
+  begin_work(self, [drivers = state.with->drivers, goes_on = state.is_sweeping] {
+    drivers.store->sweep_trash();
     *goes_on = false;
   });
 }
@@ -430,7 +432,7 @@ void tend(self_pointer self, const acting_member& me, const situation& seen) {
   show_names(state.with->acting, state.with->data_dir);
   const auto settled = storage::settled_now(state.with->data_dir);
   const auto configs = configs_of_running(me, seen);
-  state.with->driver->rebalance_cpus(configs);
+  state.with->drivers.processes->rebalance_cpus(configs);
   for (const auto& [id, config] : configs)
     note(*state.with, me, "Soft limit of memory does not hold", key_of(seen.rows.at(id)),
          check_soft_limit(state.with->data_dir, id, config));
@@ -540,11 +542,11 @@ void look(self_pointer self) {
   now.self = me->self;
   now.cluster = me->cluster;
   now.now_ms = now_ms(*state.with);
-  now.seen = state.with->driver->observe();
+  now.seen = state.with->drivers.processes->observe();
   now.rows = rows_of(*me, now.seen);
   now.changed = changes_of(*me, now.rows);
   for (const auto& [id, queue] : state.queues) now.busy.insert(id);
-  if (auto run = state.with->driver->lxcfs_generation();
+  if (auto run = state.with->drivers.processes->lxcfs_generation();
       std::exchange(state.shown_since, run) != run)
     for (auto& [id, m] : state.known) m.limited = {};  // they may show files of one that has ended
   for (const auto id : state.nodes.poll_changes(*me, now.rows)) state.known[id].limited = {};

@@ -1,12 +1,13 @@
 #pragma once
-#include "actors/instances/boot/boot_order.hpp"
-#include "actors/instances/devices/hotplug_watch.hpp"
+#include "actors/instances/boot_order.hpp"
+#include "actors/instances/hotplug_watch.hpp"
 #include "actors/instances/instances_core.hpp"
 #include "actors/instances/orders.hpp"
+#include "actors/instances/protocol.hpp"
+#include "actors/reconcile/instance_spec.hpp"
 #include "schemas/acting_member.hpp"
 #include "schemas/basic/wall_clock.hpp"
 
-#include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/fwd.hpp>
 #include <caf/typed_actor.hpp>
 
@@ -19,7 +20,7 @@ namespace muster::instances {
 
 struct instances_settings {
   std::string data_dir;
-  std::shared_ptr<instance_driver> driver;
+  instance_drivers drivers;
   std::function<std::optional<acting_member>()> acting;
   /// Waits for a fresh read index: before it nothing is started, stopped or removed.
   std::function<status()> readable;
@@ -43,25 +44,6 @@ struct instances_settings {
   std::function<void(std::function<void()>)> begin_work{};
   std::function<std::chrono::steady_clock::time_point()> now = std::chrono::steady_clock::now;
 };
-
-struct begin_order {
-  order_ptr what;
-};
-struct order_done {
-  order_ptr what;
-  status how = ok();
-};
-struct look_now {};
-/// It has waited behind others for as long as its container was given.
-struct lose_patience {
-  order_ptr what;
-};
-
-using instances_handle =
-    caf::typed_actor<caf::reacts_to<begin_order>,  // somebody wants something done
-                     caf::reacts_to<order_done>,   // a worker has finished
-                     caf::reacts_to<lose_patience>,
-                     caf::reacts_to<look_now>>;  // compare wanted with real
 
 /// What is remembered of volumes from one round to the next.
 struct volume_rounds {
@@ -107,18 +89,4 @@ constexpr const char* snapshot_unnamed = "Scheduled snapshot finds no name";
 void note(const instances_settings& with, const acting_member& me, const char* type,
           const row_key& about, const status& how);
 
-/// @param self whose parents the networks go out by.
-/// @param of the instance's project; none: it has no networks of its own
-std::vector<nic> nics_of(const state_view& state, const device_map& devices,
-                         const std::string& seed, member_id self, project_id of = {});
-container container_of(const state_view& state, const instance& row, const std::string& data_dir);
-/// What cloud-init takes for another machine as soon as it changes: then it does its work anew.
-std::string cloud_init_id(const instance& row, const string_map& config, const device_map& devices);
-constexpr const char* cloud_init_key = "volatile.cloud-init.instance-id";
-
 }  // namespace muster::instances
-
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::instances::begin_order)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::instances::order_done)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::instances::look_now)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::instances::lose_patience)

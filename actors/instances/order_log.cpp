@@ -2,6 +2,7 @@
 
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/projects.hpp"
+#include "storage/data_layout.hpp"
 
 namespace muster::instances {
 

@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/instances/instance_driver.hpp"
+#include "actors/instances/drivers/drivers.hpp"
 #include "schemas/commands.hpp"
 
 #include <future>

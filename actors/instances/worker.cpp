@@ -1,16 +1,13 @@
 #include "actors/instances/worker.hpp"
 
+#include "actors/host/instance_devices/reservations.hpp"
 #include "actors/host/net/netns.hpp"
-#include "actors/instances/boot/exit_causes.hpp"
-#include "actors/instances/devices/reservations.hpp"
-#include "actors/instances/limits/holding.hpp"
-#include "actors/instances/lost/lost.hpp"
-#include "actors/instances/trash.hpp"
-#include "actors/instances/travel/carrying.hpp"
-#include "actors/instances/travel/remaking.hpp"
-#include "actors/instances/trees/keeping.hpp"
-#include "actors/instances/trees/upkeep.hpp"
-#include "actors/instances/vms/vm_files.hpp"
+#include "actors/instances/holding.hpp"
+#include "actors/instances/recovery/lost.hpp"
+#include "actors/instances/snapshots/keeping.hpp"
+#include "actors/instances/snapshots/upkeep.hpp"
+#include "actors/instances/transfer/carrying.hpp"
+#include "actors/instances/transfer/remaking.hpp"
 #include "actors/instances/vms/vm_warnings.hpp"
 #include "actors/state/networks/leases.hpp"
 #include "actors/state/spreads/warnings.hpp"
@@ -21,6 +18,9 @@
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "storage/identity.hpp"
+#include "storage/instances/exit_causes.hpp"
+#include "storage/instances/trash.hpp"
+#include "storage/instances/vm_files.hpp"
 
 namespace muster::instances {
 
@@ -39,7 +39,8 @@ public:
     return made;
   }
   status create(const orders::create& how) {
-    if (box_.is_machine && driver().pid_of(row_.head.id) != 0)  // it has come alive, and goes on
+    if (box_.is_machine &&
+        drivers().processes->pid_of(row_.head.id) != 0)  // it has come alive, and goes on
       return report(instance_status::running, "");
     if (row_.carried != 0)  // else an empty one would take its place
       if (auto there = check_arrived(subject_); !there) return there;
@@ -48,7 +49,7 @@ public:
     if (row_.carried == 0 && !how.files)  // a copy that was cut short needs no image
       if (auto there = take_copy(subject_, how); !there) return there;
     if (auto there = bring_image(how); !there) return there;
-    if (auto made = driver().create(box_); !made) return made;
+    if (auto made = drivers().store->create(box_); !made) return made;
     if (how.files)
       if (auto there = take_copy(subject_, how); !there) return there;
     return report(wake_arrived() ? instance_status::running : instance_status::stopped, "");
@@ -60,7 +61,7 @@ public:
     return start("started");
   }
   status start(const char* action) {
-    if (driver().pid_of(row_.head.id) != 0)
+    if (drivers().processes->pid_of(row_.head.id) != 0)
       return fail(errc::refused, "The instance is already running");
     if (row_.status == instance_status::creating)  // cut short
       if (auto made = (*this)(orders::create{}); !made) return made;
@@ -82,7 +83,7 @@ public:
   status stop(const orders::stop& how, const char* action) {
     const bool is_stop = std::holds_alternative<orders::stop>(what_.what);
     if (what_.is_own && row_.wanted != power::stopped) return ok();
-    const bool is_running = driver().pid_of(row_.head.id) != 0;
+    const bool is_running = drivers().processes->pid_of(row_.head.id) != 0;
     if (auto ended = is_running ? ok() : end_orphaned_init(); !ended) return ended;
     // "Stopped" would say that its files are here.
     const bool has_files =
@@ -107,7 +108,7 @@ public:
       return wanted;
     if (!is_running)  // it was to be tried again
       return has_files ? report(instance_status::stopped, action) : ok();
-    auto stopped = driver().stop(box_, how.force, how.timeout_s);
+    auto stopped = drivers().runtime_of(box_).stop(box_, how.force, how.timeout_s);
     set_restart_pending(is_restart && !stopped);
     if (!stopped) {
       // A move goes on by force, and must still know that the instance was paused.
@@ -125,11 +126,11 @@ public:
   status operator()(const orders::unfreeze&) { return freeze(false); }
   status freeze(bool on) {
     if (what_.is_own && row_.wanted != (on ? power::frozen : power::running)) return ok();
-    if (driver().pid_of(row_.head.id) == 0)
+    if (drivers().processes->pid_of(row_.head.id) == 0)
       return fail(errc::bad_request, "The instance isn't running");
     if (box_.is_machine && !on)
       if (auto stays = call_off_move(); !stays) return stays;
-    if (auto done = driver().freeze(box_, on); !done) return done;
+    if (auto done = drivers().runtime_of(box_).freeze(box_, on); !done) return done;
     if (auto wanted = want(on ? power::frozen : power::running); !wanted) return wanted;
     return report(on ? instance_status::frozen : instance_status::running,
                   on ? "paused" : "resumed");
@@ -138,19 +139,19 @@ public:
   status operator()(const orders::apply_devices&) {
     hold_volumes();
     if (auto has = take_addresses(); !has) return has;
-    auto done = driver().apply_devices(box_);
+    auto done = drivers().runtime_of(box_).apply_devices(box_);
     if (done || !what_.is_own) return done;
     with_.log("instance " + row_.name + ": " + done.error().detail);
     return ok();
   }
-  status operator()(const orders::clean_up&) { return driver().clean_up(box_); }
+  status operator()(const orders::clean_up&) { return drivers().runtime_of(box_).clean_up(box_); }
   status operator()(const orders::publish& how) {
-    if (how.image->snapshot.empty() && driver().pid_of(row_.head.id) != 0)
+    if (how.image->snapshot.empty() && drivers().processes->pid_of(row_.head.id) != 0)
       return fail(errc::bad_request, "Cannot export a running instance as an image");
     if (row_.status == instance_status::creating)
       return fail(errc::busy, "The instance is being created");
     (void)with_.fetch_image(images_, row_.image_fingerprint).ok();  // a copy may do without
-    return driver().publish(box_, *how.image);
+    return drivers().store->publish(box_, *how.image);
   }
   status operator()(const orders::snapshot& how) { return take_snapshot(subject_, how.made); }
   status operator()(const orders::restore& how) { return restore_snapshot(subject_, how.from); }
@@ -162,8 +163,9 @@ public:
     auto done = how.is_frozen ? freeze_all(how.others, still) : ok();
     if (done) done = how.meanwhile();
     for (const auto& c : still)
-      if (driver().pid_of(c.id) != 0)
-        if (auto goes_on = driver().freeze(c, false); !goes_on && done) done = goes_on;
+      if (drivers().processes->pid_of(c.id) != 0)
+        if (auto goes_on = drivers().runtime_of(c).freeze(c, false); !goes_on && done)
+          done = goes_on;
     return done;
   }
   status operator()(const orders::send& how) { return send_away(subject_, *how.parcel); }
@@ -176,14 +178,14 @@ public:
         me && ::access((folder + lost_name).c_str(), F_OK) == 0 && !read_last_record(folder))
       note_record(*me->view, row_, folder, noted);
     if (auto discarded = discard_unrecorded_backups(); !discarded) return discarded;
-    return driver().discard_outdated_files(box_);
+    return drivers().store->discard_outdated_files(box_);
   }
   status operator()(const orders::remake& how) { return remake(subject_, *how.wish); }
   status operator()(const orders::remove&) {
     const auto who = load_container_identity(container_directory(with_.data_dir, what_.key.id));
-    if (driver().pid_of(what_.key.id) != 0)
-      if (auto stopped = driver().stop(box_, true, 0); !stopped) return stopped;
-    auto gone = driver().remove(box_);
+    if (drivers().processes->pid_of(what_.key.id) != 0)
+      if (auto stopped = drivers().runtime_of(box_).stop(box_, true, 0); !stopped) return stopped;
+    auto gone = drivers().store->remove(box_);
     if (!gone) return gone;
     settle();
     return who ? move_backup_to_trash(with_.data_dir,
@@ -217,7 +219,7 @@ public:
         return needs_promotion(row_);
     }
     box_ = container_of(*view, row_, with_.data_dir);
-    driver().restore_pool_link(box_);
+    drivers().store->restore_pool_link(box_);
     images_ = home_of(*view, row_.head.project, "images");
     if (is_of_another(box_) && is_removal) return ok();
     if (is_of_another(box_) && !orders::is_one_of<orders::create, orders::start>(what_.what))
@@ -236,7 +238,7 @@ private:
   status end_orphaned_init() {
     const auto run = load_run_mark(container_directory(with_.data_dir, row_.head.id));
     const bool is_orphaned = run && life_of(*run) == life::orphaned && !is_of_another(box_);
-    return is_orphaned ? driver().clean_up(box_) : ok();
+    return is_orphaned ? drivers().runtime_of(box_).clean_up(box_) : ok();
   }
   /// Moves the files of interrupted backups to the trash. The upkeep would do so later, but runs
   /// only on the instance's owner.
@@ -257,7 +259,7 @@ private:
   }
   void set_restart_pending(bool is_pending) const {
     const auto file = pending_restart_file(with_.data_dir, row_.head.id);
-    const auto init = std::to_string(with_.driver->pid_of(row_.head.id));
+    const auto init = std::to_string(with_.drivers.processes->pid_of(row_.head.id));
     if (!is_pending)
       ::unlink(file.c_str());
     else if (auto written = storage::write_passing_file(file, init); !written)
@@ -273,11 +275,12 @@ private:
     for (const auto& key : others)
       if (auto row = me->view->row<instance>(key.project, key.id)) all.push_back(*std::move(row));
     for (const auto& row : all) {
-      if (driver().pid_of(row.head.id) == 0 || row.wanted == power::frozen) continue;
+      if (drivers().processes->pid_of(row.head.id) == 0 || row.wanted == power::frozen) continue;
       if (vms::is_halted(container_directory(with_.data_dir, row.head.id)))
         continue;  // in a move: only its record may let it go on
       still.push_back(container_of(*me->view, row, with_.data_dir));
-      if (auto done = driver().freeze(still.back(), true); !done) return done;
+      if (auto done = drivers().runtime_of(still.back()).freeze(still.back(), true); !done)
+        return done;
     }
     return ok();
   }
@@ -295,7 +298,7 @@ private:
     const auto me = with_.acting();
     auto woken = me ? with_.admit(*me->view, row_)
                     : fail(errc::unavailable, "this server is not an active cluster member");
-    if (woken) woken = driver().start(box_);
+    if (woken) woken = drivers().runtime_of(box_).start(box_);
     if (!woken)
       with_.log("instance " + row_.name + " could not be resumed: " + woken.error().detail);
     return woken.ok();
@@ -314,7 +317,7 @@ private:
   /// A copy has what its source has of it.
   status bring_image(const orders::create& how) {
     if (box_.is_machine && (row_.carried != 0 || !row_.tree.empty())) return ok();  // it has all
-    if (how.source) return driver().provide_unpacked_image(box_, how.source->head.id);
+    if (how.source) return drivers().store->provide_unpacked_image(box_, how.source->head.id);
     const auto unpacked = unpacked_directory(with_.data_dir, box_.pool, box_.image);
     const bool needs_no_file = row_.carried != 0 && ::access(unpacked.c_str(), F_OK) == 0;
     if (row_.image_fingerprint.empty() || needs_no_file) return ok();
@@ -331,7 +334,7 @@ private:
     if (auto has = take_addresses(); !has) return has;
     if (auto ruled = with_.await_nic_rules(row_); !ruled) return ruled;
     set_restart_pending(false);
-    auto started = driver().start(box_);
+    auto started = drivers().runtime_of(box_).start(box_);
     if (started && box_.is_machine) vms::report_emulation(with_, *me, box_);
     return started;
   }
@@ -366,7 +369,8 @@ private:
   /// A running instance keeps the addresses that it has by DHCP when its NIC becomes filtered.
   status note_held_addresses(const state_view& s) {
     auto next = s.row<instance>(row_.head.project, row_.head.id);
-    if (!next || driver().pid_of(row_.head.id) == 0 || s.only<cluster>()->level < levels::sixth)
+    if (!next || drivers().processes->pid_of(row_.head.id) == 0 ||
+        s.only<cluster>()->level < levels::sixth)
       return ok();
     std::string held;
     const auto wanted = container_of(s, *next, with_.data_dir);
@@ -414,7 +418,7 @@ private:
                   "this member is considered lost: another member may be starting the instance");
     auto started = begin();
     // An earlier build has started it, and did not note how it is found.
-    if (started || driver().pid_of(row_.head.id) != 0) {
+    if (started || drivers().processes->pid_of(row_.head.id) != 0) {
       settle();
       return report(instance_status::running, action);
     }
@@ -454,9 +458,9 @@ private:
   status end_ephemeral() {
     note_last_record(with_, row_);
     auto erased = with_.write(erase_object{key_of(row_), {}}, what_.who, what_.trace);
-    return erased ? driver().remove(box_) : status(erased.error());
+    return erased ? drivers().store->remove(box_) : status(erased.error());
   }
-  instance_driver& driver() { return *with_.driver; }
+  const instance_drivers& drivers() { return with_.drivers; }
   /// Removes the key that makes a move or an evacuation start the instance again.
   [[nodiscard]] status cancel_start_after_move() const {
     auto unmarked = row_;

@@ -426,9 +426,12 @@ void link_driver::take(codec::link_body body) {
     return with_.circle->hear(with_.remote.id, std::move(*theirs));
   }
   if (auto* event = std::get_if<codec::event_for_all>(&body)) {
-    with_.circle->pass_on(with_.remote.id, event->json);
     body = codec::operation_event{std::move(event->json)};
+    with_.circle->pass_on(with_.remote.id, body);
   }
+  if (auto* event = std::get_if<codec::member_event>(&body);
+      event && std::exchange(event->is_for_all, false))
+    with_.circle->pass_on(with_.remote.id, body);
   note_answer(body);
   with_.with->on_message(with_.remote.id,
                          std::make_shared<const codec::link_body>(std::move(body)));

@@ -53,7 +53,7 @@ public:
   [[nodiscard]] virtual codec::presence presence_for(member_id other) const = 0;
   virtual void hear(member_id of, codec::presence theirs) = 0;
   virtual void session_changed(member_id with) = 0;
-  virtual void pass_on(member_id from, const std::string& event_json) = 0;
+  virtual void pass_on(member_id from, const codec::link_body& event) = 0;
   /// The session is only kept for a change of the leader, who hears that member now.
   [[nodiscard]] virtual bool is_in_reserve(member_id other) const = 0;
   /// Hubs of a large cluster are few, and dialled before all others.

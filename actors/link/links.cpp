@@ -76,7 +76,7 @@ struct links::impl final : link_circle {
   codec::presence presence_for(member_id other) const override;
   void hear(member_id of, codec::presence theirs) override;
   void session_changed(member_id with_whom) override;
-  void pass_on(member_id from, const std::string& event_json) override;
+  void pass_on(member_id from, const codec::link_body& event) override;
   bool is_in_reserve(member_id other) const override;
   bool comes_first(member_id other) const override;
   after_loss pause_after_loss(member_id other) const override;
@@ -93,7 +93,7 @@ struct links::impl final : link_circle {
     return plan.is_large && plan.is_hub(self) != plan.is_hub(other) &&
            std::binary_search(heard_by_leader.begin(), heard_by_leader.end(), other);
   }
-  void send_to_listeners(member_id but, const std::string& event_json) const;
+  void send_to_listeners(member_id but, const codec::link_body& event) const;
   [[nodiscard]] const one* hub_for_events() const;
 };
 
@@ -145,9 +145,9 @@ void links::impl::follow_leader() {
   }
 }
 
-void links::impl::pass_on(member_id from, const std::string& event_json) {
+void links::impl::pass_on(member_id from, const codec::link_body& event) {
   const std::lock_guard guard(lock);
-  send_to_listeners(from, event_json);
+  send_to_listeners(from, event);
 }
 
 bool links::impl::is_in_reserve(member_id other) const {
@@ -199,8 +199,8 @@ void links::impl::follow_witnesses() {
   if (!told.empty() || !has_hub) witnessed = {told.begin(), told.end()};
 }
 
-void links::impl::send_to_listeners(member_id but, const std::string& event_json) const {
-  const auto shared = std::make_shared<const codec::link_body>(codec::operation_event{event_json});
+void links::impl::send_to_listeners(member_id but, const codec::link_body& event) const {
+  const auto shared = std::make_shared<const codec::link_body>(event);
   for (const auto& [id, link] : all)
     if (id != but && link.is_up() && !link.said.is_deaf)
       caf::anon_send(link.actor, body_to_send{shared, 0});
@@ -314,13 +314,14 @@ bool links::is_full(member_id to) const {
              limits::link_window_bytes;
 }
 
-void links::tell_listeners(const std::string& event_json) {
+void links::tell_listeners(const codec::link_body& event) {
   const std::lock_guard guard(impl_->lock);
   const auto* hub = impl_->hub_for_events();
-  if (!hub) return impl_->send_to_listeners({}, event_json);
-  caf::anon_send(
-      hub->actor,
-      body_to_send{std::make_shared<const codec::link_body>(codec::event_for_all{event_json}), 0});
+  if (!hub) return impl_->send_to_listeners({}, event);
+  const auto* typed = std::get_if<codec::member_event>(&event);
+  const auto for_all = typed ? codec::link_body(codec::member_event{typed->event, true})
+                             : codec::event_for_all{std::get<codec::operation_event>(event).json};
+  caf::anon_send(hub->actor, body_to_send{std::make_shared<const codec::link_body>(for_all), 0});
 }
 
 void links::listen() {

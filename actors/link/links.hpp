@@ -95,7 +95,7 @@ public:
   /// Whether more than the window allows is on its way to a member, or waits to be.
   [[nodiscard]] bool is_full(member_id to) const;
   /// To every member where somebody listens.
-  void tell_listeners(const std::string& event_json);
+  void tell_listeners(const codec::link_body& event);
   /// Somebody here wants events of the others, from now on and for some minutes.
   void listen();
   /// Others that have a session with this member, or with the leader if none is wanted here.

@@ -1,7 +1,7 @@
 muster_core(muster_networks_core
   SOURCES rules/nft_text.cpp rules/acl_compiler.cpp rules/service_rules.cpp rules/bridge_rules.cpp rules/router_rules.cpp rules/host_rules.cpp
           rules/overlay_addresses.cpp rules/router_routes.cpp rules/keepalived_config.cpp rules/dnsmasq_arguments.cpp
-          drivers/network_keys.cpp drivers/bridge_keys.cpp drivers/overlay_keys.cpp reconcile_scope.cpp job_queue.cpp
+          drivers/network_keys.cpp drivers/bridge_keys.cpp drivers/overlay_keys.cpp job_queue.cpp
           logs/packet_line.cpp health/backend_checks.cpp encryption/wireguard_text.cpp
           zones/zone_text.cpp
   LINKS muster_state_core)
@@ -13,4 +13,4 @@ muster_library(muster_networks
           host/host_job.cpp host/host_survey.cpp host/overlay_host.cpp host/other_firewalls.cpp host/shared_addresses.cpp host/instance_reservations.cpp host/tunnel_watch.cpp
           encryption/key_pair.cpp encryption/wireguard.cpp health/health_watch.cpp logs/acl_log.cpp
           zones/zone_hosts.cpp zones/zone_server.cpp zones/nsd_process.cpp instance_rules.cpp
-  LINKS muster_networks_core muster_keeper muster_host muster_host_net muster_instances OpenSSL::Crypto CAF::core)
+  LINKS muster_networks_core muster_reconcile muster_host OpenSSL::Crypto CAF::core)

@@ -1,12 +1,13 @@
 #include "actors/networks/instance_rules.hpp"
 
-#include "actors/instances/container_files.hpp"
-#include "actors/instances/devices/device_changes.hpp"
-#include "actors/instances/devices/device_rules.hpp"
-#include "actors/instances/devices/fit.hpp"
-#include "actors/instances/devices/nic_filter.hpp"
-#include "actors/instances/instances_actor.hpp"
+#include "actors/host/instance_devices/device_changes.hpp"
+#include "actors/host/instance_devices/device_rules.hpp"
+#include "actors/host/instance_devices/nic_filter.hpp"
+#include "actors/host/instance_devices/running_devices.hpp"
+#include "actors/reconcile/instance_spec.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/disk/sha256.hpp"
+#include "storage/instances/container_files.hpp"
 
 #include <algorithm>
 #include <set>

@@ -1,8 +1,7 @@
 #include "actors/networks/network_job.hpp"
 
+#include "actors/host/limits/running.hpp"
 #include "actors/host/net/links.hpp"
-#include "actors/instances/container.hpp"
-#include "actors/instances/running.hpp"
 #include "actors/networks/model_builder.hpp"
 #include "actors/networks/warning_types.hpp"
 #include "actors/state/log_rules.hpp"
@@ -13,6 +12,7 @@
 #include "schemas/network_local_names.hpp"
 #include "schemas/spread.hpp"
 #include "schemas/tunnel_keys.hpp"
+#include "storage/data_layout.hpp"
 
 #include <algorithm>
 

@@ -1,9 +1,9 @@
 #pragma once
-#include "actors/keeper/made_files.hpp"
 #include "actors/networks/drivers/network_driver.hpp"
 #include "actors/networks/encryption/wireguard.hpp"
 #include "actors/networks/health/health_watch.hpp"
 #include "actors/networks/job.hpp"
+#include "storage/owners/made_files.hpp"
 
 #include <mutex>
 

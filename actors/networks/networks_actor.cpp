@@ -50,6 +50,8 @@ void send_to(const caf::actor_addr& actor, Message message) {
 
 class job_scheduler {
 public:
+  using reply = caf::typed_response_promise<records_applied>;
+
   job_scheduler(networks_settings with, const caf::actor_addr& actor)
       : with_(std::move(with)),
         actor_(actor),
@@ -67,10 +69,10 @@ public:
 
   [[nodiscard]] bool is_confirmed() const { return is_confirmed_; }
 
-  void on_records_changed(const records_changed& message) {
-    const bool has_new_keys = find_networks(message.scope.is_everything || message.done);
-    if (message.done) is_confirmed_ = acts_as_member_;
-    const auto waiter = message.done ? ++last_waiter_ : 0;
+  void on_records_changed(const apply_records& message, std::optional<reply> done = {}) {
+    const bool has_new_keys = find_networks(message.scope.is_everything || done);
+    if (done) is_confirmed_ = acts_as_member_;
+    const auto waiter = done ? ++last_waiter_ : 0;
     bool has_jobs = false;
     for (const auto& key : queue_.keys()) {
       if (key == quorum_key || (key == zones_key && !message.scope.has_zones) ||
@@ -79,8 +81,8 @@ public:
       queue_.request(key, {.has_new_records = true, .reports_host = message.reports_host}, waiter);
       has_jobs = true;
     }
-    if (message.done && has_jobs) waiters_[waiter] = message.done;
-    if (message.done && !has_jobs) message.done->set_value(true);
+    if (done && has_jobs) waiters_[waiter] = *done;
+    if (done && !has_jobs) done->deliver(records_applied{true});
     if (has_new_keys) watch_firewall();
   }
 
@@ -104,7 +106,7 @@ public:
     if (const auto worker = workers_.extract(done.key)) worker.mapped().join();
     const auto& result = done.result;
     for (const auto& [id, is_reported] : queue_.finish(done.key, result))
-      waiters_.extract(id).mapped()->set_value(is_reported);
+      waiters_.extract(id).mapped().deliver(records_applied{is_reported});
     if (!queue_.contains(done.key)) jobs_.erase(done.key);
     if (done.key == quorum_key && result.is_finished && !std::exchange(is_confirmed_, true))
       on_records_changed({});
@@ -193,7 +195,7 @@ private:
   job_queue queue_;
   std::map<row_key, std::unique_ptr<job>> jobs_;
   std::map<row_key, std::thread> workers_;
-  std::map<job_queue::waiter_id, std::shared_ptr<std::promise<bool>>> waiters_;
+  std::map<job_queue::waiter_id, reply> waiters_;
   job_queue::waiter_id last_waiter_ = 0;
   std::map<row_key, std::pair<std::string, std::vector<backend_check>>> checks_;
   std::pair<std::string, member_id> identity_;
@@ -210,9 +212,15 @@ networks_handle::behavior_type networks_actor(
     if (!std::exchange(self->state.is_start_due, true))
       self->delayed_send(self, changes_collected_for, start_jobs{});
   };
-  return {[=](const records_changed& message) {
-            self->state.scheduler->on_records_changed(message);
-            message.done ? self->state.scheduler->start_due() : start_soon();
+  return {[=](const apply_records& message) {
+            auto done = self->make_response_promise<records_applied>();
+            self->state.scheduler->on_records_changed(message, done);
+            self->state.scheduler->start_due();
+            return done;
+          },
+          [=](const records_changed& message) {
+            self->state.scheduler->on_records_changed({message.scope});
+            start_soon();
           },
           [=](const firewall_changed&) {
             self->state.scheduler->on_firewall_changed();
@@ -234,6 +242,33 @@ networks_handle::behavior_type networks_actor(
             self->state.scheduler->on_done(done);
             self->state.scheduler->start_due();
           }};
+}
+
+void subscribe(reconcile::subscriptions& to, const networks_handle& actor) {
+  const auto on_change = [actor](const row_changes& changes) {
+    if (const auto scope = scope_of(changes)) caf::anon_send(actor, records_changed{*scope});
+  };
+  to.add({{}, on_change, [actor] { caf::anon_send(actor, records_changed{}); }});
+}
+
+std::optional<reconcile_scope> scope_of(const row_changes& changes) {
+  // Changes to these tables affect all networks. That includes forwards, because a forward at a
+  // member's address is an exception to the isolation of every network.
+  for (const auto where :
+       {table::cluster, table::server_config, table::member, table::member_standing,
+        table::host_report, table::project, table::profile, table::network, table::leftover,
+        table::network_forward, table::load_balancer})
+    if (touches(changes, where)) return reconcile_scope{};
+  reconcile_scope scope{false, {}, false};
+  for (const auto where : {table::instance, table::network_lease, table::network_zone,
+                           table::zone_record, table::network_acl, table::address_set}) {
+    // In the key of an address lease, the field `project` holds the id of the lease's network.
+    for (auto at = changes.rows.lower_bound({where, {}, {}});
+         at != changes.rows.end() && at->first.where == where; ++at)
+      scope.ids.insert(at->first.project.value);
+    if (where == table::zone_record) scope.has_zones = !scope.ids.empty();
+  }
+  return scope.ids.empty() ? std::nullopt : std::optional(scope);
 }
 
 }  // namespace muster::networks

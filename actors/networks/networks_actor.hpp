@@ -1,12 +1,11 @@
 #pragma once
 #include "actors/networks/drivers/network_driver.hpp"
 #include "actors/networks/job.hpp"
+#include "actors/networks/protocol.hpp"
 #include "actors/networks/reconcile_scope.hpp"
+#include "actors/reconcile/subscriptions.hpp"
 
-#include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/typed_actor.hpp>
-
-#include <future>
 
 /// Builds, checks and tears down the networks of this member. The actor only schedules jobs: one
 /// for each network, one for the host's shared settings, and one for the DNS zones. The jobs run on
@@ -21,28 +20,6 @@ struct networks_settings {
   bool is_simulated = false;
 };
 
-/// Message: the cluster state has changed. A sender that sets the promise `done` must first have
-/// made sure that the local cluster state is current. `done` is fulfilled when the jobs for the
-/// networks in `scope` have run. Its value is true if a warning was stored for every setting that
-/// could not be applied.
-struct records_changed {
-  reconcile_scope scope{};
-  std::shared_ptr<std::promise<bool>> done{};
-  bool reports_host = false;
-};
-struct firewall_changed {};
-struct start_jobs {
-  bool is_periodic = false;
-};
-struct job_done {
-  row_key key;
-  job_result result;
-};
-
-using networks_handle =
-    caf::typed_actor<caf::reacts_to<records_changed>, caf::reacts_to<firewall_changed>,
-                     caf::reacts_to<start_jobs>, caf::reacts_to<job_done>>;
-
 class job_scheduler;
 
 struct networks_state {
@@ -56,9 +33,10 @@ struct networks_state {
 networks_handle::behavior_type networks_actor(
     networks_handle::stateful_pointer<networks_state> self, networks_settings with);
 
-}  // namespace muster::networks
+/// Subscribes the actor to the tables that it reads.
+void subscribe(reconcile::subscriptions& to, const networks_handle& actor);
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::records_changed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::firewall_changed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::start_jobs)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::job_done)
+/// Returns the scope that the changes affect, or nothing if they affect no network.
+std::optional<reconcile_scope> scope_of(const row_changes& changes);
+
+}  // namespace muster::networks

@@ -22,13 +22,4 @@ struct reconcile_scope {
   }
 };
 
-/// Returns the URL query that asks another member to reconcile either the networks that one project
-/// can affect, or all networks. Members that run an earlier release ignore the query.
-std::string query_of(const reconcile_scope& scope);
-/// Parses the query parameters "scope" and "zones" into a scope.
-reconcile_scope scope_in_query(std::string_view project, std::string_view zones);
-
-/// Returns the scope that the changes affect, or nothing if they affect no network.
-std::optional<reconcile_scope> scope_of(const row_changes& changes);
-
 }  // namespace muster::networks

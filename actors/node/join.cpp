@@ -4,6 +4,7 @@
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "storage/disk/sha256.hpp"
+#include "storage/threads/channel.hpp"
 
 #include <thread>
 
@@ -147,7 +148,7 @@ bool is_no(errc code) {
 }  // namespace
 
 status node::join(const join_intent& intent) {
-  const std::lock_guard one_at_a_time(join_lock_);
+  const auto one_at_a_time = lock_membership();
   return join_alone(intent, false);
 }
 
@@ -197,63 +198,49 @@ public:
   /// The next that answers. @errors of the last one, when there are no more
   result<std::shared_ptr<tls::stream>> next() {
     constexpr auto head_start = std::chrono::milliseconds(300);
-    std::unique_lock guard(all_->lock);
-    for (;;) {
-      if (!all_->up.empty()) {
-        auto stream = std::move(all_->up.back());
-        all_->up.pop_back();
-        return stream;
+    while (connected_.empty()) {
+      if (begun_ < token_.addresses.size()) dial(token_.addresses[begun_++]);
+      if (ended_ == begun_) return last_failure_;
+      outcomes_->wait_until(clock::now() + head_start);
+      for (auto& one : outcomes_->take()) {
+        ++ended_;
+        if (one)
+          connected_.push_back(*std::move(one));
+        else
+          last_failure_ = one.error();
       }
-      const bool has_more = begun_ < token_.addresses.size();
-      if (!has_more && all_->waiting == 0) return all_->last;
-      if (has_more) dial(token_.addresses[begun_++]);
-      const auto heard = [this, before = all_->waiting] {
-        return !all_->up.empty() || all_->waiting < before;
-      };
-      if (begun_ < token_.addresses.size())
-        all_->changed.wait_for(guard, head_start, heard);
-      else
-        all_->changed.wait(guard, heard);
     }
+    auto stream = std::move(connected_.back());
+    connected_.pop_back();
+    return stream;
   }
 
 private:
-  struct outcomes {
-    std::mutex lock;
-    std::condition_variable changed;
-    std::vector<std::shared_ptr<tls::stream>> up;
-    std::size_t waiting = 0;
-    failure last = fail(errc::unavailable, "no member of the cluster could be reached");
-  };
+  using outcome_channel = storage::channel<result<std::shared_ptr<tls::stream>>>;
 
-  /// With the lock held. The thread ends by its deadline, whether or not somebody still listens.
+  /// The thread ends by its deadline, whether or not somebody still listens.
   void dial(const std::string& address) {
-    ++all_->waiting;
-    std::thread([all = all_, own = own_, address, fingerprint = token_.fingerprint] {
+    std::thread([outcomes = outcomes_, own = own_, address, fingerprint = token_.fingerprint] {
       tls::dial_options with;
       with.host_port = address;
       with.pinned_fingerprint = fingerprint;
       with.own = own.get();
       with.deadline = clock::now() + limits::dial_deadline;
       auto stream = tls::dial(with);
-      const std::lock_guard guard(all->lock);
-      --all->waiting;
-      if (stream) {
-        all->up.push_back(*std::move(stream));
-      } else {
-        all->last = stream.error();
-        if (all->last.code == errc::forbidden)
-          all->last.detail =
-              "Certificate fingerprint mismatch between join token and cluster member";
-      }
-      all->changed.notify_all();
+      if (!stream && stream.error().code == errc::forbidden)
+        stream = fail(errc::forbidden,
+                      "Certificate fingerprint mismatch between join token and cluster member");
+      outcomes->push(std::move(stream));
     }).detach();
   }
 
   std::shared_ptr<const tls::pem_pair> own_;
   const join_token& token_;
   std::size_t begun_ = 0;
-  std::shared_ptr<outcomes> all_ = std::make_shared<outcomes>();
+  std::size_t ended_ = 0;
+  std::shared_ptr<outcome_channel> outcomes_ = std::make_shared<outcome_channel>();
+  std::vector<std::shared_ptr<tls::stream>> connected_;
+  failure last_failure_ = fail(errc::unavailable, "no member of the cluster could be reached");
 };
 
 }  // namespace
@@ -299,11 +286,7 @@ status node::ask_to_join(const join_intent& intent, const join_token& token) {
 
 /// Stops the member that runs here and waits until its stores are closed.
 void node::end_runtime() {
-  std::shared_ptr<runtime> old;
-  {
-    const std::unique_lock guard(lock_);
-    old = std::move(runtime_);
-  }
+  auto old = runtime_.exchange(nullptr);
   if (!old) return;
   const auto remains = old->what_remains();
   old->stop();
@@ -347,21 +330,14 @@ void node::finish_join_if_applied() {
 
 /// A crash came between asking and hearing the answer: ask again until the cluster says yes or no,
 /// or somebody has this server join anew.
-void node::resume_join(const join_intent& intent) {
-  std::thread([this, intent] {
-    while (!stopping_) {
-      std::unique_lock one_at_a_time(join_lock_);
-      if (load_intent(with_.data_dir) != intent) return;
-      auto joined = join_alone(intent, true);
-      one_at_a_time.unlock();
-      if (joined || is_no(joined.error().code) || is_clustered()) {
-        with_.log(joined ? "the join was completed" : "the join failed: " + joined.error().detail);
-        return;
-      }
-      for (int i = 0; i < 20 && !stopping_; ++i)
-        std::this_thread::sleep_for(std::chrono::milliseconds(100));
-    }
-  }).detach();
+void node::resume_join() {
+  const auto one_at_a_time = lock_membership();
+  if (load_intent(with_.data_dir) == interrupted_join_) {
+    const auto joined = join_alone(*interrupted_join_, true);
+    if (!joined && !is_no(joined.error().code) && !is_clustered()) return;
+    with_.log(joined ? "the join was completed" : "the join failed: " + joined.error().detail);
+  }
+  has_interrupted_join_ = false;
 }
 
 }  // namespace muster::node

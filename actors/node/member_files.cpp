@@ -1,6 +1,7 @@
 #include "actors/node/member_files.hpp"
 
 #include "actors/link/tls/tls_identity.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/log/raft_store.hpp"
 #include "storage/owners/provenance.hpp"
@@ -40,7 +41,8 @@ status remove(const std::string& path) {
 }  // namespace
 
 bool is_running(const std::string& data_dir) {
-  const storage::descriptor file(::open((data_dir + "/raft/LOCK").c_str(), O_RDWR | O_CLOEXEC));
+  const storage::descriptor file(
+      ::open((data_dir + paths::raft_log + "/LOCK").c_str(), O_RDWR | O_CLOEXEC));
   struct flock held{};
   held.l_type = F_WRLCK;
   return file.fd >= 0 && ::fcntl(file.fd, F_GETLK, &held) == 0 && held.l_type != F_UNLCK;

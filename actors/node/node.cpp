@@ -1,6 +1,6 @@
 #include "actors/node/node.hpp"
 
-#include "actors/instances/running.hpp"
+#include "actors/host/limits/running.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/cluster/outdated.hpp"
 #include "actors/state/spreads/warnings.hpp"
@@ -54,9 +54,13 @@ node::node(caf::actor_system& system, node_settings with)
       with_(std::move(with)),
       contexts_(std::make_shared<tls::server_contexts>()),
       operations_([this](const operation& o) { with_.show_operation(o); }),
-      identity_(*this, [this](const member& m) {
-        return knock({m.id(), m.name, address_of(m, load_edited(with_.data_dir)), m.fingerprint});
-      }) {}
+      identity_(
+          *this,
+          [this](const member& m) {
+            return knock(
+                {m.id(), m.name, address_of(m, load_edited(with_.data_dir)), m.fingerprint});
+          },
+          with_.on_standing_changed) {}
 
 node::~node() { stop(); }
 
@@ -66,17 +70,11 @@ status node::load_certificates() {
   if (own_.certificate.empty()) own_ = *std::move(own);  // it never changes; links read it
   auto cluster = load_shown();
   if (!cluster && cluster.error().code != errc::not_found) return cluster.error();
-  {
-    const std::unique_lock guard(lock_);
-    shown_ = cluster ? *std::move(cluster) : own_;
-  }
+  shown_.publish(cluster ? *std::move(cluster) : own_);
   return contexts_->set(shown_pair(), own_);
 }
 
-tls::pem_pair node::shown_pair() const {
-  const std::shared_lock guard(lock_);
-  return shown_;
-}
+tls::pem_pair node::shown_pair() const { return *shown_.load(); }
 
 status node::start(bool bootstrap) {
   (void)storage::settled_ms(with_.data_dir);  // as it is when this run begins
@@ -86,7 +84,7 @@ status node::start(bool bootstrap) {
     if (!notice->forced)
       if (auto done = put_aside(with_.data_dir, aside::membership); !done) return done;
     if (notice->forced) {
-      removed_ = notice;
+      removed_.publish(*notice);
       is_removed_ = true;
       with_.log(*why_removed());
     }
@@ -103,9 +101,9 @@ status node::start(bool bootstrap) {
   finish_join_if_applied();
   look_for_own_removal();
   follow_certificate();
-  announce_address();
-  if (auto intent = load_intent(with_.data_dir); intent && !load_accepted(with_.data_dir))
-    resume_join(*intent);
+  if (!load_accepted(with_.data_dir)) interrupted_join_ = load_intent(with_.data_dir);
+  has_interrupted_join_ = interrupted_join_.has_value();
+  with_.on_standing_changed();
   return ok();
 }
 
@@ -160,9 +158,7 @@ status node::run_member() {
                 clock::now() + limits::write_deadline,
                 [ended](const result<outcome>&) { ended(); });
   };
-  r.show_operation_event = [this](member_id, const codec::operation_event& e) {
-    with_.show_remote_operation(e.json);
-  };
+  r.show_member_event = with_.show_member_event;
   r.stop_member = with_.stop_member;
   r.show_standing = [this](bool is_condemned) { show_standing(is_condemned); };
   r.note_standing = [this](member_id id, bool is_condemned) { note_standing(id, is_condemned); };
@@ -177,10 +173,7 @@ status node::run_member() {
   if (!started) return started.error();
   // Before anything acts here. An open question is asked again when the address is announced.
   (void)identity_.check_recorded_address(*(*started)->view()).ok();
-  {
-    const std::unique_lock guard(lock_);
-    runtime_ = *started;
-  }
+  runtime_.exchange(*started);
   if ((*started)->replay()) {  // it may have begun before anybody here could follow it
     when_members_changed();
     follow_certificate();
@@ -218,35 +211,16 @@ void node::hand_over() {
 
 void node::stop() {
   if (stopping_.exchange(true)) return;
-  identity_.stop();
+
   operations_.stop(clock::now() + limits::shutdown_deadline);
-  {
-    std::thread last_reset;
-    {
-      const std::lock_guard guard(removed_lock_);
-      last_reset = std::move(resetting_);
-    }
-    if (last_reset.joinable()) last_reset.join();
-    {
-      const std::lock_guard none_begins(announcing_lock_);  // from here on
-    }
-    if (announcing_.joinable()) announcing_.join();
-    const std::lock_guard guard(fetching_lock_);
-    if (fetching_.joinable()) fetching_.join();
-  }
-  std::shared_ptr<runtime> last;
-  {
-    const std::unique_lock guard(lock_);
-    last = std::move(runtime_);
-  }
-  if (last) last->stop();
+
+  if (const auto last = runtime_.exchange(nullptr)) last->stop();
 }
 
 // --- the cluster, for requests
 
 result<std::shared_ptr<runtime>> node::now() const {
-  const std::shared_lock guard(lock_);
-  if (runtime_) return runtime_;
+  if (auto running = runtime_.load()) return running;
   return fail(errc::unavailable, stopping_ ? "Incus is shutting down" : "Daemon is starting up");
 }
 
@@ -343,9 +317,11 @@ member_id node::self() const {
   return r ? (*r)->who().member : member_id{};
 }
 
-std::string node::address() const {
-  const std::shared_lock guard(lock_);
-  return with_.address;
+std::string node::address() const { return *address_.load(); }
+
+void node::set_address(const std::string& address) {
+  address_.publish(address);
+  with_.on_standing_changed();
 }
 
 std::string node::name() const {
@@ -379,8 +355,8 @@ std::optional<std::uint64_t> node::silent_since_ms(member_id id,
   return std::nullopt;
 }
 
-void node::tell_others(const std::string& operation_json) {
-  if (auto r = now()) (*r)->peers().tell_listeners(operation_json);
+void node::tell_others(const codec::link_body& event) const {
+  if (auto r = now()) (*r)->peers().tell_listeners(event);
 }
 
 void node::hear_others() const {
@@ -477,7 +453,6 @@ void node::when_members_changed() {
   refresh_trust();
   finish_join_if_applied();
   look_for_own_removal();
-  announce_address();  // a copy of this member's disk may have recorded its own
 }
 
 void node::when_changed(const row_changes& changes) {

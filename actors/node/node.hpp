@@ -2,16 +2,20 @@
 #include "actors/link/tls/kept_streams.hpp"
 #include "actors/node/identity/identity_guard.hpp"
 #include "actors/node/join_token.hpp"
+#include "actors/node/local_member.hpp"
 #include "actors/node/member_files.hpp"
 #include "actors/node/operations.hpp"
 #include "actors/node/removal/reset_files.hpp"
 #include "actors/node/runtime.hpp"
 #include "actors/node/trust.hpp"
 #include "schemas/acting_member.hpp"
+#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/published.hpp"
+#include "storage/threads/rate_limit.hpp"
+#include "storage/threads/shared_map.hpp"
 
 #include <map>
 #include <set>
-#include <shared_mutex>
 
 namespace muster::node {
 
@@ -31,26 +35,24 @@ struct node_settings {
   // Hooks of the HTTP front; set before start.
   std::function<void(const std::vector<event>&)> show_events;
   std::function<void(const operation&)> show_operation;
-  std::function<void(const std::string& json)> show_remote_operation;
+  std::function<void(const codec::link_body&)> show_member_event;
   std::function<void(const row_changes&)> show_changes;
   /// A member runs, or a snapshot has taken its state's place: anything may be another.
   std::function<void()> show_replaced;
   std::function<void(const std::string& fingerprint)> cut_off;
+  /// Called when this server's address has changed, or the server was removed or excluded.
+  std::function<void()> on_standing_changed;
 };
-
-/// How current a read must be: up to date, or else the local replica marked stale; up to date, or
-/// else refused; the local replica at once.
-enum class freshness : std::uint8_t { usual, strict, stale };
 
 /// Key and certificate as members send them. @errors errc::bad_request
 result<tls::pem_pair> unpack_pair(std::string_view bytes);
 
 /// This server: what it is called, whom it trusts, the member that runs in it at present. Its
 /// member changes once, when a standalone server joins a cluster. Thread-safe.
-class node {
+class node final : public local_member {
 public:
   node(caf::actor_system& system, node_settings with);
-  ~node();
+  ~node() override;
 
   /// Resumes what the directory holds, finishes a join that a crash has cut short, else begins anew
   /// as a standalone server, or as a cluster of one.
@@ -61,45 +63,39 @@ public:
 
   // --- the cluster, for requests
   result<outcome> write(command_body body, const requestor& who, const std::string& trace,
-                        clock::time_point deadline);
+                        clock::time_point deadline) override;
   /// As runtime::begin_write. @errors errc::unavailable while no member runs.
   void begin_write(command_body body, const requestor& who, const std::string& trace,
                    clock::time_point deadline, raft::write_answer answer) const;
-  struct reading {
-    std::unique_ptr<state_view> state;
-    std::optional<std::uint64_t> stale_seconds;  ///< as `staleness`
-  };
   /// Seconds since a quorum was heard; set if the local replica answers without one.
   using staleness = std::optional<std::uint64_t>;
   /// `ready` is called once, from any thread, when `local_view` is as fresh as wanted; must not
   /// block. @errors errc::no_quorum, errc::busy
   void begin_read(freshness wanted, std::function<void(result<staleness>)> ready) const;
-  result<reading> read(freshness wanted) const;
-  /// Waits until this member has applied all that was committed when it was asked.
-  [[nodiscard]] status wait_readable() const;
-  /// @errors errc::unavailable while no member runs (a join is under way).
-  result<std::shared_ptr<runtime>> now() const;
+  result<reading> read(freshness wanted) const override;
+  [[nodiscard]] status wait_readable() const override;
+  result<std::shared_ptr<runtime>> now() const override;
   /// Why nothing may be served here: the state is wrong, or the cluster has gone on without this
   /// member. None: all is well.
   [[nodiscard]] std::optional<failure> barred() const;
-  /// The local replica; nothing while no member runs.
-  [[nodiscard]] std::unique_ptr<state_view> local_view() const;
-  /// Members that can be reached now, this one among them.
-  [[nodiscard]] std::set<member_id> online() const;
-  /// None while no member runs, while this one is barred, and once its row is gone.
-  [[nodiscard]] std::optional<acting_member> acting() const;
+  [[nodiscard]] std::unique_ptr<state_view> local_view() const override;
+  [[nodiscard]] std::set<member_id> online() const override;
+  [[nodiscard]] std::optional<acting_member> acting() const override;
+
+  [[nodiscard]] member_id leader() const override;
+  [[nodiscard]] result<std::vector<member_id>> voters() const override;
 
   // --- who this is
-  [[nodiscard]] member_id self() const;
-  [[nodiscard]] std::string name() const;
-  [[nodiscard]] bool is_clustered() const;
+  [[nodiscard]] member_id self() const override;
+  [[nodiscard]] std::string name() const override;
+  [[nodiscard]] bool is_clustered() const override;
   /// The cluster has taken this server in, and it has not heard of that from the leader yet.
   [[nodiscard]] bool is_joining() const;
-  [[nodiscard]] const std::string& data_dir() const { return with_.data_dir; }
+  [[nodiscard]] const std::string& data_dir() const override { return with_.data_dir; }
   [[nodiscard]] std::string address() const;
   /// Where it is found from now on.
   void set_address(const std::string& address);
-  [[nodiscard]] tls::pem_pair own_pair() const { return own_; }
+
   /// What clients are shown: cluster.crt, or server.crt of a standalone server.
   [[nodiscard]] tls::pem_pair shown_pair() const;
   /// Whether its own certificate is the one that the records have of this member.
@@ -109,12 +105,12 @@ public:
     return trust_.find(fingerprint);
   }
   identity_guard& identity() { return identity_; }
-  operations& ops() { return operations_; }
+  operations& ops() override { return operations_; }
   /// Since when a member is offline, ms since the epoch; none: it is online.
   [[nodiscard]] std::optional<std::uint64_t> silent_since_ms(member_id id,
                                                              const member_standing& noted) const;
   /// An event of an operation or an act, for whoever listens on other members.
-  void tell_others(const std::string& operation_json);
+  void tell_others(const codec::link_body& event) const;
   /// Somebody here listens to those of others: to be said again each minute.
   void hear_others() const;
   [[nodiscard]] codec::probe_report report() const;
@@ -125,10 +121,16 @@ public:
   status enable(const std::string& name, const requestor& who, const std::string& trace);
   /// Joins the cluster of the token; blocks until this server has applied its own membership.
   status join(const join_intent& intent);
-  /// This empty server takes the place of a member in the cluster of a backup: see
-  /// recovery/restore.hpp. @errors errc::bad_request: it is not empty
+  /// Returns whether a crash has interrupted a join before the cluster's answer arrived.
+  [[nodiscard]] bool has_interrupted_join() const { return has_interrupted_join_; }
+  /// Asks the cluster again about the interrupted join. Blocks.
+  void resume_join();
+  /// Serializes joins, resets, restores and replacements of the cluster certificate.
+  [[nodiscard]] storage::resource_lock lock_membership() const {
+    return storage::resource_lock("membership of " + with_.data_dir);
+  }
   status go_on_from(const std::string& backup_file, const std::string& member_name,
-                    const std::vector<member_key>& overrides);
+                    const std::vector<member_key>& overrides) override;
   /// The other side: what a joiner may have. @param fingerprint of the joiner's certificate.
   result<codec::join_accepted> accept_join(const codec::join_request& asked,
                                            const std::string& certificate,
@@ -137,19 +139,15 @@ public:
   /// Whether a token with this secret is known here, or after a read index. Nothing that a stranger
   /// makes up reaches the log. @errors errc::forbidden, errc::busy when too many were unknown.
   status expect_token(token_kind kind, const std::string& secret_hash);
-  /// A member has said where it is now.
-  status relocate(member_id who, const std::string& address, const requestor& by);
+
   /// A stream of another member has come in by an upgrade. @errors errc::forbidden
   status accept_link(const std::string& fingerprint, std::shared_ptr<tls::stream> stream);
   // --- what clients are shown
-  /// Replaces the cluster certificate on all members, or on none. Blocks.
-  /// @errors errc::unavailable with the member that is away or has refused.
-  status replace_certificate(const tls::pem_pair& next, const std::set<member_id>& online,
-                             const requestor& who, const std::string& trace);
+
   /// A pair that will count once the log says so.
-  [[nodiscard]] status lay_ready(const tls::pem_pair& next) const;
-  void drop_ready() const;
-  [[nodiscard]] std::string packed_pair() const;
+  [[nodiscard]] status stage_certificate(const tls::pem_pair& next) const;
+  void drop_staged_certificate() const;
+  void show_certificate(const tls::pem_pair& pair);
 
   // --- leaving it
   /// What the server of this certificate is told if it was taken out as member `id`: it may have
@@ -158,12 +156,13 @@ public:
                                                          member_id id) const;
   /// Whether it is no member and the log needs it no more.
   [[nodiscard]] bool is_out(member_id id) const;
-  /// Tells a removed server, if it is there; else it asks when it is back.
-  void tell_removed(const member& gone) const;
+
   /// This server was taken out. An empty one is made new at once, another by hand.
   void learn_removal(const removal_notice& notice);
   /// Set if this server was taken out and still holds what it had: nothing is served then.
   [[nodiscard]] std::optional<std::string> why_removed() const;
+  /// Returns whether this server was removed, and may become empty without an operator.
+  [[nodiscard]] bool awaits_reset() const;
   /// Becomes a new empty server; the old state is kept aside. Blocks.
   void reset();
 
@@ -187,7 +186,7 @@ private:
   void note_standing(member_id id, bool is_condemned) const;
   void finish_join_if_applied();
   status join_alone(const join_intent& intent, bool was_asked);
-  void resume_join(const join_intent& intent);
+
   status ask_to_join(const join_intent& intent, const join_token& token);
   status take_over(const codec::join_accepted& accepted);
   [[nodiscard]] link::links_settings link_settings();
@@ -197,20 +196,7 @@ private:
   int knock(const link::peer& at);
   void look_for_own_removal();
   [[nodiscard]] result<tls::pem_pair> load_shown() const;
-  [[nodiscard]] result<std::string> ask_certificate(const member& of, const char* method,
-                                                    std::string body) const;
-  status lay_ready_everywhere(const tls::pem_pair& next, const std::vector<member>& others);
-  status commit_certificate(const tls::pem_pair& next, const requestor& who,
-                            const std::string& trace);
-  void await_shown(const tls::pem_pair& next, const std::vector<member>& others) const;
   void follow_certificate();
-  void show_certificate(const tls::pem_pair& pair);
-  void fetch_certificate(const std::string& certificate);
-  [[nodiscard]] bool is_known_here() const;
-  [[nodiscard]] status announce_to(const member& other);
-  [[nodiscard]] status announce_to_any();
-  void announce_address();
-  void announce_until_known();
   void when_members_changed();
   void end_runtime();
   void note_epoch(const link::peer& of, const codec::hello& own, const codec::hello& theirs);
@@ -220,32 +206,25 @@ private:
   caf::actor_system& system_;
   node_settings with_;
   tls::pem_pair own_;
-  tls::pem_pair shown_;
+  storage::published<const tls::pem_pair> shown_{std::make_shared<tls::pem_pair>()};
+  storage::published<const std::string> address_{std::make_shared<std::string>(with_.address)};
   std::shared_ptr<tls::server_contexts> contexts_;
   trust trust_;
-  token_budget strangers_;
+  /// Limits the lookups of unknown tokens, each of which costs the cluster a read index.
+  storage::rate_limit strangers_{limits::token_tries_max};
   operations operations_;
-  mutable std::shared_mutex lock_;
-  std::shared_ptr<runtime> runtime_;
+  storage::published<runtime> runtime_;
   const clock::time_point started_ = clock::now();
   std::atomic<bool> stopping_{false};
   std::atomic<bool> is_condemned_{false};
-  std::atomic<bool> is_superseded_{false};  ///< by a recovery
-  std::mutex join_lock_;
-  std::mutex refused_lock_;
-  std::map<member_id, int> refused_by_;  ///< how often
-  mutable std::mutex removed_lock_;
+  std::atomic<bool> is_superseded_{false};          ///< by a recovery
+  storage::shared_map<member_id, int> refused_by_;  ///< how often
   mutable tls::kept_streams kept_;
-  std::optional<removal_notice> removed_;
+  storage::published<const removal_notice> removed_;
   std::atomic<bool> is_removed_{false};  ///< `removed_` is set: requests look at no lock
-  std::thread resetting_;
-  std::set<member_id> other_epochs_;  ///< members that were told of
-  std::mutex announcing_lock_;
-  std::thread announcing_;
-  bool is_announcing_ = false;
-  std::atomic<bool> fetching_certificate_{false};
-  std::mutex fetching_lock_;
-  std::thread fetching_;
+  storage::shared_map<member_id, bool> other_epochs_;  ///< members that were told of
+  std::optional<join_intent> interrupted_join_;        ///< written only at the start
+  std::atomic<bool> has_interrupted_join_{false};
   identity_guard identity_;
 };
 

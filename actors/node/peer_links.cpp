@@ -1,5 +1,5 @@
 #include "actors/node/node.hpp"
-#include "actors/snapshots/https_source.hpp"
+#include "actors/node/snapshots/https_source.hpp"
 #include "schemas/basic/limits.hpp"
 
 /// The connections of this server to other members.
@@ -89,10 +89,8 @@ link::links_settings node::link_settings() {
 /// Logs, once per member, that the member `of` is in a different epoch. That means that the cluster
 /// was recovered, and that either `of` or this member was left out.
 void node::note_epoch(const link::peer& of, const codec::hello& own, const codec::hello& theirs) {
-  {
-    const std::lock_guard guard(refused_lock_);
-    if (!other_epochs_.insert(of.id).second) return;
-  }
+  if (other_epochs_.update(of.id, [](bool& is_logged) { return std::exchange(is_logged, true); }))
+    return;
   if (theirs.epoch_counter > own.epoch_counter) {
     is_superseded_ = true;
     return with_.log(barred()->detail);
@@ -116,10 +114,8 @@ bool node::shows_known_certificate() const {
 /// normal, because a new member is not known everywhere yet.
 void node::note_refusal(const link::peer& by) {
   if (is_removed_) return;
-  {
-    const std::lock_guard guard(refused_lock_);
-    if (++refused_by_[by.id] != limits::refusals_unsaid) return;
-  }
+  if (refused_by_.update(by.id, [](int& count) { return ++count; }) != limits::refusals_unsaid)
+    return;
   if (!shows_known_certificate())
     return with_.log(by.name + " rejects this member: server.crt in " + with_.data_dir +
                      " is not the certificate that the cluster knows. Restore the old server.crt "
@@ -148,6 +144,17 @@ status node::fetch_snapshot(const link::peer& leader, log_index offered,
   log(done ? "the Raft snapshot was received"
            : "Failed to fetch the Raft snapshot: " + done.error().detail);
   return done;
+}
+
+member_id node::leader() const {
+  const auto running = now();
+  return running ? (*running)->board().raft.leader : member_id{};
+}
+
+result<std::vector<member_id>> node::voters() const {
+  const auto running = now();
+  if (!running) return running.error();
+  return (*running)->board().raft.members.voters;
 }
 
 }  // namespace muster::node

@@ -10,6 +10,7 @@
 #include "schemas/basic/metrics.hpp"
 #include "schemas/codec/levels.hpp"
 #include "storage/condemned.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/disk/watched_object.hpp"
 #include "storage/log/raft_store.hpp"
 #include "storage/snapshots/snapshot_files.hpp"
@@ -45,7 +46,7 @@ std::shared_ptr<storage::state_store> runtime::open_state() {
 
 status runtime::open_stores() {
   if (auto prepared = storage::prepare_state(with_.data_dir); !prepared) return prepared;
-  auto log = storage::raft_store::open(with_.data_dir + "/raft");
+  auto log = storage::raft_store::open(with_.data_dir + paths::raft_log);
   if (!log) return log.error();
   auto watched = storage::share_watched(*std::move(log));
   log_ = std::move(watched.object);
@@ -95,14 +96,15 @@ void runtime::spawn_actors(caf::actor_system& system) {
   auto link_settings = with_.links;
   link_settings.hello = [this] { return make_hello(); };
   link_settings.on_message = [this](member_id from, std::shared_ptr<const codec::link_body> body) {
-    if (const auto* e = std::get_if<codec::operation_event>(body.get()))
-      return with_.show_operation_event(from, *e);
+    if (std::holds_alternative<codec::member_event>(*body) ||
+        std::holds_alternative<codec::operation_event>(*body))
+      return with_.show_member_event(*body);
     if (const auto* h = std::get_if<codec::hand_over>(body.get()))
       return caf::anon_send(roles_, roles::peer_hands_over{from, h->is_done});
-    caf::anon_send(raft_, raft::from_link{from, std::move(body)});
+    caf::anon_send(raft_actor(), raft::from_link{from, std::move(body)});
   };
   link_settings.on_session = [this](member_id peer, bool is_up) {
-    caf::anon_send(raft_, raft::session_changed{peer, is_up});
+    caf::anon_send(raft_actor(), raft::session_changed{peer, is_up});
     caf::anon_send(roles_, raft::session_changed{peer, is_up});
   };
   links_ = std::make_unique<link::links>(system, std::move(link_settings));
@@ -141,11 +143,7 @@ void runtime::spawn_actors(caf::actor_system& system) {
   drive.show_standing = with_.show_standing;
   drive.note_standing = with_.note_standing;
   drive.show_lost_entries = with_.show_lost_entries;
-  auto raft = system.middleman().spawn_broker(raft::raft_actor, std::move(drive));
-  {
-    const std::lock_guard guard(raft_lock_);
-    raft_ = std::move(raft);
-  }
+  raft_.publish(system.middleman().spawn_broker(raft::raft_actor, std::move(drive)));
   spawn_health(system);
 }
 
@@ -185,7 +183,7 @@ void runtime::spawn_applier(caf::actor_system& system) {
   };
   apply.reopen = [this] {
     {
-      const std::lock_guard guard(replaced_lock_);
+      const auto alone = lock_replaced_state();
       replaced_ = holder_->get()->life();
       has_replaced_ = true;
     }
@@ -225,11 +223,7 @@ void runtime::spawn_health(caf::actor_system& system) {
   health_ = system.spawn(health::health_actor, std::move(h));
 }
 
-void runtime::refresh_facts() {
-  auto fresh = std::make_shared<const state::cluster_facts>(state::facts_of(*view()));
-  const std::lock_guard guard(facts_lock_);
-  facts_ = std::move(fresh);
-}
+void runtime::refresh_facts() { facts_.publish(state::facts_of(*view())); }
 
 /// Asked of the raft actor, which calls back once.
 void runtime::hand_over() {
@@ -248,8 +242,7 @@ std::optional<link::peer> runtime::find_peer(member_id id) const {
 }
 
 bool runtime::is_in_configuration(member_id id) const {
-  const std::lock_guard guard(members_lock_);
-  const auto all = raft::all_of(members_);
+  const auto all = raft::all_of(*members_.load());
   return std::binary_search(all.begin(), all.end(), id);
 }
 
@@ -263,8 +256,9 @@ std::vector<link::peer> runtime::leaving() const {
 
 void runtime::refresh_members() {
   {
-    const std::lock_guard guard(members_lock_);
-    members_ = holder_->get()->meta().members;
+    // The lock keeps an older configuration from being published last.
+    const std::lock_guard alone(peers_lock_);
+    members_.publish(holder_->get()->meta().members);
   }
   refresh_peers();
 }
@@ -299,7 +293,7 @@ void runtime::refresh_peers() {
 bool runtime::replay() {
   constexpr auto replay_max = std::chrono::seconds(60);
   if (!replays_to_) return false;
-  caf::anon_send(raft_, raft::awaited{});
+  caf::anon_send(raft_actor(), raft::awaited{});
   const bool has_ended =
       board_->wait_until(clock::now() + replay_max, [&](const raft::board_view& b) {
         return b.applied >= replays_to_ || b.raft.condemned || is_blocked();
@@ -325,7 +319,7 @@ bool runtime::wait_for_roles(log_index index, clock::time_point deadline) const 
 
 bool runtime::wait_until_applied(log_index index, clock::time_point deadline) const {
   const auto known = facts();
-  caf::anon_send(raft_, raft::awaited{});
+  caf::anon_send(raft_actor(), raft::awaited{});
   return board_->wait_until(deadline, [&](const raft::board_view& b) {
     const auto has_it = [&](const raft::progress_view& p) {
       const auto* m = known->find(p.peer);
@@ -339,34 +333,35 @@ bool runtime::wait_until_applied(log_index index, clock::time_point deadline) co
 
 /// The raft actor asks for one at a time: the thread before has done its work.
 void runtime::fetch(member_id leader, const raft::snapshot_meta& offered) {
-  fetching_ = std::jthread(
-      [this, leader, offered, raft = raft_, applier = applier_](const std::stop_token& stop) {
-        const auto from = find_peer(leader);
-        status fetched = fail(errc::not_found, "this member does not know the leader");
-        if (from) {
-          const std::lock_guard alone(incoming_lock_);
-          fetched = with_.fetch_snapshot(*from, offered.index, stop);
-          last_fetch_ = clock::now();
-        }
-        if (fetched)
-          caf::send_as(raft, applier, raft::install_state{offered});
-        else
-          caf::anon_send(raft, raft::fetch_failed{});
-      });
+  fetching_ = std::jthread([this, leader, offered, raft = raft_actor(),
+                            applier = applier_](const std::stop_token& stop) {
+    const auto from = find_peer(leader);
+    status fetched = fail(errc::not_found, "this member does not know the leader");
+    if (from) {
+      const storage::resource_lock alone(storage::incoming_directory(with_.data_dir));
+      fetched = with_.fetch_snapshot(*from, offered.index, stop);
+      last_fetch_ = clock::now();
+    }
+    if (fetched)
+      caf::send_as(raft, applier, raft::install_state{offered});
+    else
+      caf::anon_send(raft, raft::fetch_failed{});
+  });
 }
 
 void runtime::keep_house() {
   const auto now = clock::now();
   outgoing_.drop_unused(now);
   drop_replaced_state();
-  const std::unique_lock alone(incoming_lock_, std::try_to_lock);
+  // The lock of the directory also guards `last_fetch_`.
+  const auto alone = storage::resource_lock::if_free(storage::incoming_directory(with_.data_dir));
   if (alone && now - last_fetch_ > limits::snapshot_kept_time)  // whoever sent it keeps no longer
     (void)storage::drop_incoming(with_.data_dir).ok();
 }
 
 /// The state that another has taken the place of, once nobody reads in it.
 void runtime::drop_replaced_state() {
-  const std::lock_guard guard(replaced_lock_);
+  const auto alone = lock_replaced_state();
   if (!has_replaced_ || !replaced_.expired()) return;
   has_replaced_ = false;
   (void)storage::drop_replaced(with_.data_dir).ok();
@@ -430,8 +425,8 @@ void runtime::wake_raft() { caf::anon_send(raft_actor(), raft::look_into_inboxes
 
 /// None any more once this member has stopped.
 raft::raft_handle runtime::raft_actor() const {
-  const std::lock_guard guard(raft_lock_);
-  return raft_;
+  const auto now = raft_.load();
+  return now ? *now : raft::raft_handle{};
 }
 
 std::chrono::milliseconds runtime::quorum_silence() const {
@@ -447,13 +442,13 @@ bool runtime::has_leader() const {
 }
 
 void runtime::stop() {
-  if (stopped_.exchange(true) || !raft_) return;  // the second: its stores did not open
+  if (stopped_.exchange(true) || !raft_actor()) return;  // the second: its stores did not open
   waiters_->close(
       fail(errc::unknown_outcome, "Incus is shutting down; the write may or may not happen"));
   links_->stop();
   caf::scoped_actor self{*system_};
   for (const auto& actor :
-       {health_, caf::actor_cast<caf::actor>(roles_), caf::actor_cast<caf::actor>(raft_),
+       {health_, caf::actor_cast<caf::actor>(roles_), caf::actor_cast<caf::actor>(raft_actor()),
         caf::actor_cast<caf::actor>(applier_), caf::actor_cast<caf::actor>(writer_)}) {
     self->send_exit(actor, caf::exit_reason::user_shutdown);
     self->wait_for(actor);
@@ -461,10 +456,7 @@ void runtime::stop() {
   writes_->close();
   reads_->close();
   fetching_ = {};  // nobody begins another: asks this one to stop and waits
-  {
-    const std::lock_guard guard(raft_lock_);
-    raft_ = nullptr;
-  }
+  raft_.exchange(nullptr);
   applier_ = nullptr;
   health_ = nullptr;
   writer_ = nullptr;

@@ -8,8 +8,10 @@
 #include "actors/state/cluster_facts.hpp"
 #include "actors/state/state_holder.hpp"
 #include "schemas/commands.hpp"
+#include "storage/disk/resource_lock.hpp"
 #include "storage/identity.hpp"
 #include "storage/snapshots/outgoing_snapshots.hpp"
+#include "storage/threads/published.hpp"
 
 #include <caf/fwd.hpp>
 
@@ -44,7 +46,7 @@ struct runtime_settings {
   std::function<void()> show_replaced;
   /// Members, or the configuration of the log, have changed. Must not block.
   std::function<void()> show_members;
-  std::function<void(member_id, const codec::operation_event&)> show_operation_event;
+  std::function<void(const codec::link_body&)> show_member_event;
   raft::stop_member stop_member;
   /// As driver_settings: `show_standing` is also told at the start if the state is wrong.
   std::function<void(bool is_condemned)> show_standing;
@@ -80,10 +82,7 @@ public:
   [[nodiscard]] bool began_new() const { return began_new_; }
   [[nodiscard]] const storage::identity& who() const { return with_.who; }
   [[nodiscard]] std::chrono::milliseconds quorum_silence() const;
-  [[nodiscard]] std::shared_ptr<const state::cluster_facts> facts() const {
-    const std::lock_guard guard(facts_lock_);
-    return facts_;
-  }
+  [[nodiscard]] std::shared_ptr<const cluster_facts> facts() const { return facts_.load(); }
   /// Whether a leader that has a quorum was heard of lately; an election is not the loss of one.
   [[nodiscard]] bool has_leader() const;
   /// The cluster acts at a level that this build does not know: nothing more is applied here.
@@ -154,7 +153,10 @@ private:
 
   runtime_settings with_;
   storage::outgoing_snapshots outgoing_;
-  std::mutex replaced_lock_;
+  // `lock_replaced_state` guards the next two fields.
+  [[nodiscard]] storage::resource_lock lock_replaced_state() const {
+    return storage::resource_lock("replaced state of " + with_.data_dir);
+  }
   std::weak_ptr<const void> replaced_;  ///< the state before the one that was installed last
   bool has_replaced_ = false;
   caf::actor_system* system_ = nullptr;
@@ -166,8 +168,7 @@ private:
   std::shared_ptr<raft::read_inbox> reads_ = std::make_shared<raft::read_inbox>();
   std::shared_ptr<raft::applied_reports> applied_ = std::make_shared<raft::applied_reports>();
   std::shared_ptr<raft::raft_board> board_;
-  mutable std::mutex facts_lock_;
-  std::shared_ptr<const state::cluster_facts> facts_;
+  storage::published<const cluster_facts> facts_;
   raft::start_state start_;
   bool began_new_ = false;
   std::atomic<bool> is_blocked_{false};
@@ -181,18 +182,18 @@ private:
   roles::balancer_handle roles_;  ///< before whoever tells it something
   [[nodiscard]] raft::raft_handle raft_actor() const;
 
-  mutable std::mutex raft_lock_;
-  raft::raft_handle raft_;
+  storage::published<const raft::raft_handle> raft_;  ///< null before the start and after the stop
   std::unique_ptr<link::links> links_;
   std::unique_ptr<topology_reconciler> mesh_;
   std::mutex peers_lock_;  ///< held while they are looked for
   std::shared_ptr<std::atomic<std::size_t>> reads_waiting_ =
       std::make_shared<std::atomic<std::size_t>>(0);
   std::atomic<bool> stopped_{false};
-  mutable std::mutex members_lock_;
-  raft::configuration members_;   ///< as applied here
-  std::mutex incoming_lock_;      ///< held while a snapshot is fetched
-  clock::time_point last_fetch_;  ///< when the last one ended
+
+  storage::published<const raft::configuration> members_{
+      std::make_shared<raft::configuration>()};  ///< as applied here
+
+  clock::time_point last_fetch_;  ///< when the last fetch of a snapshot ended
   std::jthread fetching_;
 };
 

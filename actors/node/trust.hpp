@@ -2,12 +2,12 @@
 #include "actors/link/tls/tls_identity.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/state_view.hpp"
+#include "storage/threads/published.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 
@@ -38,26 +38,26 @@ public:
             {}, std::make_shared<const certificate>(std::move(c)), good->from_s, good->until_s};
     }
     for (const auto& m : state.all<member>()) next[m.fingerprint] = {m.id(), nullptr, 0, 0};
+    const auto now = std::make_shared<const by_fingerprint>(std::move(next));
+    const auto before = all_.exchange(now);
     std::vector<std::string> gone;
-    const std::lock_guard guard(lock_);
-    for (const auto& [print, who] : all_)
-      if (const auto at = next.find(print); at == next.end() || has_less(who, at->second))
+    for (const auto& [print, who] : *before)
+      if (const auto at = now->find(print); at == now->end() || has_less(who, at->second))
         gone.push_back(print);
-    all_ = std::move(next);
     return gone;
   }
   [[nodiscard]] std::optional<trusted> find(const std::string& fingerprint) const {
-    const std::lock_guard guard(lock_);
-    const auto at = all_.find(fingerprint);
-    if (at == all_.end()) return std::nullopt;
+    const auto all = all_.load();
+    const auto at = all->find(fingerprint);
+    if (at == all->end()) return std::nullopt;
     return at->second;
   }
 
   /// Clients whose time is over: what they have opened ends, too.
   [[nodiscard]] std::vector<std::string> expired(std::int64_t now_s) const {
     std::vector<std::string> all;
-    const std::lock_guard guard(lock_);
-    for (const auto& [print, who] : all_)
+    const auto known = all_.load();
+    for (const auto& [print, who] : *known)
       if (who.client && who.good_until_s < now_s) all.push_back(print);
     return all;
   }
@@ -71,30 +71,8 @@ private:
            before.client->type != now.client->type;
   }
 
-  mutable std::mutex lock_;
-  std::map<std::string, trusted> all_;
-};
-
-/// How many unknown tokens are looked for: each costs the cluster a read index. Thread-safe.
-class token_budget {
-public:
-  using clock = std::chrono::steady_clock;
-  /// False: too many in the last second.
-  bool take(clock::time_point now = clock::now()) {
-    const std::lock_guard guard(lock_);
-    const std::chrono::duration<double> since = now - filled_;
-    left_ =
-        std::min<double>(limits::token_tries_max, left_ + since.count() * limits::token_tries_max);
-    filled_ = now;
-    if (left_ < 1) return false;
-    left_ -= 1;
-    return true;
-  }
-
-private:
-  std::mutex lock_;
-  clock::time_point filled_ = clock::now();
-  double left_ = limits::token_tries_max;
+  using by_fingerprint = std::map<std::string, trusted>;
+  storage::published<const by_fingerprint> all_{std::make_shared<by_fingerprint>()};
 };
 
 }  // namespace muster::node

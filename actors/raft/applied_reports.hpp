@@ -1,7 +1,8 @@
 #pragma once
 #include "schemas/raft_types.hpp"
+#include "storage/threads/channel.hpp"
 
-#include <mutex>
+#include <atomic>
 #include <utility>
 #include <vector>
 
@@ -21,22 +22,21 @@ class applied_reports {
 public:
   /// True: the raft actor must be woken.
   bool put(applied_report one) {
-    const std::lock_guard guard(lock_);
-    const bool is_wanted = is_awaited_ || one.members_changed;
-    waiting_.push_back(std::move(one));
-    return is_wanted;
+    const bool members_changed = one.members_changed;
+    waiting_.push(std::move(one));
+    // `take` sets `is_awaited_` before it empties the queue. Reading the flag after the push
+    // therefore loses no wake-up.
+    return members_changed || is_awaited_;
   }
   /// @param is_awaited whether the next one is
   std::vector<applied_report> take(bool is_awaited) {
-    const std::lock_guard guard(lock_);
     is_awaited_ = is_awaited;
-    return std::exchange(waiting_, {});
+    return waiting_.take();
   }
 
 private:
-  std::mutex lock_;
-  std::vector<applied_report> waiting_;
-  bool is_awaited_ = false;
+  storage::channel<applied_report> waiting_;
+  std::atomic<bool> is_awaited_ = false;
 };
 
 }  // namespace muster::raft

@@ -1,13 +1,11 @@
 #pragma once
 #include "actors/raft/raft_messages.hpp"
+#include "schemas/stop_member.hpp"
 #include "storage/log/raft_store.hpp"
 
 #include <functional>
 
 namespace muster::raft {
-
-/// Ends the process: the disk can no longer be trusted, so nothing may be answered any more.
-using stop_member = std::function<void(const failure&)>;
 
 struct log_writer_state {
   std::shared_ptr<storage::raft_store> store;

@@ -20,7 +20,7 @@ constexpr log_keeping::bounds between_flushes{limits::log_kept_entries_max / 2,
 constexpr int ticks_a_beat_at_rest = 4;
 
 /// Most members of a large cluster are spares, and waking up is most of what they do.
-bool is_at_rest(const state::cluster_facts& facts, member_id self) {
+bool is_at_rest(const cluster_facts& facts, member_id self) {
   const auto* me = facts.find(self);
   return facts.is_large() && me && me->role == "spare";
 }

@@ -7,8 +7,8 @@
 #include "actors/raft/raft_board.hpp"
 #include "actors/raft/raft_messages.hpp"
 #include "actors/raft/write_waiters.hpp"
-#include "actors/state/cluster_facts.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/cluster_facts.hpp"
 
 #include <caf/io/typed_broker.hpp>
 
@@ -39,7 +39,7 @@ struct driver_settings {
   std::function<std::optional<log_index>()> snapshot_in_use;
   /// The cluster as applied: who is in it and what is wanted. A tick, and so a heartbeat, is a part
   /// of its election timeout.
-  std::function<std::shared_ptr<const state::cluster_facts>()> facts;
+  std::function<std::shared_ptr<const cluster_facts>()> facts;
   /// Who votes and leads: whenever that changes, and now and then. Must not block.
   std::function<void(const configuration&, member_id leader)> show_voters;
   /// The own state has turned out to be wrong, or is right again; must not block.

@@ -47,7 +47,7 @@ void balancer::on_session(member_id peer, bool is_up) {
 }
 
 std::vector<candidate> balancer::candidates(const raft::board_view& board,
-                                            const state::cluster_facts& facts) const {
+                                            const cluster_facts& facts) const {
   const auto lag_max = looks_at_wish_ < looks_at_wish_max ? entries_near : 0;
   std::vector<candidate> all;
   for (const auto& m : facts.members) {
@@ -74,7 +74,8 @@ void balancer::look() {
   const auto& raft = board.raft;
   if (raft.now == raft::role::leader && !raft.condemned && !raft.changing_members) balance(board);
   if (left_) return go_on_leaving(board);
-  const auto* me = raft.now == raft::role::leader ? with_.facts()->find(with_.self) : nullptr;
+  const auto facts = with_.facts();  // keeps `me` valid while the applier replaces the facts
+  const auto* me = raft.now == raft::role::leader ? facts->find(with_.self) : nullptr;
   if (!me || !me->is_drained) return;
   if (const auto next = heir(board)) with_.let_lead({next});  // who is out of service leads nobody
 }
@@ -111,7 +112,7 @@ void balancer::tell_leaving(const raft::board_view& board) {
 
 /// Whether everybody is shown with the role it has. The same note goes out again now and then: it
 /// may not have come through.
-bool balancer::is_noted(const raft::board_view& board, const state::cluster_facts& facts) {
+bool balancer::is_noted(const raft::board_view& board, const cluster_facts& facts) {
   std::vector<role_keeper::standing> noted;
   for (const auto& m : facts.members) noted.push_back({m.id, m.role});
   note_roles b{keeper_.unnoted(noted, board.raft.members, with_.self, board.raft.term.value)};

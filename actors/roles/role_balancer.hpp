@@ -2,6 +2,7 @@
 #include "actors/raft/log_writer.hpp"
 #include "actors/raft/raft_board.hpp"
 #include "actors/raft/raft_messages.hpp"
+#include "actors/roles/protocol.hpp"
 #include "actors/roles/role_keeper.hpp"
 #include "actors/state/cluster_facts.hpp"
 
@@ -14,27 +15,10 @@
 
 namespace muster::roles {
 
-/// Something has changed that may change roles.
-struct look_at_roles {};
-struct look_again {};
-/// Another member gives up what it is, or tells that the leader has done what can be done.
-struct peer_hands_over {
-  member_id peer;
-  bool is_done = false;
-};
-/// This member stops soon. `done` is called once, when others have its roles as far as may be.
-struct leave {
-  std::function<void()> done;
-};
-
-using balancer_handle = caf::typed_actor<caf::reacts_to<look_at_roles>, caf::reacts_to<look_again>,
-                                         caf::reacts_to<raft::session_changed>,
-                                         caf::reacts_to<peer_hands_over>, caf::reacts_to<leave>>;
-
 struct balancer_settings {
   member_id self;
   std::shared_ptr<raft::raft_board> board;
-  std::function<std::shared_ptr<const state::cluster_facts>()> facts;
+  std::function<std::shared_ptr<const cluster_facts>()> facts;
   /// To the raft actor: the configuration to change to, and who is to lead.
   std::function<void(raft::wish_members)> wish;
   std::function<void(raft::let_lead)> let_lead;
@@ -59,11 +43,11 @@ public:
 
 private:
   [[nodiscard]] std::vector<candidate> candidates(const raft::board_view& board,
-                                                  const state::cluster_facts& facts) const;
+                                                  const cluster_facts& facts) const;
   [[nodiscard]] bool is_up(const raft::board_view& board, member_id id) const;
   void balance(const raft::board_view& board);
   void tell_leaving(const raft::board_view& board);
-  bool is_noted(const raft::board_view& board, const state::cluster_facts& facts);
+  bool is_noted(const raft::board_view& board, const cluster_facts& facts);
   void go_on_leaving(const raft::board_view& board);
   void give_up_leading(const raft::board_view& board);
   [[nodiscard]] member_id heir(const raft::board_view& board) const;
@@ -88,8 +72,3 @@ balancer_handle::behavior_type role_balancer(balancer_handle::stateful_pointer<b
                                              balancer_settings with);
 
 }  // namespace muster::roles
-
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::roles::look_at_roles)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::roles::look_again)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::roles::peer_hands_over)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::roles::leave)

@@ -1,4 +1,5 @@
 #pragma once
+#include "schemas/cluster_facts.hpp"
 #include "schemas/raft_types.hpp"
 
 #include <map>
@@ -24,11 +25,7 @@ struct candidate {
   bool operator==(const candidate&) const = default;
 };
 
-struct targets {
-  std::size_t voters_max = 3;
-  std::size_t standbys_max = 2;
-  bool operator==(const targets&) const = default;
-};
+using targets = role_targets;
 
 struct change {
   raft::configuration next;

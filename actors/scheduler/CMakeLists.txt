@@ -3,3 +3,6 @@ muster_core(muster_scheduler_core SOURCES fleet.cpp occupancy.cpp scheduler_core
 
 muster_library(muster_scheduler SOURCES scheduler_actor.cpp LINKS
                muster_scheduler_core muster_node CAF::core)
+
+muster_sources(sources scriptlet)
+muster_library(muster_scriptlet SOURCES ${sources} LINKS muster_process muster_files)

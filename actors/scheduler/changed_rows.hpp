@@ -1,7 +1,7 @@
 #pragma once
 #include "schemas/row_changes.hpp"
+#include "storage/threads/channel.hpp"
 
-#include <mutex>
 #include <utility>
 #include <vector>
 
@@ -21,31 +21,28 @@ public:
 
   /// True: they are many, and somebody should look.
   bool put(const row_changes& changes) {
-    const std::lock_guard guard(lock_);
-    const auto before = waiting_.size();
-    each(changes, table::profile,
-         [&](const auto& one) { waiting_.profiles.insert_or_assign(one.first, one.second); });
-    each(changes, table::instance, [&](const auto& one) { waiting_.instances.push_back(one); });
-    waiting_.are_hosts_others = waiting_.are_hosts_others || touches(changes, table::member) ||
-                                touches(changes, table::storage_pool);
-    return before < many && waiting_.size() >= many;
+    bool are_many = false;
+    for (const auto where : {table::profile, table::instance, table::member, table::storage_pool})
+      for (auto at = changes.rows.lower_bound({where, {}, {}});
+           at != changes.rows.end() && at->first.where == where; ++at)
+        if (waiting_.push(*at) == many) are_many = true;
+    return are_many;
   }
   all take() {
-    const std::lock_guard guard(lock_);
-    return std::exchange(waiting_, {});
+    all taken;
+    for (auto& [key, row] : waiting_.take())
+      if (key.where == table::profile)
+        taken.profiles.insert_or_assign(key, std::move(row));
+      else if (key.where == table::instance)
+        taken.instances.emplace_back(key, std::move(row));
+      else
+        taken.are_hosts_others = true;
+    return taken;
   }
 
 private:
-  template <class Use>
-  static void each(const row_changes& changes, table where, const Use& use) {
-    for (auto at = changes.rows.lower_bound({where, {}, {}});
-         at != changes.rows.end() && at->first.where == where; ++at)
-      use(*at);
-  }
-
   static constexpr std::size_t many = 1000;
-  std::mutex lock_;
-  all waiting_;
+  storage::channel<std::pair<row_key, row_ptr>> waiting_;
 };
 
 }  // namespace muster::scheduler

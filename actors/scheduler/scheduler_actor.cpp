@@ -1,8 +1,11 @@
 #include "actors/scheduler/scheduler_actor.hpp"
 
 #include "actors/raft/guarded.hpp"
+#include "actors/reconcile/request.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "schemas/projects.hpp"
+
+#include <caf/send.hpp>
 
 namespace muster::scheduler {
 
@@ -83,7 +86,7 @@ fleet scheduler::show(bool is_urgent) {
   return taken_.members();
 }
 
-result<placement> scheduler::choose(const placement_order& order) {
+result<placement> scheduler::choose(const place_next& order) {
   follow();
   const auto& what = order.what;
   if (!order.leader_cannot && !with_.leads()) {
@@ -114,11 +117,33 @@ scheduler_handle::behavior_type scheduler_actor(
   raft::stop_on_exception(self, "scheduler", with.stop);
   self->state.what = std::make_unique<scheduler>(std::move(with));
   return {
-      [self](const place_next& m) { m.what->answer.set_value(self->state.what->choose(*m.what)); },
-      [self](const show_fleet& m) { m.answer->set_value(self->state.what->show(m.is_urgent)); },
+      [self](const place_next& m) { return placement_reply{self->state.what->choose(m)}; },
+      [self](const show_fleet& m) { return self->state.what->show(m.is_urgent); },
       [self](look_at_rows) { self->state.what->follow(); },
       [self](const rows_replaced&) { self->state.what->count_all(); },
   };
+}
+
+result<placement> request_placement(const scheduler_handle& of, placement_wish what,
+                                    bool leader_cannot) {
+  auto reply = reconcile::request<placement_reply>(of, place_next{std::move(what), leader_cannot},
+                                                   choice_time_max);
+  if (!reply) return fail(errc::timed_out, "the scheduler did not answer");
+  return std::move(reply->decision);
+}
+
+result<fleet> request_fleet(const scheduler_handle& of, bool is_urgent) {
+  auto reply = reconcile::request<fleet>(of, show_fleet{is_urgent}, std::chrono::seconds(5));
+  if (!reply) return fail(errc::timed_out, "The scheduler did not answer within 5 s");
+  return *std::move(reply);
+}
+
+void subscribe(reconcile::subscriptions& to, const scheduler_handle& actor,
+               const std::shared_ptr<changed_rows>& pending) {
+  const auto on_change = [actor, pending](const row_changes& changes) {
+    if (pending->put(changes)) caf::anon_send(actor, look_at_rows{});
+  };
+  to.add({{}, on_change, [actor] { caf::anon_send(actor, rows_replaced{}); }});
 }
 
 }  // namespace muster::scheduler

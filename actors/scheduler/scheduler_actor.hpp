@@ -1,10 +1,14 @@
 #pragma once
-#include "actors/node/node.hpp"
+#include "actors/raft/log_writer.hpp"
+#include "actors/raft/raft_messages.hpp"
+#include "actors/reconcile/subscriptions.hpp"
 #include "actors/scheduler/changed_rows.hpp"
 #include "actors/scheduler/occupancy.hpp"
+#include "actors/scheduler/placement_wish.hpp"
+#include "actors/scheduler/protocol.hpp"
 #include "actors/scheduler/scheduler_core.hpp"
+#include "schemas/state_view.hpp"
 
-#include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
 
@@ -12,41 +16,6 @@
 #include <memory>
 
 namespace muster::scheduler {
-
-/// An instance that is to be created somewhere.
-struct placement_wish {
-  project_id project;
-  std::string name;
-  wish bounds;
-  member_id target{};      ///< only this one may be chosen
-  bool only_look = false;  ///< nothing will be created: no reservation, and all members are told of
-  bool is_given_up = false;  ///< it was chosen for, and there will be no record
-};
-
-struct placement_order {
-  placement_wish what;
-  bool leader_cannot = false;  ///< it is of an older version: by what is known here
-  std::promise<result<placement>> answer;
-};
-/// Somebody waits for a choice.
-struct place_next {
-  std::shared_ptr<placement_order> what;
-};
-
-/// Somebody plans with the members as they are, measured lately.
-struct show_fleet {
-  std::shared_ptr<std::promise<fleet>> answer;
-  bool is_urgent = false;  ///< do not wait for a silent member's measurement
-};
-
-/// Many records have changed.
-struct look_at_rows {};
-/// Any record may be another.
-struct rows_replaced {};
-
-using scheduler_handle =
-    caf::typed_actor<caf::reacts_to<place_next>, caf::reacts_to<show_fleet>,
-                     caf::reacts_to<look_at_rows>, caf::reacts_to<rows_replaced>>;
 
 struct scheduler_settings {
   std::function<std::unique_ptr<state_view>()> view;
@@ -63,7 +32,7 @@ class scheduler {
 public:
   explicit scheduler(scheduler_settings with) : with_(std::move(with)) {}
   /// @errors errc::not_leader
-  result<placement> choose(const placement_order& order);
+  result<placement> choose(const place_next& order);
   fleet show(bool is_urgent = false);
   void follow();
   void count_all();
@@ -95,9 +64,14 @@ struct scheduler_state {
 scheduler_handle::behavior_type scheduler_actor(
     scheduler_handle::stateful_pointer<scheduler_state> self, scheduler_settings with);
 
-}  // namespace muster::scheduler
+/// These two functions ask the actor, and block until it answers.
+/// @errors errc::timed_out
+result<placement> request_placement(const scheduler_handle& of, placement_wish what,
+                                    bool leader_cannot);
+result<fleet> request_fleet(const scheduler_handle& of, bool is_urgent);
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::scheduler::place_next)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::scheduler::show_fleet)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::scheduler::look_at_rows)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::scheduler::rows_replaced)
+/// Subscribes the actor to the tables that it reads.
+void subscribe(reconcile::subscriptions& to, const scheduler_handle& actor,
+               const std::shared_ptr<changed_rows>& pending);
+
+}  // namespace muster::scheduler

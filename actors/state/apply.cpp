@@ -1,6 +1,6 @@
 #include "actors/state/apply.hpp"
 
-#include "actors/state/commands/handlers.hpp"
+#include "actors/state/handlers.hpp"
 #include "actors/state/log_rules.hpp"
 #include "actors/state/restrictions/principal.hpp"
 #include "schemas/basic/limits.hpp"

@@ -56,16 +56,6 @@ std::vector<member_facts> members_in(const state_view& state) {
 
 }  // namespace
 
-const member_facts* cluster_facts::find(member_id id) const {
-  const auto at = std::lower_bound(members.begin(), members.end(), id,
-                                   [](const member_facts& m, member_id i) { return m.id < i; });
-  return at != members.end() && at->id == id ? &*at : nullptr;
-}
-
-bool cluster_facts::is_large() const {
-  return members.size() > limits::small_cluster_max && level >= levels::fifth;
-}
-
 cluster_facts facts_of(const state_view& state) {
   cluster_facts f;
   f.members = members_in(state);

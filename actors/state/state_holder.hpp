@@ -1,9 +1,9 @@
 #pragma once
 #include "schemas/state_view.hpp"
 #include "storage/rows/state_store.hpp"
+#include "storage/threads/published.hpp"
 
 #include <memory>
-#include <mutex>
 
 namespace muster::state {
 
@@ -11,20 +11,13 @@ namespace muster::state {
 class state_holder {
 public:
   explicit state_holder(std::shared_ptr<storage::state_store> store) : store_(std::move(store)) {}
-  [[nodiscard]] std::shared_ptr<storage::state_store> get() const {
-    const std::lock_guard guard(lock_);
-    return store_;
-  }
-  void replace(std::shared_ptr<storage::state_store> store) {
-    const std::lock_guard guard(lock_);
-    store_ = std::move(store);
-  }
+  [[nodiscard]] std::shared_ptr<storage::state_store> get() const { return store_.load(); }
+  void replace(std::shared_ptr<storage::state_store> store) { store_.exchange(std::move(store)); }
   /// The state of this moment.
   [[nodiscard]] std::unique_ptr<state_view> view() const { return get()->view(); }
 
 private:
-  mutable std::mutex lock_;
-  std::shared_ptr<storage::state_store> store_;
+  storage::published<storage::state_store> store_;
 };
 
 }  // namespace muster::state

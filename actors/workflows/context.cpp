@@ -1,43 +1,22 @@
 #include "actors/workflows/context.hpp"
 
-#include "actors/instances/lost/record_files.hpp"
-#include "actors/instances/trees/shown_names.hpp"
+#include "actors/instances/recovery/record_files.hpp"
+#include "actors/instances/snapshots/shown_names.hpp"
+#include "actors/node/runtime.hpp"
 #include "actors/node/secrets.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/workflows/migration/connections.hpp"
-#include "actors/workflows/replicas/replica_tracker.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/projects.hpp"
-
-#include <caf/send.hpp>
 
 namespace muster::workflows {
 
 context::context(services with)
-    : with_(std::move(with)),
-      received_([this] { return with_.server.online(); }),
-      pending_connections_(std::make_unique<pending_connections_map>()),
-      replicas_(std::make_unique<replica_tracker>()) {}
+    : replicas::context(with.member),
+      with_(std::move(with)),
+      pending_connections_(std::make_unique<pending_connections_map>()) {}
 
 context::~context() = default;
-
-/// The deadline of the write is measured from this call, because an operation may write long after
-/// its request arrived.
-result<outcome> context::submit(const caller& by, command_body body) const {
-  return server().write(std::move(body), by.who, by.trace, by.deadline_for(limits::write_deadline));
-}
-
-status context::order(const caller& by, const row_key& of, instances::orders::any what) const {
-  auto o =
-      std::make_shared<instances::order>(instances::order{of, std::move(what), by.who, by.trace});
-  auto answer = o->answer.get_future();
-  caf::anon_send(with_.instances, instances::begin_order{o});
-  if (answer.wait_until(by.deadline_for(limits::order_time_max)) != std::future_status::ready)
-    return fail(errc::unknown_outcome,
-                "Timed out waiting for the operation on the instance, which is still running: "
-                "check the instance's state later");
-  return answer.get();
-}
 
 node::operation context::new_operation(std::string description, std::string project) const {
   node::operation o;
@@ -80,6 +59,11 @@ node::operation instance_operation(const context& ctx, const state_view& s, cons
   o.resources["instances"] = {state::path_of(s, i)};
   if (!url.empty()) o.resources[kind] = {std::move(url)};
   return o;
+}
+
+bool is_leader_with_quorum(const context& ctx) {
+  const auto running = ctx.server().now();
+  return running && (*running)->board().raft.now == raft::role::leader && (*running)->has_leader();
 }
 
 }  // namespace muster::workflows

@@ -1,10 +1,12 @@
 #pragma once
-#include "actors/workflows/caller.hpp"
+#include "actors/rpc/caller.hpp"
 
 #include <condition_variable>
 #include <mutex>
 
 namespace muster::workflows {
+
+using rpc::clock;
 
 /// Wakes the threads that wait for records to change. Thread-safe.
 class record_signal {

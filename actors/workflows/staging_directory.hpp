@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/instances/container_files.hpp"
+#include "storage/instances/container_files.hpp"
 
 #include <memory>
 
@@ -10,7 +10,7 @@ namespace muster::workflows {
 class staging_directory {
 public:
   static result<std::shared_ptr<staging_directory>> begin(const std::string& data_dir,
-                                                          const std::string& pool = "default");
+                                                          const std::string& pool = {});
   staging_directory(std::string data_dir, std::string directory, instances::container_lock held)
       : data_dir_(std::move(data_dir)), directory_(std::move(directory)), held_(std::move(held)) {}
   staging_directory(const staging_directory&) = delete;

@@ -1,15 +1,15 @@
 #include "http/config/instance_keys.hpp"
 
-#include "actors/instances/ids/shared_ids.hpp"
-#include "actors/instances/limits/limits_core.hpp"
-#include "actors/instances/limits/lxc_lines.hpp"
-#include "actors/instances/lxc/lxc_config.hpp"
-#include "actors/instances/trees/schedule.hpp"
+#include "actors/host/limits/limits_core.hpp"
+#include "actors/host/limits/lxc_lines.hpp"
+#include "actors/host/limits/shared_ids.hpp"
+#include "actors/host/process/box_client.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/keys/instance_key_table.hpp"
 #include "storage/identity.hpp"
+#include "storage/instances/schedule.hpp"
 
 #include <algorithm>
 #include <set>
@@ -57,11 +57,10 @@ status check_lxc_key(const std::string& key, const std::string& value) {
   if (key != "raw.lxc") return ok();
   const auto lines = instances::raw_lines(value);
   if (!lines) return lines.error();
-  for (const auto& [name, to] : *lines)
-    if (!instances::is_taken_by_lxc(name, to))
-      return fail(errc::bad_request,
-                  "Failed to set LXC config: " + name + "=" + to + ": liblxc rejects this line");
-  return ok();
+  if (lines->empty()) return ok();
+  const auto accepted = box::run(box::check_lxc_config{*lines}, std::chrono::seconds(10));
+  if (accepted || accepted.error().code != errc::refused) return accepted;
+  return fail(errc::bad_request, accepted.error().detail);
 }
 
 }  // namespace

@@ -1,7 +1,6 @@
 #include "http/config/keys.hpp"
 
-#include "actors/instances/trees/snapshot_names.hpp"
-#include "actors/state/rules/rules.hpp"
+#include "actors/state/rules.hpp"
 #include "http/config/device_keys.hpp"
 #include "http/config/instance_keys.hpp"
 #include "http/config/member_keys.hpp"
@@ -14,6 +13,7 @@
 #include "schemas/keys/instance_key_table.hpp"
 #include "schemas/net/network_config.hpp"
 #include "schemas/replica_policy.hpp"
+#include "storage/instances/snapshot_names.hpp"
 
 #include <algorithm>
 

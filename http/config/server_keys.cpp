@@ -1,6 +1,6 @@
 #include "http/config/server_keys.hpp"
 
-#include "actors/instances/limits/rates.hpp"
+#include "actors/host/limits/rates.hpp"
 #include "actors/workflows/images/remote/web_proxy.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"

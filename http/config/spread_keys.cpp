@@ -1,7 +1,7 @@
 #include "http/config/spread_keys.hpp"
 
-#include "actors/keeper/pools/pool_driver.hpp"
 #include "actors/networks/drivers/network_driver.hpp"
+#include "actors/pools/pool_driver.hpp"
 #include "http/config/volume_keys.hpp"
 #include "schemas/basic/limits.hpp"
 

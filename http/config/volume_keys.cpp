@@ -1,8 +1,8 @@
 #include "http/config/volume_keys.hpp"
 
-#include "actors/instances/trees/schedule.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
+#include "storage/instances/schedule.hpp"
 namespace muster::http {
 
 namespace {

@@ -13,7 +13,7 @@ foreach(name IN LISTS FILES)
   endforeach()
   string(APPEND rows "    {\"${name}\", text_of(${id}), text_of(${id}_gz)},\n")
 endforeach()
-file(WRITE ${IN}/files.cpp "#include \"http/resources/page/page_files.hpp\"
+file(WRITE ${IN}/files.cpp "#include \"http/page/page_files.hpp\"
 
 namespace muster::http {
 

@@ -12,5 +12,5 @@ add_custom_command(OUTPUT ${page_made}/files.cpp
   COMMAND ${CMAKE_COMMAND} -E copy index.html icon.svg ${page_made}
   COMMAND ${CMAKE_COMMAND} "-DFILES=${page_files}" -DIN=${page_made} -P lay_in.cmake
   VERBATIM)
-muster_library(muster_page SOURCES ${page_made}/files.cpp resources/page/page_files.cpp LINKS muster_http_server)
+muster_library(muster_page SOURCES ${page_made}/files.cpp page/page_files.cpp LINKS muster_http_server)
 set_target_properties(muster_page PROPERTIES UNITY_BUILD OFF)

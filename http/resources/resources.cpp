@@ -1,5 +1,7 @@
 #include "http/resources/resources.hpp"
 
+#include "http/legacy/legacy_routes.hpp"
+
 namespace muster::http {
 
 void add_resources(api& a) {
@@ -24,10 +26,8 @@ void add_resources(api& a) {
       add_image_import_routes,
       add_image_copy_routes,
       add_instance_routes,
+      add_instance_creation_route,
       add_placement_routes,
-      add_travel_routes,
-      add_machine_routes,
-      add_replica_routes,
       add_failover_routes,
       add_evacuation_routes,
       add_scriptlet_routes,
@@ -60,8 +60,9 @@ void add_resources(api& a) {
       add_rebuild_routes,
       add_recovery_routes,
       add_undelete_routes,
-      add_volume_arrival_routes,
       add_volume_backup_routes,
+      add_call_routes,
+      add_legacy_routes,
   };
   for (const auto add : all) add(a.routes(), a);
   a.routes().check_whole();

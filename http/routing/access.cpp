@@ -1,10 +1,12 @@
 #include "actors/events/narration.hpp"
-#include "actors/workflows/peers/ask_member.hpp"
+#include "actors/node/node.hpp"
+#include "actors/rpc/forwarding.hpp"
 #include "http/routing/api.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/projects.hpp"
+#include "storage/threads/rate_limit.hpp"
 
 #include <cctype>
 
@@ -75,25 +77,18 @@ requestor identity_of(const request& r) {
 /// Logs a request that lacks the rights. Anybody can send those, so only a few a second are logged.
 /// Internal routes are left out: they refuse a member for a moment after its join.
 void log_denied_request(const request& r) {
-  constexpr unsigned lines_per_second = 5;
+  constexpr int lines_per_second = 5;
   constexpr std::size_t target_bytes_shown = 200;
-  static std::mutex lock;
-  static clock::time_point second_ends;
-  static unsigned logged = 0;
-  static std::uint64_t skipped = 0;
+  static storage::rate_limit lines(lines_per_second);
+  static std::atomic<std::uint64_t> skipped = 0;
   if (r.path.starts_with("/internal/")) return;
-  const std::lock_guard guard(lock);
-  if (const auto now = clock::now(); now >= second_ends) {
-    second_ends = now + std::chrono::seconds(1);
-    logged = 0;
-  }
-  if (++logged > lines_per_second) {
+  if (!lines.take()) {
     ++skipped;
     return;
   }
   const auto project = r.parameter("project");  // other parameters may be secrets
   const auto target = r.method + " " + r.path + (project.empty() ? "" : "?project=" + project);
-  const auto unlogged = std::exchange(skipped, 0);
+  const auto unlogged = skipped.exchange(0);
   log_line(log_part::http, log_level::info,
            "Request " + events::quoted_for_log(target.substr(0, target_bytes_shown)) +
                " denied; by " + events::describe_requestor(identity_of(r)) +
@@ -151,7 +146,7 @@ caller api::rights_of(const request& r) const {
 requestor api::principal_of(const request& r, const caller& rights) const {
   auto who = identity_of(r);
   const bool is_step = rights.may == access::member && who.username != r.peer.fingerprint;
-  if (is_step && workflows::read_rights(r.header("x-muster-asked-rights"), who)) {
+  if (is_step && rpc::read_rights(r.header("x-muster-asked-rights"), who)) {
     if (who.kind == principal_kind::restricted)  // the list can be too long for a header
       if (auto now = node_.local_view()->row<certificate>({}, who.certificate_id))
         who.projects = std::move(now->projects);

@@ -1,17 +1,19 @@
 #include "http/routing/api.hpp"
 
+#include "actors/events/event_hub.hpp"
 #include "actors/events/event_log.hpp"
 #include "actors/link/tls/https_client.hpp"
+#include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
-#include "actors/state/commands/lifecycle.hpp"
-#include "actors/workflows/peers/ask_member.hpp"
+#include "actors/rpc/forwarding.hpp"
+#include "actors/state/lifecycle.hpp"
+#include "actors/workflows/sessions/exec_session.hpp"
 #include "http/message/when_answered.hpp"
-#include "http/resources/exec/exec_session.hpp"
-#include "http/resources/files/file_sessions.hpp"
-#include "http/resources/scriptlet/placement_scripts.hpp"
-#include "http/resources/travel/incoming_parcels.hpp"
 #include "http/routing/audited_actions.hpp"
 #include "http/routing/body_fields.hpp"
+#include "http/routing/file_sessions.hpp"
+#include "http/routing/incoming_parcels.hpp"
+#include "http/routing/member_events.hpp"
 #include "http/routing/operation_waits.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/log_lines.hpp"
@@ -28,11 +30,10 @@ namespace muster::http {
 
 api::api(services with)
     : with_(std::move(with)),
-      node_(with_.work.server()),
-      execs_(std::make_unique<exec_sessions>()),
+      node_(with_.server),
+      execs_(std::make_unique<workflows::exec_sessions>()),
       files_(std::make_unique<file_sessions>()),
-      parcels_(std::make_unique<incoming_parcels>()),
-      scripts_(std::make_unique<placement_scripts>(*this)) {
+      parcels_(std::make_unique<incoming_parcels>()) {
   waits_ = std::make_unique<operation_waits>([this](const request& r) {
     auto look = r;
     look.target = r.path + "?timeout=0";
@@ -43,10 +44,7 @@ api::api(services with)
 
 api::~api() = default;
 
-void api::keep_house() {
-  files_->end_idle();
-  caf::anon_send(with_.newer_images, workflows::check_images{});
-}
+void api::keep_house() { files_->drop_expired(); }
 
 /// Images, single files, and instances and volumes that come from another member or from a
 /// backup.
@@ -58,7 +56,8 @@ bool api::is_upload(const request& r) {
   if (path == "/1.0/images") return method == "POST";
   if (path.starts_with("/1.0/storage-pools/") && path.ends_with("/volumes/custom"))
     return method == "POST" && r.header("content-type") == "application/octet-stream";
-  if (path.starts_with("/internal/arrivals/") || path.starts_with("/internal/replicas/"))
+  if (path.starts_with(rpc::calls_route) || path.starts_with("/internal/arrivals/") ||
+      path.starts_with("/internal/replicas/"))
     return method == "PUT";
   const auto is_of = [&](std::string_view kind, int parts) {
     return path.starts_with(kind) && std::count(path.begin(), path.end(), '/') == parts;
@@ -139,9 +138,9 @@ void api::tell(const request& r, const char* action, std::string source, string_
   const auto c = node_.local_view()->only<cluster>();
   const auto location = c && c->enabled ? node_.name() : "none";
   events::log_event(e, location);
-  const auto json = render::event(e, location);
-  with_.events.say({events::kind::lifecycle, e.project, 0}, [&] { return json; });
-  node_.tell_others(json);
+  with_.events.say({events::kind::lifecycle, e.project, 0},
+                   [&] { return render::event(e, location); });
+  send_to_members(node_, e, location);
 }
 
 /// A member that passes it on tells of it itself.
@@ -282,22 +281,21 @@ std::optional<response> api::forwarded_to_target(const request& r) {
 }
 
 response api::forward(const request& r, const member& to, clock::duration within) {
-  if (r.header("user-agent") == workflows::forwarded_mark && is_of_member(r))
+  if (r.header("user-agent") == rpc::forwarded_mark && is_of_member(r))
     return error(
         500,
         "the request was forwarded twice: members disagree about which of them should handle it");
   const auto deadline = clock::now() + within;
   auto way = node_.way_to(to, clock::now() + limits::dial_deadline);
-  if (!way) return error(workflows::unreachable(to.name, way.error()));
+  if (!way) return error(rpc::unreachable(to.name, way.error()));
   tls::http_request ask;
   ask.method = r.method;
   ask.target = r.target;
   ask.body = r.body;
-  ask.headers = workflows::forwarded_headers({requestor_of(r), r.trace});
+  ask.headers = rpc::forwarded_headers({requestor_of(r), r.trace});
   for (const char* name : {"content-type", "if-match"})
     if (const auto value = r.header(name); !value.empty()) ask.headers[name] = value;
-  const workflows::liveness_guard there(work().transfer_activity(), to.id(),
-                                        [&way] { way->give_up(); });
+  const rpc::liveness_guard there(peers().liveness(), to.id(), [&way] { way->give_up(); });
   auto answer = way->ask(ask, {deadline, limits::answer_bytes_max, {}});
   if (!answer && !online().contains(to.id()))
     return r.method == "GET"
@@ -326,7 +324,8 @@ response api::ask_of_operation(const request& r, const member& where) {
   // Its member says whose it is: a client may see operations of other projects than it names.
   if (const auto said = answer.headers.extract("X-Muster-Project"); !said.empty())
     if (const auto project = percent_decode(said.mapped(), false); project && !project->empty())
-      with_.expect_end(project->substr(1), answer.body);
+      if (const auto body = json_object::parse(answer.body))
+        with_.expect_end(operation_in(*body, project->substr(1)));
   // Without Retry-After it is the operation that has failed, and the member says so.
   if (answer.status != 503 || !answer.headers.contains("Retry-After")) return answer;
   return error(503, "Cluster member \"" + where.name +

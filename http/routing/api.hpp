@@ -1,5 +1,7 @@
 #pragma once
+#include "actors/images/fetcher.hpp"
 #include "actors/link/pump.hpp"
+#include "actors/rpc/handlers.hpp"
 #include "actors/workflows/context.hpp"
 #include "http/message/envelope.hpp"
 #include "http/routing/endpoints.hpp"
@@ -15,9 +17,12 @@
 #include <mutex>
 #include <set>
 
+namespace muster::workflows {
+class exec_sessions;
+}
+
 namespace muster::http {
 
-class exec_sessions;
 class file_sessions;
 class incoming_parcels;
 class operation_waits;
@@ -50,6 +55,23 @@ public:
   /// Filled by the resources before the first request.
   router& routes() { return routes_; }
 
+  /// The handlers for other members' calls. Filled before the first request, like the routes.
+  rpc::handlers& calls() { return calls_; }
+  /// Registers a call whose handler makes the HTTP response itself, in order to stream the reply.
+  template <class Request>
+  void add_streamed_call(std::function<response(const request&, const Request&)> serve) {
+    streamed_calls_[rpc::message<Request>::name()] = [serve](const request& r,
+                                                             std::string_view body) {
+      const auto what = rpc::message<Request>::decode(body);
+      return what ? serve(r, *what) : error(400, what.error().detail);
+    };
+  }
+  /// Serves another member's call, which the request carries.
+  /// @param render turns the encoded reply into the response
+  response serve_call(const request& r, const rpc::encoded_call& call,
+                      const std::function<response(result<std::string>)>& render);
+  [[nodiscard]] const rpc::member_client& peers() const { return with_.peers; }
+
   response handle(request& r);
   /// What is answered on the head alone, before a body is read.
   [[nodiscard]] admission admit(request& r) const;
@@ -62,7 +84,7 @@ public:
   /// The tokens of the cluster as operations of this member: those that came and went.
   void follow_tokens();
   /// What another member tells of an operation of its own.
-  void hear_operation(const std::string& event_json);
+  void hear_operation_end(const std::string& uuid);
   upgrade_answer on_upgrade(const std::string& protocol, request& r);
   static bool is_upload(const request& r);
 
@@ -138,8 +160,8 @@ public:
   /// @param level info, warning or error
   void log(const std::string& level, const std::string& line) { work().log(level, line); }
   [[nodiscard]] bool is_ready() const { return with_.is_ready(); }
-  instances::instance_driver& driver() { return work().driver(); }
-  exec_sessions& execs() { return *execs_; }
+  const instances::instance_drivers& drivers() { return work().drivers(); }
+  workflows::exec_sessions& execs() { return *execs_; }
   file_sessions& files() { return *files_; }
   incoming_parcels& parcels() { return *parcels_; }
   /// Speaks SFTP to the files of an instance, wherever it lives. @param rights of whoever asks, or
@@ -151,9 +173,8 @@ public:
   /// Listeners of this member hear at once whom it can reach no more, or again.
   void tell_of_links();
   placement_scripts& scripts() { return *scripts_; }
-  [[nodiscard]] const workflows::refresher_handle& newer_images() const {
-    return with_.newer_images;
-  }
+  void set_scripts(std::shared_ptr<placement_scripts> scripts) { scripts_ = std::move(scripts); }
+  [[nodiscard]] bool update_images() const { return with_.update_images(); }
   operation_waits& waits() { return *waits_; }
   /// Has this member's instances actor do something, and waits for it.
   status order(const request& r, const row_key& of, instances::orders::any what) {
@@ -163,7 +184,7 @@ public:
   std::optional<response> passed_to_owner(const request& r, const state_view& s,
                                           const instance& row);
   /// Members that can be reached now.
-  [[nodiscard]] std::set<member_id> online() const { return node_.online(); }
+  [[nodiscard]] std::set<member_id> online() const { return work().online(); }
   [[nodiscard]] std::optional<member> local_member(member_id id) const;
   /// Of a change that was tried again until its time was over.
   static failure kept_changing();
@@ -181,7 +202,7 @@ private:
   [[nodiscard]] caller rights_of(const request& r) const;
   [[nodiscard]] requestor principal_of(const request& r, const caller& rights) const;
   [[nodiscard]] string_map server_config_now() const {
-    return node_.local_view()->only<server_config>().value_or(server_config{}).config;
+    return work().server().local_view()->only<server_config>().value_or(server_config{}).config;
   }
   [[nodiscard]] std::map<std::string, std::string> cross_site_headers(const request& r) const;
   response handle_known(request& r);
@@ -201,14 +222,16 @@ private:
 
   services with_;
   node::node& node_;
-  std::unique_ptr<exec_sessions> execs_;
+  std::unique_ptr<workflows::exec_sessions> execs_;
   std::unique_ptr<file_sessions> files_;
   std::unique_ptr<incoming_parcels> parcels_;
   link::pump splices_;  ///< WebSockets of operations on other members
   router routes_{endpoints()};
+  rpc::handlers calls_;
+  std::map<std::string, std::function<response(const request&, std::string_view)>> streamed_calls_;
   std::unique_ptr<operation_waits> waits_;
   std::set<member_id> linked_;  ///< known to tell_of_links
-  std::unique_ptr<placement_scripts> scripts_;
+  std::shared_ptr<placement_scripts> scripts_;
   std::mutex tokens_lock_;  ///< one at a time compares tokens with operations
 };
 

@@ -1,6 +1,5 @@
 #include "http/routing/body_fields.hpp"
 
-#include "http/routing/router.hpp"
 #include "schemas/json/json_reader.hpp"
 
 #include <algorithm>

@@ -1,24 +1,32 @@
 #pragma once
-#include "actors/events/event_hub.hpp"
-#include "actors/link/probe.hpp"
+#include "actors/rpc/member_client.hpp"
 #include "actors/workflows/context.hpp"
-#include "actors/workflows/images/image_refresher.hpp"
-#include "http/resources/server/listeners.hpp"
+#include "http/listeners/listeners.hpp"
+
+namespace muster::events {
+struct hub_access;
+}
+namespace muster::link {
+class probe_host;
+}
 
 namespace muster::http {
 
 /// What the API asks. All outlive it.
 struct services {
+  node::node& server;
+  const rpc::member_client& peers;
   const workflows::context& work;
-  events::hub_access events;
+  const events::hub_access& events;
   listeners& addresses;
   /// Ends the server; instances are stopped first.
   std::function<status()> shut_down;
   link::probe_host& probe;
-  workflows::refresher_handle newer_images;
+  /// Updates all images that have a newer version. Blocks, and returns false on timeout.
+  std::function<bool()> update_images;
   std::function<bool()> is_ready;  ///< all is done that a start has to do
-  /// A client was shown this answer about an operation of another member, and may wait for its end.
-  std::function<void(const std::string& project, const std::string& answer)> expect_end;
+  /// A client was shown this operation of another member, and may wait for its end.
+  std::function<void(const node::operation&)> expect_end;
 };
 
 }  // namespace muster::http

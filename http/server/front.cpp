@@ -269,10 +269,7 @@ void front::impl::stop() {
     for (const auto& c : all) c->stream->shutdown();  // who waits for their bytes
     pool_.stop(clock::now() + bounds::stop_time_max / 2);
   }
-  {
-    const std::lock_guard guard(delivered_lock_);
-    has_ended_ = true;
-  }
+  delivered_.close();
   for (const auto& c : all) drop(c);
   ::close(epoll_);
   ::close(wake_);

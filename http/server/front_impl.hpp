@@ -7,6 +7,7 @@
 #include "http/server/request_server.hpp"
 #include "http/server/worker_pool.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/threads/channel.hpp"
 
 #include <fcntl.h>
 #include <sys/epoll.h>
@@ -142,9 +143,7 @@ private:
   std::map<std::string, std::size_t> strangers_of_;  ///< by host
   /// The tickets of each share, by its name. A ticket expires with its connection.
   std::map<std::string, std::vector<std::weak_ptr<const void>>> share_tickets_;
-  std::mutex delivered_lock_;
-  std::vector<delivered> delivered_;
-  bool has_ended_ = false;          ///< nobody takes them any more
+  storage::channel<delivered> delivered_;
   std::size_t asked_ = 0;           ///< answers that come later; for the loop
   bool has_begun_read_ = false;     ///< in this turn
   clock::time_point sleeps_until_;  ///< until then it stays awake for no read

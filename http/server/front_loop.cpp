@@ -306,23 +306,13 @@ void front::impl::end_wait(const connection_ptr& c) {
 
 void front::impl::give(const connection_ptr& c, std::shared_ptr<request> r,
                        std::function<response()> make) {
-  {
-    const std::lock_guard guard(delivered_lock_);
-    if (has_ended_) return;
-    delivered_.push_back({c, std::move(r), std::move(make)});
-    if (delivered_.size() > 1) return;
-  }
+  if (delivered_.push({c, std::move(r), std::move(make)}) != 1) return;
   const std::uint64_t one = 1;
   (void)!::write(wake_, &one, sizeof one);
 }
 
 void front::impl::take_delivered() {
-  std::vector<delivered> all;
-  {
-    const std::lock_guard guard(delivered_lock_);
-    all.swap(delivered_);
-  }
-  for (const auto& d : all) guarded(d.to, [&] { take_one(d); });
+  for (const auto& d : delivered_.take()) guarded(d.to, [&] { take_one(d); });
 }
 
 void front::impl::take_one(const delivered& d) {

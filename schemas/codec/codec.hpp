@@ -87,6 +87,12 @@ struct event_for_all {
   std::string json;
 };
 #define FIELDS_event_for_all(F) F(json, EventForAll)
+/// An event for the clients of other members, which the HTTP layer has encoded.
+struct member_event {
+  blob event;
+  bool is_for_all = false;  ///< the receiver passes the event on to all who listen
+};
+#define FIELDS_member_event(F) F(event, Event), F(is_for_all, IsForAll)
 /// All that a session carries, in the order of messages.capnp. G has a group or struct of fields
 /// there, V one field; H is written by hand in the codec.
 #define ALL_LINK_BODIES(G, V, H)     \
@@ -98,7 +104,8 @@ struct event_for_all {
   V(operation_event, OperationEvent) \
   V(hand_over, HandOver)             \
   G(presence, Presence)              \
-  V(event_for_all, EventForAll)
+  V(event_for_all, EventForAll)      \
+  G(member_event, MemberEvent)
 using link_body = variant_of<void ALL_LINK_BODIES(AS_TYPE, AS_TYPE, AS_TYPE)>;
 struct link_message {
   std::uint64_t sequence = 0;

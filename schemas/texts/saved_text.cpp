@@ -1,6 +1,5 @@
 #include "schemas/texts/saved_text.hpp"
 
-#include <algorithm>
 #include <cstdint>
 
 namespace muster::texts {

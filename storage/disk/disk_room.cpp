@@ -1,5 +1,8 @@
 #include "storage/disk/disk_room.hpp"
 
+#include "storage/driver_pools/metadata_space.hpp"
+#include "storage/driver_pools/volume_pools.hpp"
+
 #include <algorithm>
 #include <filesystem>
 #include <set>
@@ -7,6 +10,23 @@
 #include <sys/statvfs.h>
 
 namespace muster::storage {
+
+namespace {
+
+/// Like statvfs, but measures the whole pool if the path is in a pool of a volume driver.
+bool measure_disk(const std::string& path, struct statvfs& disk) {
+  const auto pool = volume_pool_at(path);
+  if (::statvfs((pool ? pool->directory : path).c_str(), &disk) != 0) return false;
+  if (!pool) return true;
+  const auto capacity = capacity_of(*pool);
+  disk.f_blocks = std::max<std::uint64_t>(disk.f_blocks, capacity / disk.f_frsize);
+  disk.f_bavail -=
+      std::min<std::uint64_t>(disk.f_bavail, reserved_for_metadata(capacity) / disk.f_frsize);
+  disk.f_bfree = disk.f_bavail;
+  return true;
+}
+
+}  // namespace
 
 std::uint64_t reserve_of(std::uint64_t total_bytes) {
   constexpr std::uint64_t gib = 1ULL << 30;
@@ -16,7 +36,7 @@ std::uint64_t reserve_of(std::uint64_t total_bytes) {
 
 status check_room(const std::string& path, std::uint64_t bytes) {
   struct statvfs disk{};
-  if (::statvfs(path.c_str(), &disk) != 0) return ok();  // whoever writes there finds out
+  if (!measure_disk(path, disk)) return ok();  // whoever writes there finds out
   const auto free = std::uint64_t{disk.f_bavail} * disk.f_frsize;
   const auto reserve = reserve_of(std::uint64_t{disk.f_blocks} * disk.f_frsize);
   if (free >= reserve && free - reserve >= bytes && (disk.f_files == 0 || disk.f_favail > 1000))
@@ -29,9 +49,14 @@ status check_room(const std::string& path, std::uint64_t bytes) {
 
 std::optional<disk_space> space_of(const std::string& path) {
   struct statvfs disk{};
-  if (::statvfs(path.c_str(), &disk) != 0) return std::nullopt;
-  return disk_space{std::uint64_t{disk.f_bavail} * disk.f_frsize,
-                    reserve_of(std::uint64_t{disk.f_blocks} * disk.f_frsize)};
+  if (!measure_disk(path, disk)) return std::nullopt;
+  const std::uint64_t block = disk.f_frsize;
+  return disk_space{.free = disk.f_bavail * block,
+                    .reserve = reserve_of(disk.f_blocks * block),
+                    .total = disk.f_blocks * block,
+                    .unused = disk.f_bfree * block,
+                    .inodes = disk.f_files,
+                    .free_inodes = disk.f_ffree};
 }
 
 /// The paths themselves may be btrfs subvolumes, which each have their own device number.

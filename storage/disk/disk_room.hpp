@@ -17,6 +17,10 @@ status check_room(const std::string& path, std::uint64_t bytes);
 struct disk_space {
   std::uint64_t free = 0;  ///< bytes, including the reserve
   std::uint64_t reserve = 0;
+  std::uint64_t total = 0;
+  std::uint64_t unused = 0;  ///< `free`, plus the bytes that only root may use
+  std::uint64_t inodes = 0;
+  std::uint64_t free_inodes = 0;
 };
 /// Returns nothing if `path` cannot be inspected.
 std::optional<disk_space> space_of(const std::string& path);

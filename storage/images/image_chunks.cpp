@@ -1,6 +1,7 @@
 #include "storage/images/image_chunks.hpp"
 
 #include "schemas/basic/units.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/identity.hpp"
@@ -25,7 +26,7 @@ constexpr std::size_t length_bytes = 4;  // big-endian, behind each digest
 constexpr std::size_t text_max = 16u << 20;
 constexpr content_cuts::sizes cut{256u << 10, 1u << 20, 4u << 20};
 
-std::string notes_of(const std::string& data_dir) { return data_dir + "/image-chunks"; }
+std::string notes_of(const std::string& data_dir) { return data_dir + paths::image_chunks; }
 
 }  // namespace
 

@@ -1,16 +1,17 @@
 #include "storage/images/image_files.hpp"
 
+#include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/disk/resource_lock.hpp"
 #include "storage/identity.hpp"
 #include "storage/images/image_chunks.hpp"
+#include "storage/threads/shared_map.hpp"
 
 #include <atomic>
 #include <cerrno>
 #include <cstring>
 #include <fcntl.h>
 #include <filesystem>
-#include <mutex>
-#include <set>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -21,10 +22,10 @@ namespace {
 constexpr std::uint64_t image_bytes_max = 64ull << 30;
 constexpr const char* damaged_image_words = " is damaged: its fingerprint is ";
 
-std::string images_directory(const std::string& data_dir) { return data_dir + "/images"; }
+std::string images_directory(const std::string& data_dir) { return data_dir + paths::images; }
 
-std::mutex incoming_lock;
-std::multiset<std::string> incoming;  ///< paths of files that are about to come, or have just come
+/// The number of `incoming_mark`s for each path.
+shared_map<std::string, std::size_t> incoming;
 
 failure disk_failure(const std::string& path) {
   return fail(errc::unavailable, "cannot write " + path + ": " + std::strerror(errno));
@@ -47,8 +48,8 @@ bool has_image(const std::string& data_dir, const std::string& fingerprint) {
 void remove_image(const std::string& data_dir, const std::string& fingerprint,
                   const std::function<bool()>& is_wanted) {
   const auto path = image_path(data_dir, fingerprint);
-  const std::lock_guard guard(incoming_lock);
-  if (incoming.count(path) != 0 || is_wanted()) return;
+  const resource_lock one_at_a_time("removal of " + path);
+  if (incoming.get(path) != 0 || is_wanted()) return;
   ::unlink(path.c_str());
   forget_chunks(data_dir, fingerprint);
 }
@@ -98,13 +99,14 @@ void remove_unfinished_images(const std::string& data_dir) {
 
 incoming_mark::incoming_mark(const std::string& data_dir, const std::string& fingerprint)
     : path_(image_path(data_dir, fingerprint)) {
-  const std::lock_guard guard(incoming_lock);
-  incoming.insert(path_);
+  const resource_lock one_at_a_time("removal of " + path_);
+  incoming.update(path_, [](std::size_t& marks) { ++marks; });
 }
 
 incoming_mark::~incoming_mark() {
-  const std::lock_guard guard(incoming_lock);
-  incoming.erase(incoming.find(path_));
+  incoming.erase_if([this](const std::string& path, std::size_t& marks) {
+    return path == path_ && --marks == 0;
+  });
 }
 
 image_upload::image_upload(std::string data_dir, std::string path, int fd, folder_use use)
@@ -147,6 +149,20 @@ status image_upload::keep() {
   if (::rename(path().c_str(), place.c_str()) != 0) return disk_failure(place);
   is_kept_ = true;
   return sync_directory(images_directory(data_dir_));
+}
+
+std::string export_name(const std::string& name, const std::string& path, std::uint64_t from) {
+  const descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  char first[6] = "";
+  (void)read_at(file.fd, from, first, sizeof first);
+  const std::string_view bytes(first, sizeof first);
+  constexpr std::pair<std::string_view, const char*> kinds[] = {
+      {"\x1f\x8b", ".tar.gz"}, {"\xfd\x37zXZ", ".tar.xz"},       {"\x28\xb5\x2f\xfd", ".tar.zst"},
+      {"BZh", ".tar.bz2"},     {"\x04\x22\x4d\x18", ".tar.lz4"}, {"hsqs", ".squashfs"},
+      {"QFI\xfb", ".qcow2"}};
+  for (const auto& [magic, end] : kinds)
+    if (bytes.starts_with(magic)) return name + end;
+  return name + ".tar";
 }
 
 }  // namespace muster::storage

@@ -123,4 +123,7 @@ status unpack_image(const std::string& path, bool as_root, const unpack_budget& 
                     const std::function<status(std::uint64_t bytes)>& has_room = {},
                     std::uint64_t root_at = 0);
 
+/// Returns `name` with the extension that the bytes at offset `from` of the file indicate.
+std::string export_name(const std::string& name, const std::string& path, std::uint64_t from = 0);
+
 }  // namespace muster::storage

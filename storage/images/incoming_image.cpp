@@ -1,5 +1,6 @@
 #include "storage/images/incoming_image.hpp"
 
+#include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
 #include "storage/images/image_files.hpp"
@@ -22,7 +23,7 @@ failure no_disk(const std::string& what) {
 }  // namespace
 
 std::string incoming_path(const std::string& data_dir, const std::string& fingerprint) {
-  return data_dir + "/images/.coming." + fingerprint;
+  return data_dir + paths::images + "/.coming." + fingerprint;
 }
 
 result<std::shared_ptr<incoming_image>> incoming_image::begin(const std::string& data_dir,
@@ -30,7 +31,7 @@ result<std::shared_ptr<incoming_image>> incoming_image::begin(const std::string&
                                                               image_chunks what) {
   auto use = folder_use::begin();
   if (!use) return use.error();
-  const auto folder = data_dir + "/images";
+  const auto folder = data_dir + paths::images;
   if (::mkdir(folder.c_str(), 0700) != 0 && errno != EEXIST) return no_disk(folder);
   const auto path = incoming_path(data_dir, fingerprint);
   const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
@@ -124,7 +125,7 @@ status incoming_image::keep() {
   const incoming_mark mark(data_dir_, fingerprint_);
   const auto place = image_path(data_dir_, fingerprint_);
   if (::rename(file_.path().c_str(), place.c_str()) != 0) return no_disk(place);
-  return sync_directory(data_dir_ + "/images");
+  return sync_directory(data_dir_ + paths::images);
 }
 
 result<std::string> incoming_image::read(std::uint64_t from, std::size_t most,

@@ -1,5 +1,6 @@
 #include "storage/owners/pool_mark.hpp"
 
+#include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
 
 #include <filesystem>
@@ -14,7 +15,6 @@ namespace fs = std::filesystem;
 
 namespace {
 
-constexpr const char* number_file = "/number";
 constexpr std::size_t mark_bytes_max = 16u << 10;
 
 /// Returns the name of the extended attribute that records a pool's owner. Root uses the trusted
@@ -34,13 +34,13 @@ std::string first_line(const std::string& text) { return text.substr(0, text.fin
 }  // namespace
 
 result<std::string> data_directory_id(const std::string& data_dir) {
-  if (const auto known = read_file(data_dir + number_file, 4096); known && !known->empty())
+  if (const auto known = read_file(data_dir + paths::server_number, 4096); known && !known->empty())
     return first_line(*known);
   const auto fresh = read_file("/proc/sys/kernel/random/uuid");
   if (!fresh) return fresh.error();
   std::error_code failed;
   fs::create_directories(data_dir, failed);
-  if (auto stored = write_file_durably(data_dir + number_file, *fresh); !stored)
+  if (auto stored = write_file_durably(data_dir + paths::server_number, *fresh); !stored)
     return stored.error();
   return first_line(*fresh);
 }
@@ -83,20 +83,20 @@ void remove_pool_mark(const std::string& directory) {
 bool is_used_elsewhere(const pool_mark& mark, const std::string& data_dir) {
   std::error_code failed;
   if (mark.data_dir.empty() || fs::equivalent(mark.data_dir, data_dir, failed)) return false;
-  const auto there = read_file(mark.data_dir + number_file, 4096);
+  const auto there = read_file(mark.data_dir + paths::server_number, 4096);
   return there && first_line(*there) == mark.number;
 }
 
 bool is_own_pool(const std::string& data_dir, const std::string& pool) {
-  const auto mark = load_pool_mark(data_dir + "/storage-pools/" + pool);
-  const auto own = read_file(data_dir + number_file, 4096);
+  const auto mark = load_pool_mark(paths::pool(data_dir, pool));
+  const auto own = read_file(data_dir + paths::server_number, 4096);
   return mark && own && mark->number == first_line(*own);
 }
 
 std::vector<std::string> own_pools(const std::string& data_dir) {
   std::vector<std::string> all;
   std::error_code failed;
-  for (const auto& pool : fs::directory_iterator(data_dir + "/storage-pools", failed))
+  for (const auto& pool : fs::directory_iterator(data_dir + paths::pools, failed))
     if (const auto name = pool.path().filename().string(); is_own_pool(data_dir, name))
       all.push_back(name);
   return all;

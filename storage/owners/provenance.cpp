@@ -1,5 +1,6 @@
 #include "storage/owners/provenance.hpp"
 
+#include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
 
 #include <algorithm>
@@ -15,9 +16,7 @@ namespace fs = std::filesystem;
 
 namespace {
 
-constexpr const char* lineage_file = "/set-back";
-constexpr const char* provenance_directory = "/begun/";
-constexpr const char* legacy_done_file = "/begun/old-ones-are-noted";
+constexpr const char* legacy_done_file = "/old-ones-are-noted";
 /// The suffix that a directory has while it is filled, before it is moved into place.
 constexpr const char* incoming_suffix = ".coming";
 constexpr std::size_t provenance_bytes_max = 1u << 20;
@@ -30,13 +29,13 @@ std::int64_t ns_of(const timespec& t) { return t.tv_sec * 1'000'000'000 + t.tv_n
 bool predates_lineage_by_ctime(const std::string& data_dir, const std::string& path) {
   struct stat since{};
   struct stat about{};
-  return ::stat((data_dir + lineage_file).c_str(), &since) == 0 &&
+  return ::stat((data_dir + paths::lineage).c_str(), &since) == 0 &&
          ::lstat(path.c_str(), &about) == 0 && ns_of(about.st_ctim) <= ns_of(since.st_mtim);
 }
 
 std::string provenance_path(const std::string& data_dir, const std::string& directory) {
   const auto name = fs::path(directory).filename();
-  return data_dir + provenance_directory +
+  return data_dir + paths::provenance + "/" +
          (name.extension() == incoming_suffix ? name.stem() : name).string();
 }
 
@@ -59,14 +58,14 @@ std::string text_of(const provenance& what) {
 status begin_new_lineage(const std::string& data_dir) {
   const auto lineage_id = read_file("/proc/sys/kernel/random/uuid");
   if (!lineage_id) return lineage_id.error();
-  return write_file_durably(data_dir + lineage_file,
+  return write_file_durably(data_dir + paths::lineage,
                             std::string(lineage_label) + *lineage_id +
                                 "While this file exists, older directories without a record are "
                                 "kept, so that `incus admin recover` can recover them.\n");
 }
 
 std::string lineage_id_of(const std::string& data_dir) {
-  const auto text = read_file(data_dir + lineage_file, 4096);
+  const auto text = read_file(data_dir + paths::lineage, 4096);
   if (!text || !text->starts_with(lineage_label)) return {};
   return text->substr(lineage_label.size(), text->find('\n') - lineage_label.size());
 }
@@ -97,7 +96,7 @@ std::optional<provenance> load_provenance(const std::string& data_dir,
 status store_provenance(const std::string& data_dir, const std::string& directory,
                         const provenance& what) {
   std::error_code failed;
-  fs::create_directories(data_dir + provenance_directory, failed);
+  fs::create_directories(data_dir + paths::provenance + "/", failed);
   return write_passing_file(provenance_path(data_dir, directory), text_of(what));
 }
 
@@ -124,14 +123,14 @@ void remove_provenance(const std::string& data_dir, const std::string& directory
 void record_legacy_provenance(const std::string& data_dir,
                               const std::vector<std::string>& directories) {
   std::error_code failed;
-  if (fs::exists(data_dir + legacy_done_file, failed)) return;
+  if (fs::exists(data_dir + paths::provenance + legacy_done_file, failed)) return;
   for (const auto& directory : directories)
     if (lineage_id_of(data_dir).empty() && !load_provenance(data_dir, directory) &&
         !predates_lineage_by_ctime(data_dir, directory + "/identity"))
       (void)store_provenance(data_dir, directory, {}).ok();
-  fs::create_directories(data_dir + provenance_directory, failed);
+  fs::create_directories(data_dir + paths::provenance + "/", failed);
   // If this write fails, the next call repeats the work.
-  (void)write_file_durably(data_dir + legacy_done_file, "").ok();
+  (void)write_file_durably(data_dir + paths::provenance + legacy_done_file, "").ok();
 }
 
 status record_arrival(const std::string& data_dir, const std::string& directory) {
@@ -147,7 +146,7 @@ status record_undelete(const std::string& data_dir, const std::string& directory
   provenance restored{lineage_id_of(data_dir), creation_token};
   restored.undelete_token = new_token();
   std::error_code failed;
-  fs::create_directories(data_dir + provenance_directory, failed);
+  fs::create_directories(data_dir + paths::provenance + "/", failed);
   return write_file_durably(provenance_path(data_dir, directory), text_of(restored));
 }
 

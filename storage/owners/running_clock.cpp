@@ -1,6 +1,7 @@
 #include "storage/owners/running_clock.hpp"
 
 #include "schemas/basic/wall_clock.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
 
 #include <algorithm>
@@ -11,7 +12,6 @@ namespace muster::storage {
 namespace {
 
 constexpr std::uint64_t stored_every_s = 300;
-constexpr const char* running_file = "/running-clock";
 
 /// A stored reading of the running clock. The clock had the value `at` when the system's steady
 /// clock showed `steady` seconds, during the boot with the id `boot`.
@@ -28,7 +28,7 @@ std::uint64_t running_s(const std::string& data_dir) {
   const auto known = read_file("/proc/sys/kernel/random/boot_id");
   const std::string boot = known ? *known : "unknown";
   clock_reading last;
-  if (const auto text = read_file(data_dir + running_file, 256))
+  if (const auto text = read_file(data_dir + paths::running_clock, 256))
     std::istringstream(*text) >> last.at >> last.steady >> last.boot;
   const bool is_same_boot = boot.starts_with(last.boot) && steady >= last.steady;
   if (last.at < running_since_s)
@@ -37,7 +37,7 @@ std::uint64_t running_s(const std::string& data_dir) {
     last = {last.at, 0, {}};
   const auto now = last.at + steady - last.steady;
   if (last.boot.empty() || steady - last.steady >= stored_every_s)
-    (void)write_file_durably(data_dir + running_file,
+    (void)write_file_durably(data_dir + paths::running_clock,
                              std::to_string(now) + " " + std::to_string(steady) + " " + boot)
         .ok();
   return now;

@@ -2,10 +2,11 @@
 
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/resource_lock.hpp"
 #include "storage/identity.hpp"
 
 #include <map>
-#include <mutex>
 #include <sstream>
 #include <sys/stat.h>
 
@@ -44,8 +45,6 @@ std::uint64_t settled_clock::read(std::uint64_t wall_ms, std::uint64_t steady_ms
 namespace {
 
 constexpr std::uint64_t kept_every_ms = 300'000;
-constexpr const char* clock_file = "/clock";
-constexpr const char* jumps_file = "/clock-jumps";
 constexpr std::size_t jumps_kept_max = 16;
 
 struct stored_clock {
@@ -63,7 +62,7 @@ std::vector<clock_jump> all_jumps(const stored_clock& of) {
 }
 
 std::vector<clock_jump> load_jumps(const std::string& data_dir) {
-  const auto text = read_file(data_dir + jumps_file);
+  const auto text = read_file(data_dir + paths::clock_jumps);
   std::istringstream lines(text ? *text : std::string{});
   std::vector<clock_jump> all;
   for (clock_jump one; lines >> one.from_ms >> one.to_ms >> one.by_ms;) all.push_back(one);
@@ -75,16 +74,17 @@ void store_jumps(const std::string& data_dir, stored_clock& of) {
   for (const auto& one : all_jumps(of))
     text += std::to_string(one.from_ms) + " " + std::to_string(one.to_ms) + " " +
             std::to_string(one.by_ms) + "\n";
-  if (write_file_durably(data_dir + jumps_file, text)) of.jumps_kept = of.clock.jumps().size();
+  if (write_file_durably(data_dir + paths::clock_jumps, text))
+    of.jumps_kept = of.clock.jumps().size();
 }
 
 /// Loads the last trusted time and the recorded jumps. Earlier releases stored no time, so the
 /// server's last start time is used in that case.
 stored_clock load_clock(const std::string& data_dir) {
-  const auto text = read_file(data_dir + clock_file, 64);
+  const auto text = read_file(data_dir + paths::settled_clock, 64);
   const auto known = text ? units::number(*text) : std::nullopt;
   struct stat started{};
-  const bool has_run = ::stat((data_dir + "/identity").c_str(), &started) == 0;
+  const bool has_run = ::stat((data_dir + paths::identity).c_str(), &started) == 0;
   const auto before = has_run ? static_cast<std::uint64_t>(started.st_mtim.tv_sec) * 1000 : 0;
   return {settled_clock(known.value_or(before)), 0, load_jumps(data_dir)};
 }
@@ -92,9 +92,8 @@ stored_clock load_clock(const std::string& data_dir) {
 }  // namespace
 
 settled_time settled_now(const std::string& data_dir) {
-  static std::mutex lock;
   static std::map<std::string, stored_clock> all;
-  const std::lock_guard guard(lock);
+  const resource_lock one_at_a_time("settled clock");
   auto at = all.find(data_dir);
   if (at == all.end()) at = all.emplace(data_dir, load_clock(data_dir)).first;
   auto& kept = at->second;
@@ -102,7 +101,7 @@ settled_time settled_now(const std::string& data_dir) {
   const auto now = kept.clock.read(wall_ms(), steady);
   if (kept.jumps_kept != kept.clock.jumps().size()) store_jumps(data_dir, kept);
   const bool is_due = kept.kept_at == 0 || steady - kept.kept_at >= kept_every_ms;
-  if (is_due && write_file_durably(data_dir + clock_file, std::to_string(now)))
+  if (is_due && write_file_durably(data_dir + paths::settled_clock, std::to_string(now)))
     kept.kept_at = steady;
   return {now, all_jumps(kept)};
 }

@@ -1,7 +1,8 @@
 #pragma once
-#include <map>
+#include "storage/threads/shared_map.hpp"
+
+#include <atomic>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
@@ -18,26 +19,25 @@ public:
 
   /// Returns the cached result of the scan for `prefix`, or null.
   [[nodiscard]] std::shared_ptr<const items> find(const std::string& prefix) const {
-    const std::lock_guard guard(lock_);
-    const auto at = all_.find(prefix);
-    return at == all_.end() ? nullptr : at->second;
+    return all_.get(prefix);
   }
   /// Caches the result of the scan for `prefix`, unless it exceeds the size limits.
   /// @param bytes the stored size of the items
   void insert(const std::string& prefix, items whole, std::size_t bytes) {
-    const std::lock_guard guard(lock_);
     if (bytes > bytes_of_one_max || bytes_ + bytes > bytes_max) return;
-    if (all_.try_emplace(prefix, std::make_shared<const items>(std::move(whole))).second)
+    all_.update(prefix, [&](auto& kept) {
+      if (kept) return;
+      kept = std::make_shared<const items>(std::move(whole));
       bytes_ += bytes + bytes_of_an_entry;
+    });
   }
 
 private:
   static constexpr std::size_t bytes_max = 2U << 20;
   static constexpr std::size_t bytes_of_an_entry = 256;
 
-  mutable std::mutex lock_;
-  std::map<std::string, std::shared_ptr<const items>> all_;
-  std::size_t bytes_ = 0;
+  shared_map<std::string, std::shared_ptr<const items>> all_;
+  std::atomic<std::size_t> bytes_ = 0;
 };
 
 }  // namespace muster::storage

@@ -2,6 +2,7 @@
 
 #include "schemas/codec/codec.hpp"
 #include "storage/disk/quiet_log.hpp"
+#include "storage/disk/resource_lock.hpp"
 #include "storage/rows/fresh_rows.hpp"
 #include "storage/rows/keys.hpp"
 #include "storage/rows/scan_cache.hpp"
@@ -412,7 +413,7 @@ void state_store::write(const row_changes& changes, const raft::snapshot_meta& a
 
 /// One file, which RocksDB takes whole: the disk never shows a moment that was none.
 result<raft::snapshot_meta> state_store::flush() {
-  const std::lock_guard one_at_a_time(flushing_);
+  const resource_lock one_at_a_time("flush of " + db_->GetName());
   raft::snapshot_meta at;
   std::shared_ptr<const fresh_rows> leaving;
   {

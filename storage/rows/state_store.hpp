@@ -52,7 +52,6 @@ private:
   std::shared_ptr<rocksdb::DB> db_;
   std::weak_ptr<const void> life_;
   std::shared_ptr<state_content> content_;
-  std::mutex flushing_;
 };
 
 }  // namespace muster::storage

@@ -1,7 +1,10 @@
 #include "storage/sizes/counted_folder.hpp"
 
 #include "storage/disk/descriptor.hpp"
+#include "storage/disk/write_all.hpp"
+#include "storage/driver_volumes/volumes.hpp"
 #include "storage/sizes/counts.hpp"
+#include "storage/sizes/driver_limits.hpp"
 #include "storage/write_error_watch.hpp"
 
 #include <algorithm>
@@ -37,6 +40,10 @@ result<bool> make_counted(const std::string& folder) {
   const descriptor above(::open(path.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (above.fd < 0) return system_refuses("cannot open " + path.parent_path().string());
   if (::geteuid() != 0) return false;
+  if (pool_for_anchor(folder)) {
+    const auto made = create_volume(folder);
+    return made ? result<bool>(true) : made.error();
+  }
   const auto* way = find_way(&way_to_count::is_possible, above.fd);
   if (!way) return false;
   auto made = way->make(above.fd, path.filename());
@@ -44,6 +51,12 @@ result<bool> make_counted(const std::string& folder) {
 }
 
 bool make_like(const std::string& counted, const std::string& folder) {
+  if (const auto source = clone_source(counted, folder)) {
+    const auto cloned = clone_volume(*source, folder);
+    // In muster-box, this text becomes a part of the command's error.
+    if (!cloned) write_all(STDERR_FILENO, cloned.error().detail + "\n");
+    return cloned.ok();
+  }
   const std::filesystem::path path = folder;
   const auto from = open_folder(counted);
   const descriptor above(::open(path.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
@@ -52,7 +65,9 @@ bool make_like(const std::string& counted, const std::string& folder) {
          way->make_like(from.fd, above.fd, path.filename()).ok();
 }
 
-bool is_counted(const std::string& folder) { return way_of(open_folder(folder).fd) != nullptr; }
+bool is_counted(const std::string& folder) {
+  return way_of(open_folder(folder).fd) != nullptr || find_anchor(folder);
+}
 
 std::vector<std::string> forget_words(const std::string& folder) {
   const auto* way = find_way(&way_to_count::is_possible, open_folder(folder).fd);
@@ -78,6 +93,7 @@ std::uint64_t held_least(const std::optional<counted_bytes>& now, std::uint64_t 
 
 std::uint64_t bytes_needed(const std::string& folder) {
   (void)write_error_watch(folder).sync().ok();  // it is counted once it is there
+  if (const auto pool = volume_pool_at(folder)) (void)pool->driver->flush(*pool).ok();
   if (const auto now = bytes_in(folder)) return now->used + spare_bytes;
   constexpr std::uint64_t block = 512;
   std::uint64_t blocks = 0;
@@ -95,6 +111,7 @@ status hold_to_size(const std::string& counted, std::uint64_t size_bytes) {
   const auto now = bytes_in(counted);
   const auto bytes_most = held_least(now, size_bytes);
   if (now && now->most == bytes_most) return ok();
+  if (const auto found = find_anchor(counted)) return limit_volume(*found, bytes_most);
   const auto it = open_folder(counted);
   if (it.fd < 0) return system_refuses("cannot open " + counted);
   const auto* way = way_of(it.fd);
@@ -103,6 +120,7 @@ status hold_to_size(const std::string& counted, std::uint64_t size_bytes) {
 }
 
 std::optional<counted_bytes> bytes_in(const std::string& folder) {
+  if (const auto found = find_anchor(folder)) return usage_of(*found);
   const auto it = open_folder(folder);
   const auto* way = way_of(it.fd);
   return way ? way->bytes_in(it.fd) : std::nullopt;

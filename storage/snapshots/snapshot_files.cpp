@@ -1,5 +1,6 @@
 #include "storage/snapshots/snapshot_files.hpp"
 
+#include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
 
 #include <algorithm>
@@ -47,7 +48,7 @@ status tidy(const std::string& data_dir, const std::function<bool(const fs::path
 
 }  // namespace
 
-std::string state_root(const std::string& data_dir) { return data_dir + "/state"; }
+std::string state_root(const std::string& data_dir) { return data_dir + paths::state; }
 std::string incoming_directory(const std::string& data_dir) {
   return state_root(data_dir) + "/incoming";
 }

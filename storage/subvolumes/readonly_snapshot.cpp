@@ -1,8 +1,8 @@
 #include "storage/subvolumes/readonly_snapshot.hpp"
 
 #include "storage/disk/descriptor.hpp"
+#include "storage/driver_volumes/volumes.hpp"
 
-#include <algorithm>
 #include <cstring>
 #include <filesystem>
 #include <linux/btrfs.h>
@@ -37,6 +37,12 @@ int open_subvolume(const std::string& directory) {
 }  // namespace
 
 std::optional<subvolume_facts> inspect_subvolume(const std::string& directory) {
+  if (const auto found = find_anchor(directory)) {
+    const auto state = found->attribute(state_attribute);
+    const auto source = found->attribute(source_attribute);
+    return subvolume_facts{
+        source == "captured" ? state : found->id.name, {}, state, 0, !source.empty()};
+  }
   const descriptor it(open_subvolume(directory));
   struct stat about{};
   btrfs_ioctl_get_subvol_info_args info{};
@@ -51,6 +57,7 @@ std::optional<subvolume_facts> inspect_subvolume(const std::string& directory) {
 }
 
 status create_readonly_snapshot(const std::string& directory, const std::string& as) {
+  if (const auto source = clone_source(directory, as)) return capture_checkpoint(*source, as);
   const std::filesystem::path to = as;
   const descriptor from(open_subvolume(directory));
   if (from.fd < 0) return subvolume_failure("open", directory);
@@ -92,6 +99,12 @@ status mark_as_received(const std::string& directory) {
 }
 
 status drop_subvolume(const std::string& directory) {
+  if (find_anchor(directory)) {
+    std::error_code failed;
+    remove_tree(directory, failed);
+    return failed ? fail(errc::refused, "cannot remove " + directory + ": " + failed.message())
+                  : ok();
+  }
   const std::filesystem::path path = directory;
   const descriptor above(open_subvolume(path.parent_path()));
   btrfs_ioctl_vol_args args{};

@@ -6,7 +6,8 @@
 #include <string>
 
 /// The properties of a btrfs subvolume or read-only snapshot. Two members that have the same
-/// snapshot need to exchange only the changes since.
+/// snapshot need to exchange only the changes since. The volumes and checkpoints of a volume driver
+/// count as subvolumes and read-only snapshots.
 namespace muster::storage {
 
 struct subvolume_facts {

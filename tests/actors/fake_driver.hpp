@@ -1,15 +1,15 @@
 #pragma once
-#include "actors/instances/instance_driver.hpp"
+#include "actors/instances/drivers/drivers.hpp"
 
 #include <set>
 
 /// A fake instance driver that only records the calls made to it.
 namespace muster::instances {
 
-class fake_driver final : public instance_driver {
+class fake_driver : public instance_runtime, public instance_processes, public instance_store {
 public:
   std::map<object_id, found> running;
-  mutable std::set<object_id> killed;
+  std::set<object_id> killed;
   std::vector<std::string> done;  ///< the calls so far, such as "start 7" for instance 7
   status start_ends = ok();       ///< the result that `start` returns
 
@@ -66,19 +66,22 @@ public:
     return note("remove", c.id);
   }
   void sweep_trash() override {}
+  void forget(object_id) override {}
+  status activate_root(const container&) override { return ok(); }
+  result<int> serve_files(const container& c) override { return files(c); }
   result<int> files(const container&) override { return fail(errc::refused, "there are none"); }
   result<int> files_below(const std::string&) override {
     return fail(errc::refused, "there are none");
   }
   std::shared_ptr<void> block_file_access(object_id) override { return {}; }
-  result<pid_t> exec(const container&, const exec_spec&, const child_io&) const override {
+  result<pid_t> exec(const container&, const exec_spec&, const host::child_io&) const override {
     return fail(errc::refused, "there is nothing to run");
   }
-  void kill(object_id id) const override { killed.insert(id); }
-  [[nodiscard]] status kill_and_wait(object_id) const override { return ok(); }
+  void kill(object_id id) override { killed.insert(id); }
+  [[nodiscard]] status kill_and_wait(object_id) override { return ok(); }
   [[nodiscard]] std::map<object_id, found> observe() override { return running; }
-  [[nodiscard]] std::optional<usage> use_of(object_id) const override { return {}; }
-  [[nodiscard]] pid_t pid_of(object_id id) const override {
+  [[nodiscard]] std::optional<usage> use_of(object_id) override { return {}; }
+  [[nodiscard]] pid_t pid_of(object_id id) override {
     return running.contains(id) ? 4000 : 0;
   }
   [[nodiscard]] std::vector<std::string> unpacked() const override { return {}; }

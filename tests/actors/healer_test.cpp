@@ -1,4 +1,4 @@
-#include "actors/workflows/members/healer.hpp"
+#include "actors/fence/healer.hpp"
 
 #include "tests/actors/stepped.hpp"
 

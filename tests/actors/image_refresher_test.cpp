@@ -1,4 +1,4 @@
-#include "actors/workflows/images/image_refresher.hpp"
+#include "actors/images/image_refresher.hpp"
 
 #include "tests/actors/stepped.hpp"
 

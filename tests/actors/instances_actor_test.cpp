@@ -28,7 +28,7 @@ struct instances_fixture {
     data_dir = place;
     instances_settings with;
     with.data_dir = data_dir;
-    with.driver = driver;
+    with.drivers = {driver, driver, driver, driver};
     with.acting = [this]() -> std::optional<acting_member> {
       return acting_member{{1}, "u", std::make_unique<storage::map_view>(w.state)};
     };

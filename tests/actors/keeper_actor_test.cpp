@@ -1,4 +1,4 @@
-#include "actors/keeper/keeper_actor.hpp"
+#include "actors/pools/pools_actor.hpp"
 
 #include "actors/state/apply.hpp"
 #include "actors/state/spreads/warnings.hpp"
@@ -34,6 +34,9 @@ struct reconciler_fixture {
   bool is_member = true;
   bool takes_writes = true;
   int ready = 0;
+  bool throws = false;
+  bool holds_workers = false;
+  std::vector<std::function<void()>> held;
   /// The reported error of each pool; empty if usable.
   std::map<std::string, std::string> reported;
 
@@ -58,6 +61,7 @@ struct reconciler_fixture {
     keeper_settings with;
     with.data_dir = directory_;
     with.acting = [this]() -> std::optional<acting_member> {
+      if (throws) throw std::runtime_error("injected");
       if (!is_member) return std::nullopt;
       return acting_member{{1}, "u", std::make_unique<storage::map_view>(state)};
     };
@@ -73,7 +77,8 @@ struct reconciler_fixture {
     with.log = [](const std::string&) {};
     with.pools = {fake_pool(pools)};
     report_unmounted_pools(with);
-    keeper_ = system_.spawn(keeper_actor, std::move(with));
+    const reconcile::work_starter run_or_hold = [this](const std::function<void()>& work) { holds_workers ? held.push_back(work) : work(); };
+    keeper_ = system_.spawn(pools_actor, std::move(with), run_or_hold);
   }
   void stop() {
     caf::anon_send_exit(keeper_, caf::exit_reason::user_shutdown);
@@ -92,7 +97,7 @@ struct reconciler_fixture {
     run();
   }
   void look() {
-    caf::anon_send(keeper_, look_now{});
+    caf::anon_send(keeper_, reconcile_pools{});
     run();
   }
 
@@ -135,7 +140,7 @@ private:
   caf::actor_system system_{config_};
   caf::scheduler::test_coordinator& time_ =
       dynamic_cast<caf::scheduler::test_coordinator&>(system_.scheduler());
-  keeper_handle keeper_;
+  pools_handle keeper_;
 };
 
 storage_pool a_pool(const char* driver = "fake") {
@@ -282,6 +287,34 @@ BOOST_AUTO_TEST_CASE(pool_with_its_own_disk_is_unavailable_from_the_start_until_
   s.is_member = true;
   s.pass(seconds(1));
   BOOST_TEST(s.reported.at("p") == "");
+}
+
+BOOST_FIXTURE_TEST_CASE(pass_that_throws_is_repeated, reconciler_fixture) {
+  throws = true;
+  want(a_pool());
+  pass(seconds(3));
+  BOOST_TEST(reported.empty());
+  throws = false;
+  pass(seconds(3));
+  BOOST_TEST(reported.contains("p"));
+}
+
+BOOST_FIXTURE_TEST_CASE(changes_during_a_slow_pass_cause_one_more_pass_and_keep_the_timer, reconciler_fixture) {
+  run();
+  holds_workers = true;
+  for (int n = 0; n < 5; ++n) look();
+  pass(seconds(10));
+  look();
+  for (int passes = 0; passes < 2; ++passes) {
+    BOOST_REQUIRE_EQUAL(held.size(), 1U);
+    std::exchange(held, {}).front()();
+    run();
+  }
+  BOOST_TEST(held.empty());
+  holds_workers = false;
+  want(a_pool());
+  pass(seconds(3));
+  BOOST_TEST(reported.contains("p"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

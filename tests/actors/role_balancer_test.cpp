@@ -12,7 +12,7 @@ constexpr member_id self{1};
 /// A balancer on the leader of three voters; what it says is kept.
 struct balanced {
   std::shared_ptr<raft::raft_board> board = std::make_shared<raft::raft_board>();
-  std::shared_ptr<state::cluster_facts> facts = std::make_shared<state::cluster_facts>();
+  std::shared_ptr<cluster_facts> facts = std::make_shared<cluster_facts>();
   std::vector<raft::wish_members> wishes;
   std::vector<note_roles> notes;
   std::vector<member_id> told;  ///< that they may go
@@ -21,7 +21,7 @@ struct balanced {
 
   balanced() {
     for (std::uint64_t id = 1; id <= 4; ++id) {
-      state::member_facts m;
+      member_facts m;
       m.id = {id};
       m.name = "n" + std::to_string(id);
       m.role = id == 1 ? "leader" : id == 4 ? "stand-by" : "voter";

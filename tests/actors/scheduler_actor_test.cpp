@@ -42,14 +42,9 @@ struct scheduled {
   ~scheduled() { actors.end(chooser); }
 
   result<placement> choose(const std::string& name, placement_wish request = {}) {
-    auto order = std::make_shared<placement_order>();
-    order->what = std::move(request);
-    order->what.project = a_profile(w, "x").head.project;
-    order->what.name = name;
-    auto answer = order->answer.get_future();
-    actors.tell(chooser, place_next{order});
-    BOOST_REQUIRE(answer.wait_for(std::chrono::seconds(0)) == std::future_status::ready);
-    return answer.get();
+    request.project = a_profile(w, "x").head.project;
+    request.name = name;
+    return actors.ask<placement_reply>(chooser, place_next{std::move(request)}).decision;
   }
 };
 

@@ -5,6 +5,7 @@
 #include <caf/actor_system_config.hpp>
 #include <caf/atom.hpp>
 #include <caf/scheduler/test_coordinator.hpp>
+#include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
 
 #include <chrono>
@@ -24,6 +25,17 @@ public:
   void tell(const Handle& to, Message m) {
     caf::anon_send(to, std::move(m));
     run();
+  }
+  /// Sends a request, and returns the reply that the actor gives without any passage of time.
+  template <class Reply, class Handle, class Message>
+  Reply ask(const Handle& to, Message m) {
+    const caf::scoped_actor self(system_);
+    auto pending = self->request(to, caf::infinite, std::move(m));
+    run();
+    BOOST_REQUIRE(self->has_next_message());
+    Reply reply;
+    pending.receive([&](Reply& received) { reply = std::move(received); }, [](const caf::error&) { BOOST_FAIL("the request failed"); });
+    return reply;
   }
   /// Runs until no actor has a message left.
   void run() {

@@ -1,21 +1,21 @@
-#include "actors/workflows/replicas/sync_schedule.hpp"
+#include "actors/replicas/sync_schedule.hpp"
 
 #include <boost/test/unit_test.hpp>
 
 using namespace muster;
-using namespace muster::workflows;
+using namespace muster::replicas;
 using namespace std::chrono_literals;
 
 namespace {
 
-const sync_schedule::time_point start = sync_schedule::time_point{} + 1h;
+const replicas::sync_schedule::time_point start = replicas::sync_schedule::time_point{} + 1h;
 
-sync_stream stream(std::uint64_t instance_id, std::uint64_t to, bool is_first = false) {
+replicas::sync_stream stream(std::uint64_t instance_id, std::uint64_t to, bool is_first = false) {
   return {{table::instance, {1}, {instance_id}}, {to}, "files", 10s, is_first};
 }
 
-std::vector<sync_stream> streams_to(std::uint64_t to, std::uint64_t count, bool is_first) {
-  std::vector<sync_stream> all;
+std::vector<replicas::sync_stream> streams_to(std::uint64_t to, std::uint64_t count, bool is_first) {
+  std::vector<replicas::sync_stream> all;
   for (std::uint64_t n = 1; n <= count; ++n) all.push_back(stream(n, to, is_first));
   return all;
 }
@@ -23,7 +23,7 @@ std::vector<sync_stream> streams_to(std::uint64_t to, std::uint64_t count, bool 
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(running_sync_to_one_member_does_not_delay_syncs_to_another) {
-  sync_schedule schedule;
+  replicas::sync_schedule schedule;
   const std::vector all{stream(1, 2), stream(1, 3)};
   BOOST_TEST(schedule.start_due(all, start).size() == 2U);
   schedule.ended({1}, {2});
@@ -34,7 +34,7 @@ BOOST_AUTO_TEST_CASE(running_sync_to_one_member_does_not_delay_syncs_to_another)
 }
 
 BOOST_AUTO_TEST_CASE(change_during_a_sync_starts_the_next_sync_as_soon_as_it_ends) {
-  sync_schedule schedule;
+  replicas::sync_schedule schedule;
   std::vector all{stream(1, 2)};
   BOOST_TEST(schedule.start_due(all, start).size() == 1U);
   all[0].trigger = "files and a volume";
@@ -46,7 +46,7 @@ BOOST_AUTO_TEST_CASE(change_during_a_sync_starts_the_next_sync_as_soon_as_it_end
 }
 
 BOOST_AUTO_TEST_CASE(stalled_syncs_to_one_member_do_not_block_syncs_to_other_members) {
-  sync_schedule schedule;
+  replicas::sync_schedule schedule;
   auto all = streams_to(2, 100, false);
   all.push_back(stream(1, 3));
   for (auto now = start; now < start + 10min; now += 10s) {
@@ -57,7 +57,7 @@ BOOST_AUTO_TEST_CASE(stalled_syncs_to_one_member_do_not_block_syncs_to_other_mem
 }
 
 BOOST_AUTO_TEST_CASE(long_initial_syncs_do_not_block_incremental_syncs_to_the_same_member) {
-  sync_schedule schedule;
+  replicas::sync_schedule schedule;
   auto all = streams_to(2, 100, true);
   BOOST_TEST(schedule.start_due(all, start).size() == 4U);
   all.push_back(stream(101, 2));
@@ -67,10 +67,10 @@ BOOST_AUTO_TEST_CASE(long_initial_syncs_do_not_block_incremental_syncs_to_the_sa
 }
 
 BOOST_AUTO_TEST_CASE(failed_sync_is_retried_early_if_the_sync_interval_is_long) {
-  BOOST_TEST((sync_delay(1h, true, 0) == 1h));
-  BOOST_TEST((sync_delay(1h, true, 1) == 30s));
-  BOOST_TEST((sync_delay(1h, true, 3) == 5min));
-  BOOST_TEST((sync_delay(1h, false, 1) == 2s));
-  BOOST_TEST((sync_delay(1h, false, 3) == 30s));
-  BOOST_TEST((sync_delay(5s, true, 3) == 5s));
+  BOOST_TEST((replicas::sync_delay(1h, true, 0) == 1h));
+  BOOST_TEST((replicas::sync_delay(1h, true, 1) == 30s));
+  BOOST_TEST((replicas::sync_delay(1h, true, 3) == 5min));
+  BOOST_TEST((replicas::sync_delay(1h, false, 1) == 2s));
+  BOOST_TEST((replicas::sync_delay(1h, false, 3) == 30s));
+  BOOST_TEST((replicas::sync_delay(5s, true, 3) == 5s));
 }

@@ -1,6 +1,8 @@
 # Real processes on loopback or in network namespaces. Each file NAME_test.py is one test of ctest,
 # in the cluster tier unless it is listed here.
 muster_executable(muster-change-row SOURCES change_row.cpp LINKS muster_storage)
+muster_test(data_workflows_test SOURCES data_workflows_test.cpp LINKS muster_vaults muster_map_view)
+add_dependencies(data_workflows_test muster-box)
 
 # Further tests of features that the cluster tier already covers.
 set(extended acknowledged_changes forwarding history identity addresses advisories advisories_images bounded certificate changes restart_after_crash

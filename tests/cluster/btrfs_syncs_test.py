@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 import unittest
 
-from loopback import BIN
+from box_requests import box_command, pairs
 
 STORE = "storage-pools/fast/replicas/i7"
 VOLUME = "11111111-aaaa"
@@ -32,13 +32,11 @@ class SyncHelperTest(unittest.TestCase):
     live: list[str]
     above = "/var/tmp"
 
-    def box(self, *words: str, message: str = "", data: bytes = b"") -> subprocess.CompletedProcess[bytes]:
-        write(f"{self.folder}/message", message.encode())
-        return subprocess.run(["sh", "-c", 'exec "$0" "$@" 3< "$MESSAGE"', f"{BIN}/muster-box", *words], input=data, capture_output=True,
-                              env={**os.environ, "MESSAGE": f"{self.folder}/message"}, check=False)
+    def box(self, command: str, *values: object, data: bytes = b"", **named: object) -> subprocess.CompletedProcess[bytes]:
+        return subprocess.run(box_command(command, *values, **named), input=data, capture_output=True, check=False)
 
-    def done(self, *words: str, message: str = "", data: bytes = b"") -> bytes:
-        ended = self.box(*words, message=message, data=data)
+    def done(self, command: str, *values: object, data: bytes = b"", **named: object) -> bytes:
+        ended = self.box(command, *values, data=data, **named)
         self.assertEqual(ended.returncode, 0, ended.stderr)
         return ended.stdout
 
@@ -89,11 +87,10 @@ class BtrfsSyncs(SyncHelperTest):
     def make_sync(self, number: int, held: int = 0) -> bytes:
         """Returns the stream of sync `number` for a replica member that already has sync `held`."""
         store = f"{self.source}/{STORE}"
-        self.done("begin-round", store, f"{self.source}/containers/i7", "still", message=metadata_of(number))
-        has = "\n"
-        for name in (f"round-1-{held}", f"volume-12-1-{held}") if held else ():
-            has += f"{name} {run('btrfs', 'subvolume', 'show', f'{store}/{name}').split('UUID:')[1].split()[0].replace('-', '')}\n"
-        return self.done("send-round", store, message=has)
+        self.done("beginSync", store, f"{self.source}/containers/i7", manifest=metadata_of(number))
+        has = {name: run("btrfs", "subvolume", "show", f"{store}/{name}").split("UUID:")[1].split()[0].replace("-", "")
+               for name in ((f"round-1-{held}", f"volume-12-1-{held}") if held else ())}
+        return self.done("sendSync", store, store, manifest=metadata_of(number), remoteParts=pairs(has))
 
     def check_like_source(self, store: str, number: int, alone: bool = True) -> None:
         parts = [f"round-1-{number}", f"volume-12-1-{number}"]
@@ -104,11 +101,11 @@ class BtrfsSyncs(SyncHelperTest):
 
     def test_replica_survives_a_power_cut_right_after_a_completed_sync(self) -> None:
         store = f"{self.replica}/{STORE}"
-        self.done("take-round", store, "1", data=self.make_sync(1))
+        self.done("receiveSync", store, "1", data=self.make_sync(1))
         self.change()
         changes = self.make_sync(2, held=1)
         self.assertLess(len(changes), 9 << 20)  # a full sync would have 12 MiB
-        self.done("take-round", store, "1", data=changes)
+        self.done("receiveSync", store, "1", data=changes)
         cut, place = f"{self.folder}/cut.img", f"{self.folder}/cut"  # a copy of the disk image simulates a power cut
         run("cp", "--sparse=always", f"{self.folder}/holder.img", cut)
         os.mkdir(place)
@@ -120,39 +117,40 @@ class BtrfsSyncs(SyncHelperTest):
 
     def test_truncated_sync_stream_leaves_the_replica_at_its_previous_state(self) -> None:
         store = f"{self.replica}/{STORE}"
-        self.done("take-round", store, "1", data=self.make_sync(1))
+        self.done("receiveSync", store, "1", data=self.make_sync(1))
         self.change()
         changes = self.make_sync(2, held=1)
         for length in (0, 100, 400, len(changes) // 3, len(changes) // 2, len(changes) - 1):
-            self.assertNotEqual(self.box("take-round", store, "1", data=changes[:length]).returncode, 0, length)
+            self.assertNotEqual(self.box("receiveSync", store, "1", data=changes[:length]).returncode, 0, length)
             self.check_like_source(store, 1)
-        self.done("take-round", store, "1", data=changes)
+        self.done("receiveSync", store, "1", data=changes)
         self.check_like_source(store, 2)
-        self.assertNotEqual(self.box("take-round", store, "1", data=changes).returncode, 0)  # a sync that was already applied is refused
+        self.assertNotEqual(self.box("receiveSync", store, "1", data=changes).returncode, 0)  # a sync that was already applied is refused
 
     def test_nested_subvolume_makes_the_sync_fail_and_leaves_the_replica_at_its_previous_state(self) -> None:
         store = f"{self.replica}/{STORE}"
-        self.done("take-round", store, "1", data=self.make_sync(1))
+        self.done("receiveSync", store, "1", data=self.make_sync(1))
         run("btrfs", "subvolume", "create", f"{self.live[0]}/within")
-        begun = self.box("begin-round", f"{self.source}/{STORE}", f"{self.source}/containers/i7", "still", message=metadata_of(2))
+        begun = self.box("beginSync", f"{self.source}/{STORE}", f"{self.source}/containers/i7", manifest=metadata_of(2))
         self.assertNotEqual(begun.returncode, 0)
         self.assertIn(b"subvolume", begun.stderr)
         self.check_like_source(store, 1)
         run("btrfs", "subvolume", "delete", f"{self.live[0]}/within")
-        self.done("take-round", store, "1", data=self.make_sync(3, 1))
+        self.done("receiveSync", store, "1", data=self.make_sync(3, 1))
         self.check_like_source(store, 3)
 
-    def sync(self, number: int, snapshots: tuple[str, ...] = (), backwards: bool = False, verb: str = "send-round") -> int:
+    def sync(self, number: int, snapshots: tuple[str, ...] = (), backwards: bool = False, is_full: bool = False) -> int:
         """Runs one sync, using every subvolume that the receiver has as a possible base. Returns the size of the stream."""
         owner, receiver = (self.replica, self.source) if backwards else (self.source, self.replica)
         note = metadata_of(number).replace("volume:", "".join(f"snapshot: {name}\n" for name in snapshots) + "volume:")
-        self.done("begin-round", f"{owner}/{STORE}", f"{owner}/containers/i7", "still", message=note)
+        self.done("beginSync", f"{owner}/{STORE}", f"{owner}/containers/i7", manifest=note)
+        has = {}
         for part in glob.glob(f"{receiver}/{STORE}/*-*"):
             fields = dict(line.strip().split(":", 1) for line in run("btrfs", "subvolume", "show", part).splitlines() if ":" in line)
             received, own = (fields[key].strip().replace("-", "") for key in ("Received UUID", "UUID"))
-            note += f"{os.path.basename(part)} {received or own}\n"
-        stream = self.done(verb, f"{owner}/{STORE}", f"{owner}/containers/i7", message=note)
-        self.done("take-round", f"{receiver}/{STORE}", "1", data=stream)
+            has[os.path.basename(part)] = received or own
+        stream = self.done("sendSync", f"{owner}/{STORE}", f"{owner}/containers/i7", manifest=note, remoteParts=pairs(has), isFull=is_full)
+        self.done("receiveSync", f"{receiver}/{STORE}", "1", data=stream)
         run("diff", "--recursive", "--brief", f"{owner}/containers/i7/upper", f"{receiver}/{STORE}/round-1-{number}")
         return len(stream)
 
@@ -170,7 +168,7 @@ class BtrfsSyncs(SyncHelperTest):
         run("btrfs", "subvolume", "delete", self.live[0])
         run("btrfs", "subvolume", "snapshot", snapshot, self.live[0])  # simulates a snapshot restore
         self.assertLess(self.sync(5, ("s1", "s2")), 100_000)
-        self.assertGreater(self.sync(6, ("s1", "s2"), verb="send-round-in-full"), 8 << 20)
+        self.assertGreater(self.sync(6, ("s1", "s2"), is_full=True), 8 << 20)
 
     def test_a_snapshot_that_is_a_plain_directory_is_synced(self) -> None:
         snapshot = f"{self.source}/containers/i7/snapshots/s1"
@@ -191,9 +189,9 @@ class BtrfsSyncs(SyncHelperTest):
 
     def test_opening_a_replica_for_a_failover_yields_writable_copies_and_can_be_repeated(self) -> None:
         store, there = f"{self.replica}/{STORE}", f"{self.replica}/containers/i7"
-        self.done("take-round", store, "1", data=self.make_sync(1))
+        self.done("receiveSync", store, "1", data=self.make_sync(1))
         for _ in range(2):  # a repeated open-round request must give the same result
-            self.done("open-round", store, there, "1")
+            self.done("openSync", store, there, "1")
             custom = f"{self.replica}/storage-pools/fast/custom"
             [volume] = os.listdir(custom)
             for old, new in zip(self.live, (f"{there}/arrived/upper", f"{custom}/{volume}")):
@@ -204,7 +202,7 @@ class BtrfsSyncs(SyncHelperTest):
                 self.assertIn(volume, f.read())
         self.assertNotIn(VOLUME, volume)
         self.check_like_source(store, 1)
-        self.assertNotEqual(self.box("open-round", store, there, "2").returncode, 0)
+        self.assertNotEqual(self.box("openSync", store, there, "2").returncode, 0)
 
 
 if __name__ == "__main__":

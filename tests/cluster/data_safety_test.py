@@ -10,7 +10,7 @@ import unittest
 from collections.abc import Iterator
 
 from clients import run_in
-from holding import HELPER
+from box_requests import box_command
 from loopback import Client, Clock, Cluster, Member, upload_image, wait_for
 
 POOLS = "/1.0/storage-pools"
@@ -271,7 +271,7 @@ class DataSafety(unittest.TestCase):
             n1.kill()
             with open(n1.dir + "/clock", "w") as f:
                 f.write(str(int(time.time() * 1000)))  # simulates a server that has trusted the correct time for a long while
-            subprocess.run([*HELPER, "sweep", f"data_dir={n1.dir}"], check=True)
+            subprocess.run(box_command("sweepTrash", n1.dir), check=True)
             self.assertEqual(len(files_of(n1.dir, "in gone")), 1)
 
     def test_server_with_volumes_cannot_join_a_cluster(self) -> None:

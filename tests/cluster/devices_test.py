@@ -250,7 +250,7 @@ class Devices(unittest.TestCase):
         self.assertFalse(os.path.exists(os.path.join(self.member.dir, "disks/s.img")))
         taken = c.ask("POST", "/1.0/networks", {"name": "lo", "type": "bridge"})
         self.assertIn('Network interface "lo" already exists', taken.json["error"])
-        for body in ({"name": "z", "driver": "zfs"}, {"name": "z", "driver": "dir", "config": {"bogus": "1"}},
+        for body in ({"name": "z", "driver": "unknown"}, {"name": "z", "driver": "dir", "config": {"bogus": "1"}},
                      {"name": "a/b", "driver": "dir"}, {"name": "z", "driver": "dir", "config": {"source": "x"}}):
             self.assertEqual(c.ask("POST", "/1.0/storage-pools", body).status, 400, body)
 

@@ -58,7 +58,7 @@ def servers_of(member):
     found = []
     for pid in filter(str.isdigit, os.listdir("/proc")):
         with contextlib.suppress(OSError), open(f"/proc/{pid}/cmdline", "rb") as f:
-            if b"muster-box\0files\0" in f.read() and os.readlink(f"/proc/{pid}/fd/3").startswith(member.dir):
+            if b"muster-box\0serve-files\0" in f.read() and os.readlink(f"/proc/{pid}/fd/3").startswith(member.dir):
                 found.append(int(pid))
     return found
 

@@ -4,13 +4,9 @@ import os
 import subprocess
 import unittest
 
+from box_requests import box_command
 from clients import run_in
-from loopback import BIN, Cluster, upload_image, wait_for
-
-# As the server finds it: a sanitizer cannot follow a container.
-HELPER = [os.path.join(BIN, "muster-box")]
-if "MUSTER_TEST_HELPER" in os.environ:
-    HELPER = ["env", "-u", "LD_LIBRARY_PATH", os.environ["MUSTER_TEST_HELPER"]]
+from loopback import Cluster, upload_image, wait_for
 
 
 def state(client, name):
@@ -127,10 +123,8 @@ class Holding(unittest.TestCase):
         """Arguments of the helper process for an instance that has been created."""
         directory = directory_of(self.member)
         marks = dict(line.split(": ") for line in content(os.path.join(directory, "identity")).splitlines())
-        return [*HELPER, verb,
-                f"data_dir={data_dir or self.member.dir}", "id=" + os.path.basename(directory)[1:],
-                "cluster=" + marks["cluster"], "uuid=" + marks["instance"], "generation=" + marks["generation"],
-                "host_name=" + name, "image=" + self.image]
+        return box_command(verb, {"dataDir": data_dir or self.member.dir, "id": os.path.basename(directory)[1:], "cluster": marks["cluster"],
+                                  "uuid": marks["instance"], "generation": marks["generation"], "hostName": name, "image": self.image, "pool": "default"})
 
     def power_off(self, *names):
         """As when the host loses its power: the server and all containers end at once."""

@@ -5,6 +5,7 @@ import glob
 import os
 import shutil
 import signal
+import subprocess
 import time
 import unittest
 
@@ -26,6 +27,13 @@ class Interruptions(Holding):
 
     def wait_for_new_init(self, old):
         return wait_for(lambda: (pid := state(self.client(), "c1")["pid"]) > 0 and pid != old and pid)
+
+    def wait_until_powered_off(self):
+        """muster records that c1 stays off and that c1 has stopped in two separate log entries."""
+        def is_off():
+            shown = self.client().get("/1.0/instances/c1").metadata
+            return shown["config"].get("volatile.last_state.power") != "RUNNING" and shown["status"] == "Stopped"
+        wait_for(is_off)
 
     @contextlib.contextmanager
     def blocked_helper(self, method, path, body):
@@ -132,7 +140,7 @@ class Interruptions(Holding):
         self.wait_for_new_init(pid)
         wait_for(lambda: not os.path.exists(pending), 60)
         self.run_in("c1", "poweroff", "-f")
-        wait_for(lambda: self.client().get("/1.0/instances/c1").metadata["config"].get("volatile.last_state.power") != "RUNNING")
+        self.wait_until_powered_off()
 
     def test_stop_is_repeated_after_its_helper_was_killed(self):
         self.launch("c1", config={"raw.lxc": "lxc.signal.halt = SIGKILL"})
@@ -145,7 +153,7 @@ class Interruptions(Holding):
         wait_for(lambda: self.open_warnings("Instance crashed") == ["/1.0/instances/c1"])
         self.assertIsNone(self.change("c1", "start"))
         self.run_in("c1", "poweroff", "-f")
-        wait_for(lambda: self.client().get("/1.0/instances/c1").metadata["config"].get("volatile.last_state.power") != "RUNNING")
+        self.wait_until_powered_off()
         self.assertEqual(self.open_warnings("Instance crashed"), [])
 
     def test_stop_ends_an_init_whose_monitor_was_just_killed(self):
@@ -180,6 +188,8 @@ class Interruptions(Holding):
         with open(results, "w") as file:
             file.write("online tcp 10.0.0.2:80 router\n")
         self.cluster.restart(self.cluster[1])
+        for member in self.cluster.members:
+            member.wait_for_quorum()
         wait_for(lambda: not os.path.exists(results))
 
     def test_partial_transfer_is_discarded_early_only_if_its_instance_is_deleted(self):
@@ -201,7 +211,7 @@ class Interruptions(Holding):
             os.kill(victim(init), signal.SIGKILL)
             init = self.wait_for_new_init(init)
         self.run_in("c1", "poweroff", "-f")
-        wait_for(lambda: self.client().get("/1.0/instances/c1").metadata["config"].get("volatile.last_state.power") != "RUNNING")
+        self.wait_until_powered_off()
         self.assertEqual((self.status("c1"), self.open_warnings("Instance crashed")), ("Stopped", []))
 
     def test_commands_add_little_to_the_lxc_log_of_a_protected_container(self):
@@ -221,6 +231,23 @@ class Interruptions(Holding):
         wait_for(lambda: os.path.getsize(log) < 1 << 20 and "an earlier reboot\nthe last line\n" in content(log), 40)
         os.kill(init, signal.SIGKILL)
         wait_for(lambda: any("init process was killed" in w["last_message"] and w["status"] != "resolved" for w in self.warnings("Instance crashed")))
+
+
+class MissingGuard(Holding):
+    def test_protected_container_starts_while_the_lease_is_valid_and_no_guard_runs(self):
+        def guards():
+            return subprocess.run(["pgrep", "-f", f"container-guard {self.member.dir}$"], capture_output=True, check=False).stdout.split()
+
+        def is_locked():
+            return f":{os.stat(f'{self.member.dir}/guard').st_ino} " in content("/proc/locks")
+        self.client().done("PATCH", "/1.0", {"config": {"cluster.healing_threshold": "600"}})  # the lease is then rarely renewed
+        wait_for(guards)
+        self.launch("c1", config={"cluster.healing": "recreate"})
+        self.stop("c1")
+        os.kill(int(guards()[0]), signal.SIGKILL)
+        wait_for(lambda: not is_locked())
+        self.assertIsNone(self.change("c1", "start"))
+        self.assertEqual(len(guards()), 1)
 
 
 if __name__ == "__main__":

@@ -38,6 +38,7 @@ class Join(unittest.TestCase):
             wait_for(lambda: names(cluster[0]) == sorted([m.name for m in cluster.members] + [joiner.name]), 40)
             wait_for(lambda: is_clustered(joiner), 40)
             wait_for(lambda: names(joiner) == names(cluster[0]), 40)
+            joiner.wait_for_quorum()
             joiner.unix().done("POST", "/1.0/profiles", {"name": f"from-{joiner.name}"})
         except Exception:
             print(f"--- log of the joiner {joiner.name}\n{joiner.log_text()[-3000:]}", flush=True)

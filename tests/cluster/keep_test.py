@@ -7,7 +7,8 @@ import subprocess
 import tarfile
 import unittest
 
-from holding import HELPER, Holding, content, directory_of, inits_of, is_alive, monitor_of, mounts_below
+from box_requests import box_command
+from holding import Holding, content, directory_of, inits_of, is_alive, monitor_of, mounts_below
 from loopback import BIN, Member, upload_image, wait_for
 
 FAILED = "Failed to autostart instance"
@@ -50,7 +51,7 @@ class RecordsAreMissing(Holding):
         old, = [n for n in os.listdir(trash) if ".logs." not in n]
         stem, came = old.rsplit(".", 1)
         os.rename(os.path.join(trash, old), os.path.join(trash, f"{stem}.{int(came) - 3600}"))
-        subprocess.run([*HELPER, "sweep", f"data_dir={self.member.dir}"],
+        subprocess.run(box_command("sweepTrash", self.member.dir),
                        check=True)
         self.assertEqual([n for n in os.listdir(trash) if ".logs." not in n], [])
         self.assertEqual(len(os.listdir(trash)), 1)

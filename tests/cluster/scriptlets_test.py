@@ -6,7 +6,7 @@ import subprocess
 import time
 import unittest
 
-from loopback import WebSocket, upload_image, wait_for
+from loopback import BIN, Member, WebSocket, upload_image, wait_for
 from on_three import OnThree
 
 KEY = "instances.placement.scriptlet"
@@ -114,6 +114,8 @@ class Scriptlets(OnThree):
       fail("no state")
     if state.storage_pools["default"].space.total < 1 << 20:
       fail("no pool")
+    if get_cluster_member_resources(m.server_name).memory.total < 1 << 20:
+      fail("no resources")
   taken = {i.location: True for i in get_instances(project=request.project)}
   free = [m for m in candidate_members if m.server_name not in taken]
   set_target(max(free, key=lambda m: m.server_name).server_name)
@@ -123,6 +125,16 @@ class Scriptlets(OnThree):
                                                          'info     ["n1", "n2", "n3"][]default', "sets n3"])
         finally:
             self.client(0).done("DELETE", "/1.0/instances/web-1")
+
+    def test_server_without_an_address_reports_its_own_resources(self) -> None:
+        solo = Member(self.cluster.folder, "solo")
+        solo.spawn(os.path.join(BIN, "musterd"), "--data-dir", solo.dir, "--name", "solo").wait_ready()
+        self.addCleanup(solo.kill, signal.SIGTERM)
+        path = os.path.join(self.cluster.folder, "solo.star")
+        with open(path, "w") as f:
+            f.write(HEAD + '  log_info(get_cluster_member_resources("solo").memory.total > 1 << 20)\n')
+        tried = solo.muster("scriptlet", "try", path)
+        self.assertEqual((tried.stderr, tried.stdout.splitlines()[:1]), ("", ["info     True"]))
 
     def test_it_is_tried_on_all_that_is_there(self) -> None:
         for name, place in (("a1", "n1"), ("a2", "n2"), ("a3", "n2")):

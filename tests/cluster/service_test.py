@@ -113,7 +113,8 @@ class Service(unittest.TestCase):
     def test_the_first_call_starts_it(self):
         m = self.member("n1")
         os.mkdir(m.dir)
-        m.start("systemd-socket-activate", f"--listen={m.socket}", address="")
+        for_sanitizers = [f"--setenv={name}" for name in ("TSAN_OPTIONS", "LD_LIBRARY_PATH") if name in os.environ]
+        m.start("systemd-socket-activate", f"--listen={m.socket}", *for_sanitizers, address="")
         wait_for(lambda: os.path.exists(m.socket))
         self.assertEqual(os.listdir(m.dir), ["unix.socket"])
 

@@ -9,6 +9,7 @@ import socket
 import subprocess
 import unittest
 
+from clients import answer_of, raw_tls
 from loopback import BIN, Cluster, wait_for
 
 VALUE = "v" * 60_000  # about a chunk for 17 profiles
@@ -30,6 +31,14 @@ def fill(member):
 def write_much(member):
     """For a second, entries that leave no trace in the size of the state."""
     load(member, "PATCH", "/1.0", '{"config":{"user.load":"%n"}}', "--clients", "32", "--seconds", "1")
+
+
+def request_manifest(sender, receiver):
+    """Asks for the snapshot's manifest in the receiver's name, and returns the HTTP status."""
+    pair = [os.path.join(receiver.dir, f"server.{end}") for end in ("crt", "key")]
+    with raw_tls(sender, *pair, sni="member.muster") as s:
+        s.sendall(b"GET /internal/snapshot?index=1 HTTP/1.1\r\nHost: m\r\nConnection: close\r\n\r\n")
+        return answer_of(s)[0]
 
 
 def state_of_process(pid):
@@ -151,6 +160,8 @@ class Snapshot(unittest.TestCase):
         with self.halted() as (_, leader, away):
             commit = leader.status()["commit"]
             while leader.status()["commit"] < commit + 45_000:  # twice what is kept without need
+                # A transfer counts as abandoned 30 s after its last request, and the writes may take longer.
+                self.assertEqual(request_manifest(leader, away), 200)
                 write_much(leader)
             self.assertLess(leader.status()["first"], commit)
             away.process.send_signal(signal.SIGCONT)

@@ -3,7 +3,7 @@ import os
 import subprocess
 import unittest
 
-from holding import HELPER
+from box_requests import box_command
 from loopback import Cluster, Member, big_image
 
 MIB = 1 << 20
@@ -30,7 +30,7 @@ class ThinDisk(unittest.TestCase):
         for n in range(30):
             with open(f"{source}/{n}", "wb") as f:
                 f.write(os.urandom(2 * MIB))
-        done = subprocess.run([*HELPER, "copy-folder", source, self.disk + "/copy"], capture_output=True, text=True, check=False)
+        done = subprocess.run(box_command("copyDirectory", source, self.disk + "/copy"), capture_output=True, text=True, check=False)
         self.assertNotEqual(done.returncode, 0)
 
     def test_image_import_fails_when_the_disk_loses_its_writes(self) -> None:

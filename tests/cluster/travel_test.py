@@ -205,6 +205,17 @@ class Travel(WithImage):
                 self.assertEqual(self.broken_move(f"c{number}", where, point), found)
         wait_for(lambda: [len(there) for there in self.places().values()] == [0, len(steps), 0], 30)
 
+    def test_copy_is_rolled_back_if_the_target_dies_before_it_confirms_the_files(self):
+        self.launch("c1", "n1")
+        self.power("c1", "stop")
+        self.addCleanup(self.drop, "c2")
+        self.break_at(self.cluster[1], "arrival.before_check", "/1.0/instances?target=n2", {"name": "c2", "source": {"type": "copy", "source": "c1"}})
+        wait_for(lambda: self.unix.ask("GET", "/1.0/instances/c2").status == 404)
+        # The target keeps unconfirmed files for a while, in case their record is still on its way.
+        (unconfirmed,) = glob.glob(os.path.join(self.cluster[1].dir, "containers/i*"))
+        os.utime(unconfirmed, (0, 0))
+        wait_for(lambda: [len(there) for there in self.places().values()] == [1, 0, 0], 40)
+
     def test_a_copy_is_made_on_another_member(self):
         self.launch("c1", "n1")
         run_in(self.unix, "c1", "sh", "-c", FILL)

@@ -1,4 +1,4 @@
-#include "actors/instances/templates/template_text.hpp"
+#include "tools/box/files/template_text.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/images/image_writer.hpp"
 #include "storage/images/parts/backup_index.hpp"

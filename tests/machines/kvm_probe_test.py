@@ -4,7 +4,7 @@ import subprocess
 import tempfile
 import unittest
 
-from loopback import BIN
+from box_requests import box_command
 
 QEMU = "/usr/bin/qemu-system-x86_64"
 STAND_IN = """#!/bin/bash
@@ -13,12 +13,12 @@ echo "$*" >>/run/trials
 set -- "${@/#kvm/tcg}"
 exec -a qemu /run/qemu -L /usr/share/qemu -L /usr/share/seabios "${@/#host/Nehalem}"
 """
-# This script runs in its own mount namespace. $1 is the data directory, and $2 is muster-box.
+# This script runs in its own mount namespace. $1 is the data directory, and the other arguments run the probe.
 SCRIPT = f"""
 mount -t tmpfs none /run; cp {QEMU} /run/qemu; touch /run/trials /run/broken; chmod 666 /run/trials
 mount --bind "$1/qemu" {QEMU}
 mount -t tmpfs none /dev; mknod -m 666 /dev/null c 1 3; mknod -m 666 /dev/urandom c 1 9; touch /dev/kvm; chmod 666 /dev/kvm
-try() {{ "$2" try-kvm "data_dir=$1" 2>>"$1/said" && echo -n works || echo -n fails; echo " $(wc -l </run/trials)"; }}
+try() {{ "${{@:2}}" 2>>"$1/said" && echo -n works || echo -n fails; echo " $(wc -l </run/trials)"; }}
 try "$@"; try "$@"
 rm /run/broken; touch -d '2 minutes ago' /run/muster-kvm.*
 try "$@"; try "$@"
@@ -33,7 +33,7 @@ class KvmProbe(unittest.TestCase):
             with open(f"{directory}/qemu", "w") as f:
                 f.write(STAND_IN)
             os.chmod(f"{directory}/qemu", 0o755)
-            done = subprocess.run(["unshare", "-m", "--propagation", "private", "bash", "-ec", SCRIPT, "-", directory, f"{BIN}/muster-box"],
+            done = subprocess.run(["unshare", "-m", "--propagation", "private", "bash", "-ec", SCRIPT, "-", directory, *box_command("probeKvm", directory)],
                                   capture_output=True, text=True, timeout=120)
             with open(f"{directory}/said") as f:
                 self.assertEqual(done.stdout.splitlines(), ["fails 1", "fails 1", "works 2", "works 2", "fails 3", "fails 4"], done.stderr + f.read())

@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/keeper/pools/pool_driver.hpp"
+#include "actors/pools/pool_driver.hpp"
 
 /// A fake storage driver that creates nothing: it records its calls and returns the results that
 /// the test sets.

@@ -1,4 +1,4 @@
-#include "http/resources/server/addresses.hpp"
+#include "http/listeners/addresses.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,7 +1,7 @@
 #include "schemas/applications.hpp"
 
 #include "actors/instances/instances_core.hpp"
-#include "actors/workflows/applications/rollout_core.hpp"
+#include "actors/workflows/revisions/rollout_core.hpp"
 
 #include <boost/test/unit_test.hpp>
 

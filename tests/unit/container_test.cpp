@@ -1,15 +1,15 @@
-#include "actors/instances/container.hpp"
+#include "schemas/box/container.hpp"
 
-#include "actors/instances/boot/boot_order.hpp"
-#include "actors/instances/devices/device_changes.hpp"
-#include "actors/instances/ids/id_ranges.hpp"
-#include "actors/instances/ids/shared_ids.hpp"
-#include "actors/instances/limits/cgroups.hpp"
-#include "actors/instances/limits/cpu_assignment.hpp"
-#include "actors/instances/limits/lxc_lines.hpp"
-#include "actors/instances/limits/rates.hpp"
-#include "actors/instances/running.hpp"
-#include "actors/instances/trees/schedule.hpp"
+#include "actors/instances/boot_order.hpp"
+#include "actors/host/instance_devices/device_changes.hpp"
+#include "actors/host/limits/id_ranges.hpp"
+#include "actors/host/limits/shared_ids.hpp"
+#include "actors/host/limits/cgroups.hpp"
+#include "actors/host/limits/cpu_assignment.hpp"
+#include "actors/host/limits/lxc_lines.hpp"
+#include "actors/host/limits/rates.hpp"
+#include "actors/host/limits/running.hpp"
+#include "storage/instances/schedule.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -17,6 +17,12 @@
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include "storage/data_layout.hpp"
+#include "storage/instances/device_record.hpp"
+#include "schemas/box/requests.hpp"
+#include <fstream>
+#include "actors/host/limits/user_ids.hpp"
+#include <filesystem>
 
 using namespace muster;
 using namespace muster::instances;
@@ -182,37 +188,67 @@ BOOST_AUTO_TEST_CASE(sysctls_are_set_by_who_may) {
   BOOST_TEST(key_of("fs.mqueue.a;b", "1", "true") == hook);
 }
 
-BOOST_AUTO_TEST_CASE(a_wish_comes_through_whatever_it_holds) {
+BOOST_AUTO_TEST_CASE(request_to_the_helper_preserves_any_bytes) {
   using namespace std::string_literals;
-  helper_wish w;
-  w.what.data_dir = "/some where";
-  w.what.id = {7};
-  w.what.generation = 3;
-  w.what.tree = "tree";
-  w.what.config = {{"user.a = b", "x\0y\n"s}, {"environment.LARGE", std::string(3u << 20, 'x')}};
-  w.what.nics = {{"a nic", "eth 0", "veth", "", "00:16:3e:00:00:01", "host", "9000", "", "1", "2"}};
-  w.what.disks = {
+  box::exec w;
+  w.target.data_dir = "/some where";
+  w.target.id = {7};
+  w.target.generation = 3;
+  w.target.tree = "tree";
+  w.target.config = {{"user.a = b", "x\0y\n"s}, {"environment.LARGE", std::string(3u << 20, 'x')}};
+  w.target.nics = {{"a nic", "eth 0", "veth", "", "00:16:3e:00:00:01", "host", "9000", "", "1", "2"}};
+  w.target.disks = {
       {"data", "/a volume", "srv", "/a host", "/a", true, false, true, false, "c 1 3 0600 0 0"}};
-  w.what.bounds = {{"/a", "1MB", ""}};
-  w.options = {{"force", "true"}, {"", ""}};
+  w.target.bounds = {{"/a", "1MB", ""}};
+  w.uid = 1000;
   w.environment = {{"A", "b=c d"}};
   w.command = {"sh", "-c", "", "--"};
-  const auto message = encode(w);
-  auto again = decode_wish(message);
-  BOOST_REQUIRE(again.ok());
-  BOOST_TEST(again->what.data_dir == w.what.data_dir);
-  BOOST_TEST(again->what.id.value == 7u);
-  BOOST_TEST(again->what.generation == 3u);
-  BOOST_TEST((again->what.config == w.what.config));
-  BOOST_TEST((again->what.nics == w.what.nics));
-  BOOST_TEST((again->what.disks == w.what.disks));
-  BOOST_TEST(again->what.bounds.size() == 1u);
-  BOOST_TEST(again->what.tree == "tree");
-  BOOST_TEST((again->options == w.options));
+  const auto message = box::encode(w);
+  const auto decoded = box::decode(message);
+  BOOST_REQUIRE(decoded.ok());
+  const auto* again = &std::get<box::exec>(*decoded);
+  BOOST_TEST((box::title_of(*decoded) == std::vector<std::string>{"exec", "i7"}));
+  BOOST_TEST(again->target.data_dir == w.target.data_dir);
+  BOOST_TEST(again->target.id.value == 7u);
+  BOOST_TEST(again->target.generation == 3u);
+  BOOST_TEST((again->target.config == w.target.config));
+  BOOST_TEST((again->target.nics == w.target.nics));
+  BOOST_TEST((again->target.disks == w.target.disks));
+  BOOST_TEST(again->target.bounds.size() == 1u);
+  BOOST_TEST(again->target.tree == "tree");
+  BOOST_TEST((again->uid == w.uid));
   BOOST_TEST((again->environment == w.environment));
   BOOST_TEST((again->command == w.command));
-  for (const std::size_t size : {message.size() - 1, std::size_t{3}, message.size() / 2})
-    BOOST_TEST(!decode_wish(std::string_view(message).substr(0, size)).ok());
+  for (const std::size_t size : {message.size() - 8, std::size_t{3}, message.size() / 2})
+    BOOST_TEST(!box::decode(std::string_view(message).substr(0, size)).ok());
+}
+
+BOOST_AUTO_TEST_CASE(device_record_of_an_earlier_release_is_read) {
+  std::string file;
+  const auto put = [&](std::initializer_list<std::string_view> words) {
+    for (const auto word : words) (file += {static_cast<char>(word.size()), 0, 0, 0}) += word;
+  };
+  put({"field", "data_dir", "", "field", "id", "0", "field", "generation", "1", "field", "ephemeral", "false"});
+  put({"nic", "eth0", "eth0", "veth", "br0", "00:16:3e:00:00:01", "veth1", "1400", "", "", "8000", "of nic", "6", "br0.7"});
+  put({"disk", "data", "/volume", "/srv", "", "", "", "yes", "", "yes", "yes", "propagation", "", "shared"});
+  put({"proxy", "web", "tcp:0.0.0.0:80", "tcp:10.0.0.2:80", "", "", "", "", "", "", "", "true"});
+  put({"option", "init", "4711"});
+  const auto path = std::filesystem::temp_directory_path() / ("muster-devices-" + std::to_string(::getpid()));
+  std::ofstream(path) << file;
+  for (int pass = 0; pass < 2; ++pass) {  // the second pass reads what this build has written
+    const auto record = load_device_record(path);
+    BOOST_REQUIRE(record.ok());
+    nic eth0{"eth0", "eth0", "veth", "br0", "00:16:3e:00:00:01", "veth1", "1400", "", "", "8000"};
+    eth0.vlan = "br0.7";
+    BOOST_TEST((record->has.nics == std::vector{eth0}));
+    BOOST_TEST((record->has.disks == std::vector{disk{"data", "/volume", "/srv", "", "", true, false, true, true, "", "", "shared"}}));
+    BOOST_TEST((record->has.proxies == std::vector{proxy{"web", "tcp:0.0.0.0:80", "tcp:10.0.0.2:80", "", "", "", "", "", "", "", "true"}}));
+    BOOST_TEST((record->notes == string_map{{"init", "4711"}}));
+    BOOST_REQUIRE(store_device_record(path, *record).ok());
+  }
+  std::ofstream(path) << file.substr(0, file.size() - 1);
+  BOOST_TEST((load_device_record(path).error().code == errc::corrupt));
+  std::filesystem::remove(path);
 }
 
 disk a_disk(const std::string& name, const std::string& path, const std::string& from = "/a") {
@@ -357,6 +393,16 @@ BOOST_AUTO_TEST_CASE(ids_that_no_other_container_has) {
   BOOST_TEST(choose_range(usual, {1000000, 65536}, {}, {}).error().detail ==
              "Not enough uid/gid available for the container: it needs 65536 isolated IDs; "
              "/etc/subuid and /etc/subgid give root 65536 IDs starting at 1000000");
+}
+
+BOOST_AUTO_TEST_CASE(directory_of_a_subordinate_user_has_the_whole_range_that_root_was_granted,
+  *boost::unit_test::precondition([](auto) { return ::geteuid() == 0 && granted_range("root").ok(); })) {
+  std::string directory = std::filesystem::temp_directory_path() / "muster-test-XXXXXX";
+  BOOST_REQUIRE(::mkdtemp(directory.data()));
+  const auto granted = *granted_range("root");
+  BOOST_TEST(::chown(directory.c_str(), granted.base + 33, granted.base) == 0);
+  BOOST_TEST((ids_on_disk(directory) == granted));
+  ::rmdir(directory.c_str());
 }
 
 BOOST_AUTO_TEST_CASE(files_that_lie_by_other_ids) {

@@ -16,6 +16,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include "storage/threads/rate_limit.hpp"
 
 using namespace muster;
 using namespace muster::http;
@@ -241,8 +242,8 @@ BOOST_AUTO_TEST_CASE(operations_that_have_just_ended_are_known) {
 }
 
 BOOST_AUTO_TEST_CASE(unknown_tokens_have_a_budget) {
-  node::token_budget budget;
-  const auto now = node::token_budget::clock::now();
+  storage::rate_limit budget(limits::token_tries_max);
+  const auto now = storage::rate_limit::clock::now();
   int taken_now = 0;
   for (int i = 0; i < 100; ++i) taken_now += budget.take(now) ? 1 : 0;
   BOOST_TEST(taken_now <= limits::token_tries_max);

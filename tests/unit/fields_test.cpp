@@ -131,6 +131,7 @@ std::vector<codec::link_message> messages() {
   bodies.emplace_back(codec::presence{true, true, {{21}, {22}}});
   bodies.emplace_back(codec::event_for_all{"json"});
   bodies.emplace_back(codec::presence{.is_patient = true});
+  bodies.emplace_back(codec::member_event{blob::copy_of("12345678"), true});
   std::vector<codec::link_message> all;
   for (auto& body : bodies) all.push_back({1, 2, 3, 4, std::move(body)});
   return all;

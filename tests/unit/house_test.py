@@ -83,6 +83,12 @@ class House(unittest.TestCase):
         self.assertLessEqual(sorted(sizes.values())[len(sizes) // 2], 200)
         self.assertEqual([(p, f) for p, t in sources() for f in long_functions(t)], [])
 
+    def test_sources_declare_at_most_40_mutexes(self):
+        """docs/development/architecture.md lists what to use instead."""
+        declaring = [path for path, text in sources() for _ in re.findall(r"std::\w*mutex \w+ *[;{]", text)]
+        self.assertIn("storage/threads/published.hpp", declaring)
+        self.assertLessEqual(len(declaring), 40, declaring)
+
     def test_the_checks_see_what_is_wrong(self):
         self.assertTrue(wrong_include("storage/x.cpp", '#include "actors/raft/log.hpp"'))
         self.assertTrue(wrong_include("http/x.cpp", "#include <rocksdb/db.h>"))

@@ -1,4 +1,4 @@
-#include "actors/instances/files/image_texts.hpp"
+#include "storage/instances/image_texts.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,5 +1,5 @@
-#include "actors/keeper/keeper_core.hpp"
-#include "actors/keeper/pools/pool_driver.hpp"
+#include "actors/reconcile/keeper_core.hpp"
+#include "actors/pools/pool_driver.hpp"
 #include "actors/networks/drivers/network_driver.hpp"
 #include "schemas/network_kinds.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/state/commands/groups.hpp"
+#include "actors/state/groups.hpp"
 #include "tests/unit/state_world.hpp"
 
 using namespace muster;

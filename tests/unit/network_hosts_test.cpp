@@ -5,6 +5,7 @@
 #include "actors/state/spreads/warning_scope.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "tests/unit/network_world.hpp"
+#include "actors/networks/networks_actor.hpp"
 
 using namespace muster;
 

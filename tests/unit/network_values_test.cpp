@@ -1,4 +1,4 @@
-#include "actors/instances/devices/nic_filter.hpp"
+#include "actors/host/instance_devices/nic_filter.hpp"
 #include "actors/networks/encryption/wireguard_text.hpp"
 #include "actors/networks/zones/zone_text.hpp"
 #include "tests/fuzz/network_value_properties.hpp"

@@ -1,6 +1,6 @@
-#include "actors/instances/trash.hpp"
-#include "actors/instances/trees/upkeep.hpp"
-#include "actors/volumes/volume_files.hpp"
+#include "storage/instances/trash.hpp"
+#include "actors/instances/snapshots/upkeep.hpp"
+#include "actors/pools/volumes/volume_files.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "state_world.hpp"
 #include "storage/owners/pool_mark.hpp"
@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <sys/wait.h>
 #include <unistd.h>
+#include "storage/data_layout.hpp"
 
 using namespace muster;
 namespace fs = std::filesystem;

@@ -1,5 +1,5 @@
 #include "http/message/envelope.hpp"
-#include "http/resources/travel/incoming_parcels.hpp"
+#include "http/routing/incoming_parcels.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -45,13 +45,13 @@ struct receiver {
     return all.take(bringing(parcel, from, std::move(body)), unpack,
                     [this] { return is_obsolete.load(); });
   }
-  std::string progress(const std::string& parcel) {
-    return all.progress(bringing(parcel, {}, {})).body;
+  result<std::uint64_t> progress(const std::string& parcel) {
+    return all.progress(parcel);
   }
   std::future<int> begin(const std::string& parcel, const std::string& gives) {
     auto coming = std::async(
         std::launch::async, [=, this] { return take(parcel, {}, connection(gives, true)).status; });
-    while (progress(parcel).find(":" + std::to_string(gives.size()) + "}") == std::string::npos)
+    for (auto bytes = progress(parcel); !bytes || *bytes != gives.size(); bytes = progress(parcel))
       std::this_thread::yield();
     return coming;
   }

@@ -1,6 +1,6 @@
-#include "actors/instances/box/process.hpp"
+#include "actors/host/process/process.hpp"
 
-#include "actors/instances/box/fork_server.hpp"
+#include "actors/host/process/fork_server.hpp"
 #include "storage/disk/descriptor.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -15,7 +15,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-using namespace muster::instances;
+using namespace muster::host;
 using namespace std::chrono_literals;
 
 namespace {

@@ -1,1 +1,1 @@
-muster_test(proxy_process_test SOURCES proxy_process_test.cpp LINKS muster_box_verbs)
+muster_test(proxy_process_test SOURCES proxy_process_test.cpp LINKS muster_box_commands)

@@ -1,4 +1,4 @@
-#include "actors/instances/devices/proxies.hpp"
+#include "tools/box/devices/proxies.hpp"
 
 #include <boost/test/unit_test.hpp>
 

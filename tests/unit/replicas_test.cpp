@@ -1,4 +1,4 @@
-#include "actors/instances/replicas/replicas_core.hpp"
+#include "storage/instances/replicas_core.hpp"
 
 #include <boost/test/unit_test.hpp>
 

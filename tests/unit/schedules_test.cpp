@@ -1,5 +1,5 @@
-#include "actors/instances/trees/upkeep.hpp"
-#include "actors/volumes/volume_upkeep.hpp"
+#include "actors/instances/snapshots/upkeep.hpp"
+#include "actors/pools/volumes/volume_upkeep.hpp"
 #include "tests/unit/state_world.hpp"
 
 using namespace muster;

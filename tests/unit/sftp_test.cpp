@@ -1,4 +1,4 @@
-#include "actors/instances/files/server.hpp"
+#include "actors/host/sftp/server.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,6 +1,6 @@
-#include "actors/instances/trees/snapshot_names.hpp"
+#include "storage/instances/snapshot_names.hpp"
 
-#include "actors/instances/trees/schedule.hpp"
+#include "storage/instances/schedule.hpp"
 
 #include <boost/test/unit_test.hpp>
 

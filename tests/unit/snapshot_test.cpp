@@ -1,4 +1,4 @@
-#include "actors/snapshots/fetch.hpp"
+#include "actors/node/snapshots/fetch.hpp"
 #include "storage/snapshots/incoming_snapshot.hpp"
 #include "storage/snapshots/outgoing_snapshots.hpp"
 #include "storage/snapshots/snapshot_files.hpp"

@@ -11,6 +11,7 @@
 #include <random>
 #include <thread>
 #include <unistd.h>
+#include "storage/data_layout.hpp"
 
 using namespace muster;
 namespace fs = std::filesystem;

@@ -1,4 +1,4 @@
-#include "actors/instances/templates/template_text.hpp"
+#include "tools/box/files/template_text.hpp"
 
 #include <boost/test/unit_test.hpp>
 

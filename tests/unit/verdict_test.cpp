@@ -1,6 +1,6 @@
 #include "actors/workflows/failover/verdict.hpp"
 
-#include "actors/fence/healing_conditions.hpp"
+#include "actors/state/healing_conditions.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "tests/unit/state_world.hpp"
 

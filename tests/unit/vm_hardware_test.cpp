@@ -1,7 +1,7 @@
-#include "actors/instances/vms/agent/channels.hpp"
-#include "actors/instances/vms/changes.hpp"
-#include "actors/instances/vms/hotplug.hpp"
-#include "actors/instances/vms/kvm_probe.hpp"
+#include "actors/host/qemu/agent_channels.hpp"
+#include "actors/host/qemu/changes.hpp"
+#include "tools/box/qemu/hotplug.hpp"
+#include "tools/box/qemu/kvm_probe.hpp"
 #include "actors/scheduler/scheduler_core.hpp"
 
 #include <boost/test/unit_test.hpp>

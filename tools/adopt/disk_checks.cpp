@@ -1,6 +1,6 @@
 #include "tools/adopt/disk_checks.hpp"
 
-#include "actors/instances/box/process.hpp"
+#include "actors/host/process/process.hpp"
 #include "storage/images/parts/gzip_reader.hpp"
 
 #include <fcntl.h>
@@ -66,8 +66,8 @@ std::uint64_t vdi_bytes(const std::string& file) {
 /// Returns the first error that `qemu-img check` reports. Leaked clusters are harmless.
 result<std::string> first_table_error(const disk_file& disk) {
   if (disk.format != "qcow2" && disk.format != "vmdk") return std::string{};
-  const auto checked = instances::run_program({"qemu-img", "check", "-f", disk.format, disk.path},
-                                              std::chrono::hours(24), "qemu-utils");
+  const auto checked = host::run_program({"qemu-img", "check", "-f", disk.format, disk.path},
+                                         std::chrono::hours(24), "qemu-utils");
   if (checked) return std::string{};
   const auto& text = checked.error().detail;
   if (const auto at = text.find("ERROR"); at != std::string::npos)

@@ -1,6 +1,6 @@
 #include "tools/adopt/disks.hpp"
 
-#include "actors/instances/box/process.hpp"
+#include "actors/host/process/process.hpp"
 #include "tools/adopt/archives.hpp"
 #include "tools/adopt/disk_checks.hpp"
 #include "tools/adopt/file_types.hpp"
@@ -19,7 +19,7 @@ using namespace std::chrono_literals;
 
 result<std::string> qemu_img(std::vector<std::string> words) {
   words.insert(words.begin(), "qemu-img");
-  auto said = instances::run_program(words, 24h, "qemu-utils");
+  auto said = host::run_program(words, 24h, "qemu-utils");
   // Both `run_program` and qemu-img put this prefix before an error, so one copy is removed.
   constexpr std::string_view prefix = "qemu-img: ";
   if (said || said.error().detail.find(prefix, 1) != prefix.size()) return said;

@@ -1,4 +1,4 @@
-#include "actors/instances/box/process.hpp"
+#include "actors/host/process/process.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "storage/images/image_writer.hpp"
 #include "tools/adopt/disks.hpp"
@@ -141,7 +141,7 @@ status adopt_vm(const adopt_context& with, import_plan one, const std::vector<di
                                      " bytes in " + with.work_dir + ": choose another --work-dir");
     if (file.path.empty()) continue;
     std::cout << "reading its disk, of format " << file.format << std::endl;
-    const auto made = instances::run_program(
+    const auto made = host::run_program(
         {"qemu-img", "convert", "-f", file.format, "-O", "raw", file.path, path_of(raw.back())},
         std::chrono::hours(24), "qemu-utils");
     if (!made) return made.error();

@@ -1,7 +1,6 @@
 #include "tools/adopt/vmware.hpp"
 
 #include "schemas/basic/text_rules.hpp"
-#include "schemas/basic/units.hpp"
 #include "schemas/texts/saved_text.hpp"
 #include "storage/identity.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/instances/vms/agent/messages.hpp"
+#include "actors/host/qemu/agent_messages.hpp"
 #include "storage/disk/write_all.hpp"
 #include "tools/agent/services.hpp"
 

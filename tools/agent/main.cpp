@@ -1,8 +1,8 @@
 /// The guest agent of VMs. The systemd units of Incus images find it on a CD-ROM under the name
 /// incus-agent, and start it as root. It is linked statically, and needs only the virtio port.
-#include "actors/instances/files/server.hpp"
-#include "actors/instances/vms/agent/channels.hpp"
-#include "actors/instances/vms/agent/messages.hpp"
+#include "actors/host/qemu/agent_channels.hpp"
+#include "actors/host/qemu/agent_messages.hpp"
+#include "actors/host/sftp/server.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/disk/write_all.hpp"
 #include "tools/agent/services.hpp"

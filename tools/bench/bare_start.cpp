@@ -1,4 +1,6 @@
-#include "actors/instances/lxc/lxc_config.hpp"
+
+#include "actors/host/limits/user_ids.hpp"
+#include "tools/box/devices/lxc_handle.hpp"
 
 #include <chrono>
 #include <cstdio>

@@ -1,4 +1,4 @@
-#include "actors/scriptlet/interpreter.hpp"
+#include "actors/scheduler/scriptlet/interpreter.hpp"
 
 #include <cstdio>
 #include <cstdlib>

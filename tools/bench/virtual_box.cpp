@@ -1,8 +1,6 @@
-#include "actors/fence/guard.hpp"
-#include "actors/instances/box/container_helper.hpp"
-#include "actors/instances/box/fork_server.hpp"
-#include "actors/instances/box/process.hpp"
-#include "actors/instances/container_files.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/instances/container_files.hpp"
+#include "tools/box/commands.hpp"
 
 #include <csignal>
 #include <cstdio>
@@ -62,25 +60,19 @@ muster::status stop(const std::string& directory) {
   return muster::ok();
 }
 
-int run(int argc, char** argv) {
-  const std::string verb = argc > 1 ? argv[1] : "";
-  if (argc > 2 && verb == muster::fence::guard_word) return muster::fence::keep_guard(argv[2]);
-  if (verb == "fit") return 0;
-  if (verb != "start" && verb != "stop") return helper_main(argc - 1, argv + 1);
-  const auto message = take_message();
-  const auto wish = message ? decode_wish(*message) : message.error();
-  if (!wish) return 1;
-  const auto directory = container_directory(wish->what.data_dir, wish->what.id);
+int run(const muster::box::request& what) {
+  if (std::holds_alternative<muster::box::apply_devices>(what)) return 0;
+  const auto* starting = std::get_if<muster::box::start>(&what);
+  const auto* stopping = std::get_if<muster::box::stop>(&what);
+  if (!starting && !stopping) return muster::box::execute(what);
+  const auto& c = starting ? starting->target : stopping->target;
+  const auto directory = container_directory(c.data_dir, c.id);
   const auto lock = container_lock::take(directory);
-  const auto done = verb == "start" ? start(wish->what, directory) : stop(directory);
+  const auto done = starting ? start(c, directory) : stop(directory);
   if (!done) std::fputs(done.error().detail.c_str(), stderr);
   return done ? 0 : 1;
 }
 
 }  // namespace
 
-int main(int argc, char** argv) {
-  if (argc > 1 && std::string(argv[1]) == fork_server_word)
-    return serve_forks(message_fd, argc, argv, run);
-  return run(argc, argv);
-}
+int main(int argc, char** argv) { return muster::box::main(argc, argv, run); }

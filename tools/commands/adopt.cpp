@@ -1,4 +1,5 @@
 #include "schemas/basic/text_rules.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
 #include "tools/adopt/disk_checks.hpp"
 #include "tools/adopt/file_types.hpp"
@@ -35,7 +36,7 @@ result<adopt::adopter> source_of(const std::string& what) {
 
 status run_adopt(const adopt_options& given) {
   auto with = given.context;
-  with.local_server.socket = given.data_dir + "/unix.socket";
+  with.local_server.socket = given.data_dir + paths::unix_socket;
   for (const auto& one : given.config) {
     if (one.find('=') == std::string::npos)
       return fail(errc::bad_request, "-c takes KEY=VALUE, not " + one);

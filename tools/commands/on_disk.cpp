@@ -1,4 +1,4 @@
-#include "actors/instances/running.hpp"
+#include "actors/host/limits/running.hpp"
 #include "actors/node/member_files.hpp"
 #include "actors/node/removal/reset_files.hpp"
 #include "storage/identity.hpp"

@@ -1,7 +1,7 @@
 #include "tools/placement/placement.hpp"
 
 #include "tools/commands/commands.hpp"
-#include "tools/failover/what_if.hpp"
+#include "tools/status/what_if.hpp"
 
 namespace muster::tools {
 

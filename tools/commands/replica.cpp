@@ -1,5 +1,5 @@
 #include "tools/commands/commands.hpp"
-#include "tools/failover/replicas.hpp"
+#include "tools/status/replicas.hpp"
 
 namespace muster::tools {
 

@@ -1,4 +1,4 @@
-#include "actors/instances/running.hpp"
+#include "actors/host/limits/running.hpp"
 #include "actors/node/member_files.hpp"
 #include "tools/commands/commands.hpp"
 #include "tools/own_member.hpp"

@@ -1,8 +1,8 @@
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "tools/commands/commands.hpp"
-#include "tools/failover/replicas.hpp"
 #include "tools/own_member.hpp"
+#include "tools/status/replicas.hpp"
 
 #include <algorithm>
 #include <iostream>

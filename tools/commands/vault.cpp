@@ -7,9 +7,8 @@
 #include "tools/commands/member_keys.hpp"
 #include "tools/own_member.hpp"
 #include "tools/service/own_address.hpp"
-#include "tools/vault/vault_screens.hpp"
+#include "tools/status/vault_screens.hpp"
 
-#include <filesystem>
 #include <iostream>
 #include <thread>
 #include <unistd.h>

@@ -27,7 +27,7 @@ install_for_tier() {
     quick) require_packages tools/packages.txt; return ;;
     default) [ -z "$2" ] || lists+=(tests/lint/packages.txt tests/guest/packages.txt) ;;  # a pattern may select the lint or guest tests
     extended) lists+=(tests/lint/packages.txt tests/guest/packages.txt) ;;
-    long) lists+=(tests/platforms/packages.txt tests/platforms/arm64/packages.txt) ;;
+    long) lists+=(tests/platforms/packages.txt tests/platforms/arm64/packages.txt tests/guest/packages.txt) ;;
   esac
   require_supported_system
   if [ "$(id -u)" != 0 ]; then
@@ -38,19 +38,30 @@ install_for_tier() {
   grant_subordinate_ids
 }
 
-# run_selected PRESET JOBS CTEST_ARGUMENTS...: runs the tests and prints "N passed, N failed" as the last line.
+# run_selected PRESET JOBS BACKGROUND CTEST_ARGUMENTS...: runs the tests and prints "N passed, N failed" as the last line.
+# BACKGROUND is empty, or names a test that gets a ctest of its own, so that the serial tests do not wait for that test.
 run_selected() {
-  local preset=$1 jobs=$2 log=build/$1/ctest.log status=0 total failed
-  shift 2
+  local preset=$1 jobs=$2 background=$3 log=build/$1/ctest.log status=0 total failed pid
+  shift 3
   export UBSAN_OPTIONS=print_stacktrace=1
+  if [ -n "$background" ]; then
+    # Without the trap, a background job would ignore Ctrl-C.
+    (trap - INT; ctest_in "$preset" --output-on-failure --no-tests=error -R "^$background\$") >"$log.background" 2>&1 &
+    pid=$!
+    set -- "$@" -E "^$background\$"
+  fi
   ctest_in "$preset" -j "$jobs" --output-on-failure "$@" | tee "$log" || status=1
-  read -r failed total < <(sed -n 's/^[0-9]*% tests passed, \([0-9]*\) tests failed out of \([0-9]*\).*/\1 \2/p' "$log") || true
-  echo "$((${total:-0} - ${failed:-0})) passed, ${failed:-0} failed"
-  [ "$status" = 0 ] && [ "${total:-0}" -gt 0 ]
+  if [ -n "$background" ]; then
+    wait "$pid" || status=1
+    tee -a "$log" <"$log.background"
+  fi
+  read -r failed total < <(awk '/^[0-9]+% tests passed, / { failed += $4; total += $9 } END { print failed + 0, total + 0 }' "$log")
+  echo "$((total - failed)) passed, $failed failed"
+  [ "$status" = 0 ] && [ "$total" -gt 0 ]
 }
 
 run_tests() {
-  local tier=default preset=release pattern='' selection=() names jobs=4  # four jobs suit even few cores, because tests mostly wait
+  local tier=default preset=release pattern='' background='' selection=() names jobs=4  # four jobs suit even few cores, because tests mostly wait
   while [ $# -gt 0 ]; do
     case $1 in
       --quick | --extended | --long) [ "$tier" = default ] || usage; tier=${1#--} ;;
@@ -65,7 +76,7 @@ run_tests() {
   case $tier in
     quick) [ -n "$pattern" ] || selection=(-L '^(unit|actor)$'); [ "$preset" != release ] || preset=quick ;;
     default) [ -n "$pattern" ] || selection=(-L '^(unit|actor|cluster)$') ;;
-    extended) selection=(-L '^extended$'); [ "$jobs" = 1 ] || jobs=5 ;;  # the fifth job is for the tests that run at idle priority
+    extended) selection=(-L '^extended$'); [ -n "$pattern$*" ] || background=lint_test ;;  # the linters run at idle priority
     long) selection=(-C long -L '^long$') ;;
   esac
   [ -z "$pattern" ] || selection+=(-R "$pattern")
@@ -88,5 +99,5 @@ run_tests() {
   fi
   [ "$preset" != tsan ] || prepare_thread_sanitizer
   echo "== 3 of 3: ${#names[@]} tests (after $SECONDS s)"
-  run_selected "$preset" "$jobs" "${selection[@]}"
+  run_selected "$preset" "$jobs" "$background" "${selection[@]}"
 }

@@ -93,6 +93,7 @@ struct pool_facts {
   /// The shortest interval between replica syncs on a file system without reflinks.
   std::int64_t slow_interval_s = 0;
   attempt idmapped_mount{};
+  bool has_volume_driver = false;
 };
 
 enum class daemon_state { absent, stopped, inaccessible, silent, running };

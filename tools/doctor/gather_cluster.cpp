@@ -1,13 +1,14 @@
-#include "actors/instances/box/process.hpp"
-#include "actors/keeper/pools/pool_places.hpp"
+#include "actors/host/process/process.hpp"
 #include "actors/link/tls/tls_stream.hpp"
 #include "actors/networks/rules/dnsmasq_arguments.hpp"
 #include "actors/networks/warning_types.hpp"
 #include "actors/node/join_token.hpp"
+#include "actors/pools/pool_places.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "storage/data_layout.hpp"
 #include "tools/doctor/gather.hpp"
 #include "tools/doctor/network_probes.hpp"
 #include "tools/own_member.hpp"
@@ -51,10 +52,10 @@ std::optional<std::vector<json_object>> query_list(const std::string& data_dir,
 /// Determines the state of musterd after `GET /1.0` has failed with the error `why`.
 daemon_state state_without_answer(const std::string& data_dir, const failure& why) {
   if (why.code != errc::unavailable) return daemon_state::silent;
-  if (::access((data_dir + "/unix.socket").c_str(), W_OK) != 0 && errno == EACCES)
+  if (::access((data_dir + paths::unix_socket).c_str(), W_OK) != 0 && errno == EACCES)
     return daemon_state::inaccessible;
-  return ::access((data_dir + "/server.crt").c_str(), F_OK) == 0 ? daemon_state::stopped
-                                                                 : daemon_state::absent;
+  return ::access((data_dir + paths::server_certificate).c_str(), F_OK) == 0 ? daemon_state::stopped
+                                                                             : daemon_state::absent;
 }
 
 void gather_overlays(const std::string& data_dir, const std::string& own_name, cluster_facts& to) {
@@ -72,7 +73,7 @@ void gather_overlays(const std::string& data_dir, const std::string& own_name, c
   }
   const auto warnings = query_list(data_dir, "/1.0/warnings?recursion=1", to);
   if (!warnings) return;
-  to.are_tunnels_probed = !to.overlays.empty() && instances::has_program("ping");
+  to.are_tunnels_probed = !to.overlays.empty() && host::has_program("ping");
   for (const auto& warning : *warnings) {
     const auto from = warning.text("location");
     const auto url = warning.text("entity_url");

@@ -1,12 +1,12 @@
-#include "actors/instances/box/process.hpp"
-#include "actors/instances/ids/user_ids.hpp"
+#include "actors/host/limits/user_ids.hpp"
+#include "actors/host/process/process.hpp"
 #include "storage/differences/file_systems.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/driver_pools/volume_pools.hpp"
 #include "storage/identity.hpp"
 #include "tools/doctor/gather.hpp"
 
 #include <archive.h>
-#include <lxc/lxccontainer.h>
 
 #include <algorithm>
 #include <csignal>
@@ -140,7 +140,7 @@ std::string read_uncompressed(const std::string& path) {
 /// Asks modprobe, and loads nothing.
 std::optional<std::string> module_load_error(const std::string& name) {
   const auto steps =
-      instances::run_program({"modprobe", "--dry-run", "--show-depends", name}, host_probe_timeout);
+      host::run_program({"modprobe", "--dry-run", "--show-depends", name}, host_probe_timeout);
   if (!steps) return steps.error().detail;
   const auto last = steps->substr(steps->rfind('\n') + 1);
   if (last.starts_with("install ")) return "modprobe.d replaces it by: " + last;
@@ -222,12 +222,12 @@ program_facts gather_program(const program& what) {
   program_facts seen{what};
   seen.is_installed = name.starts_with('/')
                           ? ::access(what.name, what.version_argument ? X_OK : F_OK) == 0
-                          : instances::has_program(name);
+                          : host::has_program(name);
   if (seen.is_installed && what.version_argument)
-    seen.version_output = instances::run_program(
+    seen.version_output = host::run_program(
         {name.substr(name.rfind('/') + 1), what.version_argument}, host_probe_timeout);
   if (std::string_view(what.package) == "lxc")
-    seen.version_output = std::string(::lxc_get_version());
+    seen.version_output = host::run_program({"lxc-start", "--version"}, host_probe_timeout, "lxc");
   return seen;
 }
 
@@ -267,6 +267,7 @@ pool_facts inspect_pool(const pool_facts& pool) {
       seen.path = std::filesystem::path(seen.path).parent_path();
       if (seen.path.empty()) seen.path = ".";
     }
+    seen.has_volume_driver = storage::volume_pool_at(seen.path).has_value();
     seen.shares_blocks = storage::shares_blocks(disk);
     seen.timestamps_show_all_writes = storage::timestamps_show_all_writes(disk);
     seen.slow_interval_s = storage::interval_without_shared_blocks.count();

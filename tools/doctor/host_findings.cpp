@@ -206,6 +206,8 @@ finding replica_suitability(const facts& seen, const pool_facts& pool, const std
   if (pool.driver == "tmpfs")
     return {level::note, check, "instances in a tmpfs pool cannot have replicas",
             use_btrfs_pool(seen)};
+  if (pool.has_volume_driver)
+    return {level::ok, check, "a " + pool.driver + " pool suits replicas"};
   if (pool.shares_blocks)
     return {level::ok, check, pool.path + " is on btrfs or XFS, which suits replicas"};
   const auto slow =

@@ -1,7 +1,7 @@
 #include "tools/doctor/network_probes.hpp"
 
 #include "actors/host/net_interfaces.hpp"
-#include "actors/instances/box/process.hpp"
+#include "actors/host/process/process.hpp"
 #include "actors/link/tls/https_client.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -102,13 +102,13 @@ result<std::optional<clock_offset>> ask_for_time(tls::stream& stream) {
 
 /// Finds the largest packet up to `most` bytes that is answered without being fragmented.
 result<unsigned> measure_path_mtu(const std::string& host, bool is_ipv6, unsigned most) {
-  if (!instances::has_program("ping")) return fail(errc::refused, "ping is missing");
+  if (!host::has_program("ping")) return fail(errc::refused, "ping is missing");
   const unsigned headers = is_ipv6 ? 48 : 28;
   const auto is_answered = [&](unsigned bytes) {
     const auto ping = [&] {
-      return instances::run_program({"ping", "-nq", "-c", "1", "-W", "0.5", "-M", "do", "-s",
-                                     std::to_string(bytes - headers), host},
-                                    connect_timeout)
+      return host::run_program({"ping", "-nq", "-c", "1", "-W", "0.5", "-M", "do", "-s",
+                                std::to_string(bytes - headers), host},
+                               connect_timeout)
           .ok();
     };
     if (ping()) return true;

@@ -1,6 +1,7 @@
 #include "actors/node/recovery/recovery.hpp"
-#include "http/resources/server/listeners.hpp"
+#include "http/listeners/addresses.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "storage/data_layout.hpp"
 #include "tools/offline/offline.hpp"
 #include "tools/own_member.hpp"
 
@@ -13,7 +14,7 @@ namespace {
 /// Returns why the daemon should be started, or an empty string if it need not be. Asks the daemon
 /// if it is running, and otherwise inspects the data directory.
 result<std::string> reason_to_run(const std::string& data_dir) {
-  if (!http::load_addresses(data_dir + "/addresses").core.empty())
+  if (!http::load_addresses(data_dir + paths::addresses).core.empty())
     return std::string("core.https_address set");
   if (!node::is_running(data_dir)) {
     const auto here = node::look_offline(data_dir);

@@ -1,6 +1,7 @@
 #include "actors/node/recovery/restore.hpp"
-#include "actors/snapshots/https_source.hpp"
+#include "actors/node/snapshots/https_source.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "storage/data_layout.hpp"
 #include "tools/offline/offline.hpp"
 #include "tools/own_member.hpp"
 
@@ -48,7 +49,8 @@ status back_up(const std::string& data_dir, const std::string& file) {
   if (!pair) return pair.error();
   const auto from = snapshots::https_source(
       [&] {
-        return tls::dial_unix(data_dir + "/unix.socket", tls::clock::now() + limits::dial_deadline);
+        return tls::dial_unix(data_dir + paths::unix_socket,
+                              tls::clock::now() + limits::dial_deadline);
       },
       {});
   auto bytes = from.manifest(*index);

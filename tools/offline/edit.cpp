@@ -1,6 +1,7 @@
 #include "tools/offline/edit.hpp"
 
-#include "http/resources/server/listeners.hpp"
+#include "http/listeners/addresses.hpp"
+#include "storage/data_layout.hpp"
 #include "tools/offline/offline.hpp"
 #include "tools/own_member.hpp"
 
@@ -91,7 +92,7 @@ std::optional<std::string> piped_text() {
 
 /// Where the member itself listens: its own file says so, if no `--address` does.
 status move_own(const std::string& data_dir, const std::string& from, const std::string& to) {
-  const auto file = data_dir + "/addresses";
+  const auto file = data_dir + paths::addresses;
   auto own = http::load_addresses(file);
   for (auto* address : {&own.core, &own.cluster})
     if (*address == from || address->empty()) *address = to;

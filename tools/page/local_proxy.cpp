@@ -2,6 +2,7 @@
 
 #include "actors/node/secrets.hpp"
 #include "schemas/basic/text_rules.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/write_all.hpp"
 
@@ -69,7 +70,7 @@ std::string read_head(int from) {
 int dial(const std::string& data_dir) {
   sockaddr_un where{};
   where.sun_family = AF_UNIX;
-  const auto path = data_dir + "/unix.socket";
+  const auto path = data_dir + paths::unix_socket;
   if (path.size() >= sizeof where.sun_path) return -1;
   std::memcpy(where.sun_path, path.c_str(), path.size() + 1);
   const int to = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);

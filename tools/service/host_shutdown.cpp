@@ -1,13 +1,11 @@
 #include "tools/service/host_shutdown.hpp"
 
-#include "actors/instances/boot/priorities.hpp"
+#include "actors/instances/priorities.hpp"
+#include "actors/rpc/parallel.hpp"
 #include "schemas/records.hpp"
 
 #include <algorithm>
-#include <atomic>
 #include <chrono>
-#include <mutex>
-#include <thread>
 
 namespace muster::tools {
 
@@ -25,34 +23,30 @@ int patience_with(const instances::container& c, clock::time_point until) {
 }
 
 /// @returns why some still run
-std::string end_together(instances::instance_driver& driver,
+std::string end_together(const instances::instance_drivers& drivers,
                          const std::vector<const instances::container*>& all,
                          clock::time_point until) {
-  std::mutex lock;
+  std::vector<status> ended(all.size(), ok());
+  const auto end = [&](std::size_t at) {
+    const auto& c = *all[at];
+    const int patience = patience_with(c, until);
+    const bool is_forced =
+        patience == 0 || value_in(c.config, "boot.host_shutdown_action") == "force-stop";
+    if (!is_forced && drivers.runtime_of(c).stop(c, false, patience)) return;
+    if (drivers.runtime_of(c).stop(c, true, 0) || drivers.processes->pid_of(c.id) == 0) return;
+    ended[at] = drivers.processes->kill_and_wait(c.id);
+  };
+  rpc::run_in_parallel(all.size(), at_once_max, [&] { return end; });
   std::string left;
-  std::atomic<std::size_t> next{0};
-  std::vector<std::thread> ending;
-  for (std::size_t i = 0; i < std::min(all.size(), at_once_max); ++i)
-    ending.emplace_back([&] {
-      for (std::size_t at = next++; at < all.size(); at = next++) {
-        const auto& c = *all[at];
-        const int patience = patience_with(c, until);
-        const bool is_forced =
-            patience == 0 || value_in(c.config, "boot.host_shutdown_action") == "force-stop";
-        if (!is_forced && driver.stop(c, false, patience)) continue;
-        if (driver.stop(c, true, 0) || driver.pid_of(c.id) == 0) continue;
-        const auto ended = driver.kill_and_wait(c.id);
-        const std::lock_guard guard(lock);
-        if (!ended) left += (left.empty() ? "" : "; ") + c.host_name + ": " + ended.error().detail;
-      }
-    });
-  for (auto& t : ending) t.join();
+  for (std::size_t at = 0; at < all.size(); ++at)
+    if (!ended[at])
+      left += (left.empty() ? "" : "; ") + all[at]->host_name + ": " + ended[at].error().detail;
   return left;
 }
 
 }  // namespace
 
-status end_in_order(instances::instance_driver& driver,
+status end_in_order(const instances::instance_drivers& drivers,
                     const std::vector<instances::container>& all) {
   std::vector<string_map> configs;
   for (const auto& c : all) configs.push_back(c.config);
@@ -61,7 +55,7 @@ status end_in_order(instances::instance_driver& driver,
   for (const auto& indices : instances::stop_groups(configs)) {
     std::vector<const instances::container*> group;
     for (const auto n : indices) group.push_back(&all[n]);
-    if (const auto more = end_together(driver, group, until); !more.empty())
+    if (const auto more = end_together(drivers, group, until); !more.empty())
       left += (left.empty() ? "" : "; ") + more;
   }
   return left.empty() ? ok() : status(fail(errc::refused, "instances still run: " + left));

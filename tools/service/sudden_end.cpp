@@ -26,6 +26,11 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) int outlive(void*
 }  // namespace
 
 void close_before_memory() {
+#ifdef __SANITIZE_THREAD__
+  // ThreadSanitizer treats clone() as a fork. With shared memory, it then misses the main thread's
+  // locks and reports false races.
+  return;
+#endif
   static pid_t self = ::getpid();
   alignas(16) static std::array<char, 16384> stack;
   sigset_t all;

@@ -1,8 +1,8 @@
 #include "tools/status/screen.hpp"
 
-#include "tools/failover/replicas.hpp"
 #include "tools/status/next_steps.hpp"
-#include "tools/vault/vault_screens.hpp"
+#include "tools/status/replicas.hpp"
+#include "tools/status/vault_screens.hpp"
 
 #include <algorithm>
 

@@ -6,10 +6,11 @@
 
 #include <algorithm>
 #include <cstring>
-#include <mutex>
 #include <netinet/in.h>
 // The kernel's headers must come after netinet/in.h, so that they skip what netinet/in.h already
 // defines.
+#include "storage/disk/resource_lock.hpp"
+
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nf_tables_compat.h>
@@ -263,9 +264,8 @@ result<maintained_ruleset::outcome> maintained_ruleset::reconcile(const ruleset_
 result<bool> maintained_ruleset::load(const ruleset_part& part, const std::string& definition) {
   // Loads into the host's ruleset are serialized. Otherwise each load would mistake the other's
   // transaction for a change by another program.
-  static std::mutex host_ruleset;
-  std::unique_lock turn(host_ruleset, std::defer_lock);
-  if (part.where.file().empty()) turn.lock();
+  std::optional<storage::resource_lock> turn;
+  if (part.where.file().empty()) turn.emplace("ruleset of the host");
   definition_.reset();
   const auto generation = ruleset_generation(part.where);
   if (!generation) return generation.error();

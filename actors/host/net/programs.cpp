@@ -1,6 +1,6 @@
 #include "actors/host/net/programs.hpp"
 
-#include "actors/instances/box/process.hpp"
+#include "actors/host/process/process.hpp"
 #include "storage/disk/descriptor.hpp"
 
 #include <algorithm>
@@ -25,7 +25,7 @@ bool is_batch_argument(const std::string& text) {
 result<std::string> output_of(const netns& where, const arguments& command) {
   std::string output;
   const auto done = where.enter([&]() -> status {
-    auto said = instances::run_program(command, program_timeout);
+    auto said = host::run_program(command, program_timeout);
     if (!said) return said.error();
     output = *std::move(said);
     return ok();
@@ -36,6 +36,27 @@ result<std::string> output_of(const netns& where, const arguments& command) {
 status run(const netns& where, const arguments& command) {
   const auto output = output_of(where, command);
   return output ? ok() : status(output.error());
+}
+
+status run_ip(const netns& where, arguments command) {
+  command.insert(command.begin(), "ip");
+  return run(where, command);
+}
+
+status add_link(const netns& where, const std::string& name, const arguments& settings) {
+  arguments command{"link", "add", "name", name};
+  command.insert(command.end(), settings.begin(), settings.end());
+  return run_ip(where, command);
+}
+
+status set_link(const netns& where, const std::string& name, const arguments& settings) {
+  arguments command{"link", "set", "dev", name};
+  command.insert(command.end(), settings.begin(), settings.end());
+  return run_ip(where, command);
+}
+
+status delete_link(const netns& where, const std::string& name) {
+  return run_ip(where, {"link", "del", "dev", name});
 }
 
 status run_with_file(const netns& where, arguments command, const std::string& input) {

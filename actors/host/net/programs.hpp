@@ -12,6 +12,13 @@ using arguments = std::vector<std::string>;
 /// @errors errc::refused with the program's message; errc::timed_out
 result<std::string> output_of(const netns& where, const arguments& command);
 status run(const netns& where, const arguments& command);
+/// @param settings as for `ip link add`
+status add_link(const netns& where, const std::string& name, const arguments& settings);
+/// @param settings as for `ip link set`
+status set_link(const netns& where, const std::string& name, const arguments& settings);
+status delete_link(const netns& where, const std::string& name);
+/// Runs one command of iproute2, such as {"route", "add", …}.
+status run_ip(const netns& where, arguments command);
 /// Runs a program with an additional last argument: the path of an in-memory file that contains
 /// `input`.
 status run_with_file(const netns& where, arguments command, const std::string& input);
@@ -19,9 +26,10 @@ status run_with_file(const netns& where, arguments command, const std::string& i
 /// A list of commands that one process of `ip`, `bridge` or `tc` runs in batch mode.
 class batch {
 public:
-  /// Creates an empty batch.
-  /// @param program the program and its options, such as {"ip", "-6"}
-  explicit batch(arguments program = {"ip"}) : program_(std::move(program)) {}
+  batch() = default;
+  static batch for_family(int family) { return batch({"ip", "-" + std::to_string(family)}); }
+  static batch for_bridges() { return batch({"bridge"}); }
+  static batch for_traffic_control() { return batch({"tc"}); }
   /// Adds a command, without the program's name. `run` refuses the whole batch if an argument is
   /// empty or contains white space, a quote, a backslash or "#".
   void add(const arguments& command);
@@ -31,7 +39,9 @@ public:
   status run(const netns& where) const;
 
 private:
-  arguments program_;
+  explicit batch(arguments program) : program_(std::move(program)) {}
+
+  arguments program_{"ip"};
   std::string lines_;
   status validity_ = ok();
 };

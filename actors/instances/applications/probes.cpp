@@ -42,7 +42,7 @@ status probe_port(pid_t init, const health_check& how, in_addr address) {
   return fail(errc::refused, how.path + " returned HTTP status " + std::to_string(code));
 }
 
-status probe_by_command(const instance_driver& driver, const container& c,
+status probe_by_command(const instance_drivers& drivers, const container& c,
                         const health_check& how) {
   constexpr std::string_view of_environment = "environment.";
   exec_spec what{how.command,
@@ -55,7 +55,7 @@ status probe_by_command(const instance_driver& driver, const container& c,
   what.uid = static_cast<unsigned>(units::number(value_in(c.config, "oci.uid")).value_or(0));
   what.gid = static_cast<unsigned>(units::number(value_in(c.config, "oci.gid")).value_or(0));
   what.is_probe = true;
-  const auto helper = driver.exec(c, what, {});
+  const auto helper = drivers.runtime_of(c).exec(c, what, {});
   if (!helper) return helper.error();
   const auto running = mark_of(*helper);
   const bool is_late =
@@ -66,7 +66,7 @@ status probe_by_command(const instance_driver& driver, const container& c,
     ::sigqueue(*helper, SIGRTMIN, {.sival_int = SIGKILL});
     if (!wait_until_ended(*running, for_helper_ms)) ::kill(*helper, SIGKILL);
   }
-  const int code = wait_for_end(*helper);
+  const int code = host::wait_for_end(*helper);
   if (code == 0) return ok();
   return fail(
       errc::refused,
@@ -76,10 +76,10 @@ status probe_by_command(const instance_driver& driver, const container& c,
 
 }  // namespace
 
-status probe_health(const instance_driver& driver, const container& c, const health_check& how) {
+status probe_health(const instance_drivers& drivers, const container& c, const health_check& how) {
   return how.by == health_check::method::command
-             ? probe_by_command(driver, c, how)
-             : probe_port(driver.pid_of(c.id), how, {htonl(INADDR_LOOPBACK)});
+             ? probe_by_command(drivers, c, how)
+             : probe_port(drivers.processes->pid_of(c.id), how, {htonl(INADDR_LOOPBACK)});
 }
 
 status probe_tcp(pid_t init, const std::string& address, unsigned port) {

@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/instances/instance_driver.hpp"
+#include "actors/instances/drivers/drivers.hpp"
 #include "schemas/applications.hpp"
 
 namespace muster::instances {
@@ -7,7 +7,7 @@ namespace muster::instances {
 /// Runs one health check on a running container. Blocks the calling thread. Needs a dedicated
 /// thread, which may stay in the container's network namespace.
 /// @errors errc::refused describes the failed check
-status probe_health(const instance_driver& driver, const container& c, const health_check& how);
+status probe_health(const instance_drivers& drivers, const container& c, const health_check& how);
 /// Tests a TCP connection to an IPv4 address from the network namespace of the process `init`. The
 /// calling thread stays in that namespace.
 status probe_tcp(pid_t init, const std::string& address, unsigned port);

@@ -1,9 +1,9 @@
 #include "actors/instances/applications/program_exit.hpp"
 
-#include "actors/instances/boot/exit_causes.hpp"
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
+#include "storage/instances/exit_causes.hpp"
 
 namespace muster::instances {
 

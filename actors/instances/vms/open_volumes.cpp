@@ -1,10 +1,9 @@
 #include "actors/instances/vms/open_volumes.hpp"
 
 #include "actors/instances/instances_actor.hpp"
-#include "actors/instances/vms/vm_driver.hpp"
+#include "actors/instances/vms/vm_disks.hpp"
+#include "actors/pools/volumes/volume_files.hpp"
 #include "actors/state/volumes.hpp"
-#include "actors/volumes/volume_files.hpp"
-#include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>

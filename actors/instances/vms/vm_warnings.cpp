@@ -1,8 +1,9 @@
 #include "actors/instances/vms/vm_warnings.hpp"
 
-#include "actors/instances/vms/hardware_file.hpp"
-#include "actors/instances/vms/vm_driver.hpp"
-#include "actors/instances/vms/vm_files.hpp"
+#include "actors/host/qemu/hardware_file.hpp"
+#include "actors/instances/vms/vm_disks.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/instances/vm_files.hpp"
 
 namespace muster::instances::vms {
 

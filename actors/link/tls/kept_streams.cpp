@@ -29,25 +29,10 @@ bool is_quiet(stream& one) {
 
 }  // namespace
 
-std::shared_ptr<stream> kept_streams::take(const std::string& to) {
-  const std::lock_guard guard(lock_);
-  auto& all = idle_[to];
-  while (!all.empty()) {
-    auto last = std::move(all.back());
-    all.pop_back();
-    if (clock::now() - last.since >= kept_for || !is_quiet(*last.one)) continue;
-    return last.one;
-  }
-  return nullptr;
-}
+kept_streams::kept_streams() : idle_({kept_for, kept_max, kept_max * limits::members_max}) {}
 
-void kept_streams::keep(const std::string& to, std::shared_ptr<stream> one) {
-  const auto now = clock::now();
-  const std::lock_guard guard(lock_);
-  for (auto& [where, all] : idle_)
-    std::erase_if(all, [&](const idle& i) { return now - i.since >= kept_for; });
-  std::erase_if(idle_, [](const auto& each) { return each.second.empty(); });
-  if (auto& all = idle_[to]; all.size() < kept_max) all.push_back({std::move(one), now});
+std::shared_ptr<stream> kept_streams::take(const std::string& to) {
+  return idle_.take(to, is_quiet);
 }
 
 result<http_response> way::ask(const http_request& request, const http_options& with) {

@@ -1,9 +1,6 @@
 #pragma once
 #include "actors/link/tls/https_client.hpp"
-
-#include <map>
-#include <mutex>
-#include <vector>
+#include "storage/threads/idle_pool.hpp"
 
 namespace muster::tls {
 
@@ -11,17 +8,13 @@ namespace muster::tls {
 /// Thread-safe.
 class kept_streams {
 public:
+  kept_streams();
   /// One that is still connected; null: none.
   std::shared_ptr<stream> take(const std::string& to);
-  void keep(const std::string& to, std::shared_ptr<stream> one);
+  void keep(const std::string& to, std::shared_ptr<stream> one) { idle_.keep(to, std::move(one)); }
 
 private:
-  struct idle {
-    std::shared_ptr<stream> one;
-    clock::time_point since;
-  };
-  std::mutex lock_;
-  std::map<std::string, std::vector<idle>> idle_;
+  storage::idle_pool<std::shared_ptr<stream>> idle_;
 };
 
 /// A connection for one request, which is kept for the next one if the answer allows it.

@@ -1,11 +1,11 @@
 #include "actors/link/tls/resolver.hpp"
 
 #include "actors/link/tls/tls_stream.hpp"
+#include "storage/threads/shared_map.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <future>
-#include <map>
-#include <mutex>
 #include <system_error>
 #include <thread>
 
@@ -20,9 +20,10 @@ constexpr auto timeout = std::chrono::milliseconds(500);
 constexpr std::size_t known_max = 4096;
 
 struct lookup_cache {
-  std::mutex lock;
-  std::map<std::string, address_list> known;  ///< the last answer for each name
-  std::map<std::string, std::shared_future<lookup_result>> asking;  ///< one lookup thread per name
+  storage::shared_map<std::string, address_list> known;  ///< the last answer for each name
+  std::atomic<std::size_t> known_count = 0;
+  storage::shared_map<std::string, std::shared_future<lookup_result>>
+      asking;  ///< one lookup thread per name
 };
 
 /// Returns the cache. It is never destroyed, because threads may still wait for a name server.
@@ -42,20 +43,21 @@ lookup_result look_up(const std::string& host_port, int flags) {
   return address_list(found, [](const addrinfo* a) { ::freeaddrinfo(const_cast<addrinfo*>(a)); });
 }
 
-/// Starts a lookup, or returns the one in progress. The caller holds the lock.
+/// Starts a lookup, or returns the one in progress.
 std::shared_future<lookup_result> start_lookup(lookup_cache& all, const std::string& host_port) {
-  if (const auto in_progress = all.asking.find(host_port); in_progress != all.asking.end())
-    return in_progress->second;
   const auto said = std::make_shared<std::promise<lookup_result>>();
-  auto future = said->get_future().share();
-  all.asking[host_port] = future;
-  const auto ask = [host_port, said] {
+  bool is_new = false;
+  auto future = all.asking.update(host_port, [&](auto& in_progress) {
+    is_new = !in_progress.valid();
+    if (is_new) in_progress = said->get_future().share();
+    return in_progress;
+  });
+  if (!is_new) return future;
+  const auto ask = [&all, host_port, said] {
     auto found = look_up(host_port, 0);
-    auto& to = shared_cache();
-    const std::lock_guard guard(to.lock);
-    to.asking.erase(host_port);
-    if (found && (to.known.size() < known_max || to.known.contains(host_port)))
-      to.known[host_port] = *found;
+    if (found && (all.known.find(host_port) || ++all.known_count <= known_max))
+      all.known.put(host_port, *found);
+    all.asking.erase(host_port);
     said->set_value(std::move(found));
   };
   try {
@@ -72,13 +74,8 @@ std::shared_future<lookup_result> start_lookup(lookup_cache& all, const std::str
 result<address_list> addresses_of(const std::string& host_port, clock::time_point deadline) {
   if (auto number = look_up(host_port, AI_NUMERICHOST)) return number;
   auto& all = shared_cache();
-  address_list before;
-  std::shared_future<lookup_result> said;
-  {
-    const std::lock_guard guard(all.lock);
-    if (const auto at = all.known.find(host_port); at != all.known.end()) before = at->second;
-    said = start_lookup(all, host_port);
-  }
+  auto before = all.known.get(host_port);
+  const auto said = start_lookup(all, host_port);
   const auto until = before ? std::min(deadline, clock::now() + timeout) : deadline;
   if (said.wait_until(until) == std::future_status::ready) {
     auto found = said.get();

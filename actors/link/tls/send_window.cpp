@@ -1,9 +1,9 @@
 #include "actors/link/tls/send_window.hpp"
 
+#include "storage/threads/shared_map.hpp"
+
 #include <algorithm>
 #include <linux/tcp.h>
-#include <map>
-#include <mutex>
 #include <netinet/in.h>
 #include <string>
 #include <sys/socket.h>
@@ -38,14 +38,14 @@ std::string peer_host_of(int fd) {
 /// during another transfer would otherwise mistake that transfer's queueing delay for the link's
 /// latency, and make the queue longer.
 microseconds idle_rtt_to(const std::string& host, microseconds seen) {
-  static std::mutex lock;
-  static std::map<std::string, std::pair<microseconds, steady_clock::time_point>> shortest;
-  const std::lock_guard guard(lock);
+  using sample = std::pair<microseconds, steady_clock::time_point>;
+  static auto& shortest = *new storage::shared_map<std::string, sample>;  // outlives main
   const auto now = steady_clock::now();
-  std::erase_if(shortest, [&](const auto& one) { return now - one.second.second > 1h; });
-  auto& known = shortest.try_emplace(host, seen, now).first->second;
-  if (seen <= known.first) known = {seen, now};
-  return known.first;
+  shortest.erase_if([&](const std::string&, const sample& one) { return now - one.second > 1h; });
+  return shortest.update(host, [&](sample& known) {
+    if (known.first == 0us || seen <= known.first) known = {seen, now};
+    return known.first;
+  });
 }
 
 /// Sizes the socket's send buffer so that about `window` bytes are in flight. The kernel doubles

@@ -3,6 +3,7 @@
 #include "actors/link/tls/connecting.hpp"
 #include "actors/link/tls/resolver.hpp"
 #include "schemas/basic/metrics.hpp"
+#include "storage/threads/published.hpp"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -255,16 +256,14 @@ status stream::write_all(std::string_view bytes, clock::time_point deadline) {
 }
 
 struct server_contexts::impl {
-  mutable std::mutex lock;
-  context_ptr clients;
-  context_ptr members;
+  storage::published<SSL_CTX> clients;
+  storage::published<SSL_CTX> members;
 
   static int choose(SSL* ssl, int*, void* self) {
     const char* name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
     if (!name || std::strcmp(name, member_name) != 0) return SSL_TLSEXT_ERR_OK;
     const auto* all = static_cast<const impl*>(self);
-    const std::lock_guard guard(all->lock);
-    SSL_set_SSL_CTX(ssl, all->members.get());
+    SSL_set_SSL_CTX(ssl, all->members.load().get());
     SSL_set_min_proto_version(ssl, TLS1_3_VERSION);
     SSL_set_num_tickets(ssl,
                         0);  // members resume no sessions, and each ticket parses a certificate
@@ -285,15 +284,14 @@ status server_contexts::set(const pem_pair& for_clients, const pem_pair& own) {
                                    6);
   SSL_CTX_set_tlsext_servername_callback(clients.get(), &impl::choose);
   SSL_CTX_set_tlsext_servername_arg(clients.get(), impl_.get());
-  const std::lock_guard guard(impl_->lock);
-  impl_->clients = std::move(clients);
-  impl_->members = std::move(members);
+  // Publish the members' context first, because a handshake may switch to that context.
+  impl_->members.exchange(std::move(members));
+  impl_->clients.exchange(std::move(clients));
   return ok();
 }
 
 SSL* server_contexts::make_ssl(int fd) const {
-  const std::lock_guard guard(impl_->lock);
-  SSL* ssl = SSL_new(impl_->clients.get());
+  SSL* ssl = SSL_new(impl_->clients.load().get());
   SSL_set_fd(ssl, fd);
   SSL_set_accept_state(ssl);
   return ssl;
@@ -424,18 +422,18 @@ context_ptr context_for(const dial_options& with) {
   };
   if (with.by_authority || !with.own) return make();
   struct kept {
-    std::mutex lock;
     pem_pair own;
     context_ptr context;
   };
-  static auto* const last = new kept;  // threads may dial while the process ends
-  const std::lock_guard guard(last->lock);
-  if (!last->context || last->own.certificate != with.own->certificate ||
-      last->own.key != with.own->key) {
-    last->context = make();
-    last->own = *with.own;
-  }
-  return last->context;
+  static auto& last =
+      *new storage::published<const kept>;  // threads may dial while the process ends
+  if (const auto known = last.load(); known && known->context &&
+                                      known->own.certificate == with.own->certificate &&
+                                      known->own.key == with.own->key)
+    return known->context;
+  auto made = make();
+  last.publish({*with.own, made});
+  return made;
 }
 
 }  // namespace

@@ -1,17 +1,17 @@
 #include "actors/networks/drivers/bridge_link.hpp"
 
+#include "actors/host/instance_devices/host_interface.hpp"
+#include "actors/host/instance_devices/vlans.hpp"
 #include "actors/host/net/programs.hpp"
-#include "actors/instances/container_files.hpp"
-#include "actors/instances/devices/fit.hpp"
-#include "actors/instances/devices/host_side/host_interface.hpp"
-#include "actors/instances/devices/vlans.hpp"
 #include "actors/networks/drivers/host_settings.hpp"
-#include "actors/networks/paths.hpp"
 #include "actors/networks/rules/bridge_rules.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/relations/identities.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/identity.hpp"
+#include "storage/instances/container_files.hpp"
+#include "storage/instances/device_record.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -69,7 +69,7 @@ result<std::optional<host_net::link>> bridge_link::find() const {
 /// is written before each addition and after each removal, so it never misses one.
 bridge_link::additions bridge_link::recorded() const {
   additions added;
-  const auto text = storage::read_file(network_directory(data_dir_, name_) + "/added");
+  const auto text = storage::read_file(paths::network(data_dir_, name_) + "/added");
   std::istringstream words(text ? *text : std::string{});
   for (std::string word; words >> word;) {
     if (const auto address = net::prefix::parse(word)) added.addresses.insert(*address);
@@ -83,7 +83,7 @@ status bridge_link::record(const additions& added) const {
   std::string text;
   for (const auto& address : added.addresses) text += address.text() + "\n";
   for (const auto& port : added.ports) text += port.text() + "\n";
-  const auto directory = network_directory(data_dir_, name_);
+  const auto directory = paths::network(data_dir_, name_);
   std::error_code failed;
   std::filesystem::create_directories(directory, failed);
   return storage::write_passing_file(directory + "/added", text);
@@ -114,10 +114,7 @@ status bridge_link::set_properties(const network_task& task, const host_net::lin
   const auto& config = task.model.config;
   const auto mtu = config.mtu.value_or(default_bridge_mtu);
   if (mtu != bridge.mtu)
-    if (auto set =
-            host_net::run({}, {"ip", "link", "set", "dev", name_, "mtu", std::to_string(mtu)});
-        !set)
-      return set;
+    if (auto set = host_net::set_link({}, name_, {"mtu", std::to_string(mtu)}); !set) return set;
   constexpr unsigned ipv6_mtu_min = 1280;  // below this MTU, an interface has no IPv6 sysctls
   if (host_net::has_ipv6() && mtu >= ipv6_mtu_min)
     for (const auto& [key, value] : {std::pair{"/accept_ra", "0"}, std::pair{"/autoconf", "0"},
@@ -192,18 +189,18 @@ status bridge_link::set_addresses(const network_task& task, const host_net::link
 status bridge_link::reconnect_instances() const {
   status all = ok();
   std::error_code none;
-  for (const auto& entry : std::filesystem::directory_iterator(data_dir_ + "/containers", none)) {
-    const auto text = storage::read_file(entry.path().string() + instances::devices_name);
-    const auto devices = text ? instances::decode_wish(*text) : text.error();
+  for (const auto& entry :
+       std::filesystem::directory_iterator(data_dir_ + paths::containers, none)) {
+    const auto devices =
+        instances::load_device_record(entry.path().string() + instances::devices_name);
     const auto identity = instances::load_container_identity(entry.path());
     if (!devices || !identity) continue;
-    for (const auto& nic : devices->what.nics) {
+    for (const auto& nic : devices->has.nics) {
       if (nic.link != name_ || ::if_nametoindex(nic.host_name.c_str()) == 0 ||
           !instances::owns_host_interface(identity->instance, nic))
         continue;
       auto joined = instances::prepare_vlan(nic);
-      if (joined)
-        joined = host_net::run({}, {"ip", "link", "set", "dev", nic.host_name, "master", name_});
+      if (joined) joined = host_net::set_link({}, nic.host_name, {"master", name_});
       if (joined) joined = instances::join_vlan(nic);
       if (!joined) all = joined;
     }
@@ -241,10 +238,10 @@ status bridge_link::reconcile(const network_task& task, std::string& missing) co
 status bridge_link::rename_to(const bridge_link& next) const {
   const auto bridge = find();
   if (!bridge || !*bridge) return ok();  // this member has no bridge to rename
-  auto renamed = host_net::run({}, {"ip", "link", "set", "dev", name_, "down"});
-  if (renamed) renamed = host_net::run({}, {"ip", "link", "set", "dev", name_, "name", next.name_});
+  auto renamed = host_net::set_link({}, name_, {"down"});
+  if (renamed) renamed = host_net::set_link({}, name_, {"name", next.name_});
   if (renamed) return next.record(recorded());
-  if (auto up = host_net::run({}, {"ip", "link", "set", "dev", name_, "up"}); !up) return up;
+  if (auto up = host_net::set_link({}, name_, {"up"}); !up) return up;
   return fail(errc::refused, "failed to rename the bridge " + name_ + " (" +
                                  renamed.error().detail + "): choose another name");
 }
@@ -253,7 +250,7 @@ status bridge_link::remove() const {
   const auto bridge = host_net::link_named({}, name_);
   if (!bridge) return bridge.error();
   if (!*bridge || (*bridge)->alias != interface_mark(data_dir_)) return ok();
-  return host_net::run({}, {"ip", "link", "del", "dev", name_});
+  return host_net::delete_link({}, name_);
 }
 
 }  // namespace muster::networks

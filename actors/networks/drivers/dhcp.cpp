@@ -1,8 +1,8 @@
 #include "actors/networks/drivers/dhcp.hpp"
 
-#include "actors/instances/devices/reservations.hpp"
-#include "actors/networks/paths.hpp"
+#include "actors/host/instance_devices/reservations.hpp"
 #include "schemas/network_local_names.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
 
 #include <filesystem>
@@ -25,7 +25,7 @@ bool file_has(const std::string& path, const std::string& content) {
 dhcp_server::dhcp_server(std::string data_dir, std::string place)
     : data_dir_(std::move(data_dir)),
       place_(std::move(place)),
-      directory_(network_directory(data_dir_, place_)),
+      directory_(paths::network(data_dir_, place_)),
       program_(instances::dhcp_pid_file(data_dir_, place_)) {}
 
 /// Creates the directories for DHCP reservations and static names. Only dnsmasq's user (`reader`)
@@ -41,7 +41,7 @@ status dhcp_server::prepare_directories(uid_t reader) const {
     ::chmod(directory.c_str(), 0755);
   }
   std::filesystem::remove_all(directory_ + "/hosts", failed);  // left by an earlier release
-  ::chmod((data_dir_ + "/networks").c_str(), 0711);
+  ::chmod((data_dir_ + paths::networks).c_str(), 0711);
   ::chmod(directory_.c_str(), 0711);
   for (const auto& file : std::filesystem::directory_iterator(hosts, failed))
     (void)!::lchown(file.path().c_str(), reader, static_cast<gid_t>(-1));
@@ -117,7 +117,7 @@ namespace {
 /// Parses dnsmasq's lease file. Each line has: expiry, MAC, address, name, client id.
 std::vector<lease> leases_in(const std::string& data_dir, const std::string& network) {
   std::vector<lease> all;
-  auto text = storage::read_file(network_directory(data_dir, network) + "/dnsmasq.leases");
+  auto text = storage::read_file(paths::network(data_dir, network) + "/dnsmasq.leases");
   std::istringstream lines(text ? *text : std::string{});
   for (std::string line; std::getline(lines, line);) {
     std::istringstream words(line);

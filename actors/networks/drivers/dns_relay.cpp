@@ -1,6 +1,6 @@
 #include "actors/networks/drivers/dns_relay.hpp"
 
-#include "actors/instances/devices/reservations.hpp"
+#include "actors/host/instance_devices/reservations.hpp"
 #include "storage/identity.hpp"
 
 #include <algorithm>

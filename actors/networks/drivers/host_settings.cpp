@@ -1,9 +1,9 @@
 #include "actors/networks/drivers/host_settings.hpp"
 
 #include "actors/host/net/programs.hpp"
+#include "storage/disk/resource_lock.hpp"
 
 #include <filesystem>
-#include <mutex>
 
 namespace muster::networks {
 
@@ -40,8 +40,7 @@ status enable_ipv6_forwarding() {
 bool forwards_ipv6() { return host_sysctl_is("ipv6/conf/all/forwarding", "1"); }
 
 status load_bridge_netfilter() {
-  static std::mutex loading;
-  const std::lock_guard guard(loading);
+  const storage::resource_lock loading("module br_netfilter");
   const std::string switches = "bridge/bridge-nf-call-";
   if (host_net::sysctl({}, switches + "iptables")) return ok();
   if (auto loaded = host_net::run({}, {"modprobe", "br_netfilter"}); !loaded)

@@ -1,6 +1,6 @@
 #pragma once
-#include "actors/keeper/driver.hpp"
 #include "actors/networks/rules/network_model.hpp"
+#include "actors/reconcile/driver.hpp"
 
 #include <memory>
 

@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/keeper/driver.hpp"
+#include "actors/reconcile/driver.hpp"
 #include "schemas/net/network_config.hpp"
 
 /// The configuration keys of bridges and overlay networks, and their default values. Does no I/O.

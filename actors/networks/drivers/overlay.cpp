@@ -1,6 +1,5 @@
 #include "actors/host/net/nftables.hpp"
-#include "actors/instances/box/process.hpp"
-#include "actors/instances/container.hpp"
+#include "actors/host/process/process.hpp"
 #include "actors/networks/drivers/dhcp.hpp"
 #include "actors/networks/drivers/dns_relay.hpp"
 #include "actors/networks/drivers/network_keys.hpp"
@@ -8,13 +7,13 @@
 #include "actors/networks/drivers/stale_connections.hpp"
 #include "actors/networks/encryption/key_pair.hpp"
 #include "actors/networks/encryption/wireguard.hpp"
-#include "actors/networks/paths.hpp"
 #include "actors/networks/rules/dnsmasq_arguments.hpp"
 #include "actors/networks/rules/router_rules.hpp"
 #include "actors/networks/warning_types.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/network_local_names.hpp"
 #include "schemas/tunnel_keys.hpp"
+#include "storage/data_layout.hpp"
 
 #include <unistd.h>
 
@@ -43,7 +42,7 @@ public:
     if (::geteuid() != 0)
       return {fail(errc::refused, "a network needs root: this server runs as an ordinary user")};
     // Without dhcp_release, an address that another NIC had is not given out until that lease ends.
-    if (!instances::has_program("dhcp_release"))
+    if (!host::has_program("dhcp_release"))
       return {
           fail(errc::refused,
                "the program dhcp_release is missing: install the Debian package dnsmasq-utils")};
@@ -87,7 +86,7 @@ public:
       if (auto gone = commands.run(space); !gone) return gone;
       space.remove();
     }
-    auto stopped = dns_relay(network_directory(data_dir_, local_network_name(built))).stop();
+    auto stopped = dns_relay(paths::network(data_dir_, local_network_name(built))).stop();
     return stopped ? dhcp_server(data_dir_, local_network_name(built)).remove() : stopped;
   }
 
@@ -128,7 +127,7 @@ private:
     if (auto written = dhcp.set_names(overlay_names(model)); !written) return written;
     const auto link =
         model.config.has_uplink ? std::optional(uplink_of(data_dir_, model.row)) : std::nullopt;
-    const auto upstream = dns_relay(network_directory(data_dir_, place)).reconcile(link);
+    const auto upstream = dns_relay(paths::network(data_dir_, place)).reconcile(link);
     auto arguments = router_dnsmasq_arguments(model.config);
     if (upstream) arguments.insert(arguments.end(), upstream->begin(), upstream->end());
     arguments.push_back("--addn-hosts=" + dhcp.names_file());

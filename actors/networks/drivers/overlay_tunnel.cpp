@@ -16,7 +16,7 @@ net::address tunnel_end_of(const network_model& model, const state::member_host&
 }
 
 status delete_tunnel(const overlay_router& router) {
-  return host_net::run(router.space, {"ip", "link", "del", "dev", "tun0"});
+  return host_net::delete_link(router.space, "tun0");
 }
 
 /// Creates or updates the VXLAN interface "tun0" and returns it. The interface is created from the
@@ -33,10 +33,11 @@ result<host_net::link> set_tunnel_link(const overlay_router& router, const host_
                                  has->tunnel_port != self.port || has->alias != kind) {
     auto made = has ? delete_tunnel(router) : ok();
     if (made)
-      made = host_net::run(
-          carrier, {"ip", "link", "add", "dev", "tun0", "netns", router.space.file(), "address",
-                    tunnel_mac(self.id).text(), "type", "vxlan", "id", std::to_string(id),
-                    "dstport", std::to_string(self.port), "local", source.text(), "nolearning"});
+      made =
+          host_net::add_link(carrier, "tun0",
+                             {"netns", router.space.file(), "address", tunnel_mac(self.id).text(),
+                              "type", "vxlan", "id", std::to_string(id), "dstport",
+                              std::to_string(self.port), "local", source.text(), "nolearning"});
     if (!made) return made.error();
     tunnel = host_net::link_named(router.space, "tun0");
   }
@@ -44,8 +45,8 @@ result<host_net::link> set_tunnel_link(const overlay_router& router, const host_
   if (!*tunnel) return fail(errc::refused, "The tunnel was deleted meanwhile");
   const auto mtu = model.config.mtu.value_or(default_overlay_mtu);
   if (!(*tunnel)->is_up || (*tunnel)->mtu != mtu || (*tunnel)->alias != kind)
-    if (auto up = host_net::run(router.space, {"ip", "link", "set", "dev", "tun0", "mtu",
-                                               std::to_string(mtu), "alias", kind, "up"});
+    if (auto up = host_net::set_link(router.space, "tun0",
+                                     {"mtu", std::to_string(mtu), "alias", kind, "up"});
         !up)
       return up.error();
   return **tunnel;
@@ -86,7 +87,7 @@ private:
     for (const auto* peer : peers_)
       wanted.insert({{tunnel_.index, tunnel_end_of(router_.model, *peer), tunnel_mac(peer->id)},
                      peer->port == tunnel_.tunnel_port ? 0 : peer->port});
-    host_net::batch commands({"bridge"});
+    auto commands = host_net::batch::for_bridges();
     const auto command = [&](const char* action) {
       return [&, action](const host_net::tunnel_endpoint& one) {
         commands.add({"fdb", action, one.remote.hwaddr.text(), "dev", "tun0", "dst",
@@ -148,8 +149,8 @@ private:
         wanted.insert({family, return_table(peer->id), return_mark(peer->id), return_mark_mask,
                        return_table(peer->id)});
       }
-    host_net::batch v4({"ip", "-4"});
-    host_net::batch v6({"ip", "-6"});
+    auto v4 = host_net::batch::for_family(4);
+    auto v6 = host_net::batch::for_family(6);
     const auto command = [&](const char* action) {
       return [&, action](const host_net::mark_rule& one) {
         (one.family == 4 ? v4 : v6)

@@ -21,8 +21,7 @@ status set_uplink_pair(const overlay_router& router, const uplink& link) {
   const bool is_wanted = router.model.config.has_uplink;
   if (is_wanted && *inside && *outside && (*inside)->peer == (*outside)->index) return ok();
   if (*inside)
-    if (auto gone = host_net::run(router.space, {"ip", "link", "del", "dev", "out0"}); !gone)
-      return gone;
+    if (auto gone = host_net::delete_link(router.space, "out0"); !gone) return gone;
   if (!is_wanted) return ok();
   host_net::batch commands;
   if (*outside && (*outside)->alias != uplink_mark(router))
@@ -32,8 +31,8 @@ status set_uplink_pair(const overlay_router& router, const uplink& link) {
   // some process keeps alive.
   if (*outside) commands.add({"link", "del", "dev", link.host_name});
   if (auto gone = commands.run({}); !gone) return gone;
-  return host_net::run({}, {"ip", "link", "add", "dev", link.host_name, "type", "veth", "peer",
-                            "name", "out0", "netns", router.space.file()});
+  return host_net::add_link({}, link.host_name,
+                            {"type", "veth", "peer", "name", "out0", "netns", router.space.file()});
 }
 
 /// Brings one end of the uplink's veth pair up, and sets its addresses and its alias.

@@ -1,5 +1,6 @@
 #include "actors/networks/encryption/key_pair.hpp"
 
+#include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
 
 #include <openssl/evp.h>
@@ -23,9 +24,10 @@ std::string key_text(const key_bytes& key) {
 }  // namespace
 
 result<key_pair> key_pair_of(const std::string& data_dir, const std::string& cluster) {
-  const auto own = storage::read_file(data_dir + "/server.key");
+  const auto own = storage::read_file(data_dir + paths::server_key);
   if (!own || own->empty())
-    return fail(errc::refused, "cannot read " + data_dir + "/server.key: restore the file");
+    return fail(errc::refused,
+                "cannot read " + data_dir + paths::server_key + ": restore the file");
   const auto purpose = "muster wireguard " + cluster;
   key_bytes secret{};
   key_bytes public_key{};

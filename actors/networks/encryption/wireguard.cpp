@@ -2,10 +2,12 @@
 
 #include "actors/host/net/links.hpp"
 #include "actors/host/net/programs.hpp"
-#include "actors/instances/box/process.hpp"
+#include "actors/host/process/process.hpp"
 #include "actors/networks/encryption/key_pair.hpp"
 #include "actors/networks/encryption/wireguard_text.hpp"
 #include "actors/networks/rules/overlay_addresses.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/resource_lock.hpp"
 #include "storage/disk/sha256.hpp"
 
 #include <algorithm>
@@ -24,24 +26,23 @@ constexpr const char* wireguard_mtu = "16500";
 
 wireguard::wireguard(std::string data_dir)
     : data_dir_(std::move(data_dir)),
-      directory_(data_dir_ + "/networks/.wireguard"),
+      directory_(data_dir_ + paths::wireguard),
       name_("muw" + sha256_hex(data_dir_).substr(0, 10)) {}
 
 /// Creates the WireGuard interface on the host, where its UDP socket stays, and moves it into the
 /// namespace. If the kernel lacks WireGuard, wireguard-go is started, and exits when its interface
 /// is deleted.
 status wireguard::create_interface() const {
-  if (::if_nametoindex(name_.c_str()) == 0 &&
-      !host_net::run({}, {"ip", "link", "add", "dev", name_, "type", "wireguard"}))
-    if (auto started = instances::run_program({"wireguard-go", name_}, std::chrono::seconds(10),
-                                              "wireguard-go");
+  if (::if_nametoindex(name_.c_str()) == 0 && !host_net::add_link({}, name_, {"type", "wireguard"}))
+    if (auto started =
+            host::run_program({"wireguard-go", name_}, std::chrono::seconds(10), "wireguard-go");
         !started)
       return fail(errc::refused,
                   "the kernel does not support WireGuard, and " + started.error().detail);
   // Wait until wireguard-go answers, which it does once it has found its interface. The interface
   // must not move to the namespace before that.
   if (auto runs = host_net::run({}, {"wg", "show", name_, "listen-port"}); !runs) return runs;
-  return host_net::run({}, {"ip", "link", "set", "dev", name_, "netns", space().file()});
+  return host_net::set_link({}, name_, {"netns", space().file()});
 }
 
 /// Sets the interface's address and MTU, and then WireGuard's port and peers.
@@ -69,9 +70,9 @@ bool wireguard::has_configuration(const std::string& text, const std::string& pu
 }
 
 status wireguard::open(const std::string& cluster, const network_model& model) {
-  const std::lock_guard guard(lock_);
+  const storage::resource_lock one_at_a_time(directory_);
   if (auto there = space().create(); !there) return there;
-  if (!instances::has_program("wg"))
+  if (!host::has_program("wg"))
     return fail(errc::refused,
                 "the program wg is missing: install the Debian package wireguard-tools");
   const auto link = host_net::link_named(space(), name_);
@@ -95,12 +96,12 @@ status wireguard::open(const std::string& cluster, const network_model& model) {
 }
 
 status wireguard::close(const std::function<bool()>& is_needed) {
-  const std::lock_guard guard(lock_);
+  const storage::resource_lock one_at_a_time(directory_);
   std::error_code failed;
   if (!std::filesystem::exists(directory_, failed) || is_needed()) return ok();
   configured_.clear();
   if (const auto link = host_net::link_named(space(), name_); link && *link)
-    if (auto gone = host_net::run(space(), {"ip", "link", "del", "dev", name_}); !gone) return gone;
+    if (auto gone = host_net::delete_link(space(), name_); !gone) return gone;
   space().remove();
   std::filesystem::remove_all(directory_, failed);
   return ok();

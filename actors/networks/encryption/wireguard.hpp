@@ -2,8 +2,6 @@
 #include "actors/host/net/netns.hpp"
 #include "actors/networks/rules/network_model.hpp"
 
-#include <mutex>
-
 namespace muster::networks {
 
 /// The encrypted path to the other members: a network namespace whose only interface is
@@ -28,7 +26,6 @@ private:
   [[nodiscard]] status configure(const std::string& text, const state::member_host& self,
                                  bool is_address_only) const;
 
-  std::mutex lock_;
   std::string data_dir_;
   std::string directory_;
   std::string name_;  ///< interface name; several members can share a host

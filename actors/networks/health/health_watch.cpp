@@ -1,5 +1,6 @@
 #include "actors/networks/health/health_watch.hpp"
 
+#include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
 
 #include <arpa/inet.h>
@@ -69,18 +70,21 @@ bool enter(const std::string& router) {
 }  // namespace
 
 health_watch::~health_watch() {
-  {
-    const std::lock_guard guard(lock_);
-    ends_ = true;
-  }
-  changed_.notify_all();
+  new_checks_.close();
   if (thread_.joinable()) thread_.join();
   for (auto& [k, w] : all_)
     if (w.socket >= 0) ::close(w.socket);
 }
 
 void health_watch::watch(const std::map<std::string, std::vector<backend_check>>& all) {
-  const std::lock_guard guard(lock_);
+  if (!thread_.joinable() &&
+      std::ranges::all_of(all, [](const auto& of) { return of.second.empty(); }))
+    return (void)::unlink(file_.c_str());
+  new_checks_.push(all);
+  if (!thread_.joinable()) thread_ = std::thread([this] { run(); });
+}
+
+void health_watch::replace_checks(const checks_by_router& all) {
   std::map<key, watched> next;
   for (const auto& [router, checks] : all)
     for (const auto& how : checks) {
@@ -90,21 +94,20 @@ void health_watch::watch(const std::map<std::string, std::vector<backend_check>>
       if (old != all_.end()) w = std::exchange(old->second, {});
       w.how = how;
     }
-  has_news_ = has_news_ || next.size() != all_.size();
+  has_news_ = has_news_ || !std::ranges::equal(next, all_, [](const auto& a, const auto& b) {
+                return a.first == b.first;
+              });
   for (auto& [k, w] : all_)
     if (w.socket >= 0) ::close(w.socket);
   all_ = std::move(next);
-  if (all_.empty()) ::unlink(file_.c_str());
-  if (!all_.empty() && !thread_.joinable()) thread_ = std::thread([this] { run(); });
-  changed_.notify_all();
 }
 
 std::set<std::string> health_watch::offline_backends(
     const std::string& router, const std::vector<backend_check>& among) const {
-  const std::lock_guard guard(lock_);
+  const auto results = results_.load();
   const auto found = [&](const backend_check& c) {
-    const auto at = all_.find({router, text_of(c)});
-    return at == all_.end() ? backend_health::unknown : at->second.streak.is;
+    const auto at = results->find({router, text_of(c)});
+    return at == results->end() ? backend_health::unknown : at->second;
   };
   std::set<std::string> served;
   for (const auto& c : among)
@@ -118,18 +121,14 @@ std::set<std::string> health_watch::offline_backends(
 }
 
 void health_watch::run() {
-  std::unique_lock guard(lock_);
-  while (!ends_) {
+  while (new_checks_.wait_until(std::chrono::steady_clock::now() +
+                                (all_.empty() ? 1h : looked_at_every))) {
+    for (const auto& checks : new_checks_.take()) replace_checks(checks);
     start_due_checks();
     poll_results();
-    if (std::exchange(has_news_, false)) {
-      if (!all_.empty()) write_results();
-      on_news_();
-    }
-    if (all_.empty())
-      changed_.wait(guard);
-    else
-      changed_.wait_for(guard, looked_at_every);
+    if (!std::exchange(has_news_, false)) continue;
+    publish_results();
+    on_news_();
   }
 }
 
@@ -173,11 +172,18 @@ void health_watch::conclude(watched& w, bool is_good) {
   has_news_ = has_news_ || before != w.streak.is;
 }
 
-void health_watch::write_results() const {
+void health_watch::publish_results() {
+  std::map<key, backend_health> results;
   std::string text;
-  for (const auto& [k, w] : all_)
+  for (const auto& [k, w] : all_) {
+    results[k] = w.streak.is;
     text += std::string(health_text(w.streak.is)) + " " + k.second + " " + k.first + "\n";
-  (void)storage::write_passing_file(file_, text).ok();
+  }
+  results_.publish(std::move(results));
+  if (all_.empty())
+    ::unlink(file_.c_str());
+  else
+    (void)storage::write_passing_file(file_, text).ok();
 }
 
 std::map<std::pair<std::string, std::string>, std::string> read_health_results(
@@ -197,6 +203,6 @@ std::map<std::pair<std::string, std::string>, std::string> read_health_results(
   return all;
 }
 
-std::string health_file(const std::string& data_dir) { return data_dir + "/networks/.health"; }
+std::string health_file(const std::string& data_dir) { return data_dir + paths::backend_health; }
 
 }  // namespace muster::networks

@@ -1,11 +1,11 @@
 #pragma once
 #include "actors/networks/health/backend_checks.hpp"
+#include "storage/threads/channel.hpp"
+#include "storage/threads/published.hpp"
 
 #include <atomic>
-#include <condition_variable>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <set>
 #include <string>
 #include <thread>
@@ -25,7 +25,7 @@ public:
   health_watch& operator=(const health_watch&) = delete;
   ~health_watch();
 
-  /// Replaces the set of checks.
+  /// Replaces the set of checks. Only one thread may call this function.
   /// @param all the checks, keyed by the namespace file of their router
   void watch(const std::map<std::string, std::vector<backend_check>>& all);
   /// Returns the backends behind this router that must not get traffic, each as the `text_of` its
@@ -44,18 +44,21 @@ private:
   /// `text_of`.
   using key = std::pair<std::string, std::string>;
 
+  using checks_by_router = std::map<std::string, std::vector<backend_check>>;
   void run();
+  void replace_checks(const checks_by_router& all);
   void start_due_checks();
   void poll_results();
   void conclude(watched& w, bool is_good);
-  void write_results() const;
+  void publish_results();
 
   const std::string file_;
   const std::function<void()> on_news_;
-  mutable std::mutex lock_;
-  std::condition_variable changed_;
+  storage::channel<checks_by_router> new_checks_;
+  storage::published<const std::map<key, backend_health>> results_{
+      std::make_shared<std::map<key, backend_health>>()};
+  // Only the checking thread uses `all_` and `has_news_`.
   std::map<key, watched> all_;
-  bool ends_ = false;
   bool has_news_ = false;
   std::thread thread_;
 };

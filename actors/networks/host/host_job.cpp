@@ -1,6 +1,5 @@
 #include "actors/networks/host/host_job.hpp"
 
-#include "actors/instances/container.hpp"
 #include "actors/networks/encryption/wireguard.hpp"
 #include "actors/networks/encryption/wireguard_text.hpp"
 #include "actors/networks/host/instance_reservations.hpp"

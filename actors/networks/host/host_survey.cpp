@@ -1,8 +1,8 @@
 #include "actors/networks/host/host_survey.hpp"
 
+#include "actors/host/instance_devices/host_interface.hpp"
 #include "actors/host/net/connections.hpp"
 #include "actors/host/net/routes.hpp"
-#include "actors/instances/devices/host_side/host_interface.hpp"
 #include "actors/networks/drivers/bridge_link.hpp"
 #include "actors/networks/drivers/host_settings.hpp"
 #include "actors/networks/rules/router_routes.hpp"

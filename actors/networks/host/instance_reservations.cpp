@@ -1,11 +1,12 @@
 #include "actors/networks/host/instance_reservations.hpp"
 
-#include "actors/instances/devices/reservations.hpp"
-#include "actors/instances/instances_actor.hpp"
+#include "actors/host/instance_devices/reservations.hpp"
 #include "actors/networks/rules/router_routes.hpp"
+#include "actors/reconcile/instance_spec.hpp"
 #include "actors/state/networks/leases.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/network_kinds.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
 
 #include <algorithm>
@@ -85,7 +86,7 @@ void instance_reservations::remove_orphans(const std::set<std::string>& wanted) 
 /// Updates the routes to instances. Routes that muster did not add are never replaced.
 status instance_reservations::reconcile_routes() const {
   // This marker file says that routes may exist, possibly from an earlier run of musterd.
-  const auto mark = data_dir_ + "/networks/.routes";
+  const auto mark = data_dir_ + paths::routes;
   const bool is_marked = ::access(mark.c_str(), F_OK) == 0;
   if (routes_.empty() && (!is_marked || !seen_)) return ok();
   if (auto noted = is_marked ? ok() : storage::write_passing_file(mark, {}); !noted) return noted;
@@ -94,9 +95,7 @@ status instance_reservations::reconcile_routes() const {
   status all = ok();
   const auto change = [&](const char* action, const host_net::route& route,
                           const std::string& link) {
-    auto command = host_net::route_command(action, route, link);
-    command.insert(command.begin(), "ip");
-    if (auto done = host_net::run({}, command); !done)
+    if (auto done = host_net::run_ip({}, host_net::route_command(action, route, link)); !done)
       all = fail(errc::refused, std::string("Failed to ") + action + " the route to " +
                                     route.destination.text() + " via " + link + ": " +
                                     done.error().detail);

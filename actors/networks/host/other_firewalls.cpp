@@ -1,5 +1,6 @@
 #include "actors/networks/host/other_firewalls.hpp"
 
+#include "storage/data_layout.hpp"
 #include "storage/disk/sha256.hpp"
 
 #include <algorithm>
@@ -22,7 +23,7 @@ bool is_nft_identifier(const std::string& name) {
 
 other_firewalls::other_firewalls(const std::string& data_dir)
     : comment_("muster " + sha256_hex(data_dir).substr(0, 8) + " "),
-      legacy_mark_(data_dir + "/networks/.doors") {}
+      legacy_mark_(data_dir + paths::forwards) {}
 
 /// Returns the nft commands that put muster's accept rules at the end of the chain; empty if they
 /// are already there. Each rule's comment ends in a hash of the rule, by which it is recognized

@@ -1,6 +1,6 @@
 #include "actors/networks/host/shared_addresses.hpp"
 
-#include "actors/networks/paths.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
 
 #include <algorithm>
@@ -96,8 +96,8 @@ const host_net::link* host_links::by_index(unsigned index) const {
 }
 
 shared_addresses::shared_addresses(const std::string& data_dir)
-    : directory_(data_dir + "/networks"),
-      pid_file_(keepalived_pid_file(data_dir)),
+    : directory_(data_dir + paths::networks),
+      pid_file_(data_dir + paths::keepalived_pid),
       keepalived_(pid_file_) {
   if (const auto stored = storage::read_file(directory_ + "/chassis.conf", 16U << 20))
     for (const auto& address : addresses_in_config(*stored)) configured_.insert(address);

@@ -1,7 +1,7 @@
 #include "actors/networks/host/tunnel_watch.hpp"
 
 #include "actors/host/net/programs.hpp"
-#include "actors/instances/box/process.hpp"
+#include "actors/host/process/process.hpp"
 #include "actors/networks/rules/overlay_addresses.hpp"
 
 namespace muster::networks {
@@ -38,10 +38,7 @@ std::string tunnel_problem(const tunnel_probe& by, const state::member_host& p, 
 
 }  // namespace
 
-tunnel_watch::~tunnel_watch() {
-  ends_ = true;
-  if (test_thread_.joinable()) test_thread_.join();
-}
+tunnel_watch::~tunnel_watch() { ends_ = true; }
 
 void tunnel_watch::start_test_if_due(const tunnel_probes& by,
                                      const std::vector<state::member_host>& members,
@@ -50,36 +47,26 @@ void tunnel_watch::start_test_if_due(const tunnel_probes& by,
   std::set<member_id> online;
   for (const auto& p : members)
     if (!by.empty() && p.tunnel_address) online.insert(p.id);
-  {
-    const std::lock_guard guard(lock_);
-    found_.set_online(online, now);
-  }
+  if (test_.valid() && test_.wait_for(0s) == std::future_status::ready)
+    for (const auto& [id, problem] : test_.get()) found_.record(id, test_began_, problem);
+  found_.set_online(online, now);
   if (by.empty()) {  // no tunnel is needed
     last_ = {};
     return;
   }
   if (last_ == decltype(last_){}) last_ = now - test_interval + tunnel_results::setup_time;
-  if (is_busy_ || now - last_ < test_interval || !instances::has_program("ping")) return;
-  last_ = now;
-  is_busy_ = true;
-  if (test_thread_.joinable()) test_thread_.join();
-  test_thread_ = std::thread([this, by, members, self, now] {
+  if (test_.valid() || now - last_ < test_interval || !host::has_program("ping")) return;
+  last_ = test_began_ = now;
+  test_ = std::async(std::launch::async, [this, by, members, self] {
     std::map<member_id, std::string> all;
     for (const auto& p : members)
       for (const auto& [is_within, probe] : by)
         if (!ends_ && p.id != self && p.tunnel_address && all[p.id].empty())
           all[p.id] = tunnel_problem(probe, p, is_within);
-    {
-      const std::lock_guard guard(lock_);
-      for (const auto& [id, problem] : all) found_.record(id, now, problem);
-    }
-    is_busy_ = false;
+    return all;
   });
 }
 
-std::map<member_id, std::string> tunnel_watch::problems() const {
-  const std::lock_guard guard(lock_);
-  return found_.problems();
-}
+std::map<member_id, std::string> tunnel_watch::problems() const { return found_.problems(); }
 
 }  // namespace muster::networks

@@ -4,10 +4,9 @@
 #include "actors/state/networks/host_reports.hpp"
 
 #include <atomic>
+#include <future>
 #include <map>
-#include <mutex>
 #include <string>
-#include <thread>
 
 namespace muster::networks {
 
@@ -27,7 +26,7 @@ public:
   tunnel_watch& operator=(const tunnel_watch&) = delete;
   ~tunnel_watch();
 
-  /// Starts a test if one is due and the previous test has finished.
+  /// Collects the result of a finished test, and starts the next test if it is due.
   /// @param members the members that are online
   void start_test_if_due(const tunnel_probes& by, const std::vector<state::member_host>& members,
                          member_id self);
@@ -36,12 +35,11 @@ public:
   [[nodiscard]] std::map<member_id, std::string> problems() const;
 
 private:
-  mutable std::mutex lock_;
   tunnel_results found_;
-  std::atomic<bool> is_busy_{false};
   std::atomic<bool> ends_{false};
   std::chrono::steady_clock::time_point last_{};
-  std::thread test_thread_;
+  std::chrono::steady_clock::time_point test_began_{};
+  std::future<std::map<member_id, std::string>> test_;  ///< its destructor waits for the test
 };
 
 }  // namespace muster::networks

@@ -2,6 +2,7 @@
 
 #include "actors/networks/logs/packet_line.hpp"
 #include "actors/networks/rules/nft_text.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
 
@@ -34,7 +35,7 @@ constexpr std::size_t file_bytes_max = 1u << 20;
 constexpr std::uint32_t packet_bytes = 96;
 
 std::string log_file(const std::string& data_dir, project_id home, const std::string& acl) {
-  return data_dir + "/network-logs/" + std::to_string(home.value) + "." + acl;
+  return data_dir + paths::network_logs + "/" + std::to_string(home.value) + "." + acl;
 }
 
 /// Sends an nflog configuration message with one attribute to the kernel.

@@ -4,8 +4,6 @@
 #include "actors/networks/rules/nft_text.hpp"
 #include "actors/networks/rules/service_rules.hpp"
 
-#include <algorithm>
-
 namespace muster::networks {
 
 namespace {

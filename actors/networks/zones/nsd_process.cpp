@@ -1,10 +1,10 @@
 #include "actors/networks/zones/nsd_process.hpp"
 
-#include "actors/instances/box/process.hpp"
-#include "actors/instances/container_files.hpp"
+#include "actors/host/process/process.hpp"
 #include "actors/networks/zones/zone_text.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/identity.hpp"
+#include "storage/instances/container_files.hpp"
 
 #include <csignal>
 #include <cstring>
@@ -74,7 +74,7 @@ std::string end_of_nsd_log(const std::string& file) {
 }  // namespace
 
 status check_nsd_installed() {
-  if (instances::has_program("nsd") && ::getpwnam("nsd") != nullptr) return ok();
+  if (host::has_program("nsd") && ::getpwnam("nsd") != nullptr) return ok();
   return fail(errc::refused,
               "core.dns_address is set, but nsd is missing: install the package nsd and run "
               "`systemctl disable --now nsd`, because muster starts its own");
@@ -107,7 +107,7 @@ status nsd_process::start() {
     return fail(errc::refused, "Failed to create " + own + " for the user nsd: " +
                                    (failed ? failed.message() : std::strerror(errno)));
   for (const char* name : {"/pid", "/log"}) ::unlink((own + name).c_str());
-  const auto started = instances::run_program({"nsd", "-c", config_file()}, nsd_timeout, "nsd");
+  const auto started = host::run_program({"nsd", "-c", config_file()}, nsd_timeout, "nsd");
   const auto mark = started ? wait_for_nsd_pid(own + "/pid") : std::nullopt;
   if (!mark)
     return fail(errc::refused,
@@ -120,7 +120,7 @@ status nsd_process::start() {
 status nsd_process::check_clauses(const std::string& clauses) const {
   const auto file = directory_ + "/check.conf";
   if (auto written = storage::write_passing_file(file, clauses); !written) return written;
-  const auto checked = instances::run_program({"nsd-checkconf", file}, nsd_timeout, "nsd");
+  const auto checked = host::run_program({"nsd-checkconf", file}, nsd_timeout, "nsd");
   ::unlink(file.c_str());
   return checked ? ok() : status(checked.error());
 }
@@ -134,7 +134,7 @@ bool nsd_process::reconfigure() const {
       ::chmod(config_file().c_str(), 0640) != 0)
     return false;
   const auto answer =
-      instances::run_program({"nsd-control", "-c", config_file(), "reconfig"}, nsd_timeout, "nsd");
+      host::run_program({"nsd-control", "-c", config_file(), "reconfig"}, nsd_timeout, "nsd");
   return answer && answer->ends_with("ok");  // nsd-control exits with 0 even after an error
 }
 

@@ -1,7 +1,7 @@
 #include "actors/networks/zones/zone_hosts.hpp"
 
-#include "actors/instances/devices/reservations.hpp"
-#include "actors/instances/instances_actor.hpp"
+#include "actors/host/instance_devices/reservations.hpp"
+#include "actors/reconcile/instance_spec.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"

@@ -1,6 +1,6 @@
 #include "actors/networks/zones/zone_server.hpp"
 
-#include "actors/instances/box/process.hpp"
+#include "actors/host/process/process.hpp"
 #include "actors/networks/zones/zone_hosts.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -28,8 +28,8 @@ status install_zone_file(const net::zone_name& origin, const std::string& file,
                          const std::string& text) {
   const auto next = file + ".new";
   if (auto written = storage::write_passing_file(next, text); !written) return written;
-  const auto checked = instances::run_program({"nsd-checkzone", "--", origin.text(), next},
-                                              zone_check_timeout, "nsd");
+  const auto checked =
+      host::run_program({"nsd-checkzone", "--", origin.text(), next}, zone_check_timeout, "nsd");
   if (!checked) {
     ::unlink(next.c_str());
     const auto& [code, detail] = checked.error();
@@ -158,7 +158,7 @@ status zone_server::reconcile(const acting_member& me) {
   fs::create_directories(directory_, failed);
   if (failed)
     return fail(errc::refused, "Failed to create " + directory_ + ": " + failed.message());
-  for (const auto& directory : {data_dir_ + "/networks", directory_})
+  for (const auto& directory : {data_dir_ + paths::networks, directory_})
     ::chmod(directory.c_str(), 0711);
 
   const auto zones = read_zones(me);

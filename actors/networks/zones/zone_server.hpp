@@ -3,6 +3,7 @@
 #include "actors/networks/zones/zone_text.hpp"
 #include "schemas/acting_member.hpp"
 #include "schemas/basic/result.hpp"
+#include "storage/data_layout.hpp"
 
 #include <map>
 #include <string>
@@ -14,9 +15,7 @@ namespace muster::networks {
 class zone_server {
 public:
   explicit zone_server(std::string data_dir)
-      : data_dir_(std::move(data_dir)),
-        directory_(data_dir_ + "/networks/.zones"),
-        nsd_(directory_) {}
+      : data_dir_(std::move(data_dir)), directory_(data_dir_ + paths::zones), nsd_(directory_) {}
   /// Updates the zone files and nsd to match the cluster state, and restarts nsd if it has exited.
   /// @errors errc::bad_request, errc::refused: problems of the server, not of a single zone
   status reconcile(const acting_member& me);

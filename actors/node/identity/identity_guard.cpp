@@ -9,8 +9,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/json/json_reader.hpp"
-
-#include <condition_variable>
+#include "storage/data_layout.hpp"
 
 namespace muster::node {
 
@@ -19,7 +18,7 @@ namespace {
 /// The timeout for asking which server answers at a member's recorded address. It is half of the
 /// time for which a server that claims to be that member waits for the decision.
 constexpr auto occupant_probe_timeout = std::chrono::milliseconds(limits::dial_deadline) / 2;
-constexpr auto exclusion_reported_every = std::chrono::seconds(10);
+
 constexpr auto identity_warning_renewed_every = std::chrono::seconds(60);
 constexpr auto identity_warning_retried_after = std::chrono::seconds(1);
 constexpr std::uint64_t identity_warning_lasts_ms = 150'000;
@@ -44,7 +43,7 @@ incarnation recorded_run(const state_view& view, member_id of) {
 }
 
 result<storage::identity> identity_guard::begin_run() {
-  auto who = storage::load_identity(server_.data_dir() + "/identity");
+  auto who = storage::load_identity(server_.data_dir() + paths::identity);
   auto history = who ? load_run_history(server_.data_dir(), *who) : who.error();
   if (!history) return history.error();
   add_run(*history, random_number());
@@ -60,13 +59,6 @@ result<storage::identity> identity_guard::begin_run() {
   }
   if (!reason.empty()) exclude(reason);
   return who;
-}
-
-void identity_guard::stop() {
-  std::jthread last;  // joined after the lock is released
-  const std::lock_guard guard(lock_);
-  is_stopped_ = true;
-  last = std::move(reporter_);
 }
 
 // --- checks of this server's own identity
@@ -86,39 +78,30 @@ std::optional<failure> identity_guard::exclusion() const {
 }
 
 void identity_guard::exclude(const std::string& reason) {
-  std::jthread earlier;  // joined after the lock is released
   const std::lock_guard guard(lock_);
-  if (is_excluded_ || is_stopped_) return;
+  if (is_excluded_) return;
   history_.exclusion = reason.substr(0, reason.find('\n'));
   is_excluded_ = true;
-  earlier = std::exchange(
-      reporter_, std::jthread([this](const std::stop_token& stop) { report_exclusion(stop); }));
+  is_exclusion_stored_ = false;
+  on_excluded_();
 }
 
-/// Stores on disk that this server is excluded from the cluster, and closes its links to other
-/// members. Then keeps sending this server's identity claim, so that the cluster's warning about
-/// the rejected server stays open.
-void identity_guard::report_exclusion(const std::stop_token& stop) {
+bool identity_guard::report_exclusion(const std::stop_token& stop) {
   std::unique_lock guard(lock_);
   const auto history = history_;
   const auto self = who_.member;
+  const bool is_new = !std::exchange(is_exclusion_stored_, true);
   guard.unlock();
-  if (auto stored = store_run_history(server_.data_dir(), history); !stored)
-    log_line(log_part::server, log_level::error,
-             "Failed to store that this server is excluded: " + stored.error().detail);
-  if (const auto r = server_.now()) (*r)->peers().set_peers({});
-  if (const auto why = exclusion()) log_line(log_part::server, log_level::error, why->detail);
-  std::condition_variable_any never_notified;
-  while (is_excluded_ && !stop.stop_requested()) {
-    bool is_heard = false;
-    for (const auto& m : server_.local_view()->all<member>())
-      if (!is_heard && !stop.stop_requested() && m.id() != self) is_heard = request_(m) == 409;
-    guard.lock();
-    never_notified.wait_for(guard, stop,
-                            is_heard ? exclusion_reported_every : identity_warning_retried_after,
-                            [] { return false; });
-    guard.unlock();
+  if (is_new) {
+    if (auto stored = store_run_history(server_.data_dir(), history); !stored)
+      log_line(log_part::server, log_level::error,
+               "Failed to store that this server is excluded: " + stored.error().detail);
+    if (const auto r = server_.now()) (*r)->peers().set_peers({});
+    if (const auto why = exclusion()) log_line(log_part::server, log_level::error, why->detail);
   }
+  return std::ranges::any_of(server_.local_view()->all<member>(), [&](const member& m) {
+    return !stop.stop_requested() && m.id() != self && request_(m) == 409;
+  });
 }
 
 void identity_guard::check_run(incarnation recorded) {
@@ -197,6 +180,22 @@ result<tls::http_response> identity_guard::request_with_claim(tls::stream& on, m
   if (answer && answer->headers.contains(excluded_header) && claimed == server_.address())
     exclude(answer->body);
   return answer;
+}
+
+status identity_guard::announce_address_to(const member& other) {
+  const auto dialled_by = clock::now() + limits::dial_deadline;
+  auto stream = server_.dial_member(recorded_address(other), other.fingerprint, dialled_by);
+  if (!stream) return stream.error();
+  tls::http_request request;
+  request.method = "POST";
+  request.target = "/internal/cluster/address";
+  request.body = server_.address();
+  const auto answer = request_with_claim(**stream, other.id(), request,
+                                         {dialled_by + limits::write_deadline, 4096, {}});
+  if (!answer) return answer.error();
+  return answer->status == 200
+             ? ok()
+             : fail(answer->status == 409 ? errc::conflict : errc::unavailable, answer->body);
 }
 
 // --- checks of other servers' claims

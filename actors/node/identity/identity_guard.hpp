@@ -7,7 +7,7 @@
 #include <atomic>
 #include <functional>
 #include <mutex>
-#include <thread>
+#include <stop_token>
 
 namespace muster::node {
 
@@ -21,12 +21,12 @@ class identity_guard {
 public:
   /// Creates the guard of `server`.
   /// @param request sends this server's claim to a member, and returns the HTTP status
-  identity_guard(node& server, std::function<int(const member&)> request)
-      : server_(server), request_(std::move(request)) {}
+  identity_guard(node& server, std::function<int(const member&)> request,
+                 std::function<void()> on_excluded)
+      : server_(server), request_(std::move(request)), on_excluded_(std::move(on_excluded)) {}
 
   /// Stores a new incarnation, and returns the identity of the run that begins.
   result<storage::identity> begin_run();
-  void stop();
 
   // --- checks of this server's own identity
   /// Returns why this server must not act as the cluster member whose data it has, and what to do
@@ -36,6 +36,10 @@ public:
   /// Excludes this server from the cluster until the server is reset, or is used to recover the
   /// cluster. Does not block.
   void exclude(const std::string& reason);
+  /// On the first call, stores the exclusion on disk and closes the links to other members. Each
+  /// call sends this server's claim, which keeps the cluster's warning about the server open.
+  /// Blocks, and returns whether a member has rejected the claim.
+  bool report_exclusion(const std::stop_token& stop);
   /// Excludes this server if the cluster state says that this member has run with an incarnation
   /// (run number) that this disk does not know. The disk is then an outdated copy.
   void check_recorded_run(const state_view& view);
@@ -52,6 +56,8 @@ public:
   result<tls::http_response> request_with_claim(tls::stream& on, member_id receiver,
                                                 tls::http_request request,
                                                 const tls::http_options& options);
+  /// Asks a member to check this server's claim, and to record this server's address. Blocks.
+  status announce_address_to(const member& other);
   [[nodiscard]] std::string claim_for(member_id receiver) const;
 
   // --- checks of other servers' claims
@@ -79,18 +85,17 @@ private:
                      incarnation linked);
   void correct_address(const member& m, const std::string& claimed) const;
   failure reject(const member& m, const char* warning_type, const std::string& reason);
-  void report_exclusion(const std::stop_token& stop);
 
   node& server_;
   std::function<int(const member&)> request_;
+  std::function<void()> on_excluded_;
   mutable std::mutex lock_;
   storage::identity who_;
   run_history history_;
   std::map<std::pair<member_id, std::string>, std::chrono::steady_clock::time_point> warned_at_;
-  bool is_stopped_ = false;
+  bool is_exclusion_stored_ = false;
   std::atomic<bool> is_excluded_{false};
   std::shared_ptr<std::atomic<bool>> is_run_recorded_ = std::make_shared<std::atomic<bool>>(false);
-  std::jthread reporter_;
 };
 
 /// Returns whether other members could connect to this address.

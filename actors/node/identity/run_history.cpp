@@ -1,5 +1,7 @@
 #include "actors/node/identity/run_history.hpp"
 
+#include "storage/data_layout.hpp"
+
 #include <algorithm>
 #include <sstream>
 
@@ -27,7 +29,7 @@ bool run_history::contains_or_predates(incarnation recorded) const {
 /// Older builds, joins and recoveries write the identity file without a history. The history then
 /// restarts with the current run.
 result<run_history> load_run_history(const std::string& data_dir, const storage::identity& who) {
-  const auto text = storage::read_file(data_dir + "/identity");
+  const auto text = storage::read_file(data_dir + paths::identity);
   if (!text) return text.error();
   run_history history;
   std::istringstream lines(*text);
@@ -42,7 +44,7 @@ result<run_history> load_run_history(const std::string& data_dir, const storage:
 }
 
 status store_run_history(const std::string& data_dir, const run_history& history) {
-  const auto path = data_dir + "/identity";
+  const auto path = data_dir + paths::identity;
   const auto before = storage::read_file(path);
   if (!before) return before.error();
   std::ostringstream text;

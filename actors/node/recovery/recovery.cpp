@@ -8,6 +8,7 @@
 #include "actors/raft/core/start.hpp"
 #include "actors/roles/roles_core.hpp"
 #include "schemas/codec/codec.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/log/raft_store.hpp"
 #include "storage/owners/provenance.hpp"
 #include "storage/rows/state_store.hpp"
@@ -31,7 +32,7 @@ struct stores {
 
 result<stores> open_stores(const std::string& data_dir) {
   stores s;
-  auto log = storage::raft_store::open(data_dir + "/raft");
+  auto log = storage::raft_store::open(data_dir + paths::raft_log);
   if (!log) return log.error();
   s.log = *std::move(log);
   if (auto prepared = storage::prepare_state(data_dir); !prepared) return prepared.error();
@@ -171,12 +172,12 @@ result<std::uint64_t> recover(const std::string& data_dir, const offline_view& h
   who.started.value += beyond_other_runs;
   ++who.epoch_counter;
   who.epoch_random = random_number();
-  const auto kept = data_dir + "/before-recover-" + std::to_string(who.epoch_counter);
+  const auto kept = data_dir + paths::before_recovery + std::to_string(who.epoch_counter);
   if (auto copied = back_up(data_dir, kept); !copied) return copied.error();
   if (auto noted = storage::begin_new_lineage(data_dir); !noted) return noted.error();
   // The epoch comes first: should the rest not be done, nobody follows this member, and it is done
   // again.
-  if (auto stored = storage::store_identity(data_dir + "/identity", who); !stored)
+  if (auto stored = storage::store_identity(data_dir + paths::identity, who); !stored)
     return stored.error();
   auto s = open_stores(data_dir);
   if (!s) return s.error();

@@ -1,16 +1,16 @@
 #include "actors/node/recovery/restore.hpp"
 
-#include "actors/keeper/made_files.hpp"
 #include "actors/link/tls/tls_identity.hpp"
 #include "actors/node/member_files.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/recovery/new_epoch.hpp"
 #include "actors/node/removal/reset_files.hpp"
 #include "actors/node/secrets.hpp"
-#include "actors/snapshots/fetch.hpp"
+#include "actors/node/snapshots/fetch.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/spread.hpp"
 #include "schemas/vault_plan.hpp"
+#include "storage/owners/made_files.hpp"
 #include "storage/owners/provenance.hpp"
 #include "storage/rows/state_store.hpp"
 #include "storage/snapshots/snapshot_files.hpp"
@@ -222,7 +222,7 @@ result<restore_preview> preview_restore(const std::string& scratch, const std::s
 /// If that fails, it is an empty server again.
 status node::go_on_from(const std::string& backup_file, const std::string& member_name,
                         const std::vector<member_key>& overrides) {
-  const std::lock_guard one_at_a_time(join_lock_);
+  const auto one_at_a_time = lock_membership();
   if (auto empty = check_empty(); !empty) return empty;
   if (auto good = check_reachable(); !good) return good;
   const auto from = storage::backup_file::open(backup_file);

@@ -1,9 +1,7 @@
-#include "actors/instances/running.hpp"
+#include "actors/host/limits/running.hpp"
 #include "actors/node/node.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
-
-#include <thread>
 
 /// A server that is taken out of its cluster: what it is told, and how it becomes empty.
 namespace muster::node {
@@ -34,45 +32,29 @@ bool node::is_out(member_id id) const {
   return r && !(*r)->view()->row<member>({}, {id.value}) && !(*r)->is_in_configuration(id);
 }
 
-void node::tell_removed(const member& gone) const {
-  const auto notice = notice_for(gone.fingerprint, gone.id());
-  if (!notice) return;
-  const auto deadline = clock::now() + limits::dial_deadline;
-  auto stream = dial_member(gone.address, gone.fingerprint, deadline);
-  if (!stream) return;  // it asks by itself when it is back
-  tls::http_request ask;
-  ask.method = "POST";
-  ask.target = "/internal/cluster/removed";
-  ask.headers[forced_header] = notice->forced ? "forced" : "empty";
-  ask.body = notice->text;
-  (void)tls::ask(**stream, ask, {deadline, 4096, {}}).ok();
-}
-
 // --- the removed server's side
 
 std::optional<std::string> node::why_removed() const {
-  const std::lock_guard guard(removed_lock_);
-  if (!removed_) return std::nullopt;
-  return removed_->text + ". This server no longer serves requests as a cluster member" +
-         (removed_->forced
+  const auto notice = removed_.load();
+  if (!notice) return std::nullopt;
+  return notice->text + ". This server no longer serves requests as a cluster member" +
+         (notice->forced
               ? ": stop it, run `muster reset --data-dir " + with_.data_dir +
                     " --yes`, then it is a new empty server and can join with a new token"
               : " and becomes a new empty server now");
 }
 
 void node::learn_removal(const removal_notice& notice) {
-  {
-    const std::lock_guard guard(removed_lock_);
-    if (removed_) return;
-    removed_ = notice;
-    is_removed_ = true;
-  }
+  if (!removed_.compare_exchange(nullptr, std::make_shared<removal_notice>(notice))) return;
+  is_removed_ = true;
   (void)store_removed(with_.data_dir, notice).ok();
   with_.log(*why_removed());
-  if (notice.forced) return;
-  const std::lock_guard guard(removed_lock_);
-  if (resetting_.joinable()) resetting_.join();  // an earlier one, which has ended
-  resetting_ = std::thread([this] { reset(); });
+  with_.on_standing_changed();
+}
+
+bool node::awaits_reset() const {
+  const auto notice = removed_.load();
+  return notice && !notice->forced && !stopping_;
 }
 
 /// By its own log: it was there until the end.
@@ -101,16 +83,17 @@ int node::knock(const link::peer& at) {
 }
 
 void node::reset() {
-  const std::lock_guard one_at_a_time(join_lock_);
+  const auto one_at_a_time = lock_membership();
   if (stopping_) return;
   fault_point("reset.before_stop");
   if (const auto running = instances::running_in(with_.data_dir); !running.empty()) {
     with_.log("containers are still running on this server: " + instances::names_of(running));
-    {
-      const std::lock_guard guard(removed_lock_);
-      removed_->forced = true;
-      (void)store_removed(with_.data_dir, *removed_).ok();
-    }
+    const auto known = removed_.load();
+    if (!known) return;
+    auto notice = *known;
+    notice.forced = true;
+    removed_.publish(notice);
+    (void)store_removed(with_.data_dir, notice).ok();
     return with_.log(*why_removed());
   }
   end_runtime();
@@ -120,11 +103,8 @@ void node::reset() {
   if (done) done = run_member();
   if (done) done = ensure_bootstrapped(false);
   if (!done) with_.stop_member(done.error());  // the next start goes on from here
-  {
-    const std::lock_guard guard(removed_lock_);
-    removed_.reset();
-    is_removed_ = false;
-  }
+  is_removed_ = false;
+  removed_.exchange(nullptr);
   with_.log("this server is now empty and standalone; its old state is kept in " +
             kept_last(with_.data_dir));
 }

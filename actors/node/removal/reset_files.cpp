@@ -1,12 +1,12 @@
 #include "actors/node/removal/reset_files.hpp"
 
+#include "actors/host/limits/running.hpp"
 #include "actors/host/net/daemon_program.hpp"
-#include "actors/instances/running.hpp"
-#include "actors/instances/trash.hpp"
-#include "actors/networks/paths.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
+#include "storage/instances/trash.hpp"
 #include "storage/owners/provenance.hpp"
 
 #include <algorithm>
@@ -88,8 +88,7 @@ status let_go(const std::string& data_dir, aside what) {
                 "containers are running from " + data_dir + ": " + instances::names_of(running) +
                     ". The reset would move their files while they run: stop them first");
   // The members that remain take over the shared addresses.
-  if (auto stopped = host_net::daemon_program(networks::keepalived_pid_file(data_dir)).stop();
-      !stopped)
+  if (auto stopped = host_net::daemon_program(data_dir + paths::keepalived_pid).stop(); !stopped)
     return stopped;
   return instances::unmount_below(what == aside::everything ? data_dir
                                                             : at(data_dir, "containers"));

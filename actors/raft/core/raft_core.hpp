@@ -1,9 +1,9 @@
 #pragma once
+#include "actors/raft/core/digest_judge.hpp"
 #include "actors/raft/core/log.hpp"
 #include "actors/raft/core/progress.hpp"
 #include "actors/raft/core/quorum.hpp"
 #include "actors/raft/core/raft_io.hpp"
-#include "actors/raft/digests/digest_judge.hpp"
 
 #include <map>
 #include <optional>

@@ -2,7 +2,7 @@
 
 #include "actors/state/cluster/event_shares.hpp"
 #include "actors/state/cluster/kept_events.hpp"
-#include "actors/state/commands/handlers.hpp"
+#include "actors/state/handlers.hpp"
 #include "actors/state/log_rules.hpp"
 #include "schemas/codec/levels.hpp"
 

@@ -1,5 +1,5 @@
-#include "actors/state/commands/handlers.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/handlers.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "schemas/codec/levels.hpp"
 
 #include <set>

@@ -1,5 +1,5 @@
-#include "actors/state/commands/handlers.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/handlers.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/state/networks/network_changes.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/codec/levels.hpp"

@@ -1,4 +1,4 @@
-#include "actors/state/commands/handlers.hpp"
+#include "actors/state/handlers.hpp"
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 #include "actors/state/commands/moved_volumes.hpp"
 
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
 

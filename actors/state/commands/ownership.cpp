@@ -1,6 +1,6 @@
 #include "actors/state/commands/ownership.hpp"
 
-#include "actors/fence/healing_conditions.hpp"
+#include "actors/state/healing_conditions.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/intent.hpp"
 

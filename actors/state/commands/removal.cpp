@@ -1,8 +1,8 @@
 #include "actors/state/commands/removal.hpp"
 
 #include "actors/state/cluster/event_shares.hpp"
-#include "actors/state/commands/handlers.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/handlers.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/state/log_rules.hpp"
 #include "actors/state/references/kept_instances.hpp"
 #include "actors/state/references/reference_table.hpp"

@@ -1,6 +1,6 @@
 #include "actors/state/cluster/outdated.hpp"
-#include "actors/state/commands/handlers.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/handlers.hpp"
+#include "actors/state/lifecycle.hpp"
 
 namespace muster::state {
 

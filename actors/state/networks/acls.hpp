@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/state/rules/rules.hpp"
+#include "actors/state/rules.hpp"
 
 /// Validation of network ACLs and of the address sets that they name. Does no I/O.
 namespace muster::state {

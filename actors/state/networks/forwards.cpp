@@ -3,7 +3,6 @@
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/quotes.hpp"
-#include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/net/ports.hpp"

@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/state/rules/rules.hpp"
+#include "actors/state/rules.hpp"
 
 /// Validation of network forwards and load balancers, which lead external addresses to instances.
 /// Does no I/O.

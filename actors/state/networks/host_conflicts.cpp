@@ -1,6 +1,6 @@
 #include "actors/state/networks/host_conflicts.hpp"
 
-#include "actors/state/networks/network_users.hpp"
+#include "actors/state/network_users.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/net/network_config.hpp"

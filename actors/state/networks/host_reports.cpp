@@ -1,6 +1,6 @@
 #include "actors/state/networks/host_reports.hpp"
 
-#include "actors/state/commands/handlers.hpp"
+#include "actors/state/handlers.hpp"
 
 #include <algorithm>
 #include <sstream>

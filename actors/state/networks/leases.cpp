@@ -1,8 +1,8 @@
 #include "actors/state/networks/leases.hpp"
 
-#include "actors/state/commands/handlers.hpp"
-#include "actors/state/networks/network_users.hpp"
-#include "actors/state/restrictions/instance_references.hpp"
+#include "actors/state/handlers.hpp"
+#include "actors/state/instance_references.hpp"
+#include "actors/state/network_users.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/units.hpp"

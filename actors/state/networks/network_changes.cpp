@@ -1,12 +1,12 @@
 #include "actors/state/networks/network_changes.hpp"
 
+#include "actors/state/network_users.hpp"
 #include "actors/state/networks/acl_rules.hpp"
 #include "actors/state/networks/host_conflicts.hpp"
 #include "actors/state/networks/isolation.hpp"
 #include "actors/state/networks/leases.hpp"
 #include "actors/state/networks/network_checks.hpp"
 #include "actors/state/networks/network_numbers.hpp"
-#include "actors/state/networks/network_users.hpp"
 #include "actors/state/restrictions/principal.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/basic/quotes.hpp"

@@ -5,7 +5,6 @@
 #include "actors/state/networks/zones.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/basic/quotes.hpp"
-#include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/network_kinds.hpp"

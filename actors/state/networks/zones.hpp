@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/state/rules/rules.hpp"
+#include "actors/state/rules.hpp"
 
 /// Network zones, which publish instance names to external DNS servers. Does no I/O.
 namespace muster::state {

@@ -1,6 +1,6 @@
 #include "actors/state/rules/applications.hpp"
 
-#include "actors/state/commands/handlers.hpp"
+#include "actors/state/handlers.hpp"
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/codec/levels.hpp"

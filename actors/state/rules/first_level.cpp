@@ -1,6 +1,6 @@
 #include "actors/state/rules/first_level.hpp"
 
-#include "actors/state/commands/groups.hpp"
+#include "actors/state/groups.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/projects.hpp"

@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/state/rules/rules.hpp"
+#include "actors/state/rules.hpp"
 
 /// The state machine's rules as they were in muster's first release. During an upgrade from that
 /// release, all members apply these rules until the last member is upgraded, so that all members

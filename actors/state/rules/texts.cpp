@@ -1,4 +1,4 @@
-#include "actors/state/rules/rules.hpp"
+#include "actors/state/rules.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/text_rules.hpp"
 

@@ -1,10 +1,8 @@
 #include "actors/state/rules/vaults.hpp"
 
-#include "actors/state/commands/handlers.hpp"
+#include "actors/state/handlers.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/vault_plan.hpp"
-
-#include <algorithm>
 
 namespace muster::state {
 

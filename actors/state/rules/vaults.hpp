@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/state/rules/rules.hpp"
+#include "actors/state/rules.hpp"
 
 namespace muster::state {
 

@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/state/rules/rules.hpp"
+#include "actors/state/rules.hpp"
 
 /// Custom volumes, and what is kept of them and of instances.
 namespace muster::state {

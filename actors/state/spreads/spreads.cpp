@@ -1,6 +1,6 @@
 #include "actors/state/spreads/spreads.hpp"
 
-#include "actors/state/commands/handlers.hpp"
+#include "actors/state/handlers.hpp"
 #include "actors/state/log_rules.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/codec/levels.hpp"

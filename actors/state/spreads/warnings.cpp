@@ -1,7 +1,7 @@
 #include "actors/state/spreads/warnings.hpp"
 
-#include "actors/state/commands/handlers.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/handlers.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/state/log_rules.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
 #include "schemas/codec/levels.hpp"

@@ -1,23 +1,22 @@
 #include "actors/workflows/failover/gathering.hpp"
 
-#include "actors/instances/vms/qemu.hpp"
-#include "actors/instances/vms/vm_driver.hpp"
+#include "actors/host/qemu/qemu.hpp"
+#include "actors/instances/vms/vm_disks.hpp"
+#include "actors/node/runtime.hpp"
+#include "actors/replicas/stored_replicas.hpp"
+#include "actors/replicas/sync_space.hpp"
 #include "actors/workflows/failover/host_checks.hpp"
 #include "actors/workflows/failover/start_obstacles.hpp"
 #include "actors/workflows/placement/loads.hpp"
-#include "actors/workflows/replicas/stored_replicas.hpp"
-#include "actors/workflows/replicas/sync_space.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
-#include "schemas/json/json_reader.hpp"
-#include "schemas/json/json_writer.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
-
-#include <caf/send.hpp>
+#include "storage/disk/resource_lock.hpp"
 
 namespace muster::failover {
 
@@ -31,62 +30,53 @@ constexpr auto answer_timeout = std::chrono::seconds(2);
 /// Returns whether this host can run VMs with KVM. The check starts a process, so the result is
 /// cached for a minute.
 bool has_local_kvm() {
-  static std::mutex lock;
   static clock::time_point valid_until;
   static bool has_kvm = false;
-  const std::lock_guard guard(lock);
+  const storage::resource_lock one_at_a_time("probe of KVM");
   if (clock::now() < valid_until) return has_kvm;
   has_kvm = instances::vms::check_qemu() && instances::vms::check_kvm();
   valid_until = clock::now() + std::chrono::minutes(1);
   return has_kvm;
 }
 
-/// Returns the JSON description of this member's replica of an instance. A replica that was made
-/// before the instance moved to another pool cannot be used, so its description is "{}".
-std::string usable_description(const context& ctx, const state_view& s, object_id id) {
-  auto description = workflows::describe_replica(ctx, id);
+/// Describes this member's replica of an instance. A replica that was made before the instance
+/// moved to another pool cannot be used, so its description is empty.
+replicas::calls::replica_description usable_description(const context& ctx, const state_view& s,
+                                                        object_id id) {
+  auto description = replicas::describe_replica(ctx, id);
   const auto rows = s.referring<instance>(by_id(table::instance, id));
   const auto wanted = rows.empty() ? "" : root_pool_of(expand(s, rows.front()).devices);
-  return wanted.empty() || json_at(description, "pool").value_or(wanted) == wanted ? description
-                                                                                   : "{}";
+  if (!wanted.empty() && description.is_complete && description.pool != wanted) description = {};
+  return description;
+}
+
+std::vector<object_id> page_of(const std::vector<object_id>& ids, std::size_t first) {
+  const auto at = [&](std::size_t n) {
+    return ids.begin() + static_cast<std::ptrdiff_t>(std::min(n, ids.size()));
+  };
+  return {at(first), at(first + ids_per_request)};
 }
 
 /// Returns whether the pool lacks the space for the few small files that a start writes beside the
 /// replica.
 bool is_pool_full(const context& ctx, const std::string& pool) {
   constexpr std::uint64_t start_bytes = 512U << 10;
-  const auto disk = storage::space_of(ctx.server().data_dir() + "/storage-pools/" + pool);
+  const auto disk = storage::space_of(paths::pool(ctx.server().data_dir(), pool));
   return disk && disk->free < start_bytes;
 }
 
-void add_replica(member_facts& host, object_id of, const std::string& description) {
-  const auto read = workflows::read_description(description, {});
-  if (!read || !read->whole) return;
-  const auto& last = *read->whole;
-  host.replicas[of] = {last.of.generation, last.of.tree,    last.number,   last.age_ms,
-                       read->image,        read->has_image, read->volumes, read->parts};
+void add_replica(member_facts& host, object_id of, const replicas::calls::replica_description& d) {
+  if (d.is_complete)
+    host.replicas[of] = {d.generation, d.tree,         d.number,  d.age_ms,
+                         d.image,      !d.lacks_image, d.volumes, d.parts};
 }
 
-bool read_answer(const std::string& json, member_facts& host) {
-  const auto said = json_object::parse(json, limits::answer_bytes_max);
-  if (!said) return false;
-  host.has_kvm = said->flag("kvm");
-  host.memory_total = static_cast<std::uint64_t>(said->number("memory_total"));
-  host.memory_free = static_cast<std::uint64_t>(said->number("memory_free"));
-  const auto replicas = said->map("replicas").value_or(string_map{});
-  for (const auto& [id, description] : replicas)
-    add_replica(host, {units::number(id).value_or(0)}, description);
-  const auto obstacles = said->map("obstacles").value_or(string_map{});
-  for (const auto& [id, why] : obstacles)
-    host.host_obstacles[{units::number(id).value_or(0)}] = why;
-  return true;
-}
-
-std::string page_of(const std::vector<object_id>& ids, std::size_t first) {
-  std::string list;
-  for (auto n = first; n < std::min(ids.size(), first + ids_per_request); ++n)
-    list += (list.empty() ? "" : ",") + std::to_string(ids[n].value);
-  return list;
+void read_answer(const workflows::calls::host_facts& said, member_facts& host) {
+  host.has_kvm = said.has_kvm;
+  host.memory_total = said.memory_total;
+  host.memory_free = said.memory_free;
+  for (const auto& [of, description] : said.replicas) add_replica(host, of, description);
+  for (const auto& [of, why] : said.obstacles) host.host_obstacles[of] = why;
 }
 
 /// Asks all members in `waiting` for their facts in parallel, in batches of `ids_per_request`
@@ -94,17 +84,17 @@ std::string page_of(const std::vector<object_id>& ids, std::size_t first) {
 void ask_in_pages(const context& ctx, std::vector<member> waiting, const fact_requests& asked,
                   facts& known) {
   for (std::size_t first = 0; !waiting.empty(); first += ids_per_request) {
-    const auto path = [&](const member& m) {
+    const auto page_for = [&](const member& m) {
       const auto& one = asked.at(m.id());
-      return "/internal/failover/facts?replicas=" + page_of(one.replicas, first) +
-             "&starts=" + page_of(one.starts, first) + (one.about_vms ? "&vms=1" : "");
+      return fact_request{page_of(one.replicas, first), page_of(one.starts, first), one.about_vms};
     };
-    const auto said = ctx.ask_each(waiting, path, clock::now() + answer_timeout);
+    const auto said = ctx.peers().query_each(waiting, page_for, answer_timeout);
     std::vector<member> unfinished;
     for (std::size_t n = 0; n < waiting.size(); ++n) {
       const auto id = waiting[n].id();
       const auto& one = asked.at(id);
-      if (!said[n] || !read_answer(*said[n], known.members[id])) {
+      if (said[n]) read_answer(*said[n], known.members[id]);
+      if (!said[n]) {
         known.members.erase(id);
         known.silent.insert(id);
       } else if (std::max(one.replicas.size(), one.starts.size()) > first + ids_per_request) {
@@ -121,12 +111,10 @@ void ask_older_member(const context& ctx, const member& m, const fact_request& a
                       facts& known) {
   member_facts host;
   for (const auto id : asked.replicas) {
-    const auto path = [&](const member&) {
-      return "/internal/replicas/" + std::to_string(id.value);
-    };
-    const auto said = ctx.ask_each({m}, path, clock::now() + answer_timeout);
-    if (!said[0]) return;
-    add_replica(host, id, *said[0]);
+    const auto said = ctx.peers().call({}, m, replicas::calls::describe_replica{{{}, id}},
+                                       {answer_timeout, true});
+    if (!said) return;
+    add_replica(host, id, *said);
   }
   known.silent.erase(m.id());
   if (!asked.replicas.empty()) known.members[m.id()] = std::move(host);
@@ -157,15 +145,6 @@ fact_requests fact_requests_for(const state_view& s, const inquiry& about,
   return all;
 }
 
-result<scheduler::fleet> current_fleet(const context& ctx) {
-  const auto asked = std::make_shared<std::promise<scheduler::fleet>>();
-  auto answer = asked->get_future();
-  caf::anon_send(ctx.scheduler(), scheduler::show_fleet{asked, true});
-  if (answer.wait_for(std::chrono::seconds(5)) != std::future_status::ready)
-    return fail(errc::timed_out, "The scheduler did not answer within 5 s");
-  return answer.get();
-}
-
 }  // namespace
 
 std::uint64_t own_silent_ms(const context& ctx, member_id other) {
@@ -181,47 +160,41 @@ std::uint64_t own_silent_ms(const context& ctx, member_id other) {
 
 std::uint64_t reported_silent_ms(const context& ctx, member_id other) {
   std::uint64_t shortest = 0;
-  const auto answers = ctx.ask_others(
-      *ctx.server().local_view(), "/internal/failover/facts?member=" + std::to_string(other.value));
-  for (const auto& json : answers) {
-    const auto said = json_object::parse(json);
-    const auto silent_ms = said ? static_cast<std::uint64_t>(said->number("silent_ms")) : 0;
-    if (silent_ms != 0 && (shortest == 0 || silent_ms < shortest)) shortest = silent_ms;
-  }
+  for (const auto& said :
+       ctx.query_others(*ctx.server().local_view(), fact_request{.about_member = other}))
+    if (said.silent_ms != 0 && (shortest == 0 || said.silent_ms < shortest))
+      shortest = said.silent_ms;
   return shortest;
 }
 
-std::string answer_fact_request(const context& ctx, const fact_request& asked) {
+workflows::calls::host_facts answer_fact_request(const context& ctx, const fact_request& asked) {
   const auto s = ctx.server().local_view();
-  string_map replicas;
-  string_map obstacles;
+  workflows::calls::host_facts own;
   for (const auto id : asked.replicas) {
-    const auto key = std::to_string(id.value);
-    replicas[key] = usable_description(ctx, *s, id);
-    if (workflows::lacked_space_for(instances::container_name(id)) &&
-        !json_at(replicas[key], "number"))
-      obstacles[key] = "it has too little disk space for the replica";
-    else if (const auto pool = json_at(replicas[key], "pool"); pool && is_pool_full(ctx, *pool))
-      obstacles[key] = "its storage pool " + in_quotes(*pool) + " has no space left for a start";
+    own.replicas.push_back({id, usable_description(ctx, *s, id)});
+    const auto& replica = own.replicas.back().replica;
+    if (!replica.is_complete && replicas::lacked_space_for(instances::container_name(id)))
+      own.obstacles.push_back({id, "it has too little disk space for the replica"});
+    else if (replica.is_complete && is_pool_full(ctx, replica.pool))
+      own.obstacles.push_back(
+          {id, "its storage pool " + in_quotes(replica.pool) + " has no space left for a start"});
   }
   for (const auto id : asked.starts)
     for (const auto& i : s->referring<instance>(by_id(table::instance, id)))
       if (auto why = host_obstacle(ctx, *s, i); !why.empty())
-        obstacles[std::to_string(id.value)] = std::move(why);
+        own.obstacles.push_back({id, std::move(why)});
   const auto memory = workflows::own_load(ctx, false).memory;
-  json_writer w;
-  w.begin_object().field("replicas", replicas).field("obstacles", obstacles);
-  w.field("kvm", asked.about_vms && has_local_kvm());
-  w.field("memory_total", memory.total).field("silent_ms", own_silent_ms(ctx, asked.about_member));
-  return w.field("memory_free", memory.total - std::min(memory.total, memory.used))
-      .end_object()
-      .take();
+  own.has_kvm = asked.about_vms && has_local_kvm();
+  own.memory_total = memory.total;
+  own.memory_free = memory.total - std::min(memory.total, memory.used);
+  own.silent_ms = own_silent_ms(ctx, asked.about_member);
+  return own;
 }
 
 result<facts> gather_facts(const context& ctx, const state_view& s, const inquiry& about) {
-  const auto running = ctx.server().now();
-  if (!running) return running.error();
-  facts known{ctx.online(), (*running)->board().raft.members.voters};
+  const auto voters = ctx.server().voters();
+  if (!voters) return voters.error();
+  facts known{ctx.online(), *voters};
   const auto asked = fact_requests_for(s, about, known.online);
   std::vector<member> others;
   for (const auto& [id, one] : asked)
@@ -234,7 +207,7 @@ result<facts> gather_facts(const context& ctx, const state_view& s, const inquir
     for (const auto& m : others)
       if (known.silent.contains(m.id())) ask_older_member(ctx, m, asked.at(m.id()), known);
   if (about.placed.empty()) return known;
-  auto members = current_fleet(ctx);
+  auto members = ctx.fleet(true);
   if (!members) return members.error();
   known.fleet = *std::move(members);
   return known;

@@ -1,22 +1,15 @@
 #pragma once
+#include "actors/workflows/calls.hpp"
 #include "actors/workflows/context.hpp"
 #include "actors/workflows/failover/facts.hpp"
 
 /// Asks members for the facts that failover verdicts and evacuation plans need.
 namespace muster::failover {
 
-/// The facts that one member is asked for.
-struct fact_request {
-  std::vector<object_id> replicas{};  ///< instances whose replicas the member is to describe
-  /// Instances for which the member is to check whether it could start them.
-  std::vector<object_id> starts{};
-  bool about_vms = false;
-  /// If set, the answer says how long ago the answering member last heard from `about_member`.
-  member_id about_member{};
-};
+using fact_request = workflows::calls::report_facts;
 constexpr std::size_t ids_per_request = 200;
-/// Returns this member's answer to a request for facts, as JSON.
-std::string answer_fact_request(const workflows::context& ctx, const fact_request& asked);
+workflows::calls::host_facts answer_fact_request(const workflows::context& ctx,
+                                                 const fact_request& asked);
 
 /// Returns the milliseconds since this member last heard from `other`; 0 if this process has never
 /// heard from it.

@@ -1,8 +1,8 @@
 #include "actors/workflows/failover/host_checks.hpp"
 
+#include "actors/host/instance_devices/proxy_address.hpp"
 #include "actors/host/personalities.hpp"
-#include "actors/instances/devices/proxy_address.hpp"
-#include "actors/instances/vms/qemu.hpp"
+#include "actors/host/qemu/qemu.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/projects.hpp"

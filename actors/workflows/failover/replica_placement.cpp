@@ -1,6 +1,5 @@
 #include "actors/workflows/failover/replica_placement.hpp"
 
-#include "actors/instances/replicas/replicas_core.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "actors/workflows/failover/gathering.hpp"
 #include "actors/workflows/failover/start_obstacles.hpp"
@@ -11,6 +10,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/replica_policy.hpp"
+#include "storage/instances/replicas_core.hpp"
 
 #include <algorithm>
 

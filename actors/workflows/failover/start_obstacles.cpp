@@ -1,6 +1,6 @@
 #include "actors/workflows/failover/start_obstacles.hpp"
 
-#include "actors/instances/devices/proxy_address.hpp"
+#include "actors/host/instance_devices/proxy_address.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "schemas/basic/architectures.hpp"

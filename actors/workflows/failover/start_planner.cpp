@@ -2,7 +2,6 @@
 
 #include "actors/scheduler/wishes.hpp"
 #include "actors/workflows/failover/gathering.hpp"
-#include "actors/workflows/placement/placement.hpp"
 
 namespace muster::failover {
 

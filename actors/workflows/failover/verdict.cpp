@@ -1,6 +1,6 @@
 #include "actors/workflows/failover/verdict.hpp"
 
-#include "actors/fence/healing_conditions.hpp"
+#include "actors/state/healing_conditions.hpp"
 #include "actors/workflows/failover/start_obstacles.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/quotes.hpp"

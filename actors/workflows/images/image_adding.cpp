@@ -1,9 +1,10 @@
 #include "actors/workflows/images/image_adding.hpp"
 
 #include "actors/host/background.hpp"
+#include "actors/images/fetcher.hpp"
 #include "actors/workflows/images/image_copies.hpp"
 #include "actors/workflows/images/remote/runtime_config.hpp"
-#include "actors/workflows/vms/vm_support.hpp"
+#include "actors/workflows/vm_level.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/json/json_writer.hpp"
 

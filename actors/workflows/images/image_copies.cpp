@@ -1,10 +1,10 @@
 #include "actors/workflows/images/image_copies.hpp"
 
+#include "actors/images/fetcher.hpp"
 #include "actors/images/image_places.hpp"
 #include "actors/images/images_core.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/json/json_reader.hpp"
-#include "schemas/json/json_writer.hpp"
 
 #include <algorithm>
 #include <future>
@@ -37,31 +37,20 @@ copies count_copies(const context& ctx, const state_view& s, const std::set<memb
           static_cast<std::size_t>(std::count_if(locations.begin(), locations.end(), is_online))};
 }
 
-std::string incoming_transfers_json(const context& ctx) {
-  json_writer w;
-  w.begin_object();
-  for (const auto& [fingerprint, bytes] : ctx.images().all_coming()) {
-    w.key(fingerprint).begin_object();
-    w.field("member", ctx.server().name());
-    w.field("here", bytes.first).field("size", bytes.second).end_object();
-  }
-  return w.end_object().take();
+calls::image_transfers incoming_transfers(const context& ctx) {
+  calls::image_transfers own{ctx.server().name()};
+  for (const auto& [fingerprint, bytes] : ctx.images().all_coming())
+    own.all.push_back({fingerprint, bytes.first, bytes.second});
+  return own;
 }
 
 transfer_progress all_transfer_progress(const context& ctx, const state_view& s) {
-  auto answers = ctx.ask_others(s, "/internal/images/coming");
-  answers.push_back(incoming_transfers_json(ctx));
+  auto answers = ctx.query_others(s, calls::list_image_transfers{});
+  answers.push_back(incoming_transfers(ctx));
   transfer_progress all;
-  for (const auto& text : answers) {
-    auto body = json_object::parse(text);
-    if (!body) continue;
-    for (const auto& fingerprint : body->names()) {
-      const auto one = body->object(fingerprint);
-      const auto size = std::max<std::int64_t>(1, one.number("size"));
-      all[fingerprint][one.text("member")] =
-          static_cast<std::uint64_t>(one.number("here") * 100 / size);
-    }
-  }
+  for (const auto& [name, transfers] : answers)
+    for (const auto& one : transfers)
+      all[one.fingerprint][name] = one.bytes_here * 100 / std::max<std::uint64_t>(1, one.bytes);
   return all;
 }
 
@@ -108,17 +97,13 @@ std::size_t missing_copies(const context& ctx, const state_view& s) {
   return missing;
 }
 
-bool await_local_deletions(const context& ctx) {
-  const auto promise = std::make_shared<std::promise<void>>();
-  auto done = promise->get_future();
-  ctx.when_files_dropped([promise] { promise->set_value(); });
-  return done.wait_for(dropped_within) == std::future_status::ready;
-}
+bool await_local_deletions(const context& ctx) { return ctx.await_image_deletions(dropped_within); }
 
 void await_file_deleted(const context& ctx) {
   ctx.wait_until_replicated();
   (void)await_local_deletions(ctx);
-  (void)ctx.ask_others(*ctx.server().local_view(), "/internal/images/dropped", dropped_within);
+  (void)ctx.query_others(*ctx.server().local_view(), calls::await_image_deletions{},
+                         dropped_within);
 }
 
 }  // namespace muster::workflows

@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/workflows/calls.hpp"
 #include "actors/workflows/context.hpp"
 
 /// Tracks which members have an image's file, and the transfers to them.
@@ -13,8 +14,8 @@ copies count_copies(const context& ctx, const state_view& s, const std::set<memb
 /// Returns how many copies of all images are missing on online members.
 std::size_t missing_copies(const context& ctx, const state_view& s);
 
-/// Returns the image transfers to this member as JSON: fingerprint → {member, here, size}.
-std::string incoming_transfers_json(const context& ctx);
+/// Returns the image transfers to this member.
+calls::image_transfers incoming_transfers(const context& ctx);
 using percents = std::map<std::string, std::uint64_t>;
 using transfer_progress = std::map<std::string, percents>;
 /// Returns the transfer progress on all online members: fingerprint → member → percent.

@@ -1,5 +1,6 @@
 #include "actors/workflows/images/image_pull.hpp"
 
+#include "actors/images/fetcher.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
 #include "actors/workflows/images/remote/registry_logins.hpp"

@@ -1,6 +1,6 @@
 #include "actors/workflows/instances/copies.hpp"
 
-#include "actors/instances/trees/upkeep.hpp"
+#include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/node/secrets.hpp"
 #include "schemas/relations/identities.hpp"
 

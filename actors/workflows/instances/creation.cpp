@@ -1,10 +1,10 @@
 #include "actors/workflows/instances/creation.hpp"
 
-#include "actors/instances/devices/current_devices.hpp"
-#include "actors/instances/limits/holding.hpp"
-#include "actors/instances/lost/lost.hpp"
-#include "actors/instances/vms/changes.hpp"
-#include "actors/instances/vms/vm_driver.hpp"
+#include "actors/host/qemu/changes.hpp"
+#include "actors/instances/current_devices.hpp"
+#include "actors/instances/holding.hpp"
+#include "actors/instances/recovery/lost.hpp"
+#include "actors/instances/vms/vm_disks.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/networks/applied_changes.hpp"
@@ -14,10 +14,10 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
-#include "schemas/intent.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
+#include "storage/data_layout.hpp"
 
 #include <algorithm>
 
@@ -97,7 +97,8 @@ status check_protection(const state_view& s, const instance& i) {
 }
 
 status check_deletion(const context& ctx, const state_view& s, const instance& i) {
-  const bool is_down = i.status == instance_status::stopped && ctx.driver().pid_of(i.head.id) == 0;
+  const bool is_down =
+      i.status == instance_status::stopped && ctx.drivers().processes->pid_of(i.head.id) == 0;
   if (i.wanted != power::stopped && !is_down) return fail(errc::bad_request, "Instance is running");
   if (!i.seeded.empty() && !kept_volumes_of(s, i).empty())
     return fail(errc::bad_request,
@@ -124,7 +125,7 @@ status apply_instance_devices(const context& ctx, const caller& by, const row_ke
   const auto state = ctx.server().local_view();
   const auto i = state->row<instance>(key.project, key.id);
   const bool fits = !i || instances::has_current_devices(
-                              ctx.driver(), *state, *i,
+                              ctx.drivers(), *state, *i,
                               instances::container_of(*state, *i, ctx.server().data_dir()));
   return fits ? ok() : ctx.order(by, key, orders::apply_devices{});
 }
@@ -179,7 +180,7 @@ status wait_for_network_rules(const context& ctx, const row_key& key) {
   const auto scope = networks::reconcile_scope::of(key.project, true);
   return check_applied(
       ctx, about,
-      has_any(is_veth) ? ctx.wait_for_networks(scope) : wait_for_local_networks(ctx, scope));
+      has_any(is_veth) ? wait_for_networks(ctx, scope) : wait_for_local_networks(ctx, scope));
 }
 
 }  // namespace
@@ -187,7 +188,7 @@ status wait_for_network_rules(const context& ctx, const row_key& key) {
 status apply_to_running_instance(const context& ctx, const caller& by, const instance& before,
                                  const instance& written) {
   const auto key = key_of(before);
-  if (ctx.driver().pid_of(key.id) == 0) {
+  if (ctx.drivers().processes->pid_of(key.id) == 0) {
     // Wait for the DHCP reservations to be updated. After a timeout, the instance's start updates
     // them.
     if (before.devices != written.devices &&
@@ -197,7 +198,7 @@ status apply_to_running_instance(const context& ctx, const caller& by, const ins
     return ok();
   }
   const auto view = [&ctx] { return ctx.server().local_view(); };
-  if (auto held = instances::hold_to_limits(ctx.driver(), view, ctx.server().data_dir(), key);
+  if (auto held = instances::hold_to_limits(ctx.drivers(), view, ctx.server().data_dir(), key);
       !held)
     return fail(held.error().code,
                 "The change was saved, but the limits apply only from the next start: " +
@@ -222,13 +223,6 @@ status apply_to_running_instance(const context& ctx, const caller& by, const ins
                     fitted.error().detail);
   (void)apply_instance_devices(ctx, by, key).ok();  // restores the previous devices
   return fitted;
-}
-
-/// Does nothing while the cluster's format level is below `levels::second`, because members that
-/// run the first release would never remove `due_templates_key`.
-void record_due_templates(const state_view& s, instance& i, const char* trigger) {
-  if (s.only<cluster>().value_or(cluster{}).level >= levels::second)
-    i.config[due_templates_key] = trigger;
 }
 
 }  // namespace muster::workflows

@@ -4,10 +4,6 @@
 /// Creates and deletes instances on this member.
 namespace muster::workflows {
 
-/// Returns the key prefix of the instance's snapshot and backup records: the instance's id, which
-/// takes the place of a project id.
-inline project_id within(const instance& i) { return {i.head.id.value}; }
-
 /// Fetches the image of a new instance from another server.
 using image_source = std::function<status(node::operations::handle&)>;
 /// Creates an instance from an image on this member, and starts it if `start` is set. A failure
@@ -39,8 +35,5 @@ status delete_instance(const context& ctx, const caller& by, const instance& i);
 /// attached. It is not reverted if the instance already uses more than a new limit allows.
 status apply_to_running_instance(const context& ctx, const caller& by, const instance& before,
                                  const instance& written);
-
-/// Records which image templates are to be applied at the instance's next start.
-void record_due_templates(const state_view& s, instance& i, const char* trigger);
 
 }  // namespace muster::workflows

@@ -1,42 +1,34 @@
 #include "actors/workflows/instances/moves.hpp"
 
 #include "actors/instances/instances_actor.hpp"
-#include "actors/instances/trees/upkeep.hpp"
+#include "actors/replicas/base_images.hpp"
+#include "actors/replicas/replica_tracker.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/state/networks/host_reports.hpp"
 #include "actors/state/spreads/warnings.hpp"
-#include "actors/state/volumes.hpp"
-#include "actors/workflows/applications/log_handover.hpp"
-#include "actors/workflows/applications/replica_steps.hpp"
+#include "actors/workflows/calls.hpp"
 #include "actors/workflows/failover/gathering.hpp"
 #include "actors/workflows/failover/start_obstacles.hpp"
-#include "actors/workflows/instances/creation.hpp"
-#include "actors/workflows/peers/resumable_upload.hpp"
+#include "actors/workflows/instances/live_moves.hpp"
+#include "actors/workflows/instances/log_handover.hpp"
+#include "actors/workflows/instances/sync_moves.hpp"
 #include "actors/workflows/placement/placement.hpp"
-#include "actors/workflows/replicas/replica_tracker.hpp"
-#include "actors/workflows/replicas/sync_moves.hpp"
-#include "actors/workflows/vms/live_moves.hpp"
+#include "actors/workflows/revisions/exclusive_resources.hpp"
 #include "actors/workflows/volumes/backup_handover.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
-#include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
-#include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
+#include "storage/data_layout.hpp"
 
 #include <unistd.h>
 
 namespace muster::workflows {
 
 namespace {
-
-std::string arrival_path(const instance& i) {
-  return "/internal/arrivals/" + std::to_string(i.head.id.value) +
-         "?home=" + std::to_string(i.head.project.value) + "&image_is=" + i.image_fingerprint;
-}
 
 /// Checks that each custom volume of the instance either exists on the target member or can move
 /// there.
@@ -87,10 +79,22 @@ status check_volumes_on(const state_view& s, const instance& i, const member& to
   return ok();
 }
 
-instance arriving(const context& ctx, instance i) {
-  i.owner = ctx.server().self();
-  ++i.generation;
-  return i;
+/// Returns a function that asks the member `to` whether it still has the instance's uploaded files.
+std::function<status()> arrival_check(const context& ctx, const caller& by, const instance& i,
+                                      const member& to) {
+  return [&ctx, by, to, of = rpc::ref_of(i)] {
+    return ctx.peers().call(by, to, calls::check_arrival{of});
+  };
+}
+
+std::shared_ptr<rpc::upload> begin_transfer(const context& ctx, const caller& by,
+                                            const outgoing_transfer& d, instances::layout how,
+                                            const rpc::upload_options& options) {
+  if (d.refresh)
+    return ctx.peers().begin_upload(
+        by, d.to, calls::receive_refresh{*d.refresh, how, !d.list.empty()}, options);
+  return ctx.peers().begin_upload(
+      by, d.to, calls::receive_instance{rpc::ref_of(d.of), d.of.image_fingerprint, how}, options);
 }
 
 /// Raises a warning about an instance that stays stopped although it ran before a move.
@@ -115,20 +119,12 @@ status ensure_running(const context& ctx, const caller& by, const instance& i) {
       ctx.order(by, key_of(i), instances::orders::start{i.config.contains(was_running_key)});
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   const bool is_so = now && now->owner == ctx.server().self() && now->wanted != power::stopped &&
-                     ctx.driver().pid_of(i.head.id) != 0;
+                     ctx.drivers().processes->pid_of(i.head.id) != 0;
   if (!started && now && now->owner == ctx.server().self() && now->wanted == power::stopped &&
       before.config.contains(was_running_key))
     warn_of_failed_resume(ctx, *now, started.error());
   if (!is_so) return started;
   return was_paused ? ctx.order(by, key_of(i), instances::orders::freeze{}) : ok();
-}
-
-result<instance> find_arrival(const context& ctx, project_id home, object_id id) {
-  auto state = ctx.server().read(node::freshness::strict);
-  if (!state) return state.error();
-  auto i = state->state->row<instance>(home, id);
-  if (!i) return fail(errc::not_found, "Instance not found");
-  return *std::move(i);
 }
 
 status check_arrived_files(const context& ctx, const instance& i) {
@@ -138,25 +134,6 @@ status check_arrived_files(const context& ctx, const instance& i) {
              : status(fail(errc::conflict,
                            "The transferred files of the instance were discarded before the move "
                            "finished: try again"));
-}
-
-status ensure_local_image(const context& ctx, const instance& i) {
-  const auto now = ctx.server().local_view();
-  const auto box = instances::container_of(*now, arriving(ctx, i), ctx.server().data_dir());
-  if (::access(instances::unpacked_directory(box.data_dir, box.pool, box.image).c_str(), F_OK) == 0)
-    return ok();
-  return ctx.images().fetch(home_of(*now, i.head.project, "images"), i.image_fingerprint);
-}
-
-status receive_files(const context& ctx, const instance& i, instances::layout how, bool is_image,
-                     const instances::part_source& read) {
-  const auto now = ctx.server().local_view();
-  const auto box = instances::container_of(*now, arriving(ctx, i), ctx.server().data_dir());
-  fault_point("arrival.before_files");
-  auto taken = is_image ? ctx.driver().receive_image(box, read)
-                        : ctx.driver().receive_transfer(box, how, i.carried, read);
-  fault_point("arrival.after_files");
-  return taken;
 }
 
 status complete_arrival(const context& ctx, const caller& by, const instance& i, bool start) {
@@ -175,9 +152,7 @@ namespace {
 status complete_arrival_on(const context& ctx, const caller& by, const instance& i,
                            const member& to, bool start) {
   const bool is_resumption = i.config.contains(was_running_key);
-  return ask_member(
-      ctx, by, to, "POST",
-      arrival_path(i) + (start ? "&start=1" : "") + (is_resumption ? "&resumption=1" : ""));
+  return ctx.peers().call(by, to, calls::complete_arrival{rpc::ref_of(i), start, is_resumption});
 }
 
 }  // namespace
@@ -214,17 +189,6 @@ status check_keeps_disks(const state_view& s, const instance& i, const member& t
   return ok();
 }
 
-status ensure_image_on_target(const context& ctx, const caller& by, const instance& i,
-                              const member& to, const instances::container& box,
-                              const transfer_kind_now& kind) {
-  if (ask_member(ctx, by, to, "GET", arrival_path(i))) return ok();
-  const auto post = resumable_upload::begin(ctx, by, to, arrival_path(i) + "&image=1",
-                                            instances::pool_of(box.data_dir, box.id), kind);
-  auto sent =
-      ctx.driver().send_image(box, [&](std::string_view part) { return post->write(part); });
-  return sent ? post->write({}) : sent;
-}
-
 status send_instance_directories(const context& ctx, const caller& by, const outgoing_transfer& d) {
   const auto now = ctx.server().local_view();
   const auto box = instances::container_of(*now, d.of, ctx.server().data_dir());
@@ -233,19 +197,17 @@ status send_instance_directories(const context& ctx, const caller& by, const out
   if (!who) return who.error();
   const bool is_overlay = who->how == instances::layout::overlay;
   if (is_overlay)
-    if (auto there = ensure_image_on_target(ctx, by, d.becomes, d.to, box); !there) return there;
+    if (auto there = replicas::ensure_image_on_target(ctx, by, d.becomes, d.to, box); !there)
+      return there;
   const auto post =
-      resumable_upload::begin(ctx, by, d.to, d.path + (is_overlay ? "" : "&layout=copy"),
-                              instances::pool_of(box.data_dir, box.id));
+      begin_transfer(ctx, by, d, who->how, {instances::pool_of(box.data_dir, box.id)});
   auto transfer = std::make_shared<const instances::transfer_request>(
       instances::transfer_request{d.of,
                                   d.own_tree,
                                   d.with_snapshots,
                                   d.owner,
                                   [post](std::string_view part) { return post->write(part); },
-                                  [&ctx, by, to = d.to, path = d.path] {
-                                    return ask_member(ctx, by, to, "GET", path + "&came=1");
-                                  },
+                                  arrival_check(ctx, by, d.of, d.to),
                                   {},
                                   d.list});
   return ctx.order(by, key_of(d.of), instances::orders::send{std::move(transfer)});
@@ -274,17 +236,15 @@ status move_stopped_instance(const context& ctx, const caller& by, const instanc
     if (!now) return fail(errc::not_found, "Instance not found");
     if (auto may = check_move(*s, *now, to, true); !may) return may;
     if (auto may = check_volumes_movable(ctx, *now, to); !may) return may;
-    const auto is_there = [&ctx, by, to, path = arrival_path(*now)] {
-      return ask_member(ctx, by, to, "GET", path + "&came=1");
-    };
+
     offer_log(ctx, by, *now, to);
     const bool by_sync = moves_by_sync(ctx, *now, to);
-    auto sent = by_sync ? send_final_sync(ctx, by, *now, to, is_there) : ok();
+    auto sent =
+        by_sync ? send_final_sync(ctx, by, *now, to, arrival_check(ctx, by, *now, to)) : ok();
     // Send the files as a tarball if the move does not use replica syncs, or if the final sync was
     // refused. A tarball can carry files that a sync cannot, such as very deep directories.
     if (!by_sync || (!sent && sent.error().code == errc::refused && !moves_volumes(ctx, *now, to)))
-      sent = send_instance_directories(ctx, by,
-                                       {*now, *now, to, arrival_path(*now), "", true, to.id()});
+      sent = send_instance_directories(ctx, by, {*now, *now, to, {}, "", true, to.id()});
     if (!sent && sent.error().code == errc::changed && attempt < attempts_max) continue;
     if (!sent) return sent;
     // If a user stops the instance during the transfer, that stop removes `was_running_key`.
@@ -346,7 +306,7 @@ status shut_down_or_kill(const context& ctx, const caller& by, const instance& i
 status stop_for_move(const context& ctx, const caller& by, const instance& i, bool force) {
   // An instance that is not meant to run may still be running, if an earlier stop was interrupted.
   const bool is_wanted = intent_of(i) != power::stopped;
-  if (!is_wanted && ctx.driver().pid_of(i.head.id) == 0) return ok();
+  if (!is_wanted && ctx.drivers().processes->pid_of(i.head.id) == 0) return ok();
   if (is_wanted)
     if (auto noted = edit_config(ctx, by, key_of(i), {{was_running_key, stopped_from(i)}}); !noted)
       return noted;
@@ -440,7 +400,7 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
     if (auto keeps = check_keeps_disks(*ctx.server().local_view(), *i, to); !keeps) return keeps;
   auto reason = policy.restart_reason;
   if (i && reason.empty() && wants_live_move(*ctx.server().local_view(), *i) &&
-      ctx.driver().pid_of(i->head.id) != 0) {
+      ctx.drivers().processes->pid_of(i->head.id) != 0) {
     const auto may = check_live_move(ctx, *i);
     if (may) return move_running_vm(ctx, by, *i, to, before, after);
     reason = may.error().detail;
@@ -449,7 +409,7 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
   }
   // Check first, so that the instance is not stopped needlessly.
   if (i) i = movable_record(ctx, asked, to, false);
-  if (i && ctx.driver().pid_of(i->head.id) != 0) {
+  if (i && ctx.drivers().processes->pid_of(i->head.id) != 0) {
     // The plans of evacuations and restores have checked the target's host already.
     if (policy.is_aimed_by_user)
       if (auto fits = check_target_host(ctx, *i, to); !fits) return fits;
@@ -460,14 +420,15 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
   const bool is_wanted = i->wanted != power::stopped;
   if (is_wanted) before[was_running_key] = ran;
   if (auto noted = edit_config(ctx, by, key_of(*i), before); !noted) return noted;
-  const bool needs_stop = is_wanted || ctx.driver().pid_of(i->head.id) != 0;
+  const bool needs_stop = is_wanted || ctx.drivers().processes->pid_of(i->head.id) != 0;
   auto down = needs_stop ? shut_down_or_kill(ctx, by, *i, false, true) : ok();
   // A user's stop that began just before `was_running_key` was set could not remove that key. The
   // move's own stop may then have failed with "already stopped", which is no reason to give up.
   if (is_wanted && was_stopped_by_user(ctx, *i))
     down = edit_config(ctx, by, key_of(*i), {{was_running_key, ""}});
   if (!down) return down;
-  i = find_arrival(ctx, i->head.project, i->head.id);  // the current record, after both stops
+  i = replicas::find_instance(
+      ctx, {i->head.project, i->head.id});  // the current record, after both stops
   if (!i) return i.error();
   const bool starts = start == start_after_move::at_once && i->config.contains(was_running_key);
   if (auto moved = move_stopped_instance(ctx, by, *i, to, starts); !moved) return moved;
@@ -500,11 +461,8 @@ status request_relocation(const context& ctx, const caller& by, const instance& 
     return there ? relocate_or_stay(ctx, by, i, *there, start)
                  : status(fail(errc::not_found, "Cluster member not found"));
   }
-  return ask_member(ctx, by, from, "POST",
-                    "/internal/departures/" + std::to_string(i.head.id.value) +
-                        "?home=" + std::to_string(i.head.project.value) +
-                        "&to=" + text_rules::percent_encode(to) +
-                        (start == start_after_move::later ? "&hold=1" : ""));
+  return ctx.peers().call(by, from,
+                          calls::relocate{rpc::ref_of(i), to, start == start_after_move::later});
 }
 
 status relocate(const context& ctx, const caller& by, const instance& i, const member& to,

@@ -1,7 +1,7 @@
 #pragma once
-#include "actors/instances/container.hpp"
-#include "actors/workflows/peers/ask_member.hpp"
-#include "actors/workflows/peers/transfers.hpp"
+#include "actors/workflows/calls.hpp"
+#include "actors/workflows/context.hpp"
+#include "schemas/box/container.hpp"
 #include "schemas/intent.hpp"
 
 /// Moves instances to other members.
@@ -65,20 +65,13 @@ status start_on_new_owner(const context& ctx, const caller& by, const instance& 
 status edit_config(const context& ctx, const caller& by, const row_key& key,
                    const string_map& changes);
 
-/// Ensures that the member `to` has the instance's image before the instance's files are sent. If
-/// the image was deleted from the cluster, sends the unpacked copy that the local container `box`
-/// uses.
-status ensure_image_on_target(const context& ctx, const caller& by, const instance& i,
-                              const member& to, const instances::container& box,
-                              const transfer_kind_now& kind = {});
-
 /// A transfer of a local instance's files to another member.
 struct outgoing_transfer {
   instance of;
   /// The instance that the files will belong to. The target needs this instance's image.
   instance becomes;
   member to;
-  std::string path;        ///< URL path to which the files are sent
+  std::optional<calls::refresh> refresh;  ///< set if the files refresh a copy; unset for a move
   std::string own_tree{};  ///< name of the instance's directory on the target; empty keeps the name
   bool with_snapshots = true;
   /// The new owner; unset if the instance stays on this member, where it may keep running.
@@ -93,17 +86,9 @@ status send_instance_directories(const context& ctx, const caller& by, const out
 
 // --- on the target member
 
-/// Returns the current record of the instance that another member's request refers to.
-result<instance> find_arrival(const context& ctx, project_id home, object_id id);
-/// Ensures that this member has the instance's image, unpacked or as a file.
-status ensure_local_image(const context& ctx, const instance& i);
 /// Checks that the files received for the instance still exist.
 /// @errors errc::conflict
 status check_arrived_files(const context& ctx, const instance& i);
-/// Receives the instance's files.
-/// @param is_image whether the files are those of the instance's image
-status receive_files(const context& ctx, const instance& i, instances::layout how, bool is_image,
-                     const instances::part_source& read);
 /// Completes a move on the target once all files have arrived, and starts the instance if `start`
 /// is set.
 status complete_arrival(const context& ctx, const caller& by, const instance& i, bool start);

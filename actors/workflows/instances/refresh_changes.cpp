@@ -1,10 +1,11 @@
 #include "actors/workflows/instances/refresh_changes.hpp"
 
-#include "actors/instances/travel/settling.hpp"
-#include "actors/instances/trees/upkeep.hpp"
+#include "actors/host/process/box_client.hpp"
+#include "actors/instances/snapshots/upkeep.hpp"
+#include "actors/replicas/stored_replicas.hpp"
+#include "actors/workflows/calls.hpp"
 #include "actors/workflows/instances/creation.hpp"
-#include "actors/workflows/peers/ask_member.hpp"
-#include "actors/workflows/replicas/stored_replicas.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/write_all.hpp"
 
@@ -24,7 +25,8 @@ result<own_files> find_own_files(const context& ctx, const instance& i) {
   if (::geteuid() != 0)
     return fail(errc::refused, "an incremental refresh needs a member that runs as root");
   const auto box = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
-  if (auto there = ctx.driver().check_pool(instances::pool_of(box.data_dir, box.id)); !there)
+  if (auto there = ctx.drivers().store->check_pool(instances::pool_of(box.data_dir, box.id));
+      !there)
     return there.error();
   const auto directory = instances::container_directory(box.data_dir, box.id);
   const auto who = instances::load_container_identity(directory);
@@ -39,12 +41,12 @@ status send_refresh(const context& ctx, const caller& by, const outgoing_transfe
   const auto own = find_own_files(ctx, files.of);
   if (!own || ::access((own->directory + "/" + own->tree).c_str(), F_OK) != 0)
     return send_instance_directories(ctx, by, files);
-  const auto list = fetch_from_member(ctx, by, files.to, "GET", files.path);
+  const auto list = ctx.peers().call(by, files.to, calls::begin_refresh{*files.refresh});
   const storage::descriptor kept(::memfd_create("list", MFD_CLOEXEC));
-  if (list && storage::write_all(kept.fd, *list)) {
+  if (list && storage::write_all(kept.fd, list->data)) {
     auto changes = files;
     changes.list = "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(kept.fd);
-    changes.path += "&changes=1";
+
     if (auto sent = send_instance_directories(ctx, by, changes);
         sent || sent.error().code != errc::refused)
       return sent;
@@ -57,23 +59,22 @@ result<std::string> list_for_refresh(const context& ctx, const instance& i, cons
   const auto own = find_own_files(ctx, i);
   if (!own) return own.error();
   const auto s = ctx.server().local_view();
-  std::vector<std::string> words{"offer-trees", own->directory, own->tree, own_tree};
+  box::offer_trees request{own->directory, {{own->tree, own_tree}}};
   if (with_snapshots)
     for (const auto& one : s->all<instance_snapshot>(within(from))) {
       const auto same = s->by_name<instance_snapshot>(within(i), one.name);
-      words.push_back(same ? instances::snapshot_tree(*same) : own->tree);
-      words.push_back(instances::snapshot_tree(one));
+      request.trees.emplace_back(same ? instances::snapshot_tree(*same) : own->tree,
+                                 instances::snapshot_tree(one));
     }
-  return list_by_helper(words);
+  return replicas::list_by_helper(request);
 }
 
 status receive_refresh_changes(const context& ctx, const instance& i, instances::layout how,
-                               const instances::part_source& read) {
+                               const part_source& read) {
   const auto own = find_own_files(ctx, i);
   if (!own) return own.error();
   if (own->how != how) return instances::different_layouts();
-  return instances::ended_well(instances::run_box_from({"take-tree-changes", own->directory},
-                                                       std::chrono::minutes(2), {}, read));
+  return box::run_from(box::receive_tree_changes{own->directory}, std::chrono::minutes(2), read);
 }
 
 }  // namespace muster::workflows

@@ -14,6 +14,6 @@ status send_refresh(const context& ctx, const caller& by, const outgoing_transfe
 result<std::string> list_for_refresh(const context& ctx, const instance& i, const instance& from,
                                      const std::string& own_tree, bool with_snapshots);
 status receive_refresh_changes(const context& ctx, const instance& i, instances::layout how,
-                               const instances::part_source& read);
+                               const part_source& read);
 
 }  // namespace muster::workflows

@@ -1,14 +1,16 @@
 #include "actors/workflows/instances/remakes.hpp"
 
-#include "actors/instances/trees/upkeep.hpp"
+#include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
+#include "actors/workflows/calls.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/instances/refresh_changes.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
+#include "storage/data_layout.hpp"
 
 namespace muster::workflows {
 
@@ -166,15 +168,6 @@ remake refreshed(const state_view& s, const instance& i, const instance& from, b
   return request;
 }
 
-std::string refresh_path(const instance& i, const instance& from, bool with_snapshots,
-                         const std::string& own_tree) {
-  const auto number = [](auto id) { return std::to_string(id.value); };
-  return "/internal/arrivals/refreshes/" + number(i.head.id) + "?home=" + number(i.head.project) +
-         "&like=" + number(from.head.id) + "&like_home=" + number(from.head.project) +
-         "&image_was=" + from.image_fingerprint + "&tree=" + own_tree +
-         (with_snapshots ? "&snapshots=1" : "");
-}
-
 /// On the source's member: sends a copy of the source's files to the member of `i`, which then
 /// switches `i` to them.
 status refresh_on_other_member(const context& ctx, const caller& by, instance i,
@@ -185,11 +178,12 @@ status refresh_on_other_member(const context& ctx, const caller& by, instance i,
     return fail(errc::unavailable,
                 "the cluster member that hosts the instance is not known to this member yet");
   const auto own_tree = "tree-" + node::make_uuid({0});
-  const auto path = refresh_path(i, from, with_snapshots, own_tree);
+  const calls::refresh refresh{rpc::ref_of(i), rpc::ref_of(from), from.image_fingerprint, own_tree,
+                               with_snapshots};
   i.image_fingerprint = from.image_fingerprint;
-  const outgoing_transfer files{from, std::move(i), *to, path, own_tree, with_snapshots, {}};
+  const outgoing_transfer files{from, std::move(i), *to, refresh, own_tree, with_snapshots, {}};
   if (auto sent = send_refresh(ctx, by, files); !sent) return sent;
-  return ask_member(ctx, by, *to, "POST", path);
+  return ctx.peers().call(by, *to, calls::end_refresh{refresh});
 }
 
 /// Returns the change that the refresh makes to the instance's current record.
@@ -235,13 +229,13 @@ result<std::string> begin_refresh(const context& ctx, const refresh_notice& abou
 }
 
 status receive_refresh(const context& ctx, const refresh_notice& about, instances::layout how,
-                       const instances::part_source& read) {
+                       const part_source& read) {
   const auto request = requested_refresh(ctx, about);
   if (!request) return request.error();
   if (about.is_difference) return receive_refresh_changes(ctx, about.of, how, read);
   const auto& i = std::get<instance>(request->what.value);
   const auto box = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
-  return ctx.driver().receive_replacement(box, how, about.tree, read);
+  return ctx.drivers().store->receive_replacement(box, how, about.tree, read);
 }
 
 status end_refresh(const context& ctx, const caller& by, const refresh_notice& about) {

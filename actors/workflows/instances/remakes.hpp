@@ -59,7 +59,7 @@ result<std::string> begin_refresh(const context& ctx, const refresh_notice& abou
 /// Receives the files of a refresh.
 /// @errors errc::changed
 status receive_refresh(const context& ctx, const refresh_notice& about, instances::layout how,
-                       const instances::part_source& read);
+                       const part_source& read);
 /// Switches the instance to the received files once all have arrived.
 status end_refresh(const context& ctx, const caller& by, const refresh_notice& about);
 

@@ -1,9 +1,9 @@
 #include "actors/workflows/instances/stored_backups.hpp"
 
-#include "actors/instances/trash.hpp"
-#include "actors/instances/trees/upkeep.hpp"
+#include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/workflows/context.hpp"
 #include "actors/workflows/volumes/backup_handover.hpp"
+#include "storage/instances/trash.hpp"
 
 #include <filesystem>
 #include <set>

@@ -1,5 +1,6 @@
 #pragma once
-#include "actors/workflows/periodic.hpp"
+#include "actors/reconcile/periodic_settings.hpp"
+#include "actors/workflows/context.hpp"
 
 namespace muster::workflows {
 

@@ -1,9 +1,9 @@
 #include "actors/workflows/members/evacuation_planner.hpp"
 
-#include "actors/instances/boot/priorities.hpp"
-#include "actors/workflows/applications/replica_steps.hpp"
+#include "actors/instances/priorities.hpp"
+#include "actors/workflows/instances/live_moves.hpp"
 #include "actors/workflows/instances/moves.hpp"
-#include "actors/workflows/vms/live_moves.hpp"
+#include "actors/workflows/revisions/exclusive_resources.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/replica_policy.hpp"

@@ -1,11 +1,13 @@
 #include "actors/workflows/members/evacuation_run.hpp"
 
-#include "actors/workflows/applications/replica_steps.hpp"
+#include "actors/workflows/instances/live_moves.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/members/evacuation_planner.hpp"
 #include "actors/workflows/members/maintenance.hpp"
 #include "actors/workflows/placement/placement.hpp"
-#include "actors/workflows/vms/live_moves.hpp"
+#include "actors/workflows/rollouts/replica_steps.hpp"
+#include "storage/threads/channel.hpp"
+#include "storage/threads/shared_map.hpp"
 
 namespace muster::workflows {
 
@@ -62,14 +64,8 @@ private:
     return {key_of(i), {}, false, true, false, "it arrived after the plan was made"};
   }
 
-  void set_error(const instance& i, const std::string& why) {
-    const std::lock_guard guard(lock_);
-    errors_[i.head.id] = why;
-  }
-  [[nodiscard]] std::string error_of(const instance& i) const {
-    const std::lock_guard guard(lock_);
-    return errors_.contains(i.head.id) ? errors_.at(i.head.id) : "";
-  }
+  void set_error(const instance& i, const std::string& why) { errors_.put(i.head.id, why); }
+  [[nodiscard]] std::string error_of(const instance& i) const { return errors_.get(i.head.id); }
 
   /// If the instance is an application's replica that is to be replaced, waits for its replacement
   /// on another member. Returns whether the instance was replaced. If not, the caller carries out
@@ -81,20 +77,20 @@ private:
     if (!replaced)
       ctx_.log("warning",
                "Failed to replace the replica " + i.name + ": " + replaced.error().detail);
-    const std::lock_guard guard(lock_);
-    replaced_ += replaced ? 1 : 0;
+    if (replaced) ++replaced_;
     return replaced.ok();
   }
 
   [[nodiscard]] bool is_live_candidate(const instance& i) const {
-    return wants_live_move(*ctx_.server().local_view(), i) && ctx_.driver().pid_of(i.head.id) != 0;
+    return wants_live_move(*ctx_.server().local_view(), i) &&
+           ctx_.drivers().processes->pid_of(i.head.id) != 0;
   }
 
   /// Returns how a move treats the instance if it is a running VM. With the mode "live-migrate", a
   /// VM that has `migration.stateful` either moves live or keeps running on this member. In all
   /// other cases, a VM that should move live but cannot is restarted, and the reason is recorded.
   [[nodiscard]] move_policy policy_for(const instance& i) const {
-    if (!is_machine(i) || ctx_.driver().pid_of(i.head.id) == 0) return {};
+    if (!is_machine(i) || ctx_.drivers().processes->pid_of(i.head.id) == 0) return {};
     const bool asks_live =
         evacuation_mode_of(*ctx_.server().local_view(), i, mode_) == "live-migrate";
     if (!is_live_candidate(i)) return {false, asks_live ? "migration.stateful is not set" : ""};
@@ -140,10 +136,7 @@ private:
           ordered_.contains(i->head.id) ? start_after_move::later : start_after_move::at_once,
           policy);
       set_error(*i, moved ? "" : moved.error().detail);
-      if (moved && !policy.restart_reason.empty()) {
-        const std::lock_guard guard(lock_);
-        restarted_ += (restarted_.empty() ? "" : ", ") + i->name;
-      }
+      if (moved && !policy.restart_reason.empty()) restarted_.push(i->name);
       if (moved) return;
       failed[to->target.id()] = moved.error().detail;
       if (const auto now = current(step.instance); now && now->owner != self_)
@@ -219,16 +212,18 @@ private:
       const auto step = step_of(i);
       const auto why = error_of(i).empty() ? step.reason : error_of(i);
       stayed += (stayed.empty() ? ": " : ", ") + i.name;
-      if (ctx_.driver().pid_of(i.head.id) != 0)
+      if (ctx_.drivers().processes->pid_of(i.head.id) != 0)
         running.add(*s, i, why);
       else if (step.must_move)
         unplaced.add(*s, i, why);
       if (!why.empty()) warn(i, why);
     }
+    std::string restarted;
+    for (const auto& one : restarted_.take()) restarted += (restarted.empty() ? "" : ", ") + one;
     report_progress(
         operation_,
         std::to_string(moved) + " moved" +
-            (restarted_.empty() ? "" : " (restarted, not live: " + restarted_ + ")") +
+            (restarted.empty() ? "" : " (restarted, not live: " + restarted + ")") +
             (replaced_ == 0 ? "" : ", " + std::to_string(replaced_) + " replaced") +
             (here.empty() ? "" : ", " + std::to_string(here.size()) + " stopped" + stayed));
     const auto name = ctx_.server().name();
@@ -253,10 +248,10 @@ private:
   std::string mode_;
   std::map<object_id, evacuation_step> steps_;
   std::set<object_id> ordered_;
-  mutable std::mutex lock_;
-  std::map<object_id, std::string> errors_;
-  std::size_t replaced_ = 0;
-  std::string restarted_;  ///< names of the VMs that were to move live, and did not
+  storage::shared_map<object_id, std::string> errors_;
+  std::atomic<std::size_t> replaced_ = 0;
+  storage::channel<std::string>
+      restarted_;  ///< names of the VMs that were to move live, and did not
 };
 
 }  // namespace

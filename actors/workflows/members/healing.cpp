@@ -1,13 +1,13 @@
 #include "actors/workflows/members/healing.hpp"
 
-#include "actors/fence/healing_conditions.hpp"
+#include "actors/rpc/parallel.hpp"
+#include "actors/state/healing_conditions.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
 #include "actors/workflows/completion_guard.hpp"
-#include "actors/workflows/failover/promotion.hpp"
 #include "actors/workflows/failover/start_planner.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/members/maintenance.hpp"
-#include "actors/workflows/parallel.hpp"
+#include "actors/workflows/members/promotion.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "schemas/codec/levels.hpp"
 
@@ -85,7 +85,7 @@ public:
         promoted.push_back(&one);
     if (auto marked = mark_lost(ctx_, by_, lost_); !marked) return marked;
     constexpr std::size_t promotions_at_once = 8;
-    run_in_parallel(promoted.size(), promotions_at_once, [&] {
+    rpc::run_in_parallel(promoted.size(), promotions_at_once, [&] {
       return [&](std::size_t n) {
         attempt(*s, promoted[n]->row,
                 [&] { return failover::promote_replica(ctx_, by_, *promoted[n], how_); });

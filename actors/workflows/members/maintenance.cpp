@@ -1,7 +1,7 @@
 #include "actors/workflows/members/maintenance.hpp"
 
-#include "actors/instances/boot/priorities.hpp"
-#include "actors/workflows/parallel.hpp"
+#include "actors/instances/priorities.hpp"
+#include "actors/rpc/parallel.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/json/json_writer.hpp"
@@ -15,8 +15,8 @@ namespace {
 
 void run_group_in_parallel(const std::vector<const instance*>& group, const instance_work& work) {
   constexpr std::size_t instances_at_once = 4;
-  run_in_parallel(group.size(), instances_at_once,
-                  [&] { return [&](std::size_t n) { work(*group[n]); }; });
+  rpc::run_in_parallel(group.size(), instances_at_once,
+                       [&] { return [&](std::size_t n) { work(*group[n]); }; });
 }
 
 }  // namespace
@@ -72,14 +72,15 @@ void report_progress(node::operations::handle& h, const std::string& text) {
 }
 
 void instance_failures::add(const state_view& s, const instance& i, const std::string& why) {
-  const std::lock_guard guard(lock_);
-  text_ +=
-      (text_.empty() ? "" : "; ") + project_name(s, i.head.project) + "/" + i.name + ": " + why;
+  const auto line = project_name(s, i.head.project) + "/" + i.name + ": " + why;
+  by_instance_.update(i.head.id,
+                      [&](std::string& all) { all += (all.empty() ? "" : "; ") + line; });
 }
 
 std::string instance_failures::text() const {
-  const std::lock_guard guard(lock_);
-  return text_;
+  std::string all;
+  for (const auto& [id, line] : by_instance_.copy()) all += (all.empty() ? "" : "; ") + line;
+  return all;
 }
 
 void in_stop_order(const state_view& s, const std::vector<instance>& all,

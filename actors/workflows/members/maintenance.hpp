@@ -1,7 +1,6 @@
 #pragma once
 #include "actors/workflows/context.hpp"
-
-#include <mutex>
+#include "storage/threads/shared_map.hpp"
 
 /// Helpers that evacuation, restore and failover share: changing a member's state, and working on
 /// many instances.
@@ -37,8 +36,7 @@ public:
   [[nodiscard]] std::string text() const;
 
 private:
-  mutable std::mutex lock_;
-  std::string text_;
+  storage::shared_map<object_id, std::string> by_instance_;
 };
 
 using instance_work = std::function<void(const instance&)>;

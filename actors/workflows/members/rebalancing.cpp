@@ -1,9 +1,10 @@
 #include "actors/workflows/members/rebalancing.hpp"
 
+#include "actors/node/runtime.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/placement/loads.hpp"
-#include "actors/workflows/vms/vm_support.hpp"
+#include "actors/workflows/placement/vm_support.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 #include "actors/link/websocket/websocket.hpp"
-#include "actors/workflows/by_operation.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "storage/threads/shared_map.hpp"
 
 #include <condition_variable>
 
@@ -53,6 +53,8 @@ private:
   std::map<std::string, std::shared_ptr<tls::stream>> connected_;
   bool is_cancelled_ = false;
 };
-class pending_connections_map : public by_operation<pending_connections> {};
+/// The migrations that await or have connections, by the id of their operation.
+class pending_connections_map
+    : public storage::shared_map<std::string, std::shared_ptr<pending_connections>> {};
 
 }  // namespace muster::workflows

@@ -1,6 +1,6 @@
 #include "actors/workflows/migration/instances.hpp"
 
-#include "actors/instances/trees/upkeep.hpp"
+#include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/workflows/instances/creation.hpp"
@@ -74,7 +74,7 @@ arriving_files files_for(const instance& i, const wire::offer& agreed, const tra
   // The instance's own directory comes last: its presence marks the transfer as complete.
   files.snapshots.emplace_back(like({}), i.tree);
   files.rsync = way.options;
-  if (is_seeded) files.rsync["seeded"] = "true";
+  files.rsync.is_seeded = is_seeded;
   files.talk = way.talk;
   all.files = std::make_shared<const instances::backup_request>(std::move(files));
   return all;

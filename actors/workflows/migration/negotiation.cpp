@@ -12,10 +12,8 @@ constexpr auto offer_time_max = std::chrono::minutes(2);
 using connection_work = std::function<status(const migration_connections&)>;
 
 transfer_channel channel_of(const wire::offer& agreed, const migration_connections& by) {
-  return {{{"first", std::to_string(agreed.first_id)},
-           {"attributes", agreed.with_attributes ? "true" : ""},
-           {"deletions", agreed.with_deletions ? "true" : ""},
-           {"compression", agreed.is_compressed ? "true" : ""}},
+  return {{static_cast<std::uint32_t>(agreed.first_id), agreed.with_attributes,
+           agreed.with_deletions, agreed.is_compressed},
           [by](int to, int from) { return relay_rsync(*by.files, to, from); }};
 }
 
@@ -88,16 +86,16 @@ result<node::operation> wait_for_connections(const context& ctx, node::operation
   o.private_json = both->secrets_json();
   o.may_cancel = true;
   const auto uuid = o.uuid;
-  ctx.open_migrations().add(uuid, both);
+  ctx.open_migrations().put(uuid, both);
   auto begun = ctx.begin(
       std::move(o),
       [&ctx, both, work](node::operations::handle& h) {
         auto met = both->wait();
-        ctx.open_migrations().remove(h.uuid());
+        ctx.open_migrations().erase(h.uuid());
         return met ? work(*met) : status(met.error());
       },
       [both] { both->cancel(); });
-  if (!begun) ctx.open_migrations().remove(uuid);
+  if (!begun) ctx.open_migrations().erase(uuid);
   return begun;
 }
 

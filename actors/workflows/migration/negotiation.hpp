@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/instances/box/process.hpp"
+#include "actors/host/process/process.hpp"
 #include "actors/workflows/context.hpp"
 #include "actors/workflows/migration/connections.hpp"
 #include "actors/workflows/migration/protocol.hpp"
@@ -11,8 +11,8 @@ namespace muster::workflows {
 /// The negotiated file transfer: the options for the helper process that runs rsync, and the
 /// connection to the remote rsync.
 struct transfer_channel {
-  string_map options;
-  instances::talker talk;
+  box::rsync_options options;
+  talker talk;
 };
 using file_receiver = std::function<status(const wire::offer&, const transfer_channel&)>;
 using file_sender = std::function<status(const transfer_channel&)>;

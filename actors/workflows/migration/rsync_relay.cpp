@@ -1,6 +1,6 @@
 #include "actors/workflows/migration/rsync_relay.hpp"
 
-#include "actors/workflows/caller.hpp"
+#include "actors/rpc/caller.hpp"
 #include "schemas/basic/limits.hpp"
 #include "storage/disk/write_all.hpp"
 

@@ -1,7 +1,7 @@
 #include "actors/workflows/migration/volumes.hpp"
 
 #include "actors/node/secrets.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/workflows/volumes/stable_copy.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/projects.hpp"
@@ -38,19 +38,19 @@ constexpr std::string_view idmap_key_prefix = "volatile.idmap.";
 
 /// Returns the host id of root on the volume, as last recorded by a source server that shifts file
 /// owners on disk. Returns an empty string if the owners are not shifted.
-std::string shift_of(const volume& v) {
+std::optional<std::uint32_t> shift_of(const volume& v) {
   const auto note = value_in(v.config, std::string(idmap_key_prefix) + "last");
   const auto all = json_object::parse("{\"ids\":" + (note.empty() ? "[]" : note) + "}");
   if (!all) return {};
   for (const auto& range : all->objects("ids").value_or(std::vector<json_object>{}))
-    if (range.number("Nsid") == 0) return std::to_string(range.number("Hostid"));
+    if (range.number("Nsid") == 0) return static_cast<std::uint32_t>(range.number("Hostid"));
   return {};
 }
 
 status receive_volume_files(const context& ctx, const caller& by, volume v,
                             const std::vector<volume_snapshot>& kept, const transfer_channel& way) {
   auto options = way.options;
-  if (const auto first = shift_of(v); !first.empty()) options["first"] = first;
+  options.first_id = shift_of(v).value_or(options.first_id);
   std::erase_if(v.config,
                 [](const auto& item) { return item.first.starts_with(idmap_key_prefix); });
   return create_volume_from_files(ctx, by, v, kept,

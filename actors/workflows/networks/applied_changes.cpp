@@ -1,14 +1,17 @@
 #include "actors/workflows/networks/applied_changes.hpp"
 
 #include "actors/networks/warning_types.hpp"
+#include "actors/state/instance_references.hpp"
 #include "actors/state/networks/acls.hpp"
-#include "actors/state/restrictions/instance_references.hpp"
+#include "actors/workflows/calls.hpp"
+#include "actors/workflows/repeated_query.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
+#include <future>
 
 namespace muster::workflows {
 
@@ -48,6 +51,31 @@ bool is_about(const state_view& s, const warning& w, const row_key& changed) {
 
 }  // namespace
 
+std::vector<std::string> wait_for_networks(const context& ctx,
+                                           const networks::reconcile_scope& scope) {
+  auto here = std::async(std::launch::async, [&] { return ctx.reconcile_local_networks(scope); });
+  calls::reconcile_networks request;
+  if (!scope.is_everything && scope.ids.size() == 1)
+    request = {{*scope.ids.begin()}, scope.has_zones};
+  std::vector<std::string> silent;
+  // Members of an earlier version do not support this request.
+  if (ctx.server().local_view()->only<cluster>().value_or(cluster{}).level >= levels::fourth)
+    for (const auto& [name, done] : query_until_answered(ctx, request, true))
+      if (!done || !done->value) silent.push_back(name);
+  if (!here.get()) silent.push_back(ctx.server().name());
+  return silent;
+}
+
+void add_network_handler(rpc::handlers& calls, const context& ctx) {
+  calls.on<calls::reconcile_networks>(
+      [&ctx](const rpc::incoming&, const calls::reconcile_networks& r) -> result<rpc::flag> {
+        if (auto current = ctx.server().wait_readable(); !current) return current.error();
+        using networks::reconcile_scope;
+        return rpc::flag{ctx.reconcile_local_networks(
+            r.project ? reconcile_scope::of(r.project, r.with_zones) : reconcile_scope{})};
+      });
+}
+
 result<string_map> members_that_failed(const context& ctx, const std::vector<row_key>& about,
                                        const std::vector<std::string>& silent) {
   std::string names;
@@ -72,6 +100,15 @@ result<string_map> members_that_failed(const context& ctx, const std::vector<row
   return failed;
 }
 
+result<std::vector<std::string>> names_that_failed(const context& ctx, const row_key& about,
+                                                   const std::vector<std::string>& silent) {
+  const auto failed = members_that_failed(ctx, {about}, silent);
+  if (!failed) return failed.error();
+  std::vector<std::string> names;
+  for (const auto& [name, why] : *failed) names.push_back(name);
+  return names;
+}
+
 status check_applied(const context& ctx, const std::vector<row_key>& about,
                      const std::vector<std::string>& silent) {
   const auto failed = members_that_failed(ctx, about, silent);
@@ -91,7 +128,7 @@ std::vector<std::string> wait_for_local_networks(const context& ctx,
 void refresh_host_reports(const context& ctx) {
   if (ctx.server().local_view()->only<cluster>().value_or(cluster{}).level >= levels::sixth &&
       ctx.server().wait_readable())
-    (void)ctx.wait_for_networks(networks::reconcile_scope::of({}, false));
+    (void)wait_for_networks(ctx, networks::reconcile_scope::of({}, false));
 }
 
 status check_local_rules(const state_view& s, member_id self, const instance& row) {

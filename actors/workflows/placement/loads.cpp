@@ -1,9 +1,9 @@
 #include "actors/workflows/placement/loads.hpp"
 
 #include "actors/host/hardware.hpp"
-#include "actors/keeper/pools/pool_places.hpp"
-#include "actors/workflows/placement/legacy_loads.hpp"
-#include "actors/workflows/vms/live_moves.hpp"
+#include "actors/pools/pool_places.hpp"
+#include "actors/workflows/calls.hpp"
+#include "actors/workflows/placement/vm_support.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
@@ -11,7 +11,6 @@
 
 #include <cmath>
 #include <cstdlib>
-#include <filesystem>
 #include <unistd.h>
 
 namespace muster::workflows {
@@ -21,11 +20,9 @@ namespace {
 /// Returns a pool's total and used disk space. Space reserved for root counts as used. For a pool
 /// that is not created on this member, returns the space of the data directory's disk.
 scheduler::room pool_space_of(const std::string& data_dir, const std::string& pool) {
-  std::error_code failed;
-  auto disk = std::filesystem::space(keeper::pool_place(data_dir, pool), failed);
-  if (failed) disk = std::filesystem::space(data_dir, failed);
-  return failed ? scheduler::room{}
-                : scheduler::room{disk.capacity, disk.capacity - disk.available};
+  auto disk = keeper::space_of_pool(data_dir, pool);
+  if (!disk) disk = storage::space_of(data_dir);
+  return disk ? scheduler::room{disk->total, disk->total - disk->free} : scheduler::room{};
 }
 
 /// Returns the movable local instances, with their memory and their average CPU use since they
@@ -37,7 +34,7 @@ std::vector<instance_use> movable_instances(const context& ctx, const state_view
   for (const auto& i : s.referring<instance>(by_id(table::member, self))) {
     const bool moves_live = wants_live_move(s, i) && check_live_move(ctx, i);
     if (!moves_live && value_in(expand(s, i).config, "cluster.rebalance") != "restart") continue;
-    const auto use = ctx.driver().use_of(i.head.id);
+    const auto use = ctx.drivers().processes->use_of(i.head.id);
     if (!use) continue;
     const auto ms = std::max<std::uint64_t>(now_ms - std::min(now_ms, use->started_ms), 1000);
     all.push_back({i.head.project, i.head.id, use->memory_bytes, use->cpu_ns / 1000 / ms});
@@ -69,14 +66,8 @@ member_load own_load(const context& ctx, bool with_movable) {
 
 std::vector<member_load> loads_of_all(const context& ctx, bool with_movable) {
   std::vector<member_load> all{own_load(ctx, with_movable)};
-  // Older members ignore the parameter `form`, and answer with JSON.
-  const auto target =
-      std::string("/internal/load?form=message") + (with_movable ? "&movable=1" : "");
-  for (const auto& reported : ctx.ask_others(*ctx.server().local_view(), target)) {
-    auto one =
-        reported.starts_with('{') ? parse_legacy_load(reported) : decode_member_load(reported);
-    if (one) all.push_back(*std::move(one));
-  }
+  for (auto& one : ctx.query_others(*ctx.server().local_view(), calls::report_load{with_movable}))
+    all.push_back(std::move(one));
   return all;
 }
 

@@ -1,26 +1,21 @@
 #include "actors/workflows/placement/placement.hpp"
 
 #include "actors/host/personalities.hpp"
-#include "actors/instances/vms/qemu.hpp"
-#include "actors/link/tls/https_client.hpp"
+#include "actors/host/qemu/qemu.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
-#include "actors/scheduler/scheduler_actor.hpp"
+#include "actors/scheduler/placement_wish.hpp"
 #include "actors/scheduler/wishes.hpp"
-#include "actors/state/commands/groups.hpp"
+#include "actors/state/groups.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/images/image_updates.hpp"
-#include "actors/workflows/peers/ask_member.hpp"
 #include "actors/workflows/placement/image_architectures.hpp"
-#include "actors/workflows/placement/placement_messages.hpp"
-#include "actors/workflows/vms/vm_support.hpp"
+#include "actors/workflows/placement/vm_support.hpp"
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
-
-#include <caf/send.hpp>
 
 #include <thread>
 
@@ -29,8 +24,6 @@ namespace muster::workflows {
 namespace {
 
 using strings = std::vector<std::string>;
-/// The longest wait for one leader's placement decision.
-constexpr auto choice_time_max = std::chrono::seconds(2);
 /// The longest time spent on finding a leader that answers.
 constexpr auto leader_time_max = std::chrono::seconds(10);
 /// The delay between placement attempts while no leader is known.
@@ -62,22 +55,13 @@ result<member> named_member(const state_view& s, const std::string& name, const 
 }
 
 /// Sends the placement request to the leader's scheduler, and returns its decision.
-/// @errors errc::not_leader, errc::unavailable
 result<scheduler::placement> choose_on_leader(const context& ctx, const member& leader,
                                               const scheduler::placement_wish& what) {
-  const auto deadline = clock::now() + choice_time_max;
-  auto stream = ctx.server().dial_member(leader.address, leader.fingerprint, deadline);
-  if (!stream) return stream.error();
-  tls::http_request ask;
-  ask.method = "POST";
-  ask.target = "/internal/placement";
-  ask.body = encode(what);
-  auto answer = tls::ask(**stream, ask, {deadline, 1u << 20, {}});
-  if (!answer) return answer.error();
-  // These statuses mean that the leader runs another version, so choose locally.
-  if (answer->status == 404 || answer->status == 400) return choose_locally(ctx, what, true);
-  if (answer->status != 200) return fail(errc::not_leader, node::error_text(answer->body));
-  return decode_placement(answer->body);
+  auto placed = ctx.peers().call({}, leader, what, {scheduler::choice_time_max});
+  // These errors mean that the leader runs another version, so choose locally.
+  const bool is_unknown = !placed && (placed.error().code == errc::not_found ||
+                                      placed.error().code == errc::bad_request);
+  return is_unknown ? ctx.place(what, true) : placed;
 }
 
 /// Asks the leader to place an instance, so that a burst of requests is distributed over the
@@ -87,11 +71,10 @@ result<scheduler::placement> choose(const context& ctx, const scheduler::placeme
   const auto until = clock::now() + within;
   for (;;) {
     result<scheduler::placement> placed = fail(errc::not_leader, "the cluster has no leader");
-    if (auto running = ctx.server().now()) {
-      const auto id = (*running)->board().raft.leader;
+    if (const auto id = ctx.server().leader()) {
       const auto leader = ctx.server().local_view()->row<member>({}, {id.value});
       if (id == ctx.server().self())
-        placed = choose_locally(ctx, what);
+        placed = ctx.place(what);
       else if (leader)
         placed = choose_on_leader(ctx, *leader, what);
     }
@@ -201,18 +184,6 @@ status filter_by_volumes(const context& ctx, const state_view& s, instance& what
 }
 
 }  // namespace
-
-result<scheduler::placement> choose_locally(const context& ctx, scheduler::placement_wish what,
-                                            bool leader_cannot) {
-  auto order = std::make_shared<scheduler::placement_order>();
-  order->what = std::move(what);
-  order->leader_cannot = leader_cannot;
-  auto answer = order->answer.get_future();
-  caf::anon_send(ctx.scheduler(), scheduler::place_next{order});
-  if (answer.wait_for(choice_time_max) != std::future_status::ready)
-    return fail(errc::timed_out, "timed out waiting for the scheduler");
-  return answer.get();
-}
 
 result<scheduler::placement> rank_members(const context& ctx, scheduler::placement_wish what) {
   what.only_look = true;
@@ -340,6 +311,11 @@ result<member> choose_member(const context& ctx, const caller& by, const state_v
     note(choice_key,
          asked.target ? m->name + ": set by the placement scriptlet" : scheduler::told(*placed));
   return *m;
+}
+
+void add_placement_handler(rpc::handlers& calls, const context& ctx) {
+  calls.on<scheduler::placement_wish>(
+      [&ctx](const rpc::incoming&, const scheduler::placement_wish& r) { return ctx.place(r); });
 }
 
 }  // namespace muster::workflows

@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/rpc/handlers.hpp"
 #include "actors/workflows/context.hpp"
 
 /// Chooses the member for an instance.
@@ -58,14 +59,13 @@ void release_reservation(const context& ctx, const instance& what);
 /// Ranks all members for the request without reserving anything.
 /// @errors errc::unavailable
 result<scheduler::placement> rank_members(const context& ctx, scheduler::placement_wish what);
-/// Runs the placement request on this member's own scheduler.
-/// @errors errc::not_leader
-result<scheduler::placement> choose_locally(const context& ctx, scheduler::placement_wish what,
-                                            bool leader_cannot = false);
 
 /// Returns whether the instance's project may have instances on the member.
 bool may_use(const state_view& s, const instance& i, const member& m);
 /// Checks that the member has created the pool of the instance's root disk.
 status check_pool_on(const state_view& s, const instance& i, member_id on);
+
+/// Registers the leader's handler for the placement requests of other members.
+void add_placement_handler(rpc::handlers& calls, const context& ctx);
 
 }  // namespace muster::workflows

@@ -1,14 +1,8 @@
 #pragma once
-#include "actors/scheduler/scheduler_actor.hpp"
+#include "actors/scheduler/placement_wish.hpp"
 
-/// Encodes and decodes the placement messages that members exchange (schemas/placement.capnp).
-/// Decoding malformed bytes returns errc::corrupt.
+/// The load that members report for placement and rebalancing.
 namespace muster::workflows {
-
-std::string encode(const scheduler::placement_wish& w);
-result<scheduler::placement_wish> decode_placement_request(std::string_view bytes);
-std::string encode(const scheduler::placement& p);
-result<scheduler::placement> decode_placement(std::string_view bytes);
 
 struct pool_space {
   std::string name;
@@ -28,7 +22,5 @@ struct member_load {
   std::vector<pool_space> pools;
   std::vector<instance_use> movable;
 };
-std::string encode(const member_load& l);
-result<member_load> decode_member_load(std::string_view bytes);
 
 }  // namespace muster::workflows

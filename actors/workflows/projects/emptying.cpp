@@ -1,10 +1,10 @@
 #include "actors/workflows/projects/emptying.hpp"
 
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/state/networks/zones.hpp"
+#include "actors/workflows/calls.hpp"
 #include "actors/workflows/images/image_copies.hpp"
 #include "actors/workflows/instances/creation.hpp"
-#include "actors/workflows/peers/ask_member.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/limits.hpp"
@@ -57,7 +57,7 @@ using object_deleter = status (*)(const context&, const caller&, const row_key&)
 /// the object has moved.
 /// @param owner_now returns the object's current owner, or nothing if the object is deleted
 status delete_on_owner(
-    const context& ctx, const caller& by, const row_key& key, const char* kind, object_deleter here,
+    const context& ctx, const caller& by, const row_key& key, object_deleter here,
     const std::function<std::optional<member_id>(const state_view&)>& owner_now) {
   constexpr int attempts_max = 5;
   for (int attempt = 1;; ++attempt) {
@@ -70,11 +70,10 @@ status delete_on_owner(
       return fail(errc::refused,
                   "the cluster member that hosts the object is not known to this member yet");
     const auto done =
-        *owner == ctx.server().self()
-            ? here(ctx, by, key)
-            : ask_member(ctx, by, *at, "DELETE",
-                         std::string("/internal/") + kind + "/" + std::to_string(key.id.value) +
-                             "?home=" + std::to_string(key.project.value));
+        *owner == ctx.server().self() ? here(ctx, by, key)
+        : key.where == table::instance
+            ? ctx.peers().call(by, *at, calls::force_delete_instance{{key.project, key.id}})
+            : ctx.peers().call(by, *at, calls::force_delete_volume{{key.project, key.id}});
     const auto then = ctx.server().read(node::freshness::strict);
     if (done || !then || attempt == attempts_max || owner_now(*then->state) == owner) return done;
   }
@@ -201,15 +200,15 @@ status empty_project(const context& ctx, const caller& by, const state_view& s, 
   // The second pass deletes application instances that were being created during the first pass.
   for (int pass = 0; pass < 2; ++pass)
     for (const auto& i : ctx.server().local_view()->all<instance>(within))
-      if (auto done = delete_on_owner(ctx, by, key_of(i), "instances", force_delete_instance,
+      if (auto done = delete_on_owner(ctx, by, key_of(i), force_delete_instance,
                                       owner_of<instance>(key_of(i)));
           !done)
         return refused("Instance \"" + i.name + "\"", done);
   if (auto done = empty_records(ctx, by, *ctx.server().local_view(), within); !done)
     return fail(errc::refused, done.error().detail);
   for (const auto& v : s.all<volume>(within))
-    if (auto done = delete_on_owner(ctx, by, key_of(v), "volumes", force_delete_volume,
-                                    owner_of<volume>(key_of(v)));
+    if (auto done =
+            delete_on_owner(ctx, by, key_of(v), force_delete_volume, owner_of<volume>(key_of(v)));
         !done)
       return refused("Storage volume \"" + v.name + "\"", done);
   return empty_networks(ctx, by, s, within);

@@ -1,9 +1,8 @@
 #include "actors/workflows/recovery/recover_files.hpp"
 
-#include "actors/instances/trash.hpp"
-#include "actors/instances/trees/upkeep.hpp"
-#include "actors/state/commands/handlers.hpp"
-#include "actors/workflows/applications/revisions.hpp"
+#include "actors/instances/snapshots/upkeep.hpp"
+#include "actors/state/handlers.hpp"
+#include "actors/workflows/revisions/revisions.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/fault_point.hpp"
@@ -11,10 +10,12 @@
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/resource_lock.hpp"
+#include "storage/instances/trash.hpp"
 
 #include <algorithm>
 #include <filesystem>
-#include <set>
 #include <unistd.h>
 
 namespace muster::workflows {
@@ -163,12 +164,12 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   // old id may belong to another instance that has that id now.
   std::error_code none;
   const auto place = instances::container_directory(ctx.server().data_dir(), before);
-  const bool runs =
-      std::filesystem::equivalent(place, lost.folder, none) && ctx.driver().pid_of(before) != 0;
+  const bool runs = std::filesystem::equivalent(place, lost.folder, none) &&
+                    ctx.drivers().processes->pid_of(before) != 0;
   instances::container old;
   old.data_dir = next.data_dir;
   old.id = before;
-  auto taken = runs ? ctx.driver().stop(old, true, 0) : ok();
+  auto taken = runs ? ctx.drivers().runtime_of(old).stop(old, true, 0) : ok();
   if (taken) taken = instances::take_up(lost, next);
   if (!taken) {
     (void)ctx.submit(by.for_rollback(), erase_object{key_of(i), {}}).ok();
@@ -183,10 +184,9 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
 
 }  // namespace
 
-result<std::unique_lock<std::timed_mutex>> begin_recovery() {
+result<storage::resource_lock> begin_recovery() {
   constexpr std::chrono::seconds timeout{30};
-  static std::timed_mutex one_at_a_time;
-  std::unique_lock alone(one_at_a_time, timeout);
+  storage::resource_lock alone("recovery of files", timeout);
   if (!alone)
     return fail(errc::busy,
                 "other instances or volumes are being recovered on this member: try again later");

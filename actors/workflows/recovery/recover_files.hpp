@@ -1,8 +1,7 @@
 #pragma once
-#include "actors/instances/lost/lost.hpp"
+#include "actors/instances/recovery/lost.hpp"
 #include "actors/workflows/context.hpp"
-
-#include <mutex>
+#include "storage/disk/resource_lock.hpp"
 
 /// Recovers this member's instances and volumes whose records are gone.
 namespace muster::workflows {
@@ -10,7 +9,7 @@ namespace muster::workflows {
 /// Takes the lock that allows one recovery at a time on a member, so that orphaned files stay
 /// unchanged between being found and being recovered. Waits up to 30 seconds.
 /// @errors errc::busy
-result<std::unique_lock<std::timed_mutex>> begin_recovery();
+result<storage::resource_lock> begin_recovery();
 
 /// Returns the objects that the lost instance or volume needs and that no longer exist.
 std::vector<std::string> missing_for(const state_view& s, const instances::lost_one& lost);

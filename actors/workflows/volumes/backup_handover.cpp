@@ -1,12 +1,13 @@
 #include "actors/workflows/volumes/backup_handover.hpp"
 
-#include "actors/instances/trash.hpp"
 #include "actors/state/volumes.hpp"
-#include "actors/workflows/peers/resumable_upload.hpp"
+#include "actors/workflows/calls.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
-#include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/resource_lock.hpp"
+#include "storage/instances/trash.hpp"
 
 #include <filesystem>
 #include <fstream>
@@ -20,8 +21,8 @@ namespace {
 std::set<object_id> departed_volumes(const std::string& data_dir, const acting_member& me) {
   std::set<object_id> ids;
   std::error_code absent;
-  for (const auto& entry :
-       std::filesystem::directory_iterator(data_dir + "/backups/custom/" + me.cluster, absent)) {
+  for (const auto& entry : std::filesystem::directory_iterator(
+           data_dir + paths::volume_backups + "/" + me.cluster, absent)) {
     const auto name = entry.path().filename().string();
     const auto id = units::number(name.substr(0, name.find('-')));
     if (id && !std::filesystem::is_empty(entry.path(), absent)) ids.insert({*id});
@@ -35,12 +36,10 @@ std::set<object_id> departed_volumes(const std::string& data_dir, const acting_m
 status send_backup_file(const context& ctx, const state_view& s, const volume& v, const member& to,
                         const std::string& path, const volume_backup& as) {
   constexpr std::size_t part_bytes = 1U << 20;
-  const auto post = resumable_upload::begin(
-      ctx, internal_caller("backups"), to,
-      "/internal/arrivals/volume-backups/" + std::to_string(v.head.id.value) + "?home=" +
-          std::to_string(v.head.project.value) + "&name=" + text_rules::percent_encode(as.name) +
-          "&expires=" + std::to_string(as.expires_ms) + (as.volume_only ? "&volume_only=1" : ""),
-      state::pool_name(s, v));
+  const auto post = ctx.peers().begin_upload(
+      internal_caller("backups"), to,
+      calls::receive_volume_backup{rpc::ref_of(v), as.name, as.expires_ms, as.volume_only},
+      {state::pool_name(s, v)});
   std::ifstream file(path, std::ios::binary);
   std::string part(part_bytes, '\0');
   while (file.read(part.data(), part_bytes) || file.gcount() > 0)
@@ -53,8 +52,7 @@ status send_backup_file(const context& ctx, const state_view& s, const volume& v
 }  // namespace
 
 status hand_over_volume_backups(const context& ctx) {
-  static std::mutex one_at_a_time;
-  const std::lock_guard guard(one_at_a_time);
+  const storage::resource_lock one_at_a_time("handover of volume backups");
   const auto& data_dir = ctx.server().data_dir();
   const auto me = ctx.server().acting();
   if (!me || me->view->only<cluster>().value_or(cluster{}).level < levels::sixth) return ok();

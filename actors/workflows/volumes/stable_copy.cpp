@@ -1,7 +1,7 @@
 #include "actors/workflows/volumes/stable_copy.hpp"
 
 #include "actors/instances/vms/open_volumes.hpp"
-#include "actors/instances/vms/vm_driver.hpp"
+#include "actors/instances/vms/vm_disks.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/volumes.hpp"
 
@@ -43,8 +43,8 @@ status copy_in_pool(const context& ctx, const volume& v, const volumes::place& t
 
 std::vector<row_key> running_users(const context& ctx, const volume& v) {
   const auto s = ctx.server().local_view();
-  auto all =
-      state::users_that_run(*s, v, [&ctx](object_id id) { return ctx.driver().pid_of(id) != 0; });
+  auto all = state::users_that_run(
+      *s, v, [&ctx](object_id id) { return ctx.drivers().processes->pid_of(id) != 0; });
   for (const auto& vm : instances::vms::vms_with_open(*s, v, ctx.server().data_dir()))
     if (std::ranges::count(all, key_of(vm)) == 0) all.push_back(key_of(vm));
   return all;

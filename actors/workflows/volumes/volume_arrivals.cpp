@@ -1,7 +1,6 @@
 #include "actors/workflows/volumes/volume_arrivals.hpp"
 
 #include "schemas/basic/limits.hpp"
-#include "schemas/basic/text_rules.hpp"
 
 namespace muster::workflows {
 
@@ -15,32 +14,23 @@ void remove(const volumes::places& all) {
   for (const auto& one : all) (void)volumes::remove_unrecorded(one).ok();
 }
 
-std::string target_of(const arrival& what) {
-  std::string all;
-  for (const auto& uuid : what.uuids) all += (all.empty() ? "" : ",") + uuid;
-  return "/internal/arrivals/volumes/" + text_rules::percent_encode(what.pool) + "?uuids=" + all;
-}
-
-result<tls::http_response> request_about_arrival(const context& ctx, const caller& by,
-                                                 const arrival& what, const std::string& method,
-                                                 const std::string& more) {
-  const auto deadline = clock::now() + limits::forward_deadline;
-  const auto way = ctx.server().dial_member(what.at.address, what.at.fingerprint, deadline);
-  if (!way) return way.error();
-  tls::http_request ask;
-  ask.method = method;
-  ask.target = target_of(what) + more;
-  ask.headers = headers_of_member(by);
-  return tls::ask(**way, ask, {deadline, 1u << 20, {}});
-}
-
-status confirm_files(const context& ctx, const caller& by, const arrival& what,
-                     const std::string& method) {
-  const auto reported = request_about_arrival(ctx, by, what, method);
-  if (reported && (reported->status == 200 || reported->status == 501)) return ok();
+status confirm_files(const context& ctx, const caller& by, const arrival& what, bool keeps) {
+  const rpc::call_options how{limits::forward_deadline};
+  const auto there =
+      keeps ? ctx.peers().call(by, what.at, calls::keep_volumes{what.directories}, how)
+            : ctx.peers().call(by, what.at, calls::check_volumes{what.directories}, how);
+  if (there || there.error().code == errc::not_implemented) return ok();
   return fail(errc::unavailable,
-              "Cluster member \"" + what.at.name + "\" has not confirmed that it has the files: " +
-                  (reported ? node::error_text(reported->body) : reported.error().detail));
+              "Cluster member \"" + what.at.name +
+                  "\" has not confirmed that it has the files: " + there.error().detail);
+}
+
+void drop_arrived_files(const context& ctx, const caller& by, const arrival& what,
+                        bool is_unrecorded) {
+  (void)ctx.peers()
+      .call(by, what.at, calls::drop_volumes{what.directories, is_unrecorded},
+            {limits::forward_deadline})
+      .ok();
 }
 
 }  // namespace muster::workflows

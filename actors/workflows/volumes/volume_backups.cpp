@@ -1,21 +1,20 @@
 #include "actors/workflows/volumes/volume_backups.hpp"
 
-#include "actors/instances/trash.hpp"
-#include "actors/node/secrets.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/volumes/stable_copy.hpp"
 #include "schemas/projects.hpp"
-#include "schemas/relations/identities.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/disk/folder_use.hpp"
+#include "storage/disk/resource_lock.hpp"
 #include "storage/disk/steady_file.hpp"
 #include "storage/identity.hpp"
+#include "storage/instances/trash.hpp"
 #include "storage/owners/settled_clock.hpp"
 
 #include <algorithm>
 #include <fcntl.h>
 #include <filesystem>
 #include <map>
-#include <mutex>
 #include <sys/stat.h>
 
 namespace muster::workflows {
@@ -38,9 +37,8 @@ failure backup_creation_failure(const fs::path& path) {
 
 /// Takes the lock for naming backups, and for creating or removing the directory of unfinished
 /// backups.
-std::unique_lock<std::mutex> lock_backup_names() {
-  static std::mutex names;
-  return std::unique_lock(names);
+storage::resource_lock lock_backup_names() {
+  return storage::resource_lock("names of volume backups");
 }
 
 /// Reserves the backup's name by creating its unfinished file. Returns the file's descriptor.
@@ -123,7 +121,7 @@ bool may_belong_to(const volume& v, const std::string& directory) {
 /// Returns the volume's backup directory. Its name includes the volume's creation time, because ids
 /// are reused after the cluster's records were rolled back.
 std::string backups_in_cluster(const context& ctx, const std::string& cluster, const volume& v) {
-  const auto above = ctx.server().data_dir() + "/backups/custom/" + cluster + "/";
+  const auto above = ctx.server().data_dir() + paths::volume_backups + "/" + cluster + "/";
   // Earlier versions named the directory after the id alone.
   const auto before = above + std::to_string(v.head.id.value);
   const auto own = before + "-" + std::to_string(v.head.created_ms);
@@ -180,7 +178,7 @@ status make_volume_backup(const context& ctx, const caller& by, const packed_vol
 }
 
 status receive_volume_backup(const context& ctx, const std::string& directory,
-                             const volume_backup& as, const instances::part_source& read) {
+                             const volume_backup& as, const part_source& read) {
   return store_backup(ctx, directory, as, [&](const std::string& path, int fd) {
     storage::steady_file file(path, fd);
     const auto received = read([&](std::string_view part) { return file.append(part); });
@@ -226,10 +224,9 @@ void drop_expired_backups(const context& ctx) {
 /// Updates the symbolic links POOL/PROJECT_VOLUME to the backup directories. The links are created
 /// in backups/custom, beside the directories that are named after cluster uuids.
 void update_backup_links(const context& ctx) {
-  static std::mutex one_at_a_time;
-  const std::lock_guard guard(one_at_a_time);
+  const storage::resource_lock one_at_a_time("links to volume backups");
   const auto s = ctx.server().local_view();
-  const fs::path above = ctx.server().data_dir() + "/backups/custom";
+  const fs::path above = ctx.server().data_dir() + paths::volume_backups;
   std::map<fs::path, fs::path> wanted;
   std::error_code none;
   for (const auto& v : s->referring<volume>(by_id(table::member, ctx.server().self())))

@@ -39,7 +39,7 @@ status make_volume_backup(const context& ctx, const caller& by, const packed_vol
 /// Stores a backup that another member sends. Blocks the calling thread.
 /// @errors errc::conflict: the name is taken
 status receive_volume_backup(const context& ctx, const std::string& directory,
-                             const volume_backup& as, const instances::part_source& read);
+                             const volume_backup& as, const part_source& read);
 /// Renames a backup.
 /// @errors errc::conflict: another backup has that name, or is being created under it
 status rename_volume_backup(const std::string& directory, const std::string& name,

@@ -1,8 +1,8 @@
 #include "actors/workflows/volumes/volume_transfers.hpp"
 
-#include "actors/instances/volumes/volume_maintenance.hpp"
-#include "actors/state/commands/lifecycle.hpp"
-#include "actors/workflows/peers/resumable_upload.hpp"
+#include "actors/instances/volume_maintenance.hpp"
+#include "actors/state/lifecycle.hpp"
+#include "actors/workflows/calls.hpp"
 #include "actors/workflows/volumes/stable_copy.hpp"
 #include "actors/workflows/volumes/volume_arrivals.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
@@ -18,19 +18,20 @@ result<volumes::volume_lock> lock_snapshot(const context& ctx, const volume_tran
   return volumes::volume_lock::take(places_of(ctx, j.from_pool, j.old_uuids)[0].directory());
 }
 
-arrival arriving(const volume_transfer& j) { return {j.to, j.to_pool, j.new_uuids}; }
+arrival arriving(const volume_transfer& j) { return {j.to, {j.to_pool, j.new_uuids}}; }
 
 /// Discards the directories that a refresh has replaced, to which no record refers any more. If
 /// that fails, a later reconciliation discards them.
 void discard_replaced(const context& ctx, const caller& by, const volume_transfer& j) {
   if (j.replaced.empty()) return;
   if (j.to.id() == ctx.server().self()) return discard(places_of(ctx, j.to_pool, j.replaced));
-  (void)request_about_arrival(ctx, by, {j.to, j.to_pool, j.replaced}, "DELETE").ok();
+  drop_arrived_files(ctx, by, {j.to, {j.to_pool, j.replaced}}, false);
 }
 
 status send_files(const context& ctx, const caller& by, const volume_transfer& j,
                   const volumes::places& from) {
-  const auto post = resumable_upload::begin(ctx, by, j.to, target_of(arriving(j)), j.from_pool);
+  const auto post = ctx.peers().begin_upload(
+      by, j.to, calls::receive_volumes{arriving(j).directories}, {j.from_pool});
   auto sent = volumes::send(from, [&](std::string_view part) { return post->write(part); });
   return sent ? post->write({}) : sent;
 }
@@ -40,7 +41,7 @@ status send_files(const context& ctx, const caller& by, const volume_transfer& j
 void release_source_files(const context& ctx, const caller& by, const volume_transfer& j,
                           const volumes::places& from) {
   const bool stays = j.to.id() == ctx.server().self();
-  const auto reported = stays ? ok() : confirm_files(ctx, by, arriving(j), "GET");
+  const auto reported = stays ? ok() : confirm_files(ctx, by, arriving(j), false);
   if (reported) return discard(from);
   const row_key about{table::volume, head_of(j.what.value).project, j.of.head.id};
   const auto why =
@@ -56,7 +57,7 @@ void release_source_files(const context& ctx, const caller& by, const volume_tra
 void roll_back_transfer(const context& ctx, const caller& by, const volume_transfer& j) {
   if (j.to.id() == ctx.server().self()) return remove(places_of(ctx, j.to_pool, j.new_uuids));
   // If this request fails, the destination cleans up the files later.
-  (void)request_about_arrival(ctx, by, arriving(j), "DELETE", "&unrecorded=1").ok();
+  drop_arrived_files(ctx, by, arriving(j), true);
 }
 
 /// Marks the source files as moving, so that they are deleted only once the new owner has them, and
@@ -72,12 +73,12 @@ status transfer_and_commit(const context& ctx, const caller& by, const volume_tr
   const auto from = places_of(ctx, j.from_pool, j.old_uuids);
   const auto to = places_of(ctx, j.to_pool, j.new_uuids);
   const bool stays = j.to.id() == ctx.server().self();
-  auto copied = stays ? ctx.driver().check_pool(j.to_pool) : ok();
+  auto copied = stays ? ctx.drivers().store->check_pool(j.to_pool) : ok();
   if (copied)
     copied = stays ? volumes::copy(from, to, cluster_of(*ctx.server().local_view()))
                    : send_files(ctx, by, j, from);
   fault_point("volume.before_remake");
-  if (copied && !stays) copied = confirm_files(ctx, by, arriving(j), "POST");
+  if (copied && !stays) copied = confirm_files(ctx, by, arriving(j), true);
   if (copied && !stays && j.is_move) mark_as_moving(ctx, j, from);
   const auto done = copied ? ctx.submit(by, j.what) : result<outcome>(copied.error());
   fault_point("volume.after_remake");

@@ -1,17 +1,17 @@
 #include "actors/workflows/volumes/volume_work.hpp"
 
-#include "actors/instances/files/file_server.hpp"
-#include "actors/instances/lost/lost.hpp"
-#include "actors/instances/trash.hpp"
+#include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/vms/open_volumes.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/pools/volumes/volume_upkeep.hpp"
 #include "actors/state/volumes.hpp"
-#include "actors/volumes/volume_upkeep.hpp"
 #include "actors/workflows/volumes/stable_copy.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
+#include "storage/instances/file_server_locks.hpp"
+#include "storage/instances/trash.hpp"
 
 #include <charconv>
 
@@ -61,9 +61,10 @@ status check_has_files(const context& ctx, const volume& v) {
 
 result<volumes::volume_lock> lock_unused_volume(const context& ctx, const volume& v) {
   if (auto stored = check_has_files(ctx, v); !stored) return stored.error();
-  auto held = volumes::take_at_rest([&ctx] { return ctx.server().local_view(); },
-                                    [&ctx](object_id id) { return ctx.driver().pid_of(id) != 0; },
-                                    ctx.server().data_dir(), v);
+  auto held = volumes::take_at_rest(
+      [&ctx] { return ctx.server().local_view(); },
+      [&ctx](object_id id) { return ctx.drivers().processes->pid_of(id) != 0; },
+      ctx.server().data_dir(), v);
   if (auto closed = held ? check_closed(ctx, v) : ok(); !closed) return closed.error();
   return held;
 }
@@ -87,7 +88,7 @@ result<int> begin_file_session(const context& ctx, const volume& v) {
     if (!alone) return alone.error();
     const auto now = ctx.server().local_view()->row<volume>(v.head.project, v.head.id);
     if (!now || now->uuid != v.uuid) break;
-    return ctx.driver().files_below(place.files());
+    return ctx.drivers().store->files_below(place.files());
   }
   return fail(errc::busy, "The storage volume is being copied, moved or restored; try again");
 }
@@ -165,7 +166,7 @@ status set_initial_owner(const volumes::place& at, const string_map& config) {
 status make_volume(const context& ctx, const caller& by, const volume& v) {
   const auto now = ctx.server().local_view();
   const auto place = place_of(ctx, *now, v);
-  if (auto there = ctx.driver().check_pool(place.pool); !there) return there;
+  if (auto there = ctx.drivers().store->check_pool(place.pool); !there) return there;
   if (auto made = volumes::make(place, cluster_of(*now)); !made) return made;
   const bool is_owned = std::any_of(v.config.begin(), v.config.end(), [](const auto& item) {
     return item.first.starts_with("initial.");
@@ -191,7 +192,7 @@ status create_volume_from_files(const context& ctx, const caller& by, const volu
     to.push_back({to[0].data_dir, to[0].pool, one.uuid});
     made.kept.emplace_back(one);
   }
-  auto filled = ctx.driver().check_pool(to[0].pool);
+  auto filled = ctx.drivers().store->check_pool(to[0].pool);
   if (filled) filled = fill(to, cluster_of(*now));
   fault_point("volume.before_filled");
   std::optional<volumes::volume_lock> held;
@@ -216,7 +217,7 @@ status snapshot_volume(const context& ctx, const caller& by, const volume& v,
   const auto now = ctx.server().local_view();
   const auto from = place_of(ctx, *now, v);
   const volumes::place to{from.data_dir, from.pool, made.uuid};
-  if (auto there = ctx.driver().check_pool(from.pool); !there) return there;
+  if (auto there = ctx.drivers().store->check_pool(from.pool); !there) return there;
   std::optional<volumes::volume_lock>
       held;  // kept until the commit, so that a waiting move follows it
   const auto copied = copy_consistently(ctx, by, v, to, &held);
@@ -236,7 +237,7 @@ status restore_volume(const context& ctx, const caller& by, const volume& v,
   auto next = v;
   next.uuid = node::make_uuid({0});
   const auto place = place_of(ctx, *now, next);
-  if (auto there = ctx.driver().check_pool(old.pool); !there) return there;
+  if (auto there = ctx.drivers().store->check_pool(old.pool); !there) return there;
   const auto rests = lock_for_replacement(ctx, v);
   if (!rests) return rests.error();
   const auto copied = volumes::copy({old.data_dir, old.pool, from.uuid}, place, cluster_of(*now));

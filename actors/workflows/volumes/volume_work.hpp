@@ -1,14 +1,10 @@
 #pragma once
-#include "actors/volumes/volume_files.hpp"
+#include "actors/pools/volumes/volume_files.hpp"
 #include "actors/workflows/context.hpp"
 
 /// Creates, changes and deletes this member's custom volumes. A volume's files are created before a
 /// record refers to them, and deleted only after no record refers to them.
 namespace muster::workflows {
-
-/// Returns the key prefix of the volume's snapshot records: the volume's id, which takes the place
-/// of a project id.
-inline project_id within(const volume& v) { return {v.head.id.value}; }
 
 volumes::place place_of(const context& ctx, const state_view& s, const volume& v);
 volumes::places places_of(const context& ctx, const std::string& pool,

@@ -1,6 +1,6 @@
 #include "http/resources/applications/application_json.hpp"
 
-#include "actors/workflows/applications/rollout.hpp"
+#include "actors/workflows/rollouts/rollout.hpp"
 #include "http/routing/api.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/codec/levels.hpp"

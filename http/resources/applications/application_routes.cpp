@@ -1,16 +1,15 @@
-#include "actors/instances/applications/output_log.hpp"
-#include "actors/workflows/applications/log_handover.hpp"
-#include "actors/workflows/applications/replica_steps.hpp"
-#include "actors/workflows/applications/revisions.hpp"
+#include "actors/node/node.hpp"
+#include "actors/workflows/revisions/revisions.hpp"
 #include "http/resources/applications/application_json.hpp"
 #include "http/resources/instances/requests.hpp"
-#include "http/resources/internal/arrivals.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/validation/instance_validation.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/instances/output_log.hpp"
 
 /// The routes for applications, and for the logs of application containers.
 namespace muster::http {
@@ -88,7 +87,8 @@ response show_output(api& a, const request& r) {
       return error(400, "Instance " + in_quotes(i.name) +
                             " is not an application container: read its console log instead");
     const auto directory = instances::container_directory(a.server().data_dir(), i.head.id);
-    const auto collected = instances::collect_output(directory, a.driver().pid_of(i.head.id) == 0);
+    const auto collected =
+        instances::collect_output(directory, a.drivers().processes->pid_of(i.head.id) == 0);
     const auto records = collected ? instances::read_output(directory, *after) : collected.error();
     if (!records) return error(records.error());
     json_writer w;
@@ -100,18 +100,6 @@ response show_output(api& a, const request& r) {
     }
     return sync(w.end_array().end_object().take());
   });
-}
-
-response export_log(api& a, const request& r) {
-  const auto i = arrival_in(a, r);
-  auto text = i ? instances::export_output(
-                      instances::container_directory(a.server().data_dir(), i->head.id))
-                : i.error();
-  if (!text) return error(text.error());
-  response out;
-  out.content_type = "application/octet-stream";
-  out.body = *std::move(text);
-  return out;
 }
 
 }  // namespace
@@ -128,18 +116,6 @@ void add_application_routes(router& routes, api& a) {
       [&a](const request& r, const captures&) { return change_application(a, r); }, pace::quick);
   routes.add("GET", "/1.0/instances/{name}/output",
              [&a](const request& r, const captures&) { return show_output(a, r); });
-  routes.add("POST", "/internal/applications/{id}", [&a](const request& r, const captures& c) {
-    const row_key key{table::instance,
-                      {units::number(r.parameter("home")).value_or(0)},
-                      {units::number(c.at("id")).value_or(0)}};
-    return answer_of(workflows::reconcile_replica(a.work(), a.for_whom(r), key));
-  });
-  routes.add("GET", "/internal/applications/{id}/log",
-             [&a](const request& r, const captures&) { return export_log(a, r); });
-  routes.add("POST", "/internal/applications/{id}/log", [&a](const request& r, const captures&) {
-    const auto i = arrival_in(a, r);
-    return i ? answer_of(workflows::fetch_log(a.work(), a.for_whom(r), *i)) : error(i.error());
-  });
 }
 
 }  // namespace muster::http

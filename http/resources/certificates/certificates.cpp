@@ -1,4 +1,5 @@
 #include "actors/host/net_interfaces.hpp"
+#include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/cluster/outdated.hpp"
 #include "http/config/server_keys.hpp"

@@ -1,3 +1,4 @@
+#include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
 #include "http/config/member_config.hpp"
 #include "http/resources/resources.hpp"

@@ -1,3 +1,5 @@
+#include "actors/membership/membership.hpp"
+#include "actors/node/node.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/wall_clock.hpp"
 
@@ -22,22 +24,9 @@ response replace_certificate(api& a, const request& r) {
   if (valid && valid->until_s < static_cast<std::int64_t>(wall_ms() / 1000))
     return error(400, "The provided certificate has expired: nothing was changed");
   if (!a.server().is_clustered()) return error(400, "This server is not clustered");
-  auto done = a.server().replace_certificate(next, a.online(), api::requestor_of(r), r.trace);
+  auto done = membership::replace_certificate(a.server(), a.work().peers(),
+                                              {api::requestor_of(r), r.trace}, next);
   return done ? empty_sync() : error(done.error());
-}
-
-/// Between members only: see api::may.
-response between_members(api& a, const request& r) {
-  if (a.access_of(r) != access::member) return error(403, "not authorized");
-  response out;
-  out.content_type = "application/octet-stream";
-  if (r.method == "GET") out.body = a.server().packed_pair();
-  if (r.method == "DELETE") a.server().drop_ready();
-  if (r.method != "PUT") return out;
-  auto pair = node::unpack_pair(r.body);
-  if (!pair) return error(pair.error());
-  auto laid = a.server().lay_ready(*pair);
-  return laid ? out : error(laid.error());
 }
 
 }  // namespace
@@ -45,9 +34,6 @@ response between_members(api& a, const request& r) {
 void add_cluster_certificate_routes(router& routes, api& a) {
   routes.add("PUT", "/1.0/cluster/certificate",
              [&a](const request& r, const captures&) { return replace_certificate(a, r); });
-  for (const char* method : {"GET", "PUT", "DELETE"})
-    routes.add(method, "/internal/cluster/certificate",
-               [&a](const request& r, const captures&) { return between_members(a, r); });
 }
 
 }  // namespace muster::http

@@ -1,5 +1,6 @@
 #include "actors/workflows/members/evacuation.hpp"
 
+#include "actors/node/node.hpp"
 #include "actors/workflows/members/evacuation_planner.hpp"
 #include "actors/workflows/members/healing.hpp"
 #include "actors/workflows/members/restoration.hpp"

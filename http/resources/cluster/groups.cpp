@@ -1,6 +1,6 @@
-#include "actors/state/commands/groups.hpp"
+#include "actors/state/groups.hpp"
 
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "http/resources/cluster/member_edit.hpp"
 #include "http/resources/resources.hpp"
 

@@ -1,8 +1,9 @@
-#include "actors/keeper/pools/pool_places.hpp"
+#include "actors/node/node.hpp"
+#include "actors/pools/pool_places.hpp"
+#include "http/reports/calls.hpp"
 #include "http/resources/resources.hpp"
 
 #include <cstdio>
-#include <sys/statvfs.h>
 #include <sys/sysinfo.h>
 
 namespace muster::http {
@@ -10,7 +11,7 @@ namespace muster::http {
 namespace {
 
 void write_sysinfo(json_writer& w) {
-  struct sysinfo now {};
+  struct sysinfo now{};
   ::sysinfo(&now);
   const auto bytes = [&](unsigned long units) { return std::uint64_t{units} * now.mem_unit; };
   w.key("sysinfo").begin_object().field("uptime", static_cast<std::int64_t>(now.uptime));
@@ -35,17 +36,26 @@ void write_pair(json_writer& w, const char* name, std::uint64_t total, std::uint
 
 /// Of a pool that is not made here: the server's own.
 void render::pool_space(json_writer& w, const std::string& data_dir, const object& pool) {
-  struct statvfs disk {};
-  const auto place = keeper::pool_place(data_dir, std::string(name_of(pool)));
+  auto disk = keeper::space_of_pool(data_dir, std::string(name_of(pool)));
+  if (!disk) disk = storage::space_of(data_dir);
   w.begin_object();
-  if (::statvfs(place.c_str(), &disk) == 0 || ::statvfs(data_dir.c_str(), &disk) == 0) {
-    write_pair(w, "space", disk.f_blocks * disk.f_frsize, disk.f_bfree * disk.f_frsize);
-    write_pair(w, "inodes", disk.f_files, disk.f_ffree);
+  if (disk) {
+    write_pair(w, "space", disk->total, disk->unused);
+    write_pair(w, "inodes", disk->inodes, disk->free_inodes);
   }
   w.end_object();
 }
 
 namespace {
+
+response show_own_host(api& a, const state_view& s) {
+  json_writer w;
+  write_sysinfo(w.begin_object());
+  w.key("storage_pools").begin_object();
+  for (const auto& pool : s.all<storage_pool>())
+    render::pool_space(w.key(pool.name), a.server().data_dir(), pool);
+  return sync(w.end_object().end_object().take());
+}
 
 response show_host(api& a, const request& r, const std::string& name) {
   auto read = a.server().read(node::freshness::usual);
@@ -53,17 +63,16 @@ response show_host(api& a, const request& r, const std::string& name) {
   const auto m = read->state->by_name<member>({}, name);
   if (!m) return error(404, "Cluster member not found");
   if (m->id() != a.server().self()) return a.forward(r, *m);
-  json_writer w;
-  write_sysinfo(w.begin_object());
-  w.key("storage_pools").begin_object();
-  for (const auto& pool : read->state->all<storage_pool>())
-    render::pool_space(w.key(pool.name), a.server().data_dir(), pool);
-  return sync(w.end_object().end_object().take());
+  return show_own_host(a, *read->state);
 }
 
 }  // namespace
 
 void add_member_state_routes(router& routes, api& a) {
+  a.calls().on<reports::report_host_state>(
+      [&a](const rpc::incoming&, const reports::report_host_state&) {
+        return rpc::as_bulk(show_own_host(a, *a.server().local_view()).body);
+      });
   routes.add("GET", "/1.0/cluster/members/{name}/state",
              [&a](const request& r, const captures& c) { return show_host(a, r, c.at("name")); });
 }

@@ -1,5 +1,6 @@
 #include "http/resources/cluster/member_status.hpp"
 
+#include "actors/node/node.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/intent.hpp"
 

@@ -1,3 +1,4 @@
+#include "actors/node/node.hpp"
 #include "actors/roles/roles_core.hpp"
 #include "http/resources/resources.hpp"
 

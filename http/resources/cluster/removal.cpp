@@ -1,5 +1,7 @@
 #include "actors/state/commands/removal.hpp"
 
+#include "actors/membership/membership.hpp"
+#include "actors/node/node.hpp"
 #include "actors/workflows/failover/assessment.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/fault_point.hpp"
@@ -31,7 +33,7 @@ void see_out(api& a, const member& gone) {
   while (!a.server().is_out(gone.id()) && clock::now() < deadline)
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   fault_point("removal.before_tell");
-  if (a.server().is_out(gone.id())) a.server().tell_removed(gone);
+  if (a.server().is_out(gone.id())) membership::notify_removed(a.server(), a.work().peers(), gone);
 }
 
 /// Refuses to remove the member that has the last usable replica of an instance whose owner is
@@ -90,12 +92,6 @@ response remove(api& a, const request& r, const std::string& name) {
   return empty_sync();
 }
 
-response take_notice(api& a, const request& r) {
-  if (!a.server().is_clustered()) return error(400, "Server is not clustered");
-  a.server().learn_removal({r.body, r.header("x-muster-removed") != "empty"});
-  return empty_sync();
-}
-
 }  // namespace
 
 response api::leave_cluster(const request& r) {
@@ -111,8 +107,6 @@ response api::leave_cluster(const request& r) {
 void add_removal_routes(router& routes, api& a) {
   routes.add("DELETE", "/1.0/cluster/members/{name}",
              [&a](const request& r, const captures& c) { return remove(a, r, c.at("name")); });
-  routes.add("POST", "/internal/cluster/removed",
-             [&a](const request& r, const captures&) { return take_notice(a, r); });
 }
 
 }  // namespace muster::http

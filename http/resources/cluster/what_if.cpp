@@ -1,9 +1,10 @@
 #include "actors/scheduler/what_if.hpp"
 
-#include "actors/fence/healing_conditions.hpp"
+#include "actors/node/node.hpp"
 #include "actors/scheduler/wishes.hpp"
-#include "actors/workflows/applications/replica_steps.hpp"
+#include "actors/state/healing_conditions.hpp"
 #include "actors/workflows/members/evacuation_planner.hpp"
+#include "actors/workflows/rollouts/replica_steps.hpp"
 #include "http/resources/failover/failover_json.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/units.hpp"
@@ -54,15 +55,6 @@ std::vector<scheduler::stranded> stranded_on(const state_view& s, const std::set
       all.push_back({project_name(s, i.head.project) + "/" + i.name, i.owner, std::move(what)});
     }
   return all;
-}
-
-result<scheduler::fleet> fleet_now(api& a) {
-  auto asked = std::make_shared<std::promise<scheduler::fleet>>();
-  auto answer = asked->get_future();
-  caf::anon_send(a.work().scheduler(), scheduler::show_fleet{asked});
-  if (answer.wait_for(std::chrono::seconds(5)) != std::future_status::ready)
-    return fail(errc::timed_out, "timed out waiting for the scheduler");
-  return answer.get();
 }
 
 /// Writes the verdicts about the lost members' instances, and the instances that other members stop
@@ -127,7 +119,7 @@ response what_if(api& a, const request& r) {
   const auto& s = *read->state;
   const auto lost = lost_of(s, r);
   if (!lost) return error(lost.error());
-  const auto members = fleet_now(a);
+  const auto members = a.work().fleet(false);
   if (!members) return error(members.error());
   const auto name = [&](member_id id) {
     return s.row<member>({}, {id.value}).value_or(member{}).name;

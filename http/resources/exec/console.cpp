@@ -1,13 +1,14 @@
-#include "actors/instances/applications/output_log.hpp"
-#include "actors/instances/instances_actor.hpp"
-#include "http/resources/exec/exec_session.hpp"
+#include "actors/node/node.hpp"
+#include "actors/workflows/sessions/exec_session.hpp"
 #include "http/resources/files/logs.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
+#include "http/resources/instances/screens.hpp"
 #include "http/resources/resources.hpp"
-#include "http/resources/vms/screens.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/projects.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/instances/output_log.hpp"
 
 #include <chrono>
 #include <future>
@@ -22,7 +23,7 @@ constexpr const char* no_screen = "VGA console is only supported by virtual mach
 constexpr const char* showing = "Showing console";
 constexpr auto disconnect_timeout = std::chrono::seconds(5);
 
-std::string channels_json(const exec_session& of) {
+std::string channels_json(const workflows::exec_session& of) {
   json_writer w;
   w.begin_object().key("fds").begin_object();
   for (const auto& [name, secret] : of.secrets()) w.field(name, secret);
@@ -41,7 +42,7 @@ status take_over_console(api& a, const std::string& instance, bool by_force) {
     if (!by_force)
       return fail(errc::bad_request,
                   "This console is already connected. Force is required to take it over.");
-    if (const auto session = a.execs().find(o.uuid)) session->hang_up();
+    if (const auto session = a.execs().get(o.uuid)) session->hang_up();
     const auto end = std::make_shared<std::promise<void>>();
     auto ended = end->get_future();
     const auto waiter = all.when_ended(o.uuid, [end](const node::operation&) { end->set_value(); });
@@ -56,7 +57,7 @@ response begin_console(api& a, const request& r, const state_view& s, const inst
                        const json_object& body) {
   const auto columns = static_cast<unsigned>(body.number("width"));
   const auto rows = static_cast<unsigned>(body.number("height"));
-  const auto session = std::make_shared<exec_session>(true);
+  const auto session = std::make_shared<workflows::exec_session>(true);
   auto o = a.new_operation(showing, project_name(s, i.head.project));
   const auto url = instance_json::url(s, i);
   if (auto free = take_over_console(a, url, body.flag("force")); !free) return error(free.error());
@@ -67,18 +68,18 @@ response begin_console(api& a, const request& r, const state_view& s, const inst
   o.metadata_json = "{}";
   o.private_json = channels_json(*session);
   const auto uuid = o.uuid;
-  a.execs().add(uuid, session);
+  a.execs().put(uuid, session);
   auto answer = a.start_operation(
       std::move(o),
       [&a, session, columns, rows,
        c = instances::container_of(s, i, a.server().data_dir())](node::operations::handle& h) {
         instances::exec_spec what;
         what.with_terminal = what.is_console = true;
-        const auto code = session->run(a.driver(), c, what, columns, rows);
-        a.execs().remove(h.uuid());
+        const auto code = session->run(a.drivers(), c, what, columns, rows);
+        a.execs().erase(h.uuid());
         return code ? ok() : status(code.error());
       });
-  if (answer.status != 202) a.execs().remove(uuid);
+  if (answer.status != 202) a.execs().erase(uuid);
   return answer;
 }
 
@@ -91,7 +92,7 @@ response open_console(api& a, const request& r) {
   return at_owner(a, r, instance_not_found, [&](const state_view& s, const instance& i) {
     if (type == "vga" && !is_machine(i)) return error(400, no_screen);
     if (i.wanted == power::frozen) return error(400, "Instance is frozen");
-    if (a.driver().pid_of(i.head.id) == 0) return error(400, "Instance is not running");
+    if (a.drivers().processes->pid_of(i.head.id) == 0) return error(400, "Instance is not running");
     if (type == "vga") return show_screen(a, r, s, i);
     return begin_console(a, r, s, i, *body);
   });
@@ -101,7 +102,8 @@ response show_log(api& a, const request& r) {
   return at_owner(a, r, instance_not_found, [&](const state_view&, const instance& i) {
     if (r.parameter("type") == "vga") {
       if (!is_machine(i)) return error(400, no_screen);
-      if (a.driver().pid_of(i.head.id) == 0) return error(400, "Instance is not running");
+      if (a.drivers().processes->pid_of(i.head.id) == 0)
+        return error(400, "Instance is not running");
       return show_screenshot(a, i);
     }
     response out;

@@ -1,18 +1,18 @@
-#include "actors/instances/vms/agent_calls.hpp"
+#include "actors/host/qemu/agent_calls.hpp"
+#include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/rpc/forwarding.hpp"
 #include "actors/workflows/migration/connections.hpp"
-#include "actors/workflows/peers/ask_member.hpp"
-#include "http/resources/exec/exec_recorded.hpp"
-#include "http/resources/exec/exec_session.hpp"
+#include "actors/workflows/sessions/exec_recorded.hpp"
+#include "actors/workflows/sessions/exec_session.hpp"
 #include "http/resources/instances/instance_json.hpp"
+#include "http/resources/instances/screens.hpp"
 #include "http/resources/resources.hpp"
-#include "http/resources/vms/screens.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/projects.hpp"
+#include "storage/data_layout.hpp"
 
 #include <algorithm>
-#include <filesystem>
-#include <unistd.h>
 
 namespace muster::http {
 
@@ -84,7 +84,8 @@ result<exec_request> read_request(const json_object& body) {
 }
 
 std::string output_directory(api& a, const instance& i) {
-  return a.server().data_dir() + "/logs/" + instances::container_name(i.head.id) + "/exec-output";
+  return a.server().data_dir() + paths::logs + "/" + instances::container_name(i.head.id) +
+         "/exec-output";
 }
 
 std::string result_json(const instance& i, const std::vector<std::string>& files, int code) {
@@ -103,22 +104,22 @@ std::string result_json(const instance& i, const std::vector<std::string>& files
 status run_alone(api& a, const instance& i, const instances::container& c, const exec_request& e,
                  node::operations::handle& h) {
   if (!e.is_recorded) {
-    auto helper = a.driver().exec(c, e.what, {});
+    auto helper = a.drivers().runtime_of(c).exec(c, e.what, {});
     if (!helper) return helper.error();
-    h.set_metadata(result_json(i, {}, instances::wait_for_end(*helper)));
+    h.set_metadata(result_json(i, {}, host::wait_for_end(*helper)));
     return ok();
   }
   const auto directory = output_directory(a, i);
   const std::vector<std::string> files{"exec_" + h.uuid() + ".stdout",
                                        "exec_" + h.uuid() + ".stderr"};
-  auto code = exec_recorded(a.driver(), c, e.what, directory, files);
+  auto code = workflows::exec_recorded(a.drivers(), c, e.what, directory, files);
   if (!code) return code.error();
   h.set_metadata(result_json(i, files, *code));
   return ok();
 }
 
 /// With the secrets for whoever asked; else without.
-std::string channels_json(const exec_session* secrets_of, const exec_request& e,
+std::string channels_json(const workflows::exec_session* secrets_of, const exec_request& e,
                           std::optional<int> code) {
   json_writer w;
   w.begin_object().field("command", e.what.command).field("environment", e.what.environment);
@@ -134,21 +135,21 @@ std::string channels_json(const exec_session* secrets_of, const exec_request& e,
 
 response begin_session(api& a, node::operation o, const instances::container& c,
                        const exec_request& e) {
-  auto session = std::make_shared<exec_session>(e.is_interactive);
+  auto session = std::make_shared<workflows::exec_session>(e.is_interactive);
   o.kind = node::op_class::websocket;
   o.metadata_json = channels_json(nullptr, e, std::nullopt);
   o.private_json = channels_json(session.get(), e, std::nullopt);
   const auto uuid = o.uuid;
-  a.execs().add(uuid, session);
+  a.execs().put(uuid, session);
   auto answer =
       a.start_operation(std::move(o), [&a, session, c, e](node::operations::handle& h) -> status {
-        auto code = session->run(a.driver(), c, e.what, e.columns, e.rows);
-        a.execs().remove(h.uuid());
+        auto code = session->run(a.drivers(), c, e.what, e.columns, e.rows);
+        a.execs().erase(h.uuid());
         if (!code) return code.error();
         h.set_metadata(channels_json(nullptr, e, *code));
         return ok();
       });
-  if (answer.status != 202) a.execs().remove(uuid);
+  if (answer.status != 202) a.execs().erase(uuid);
   return answer;
 }
 
@@ -165,12 +166,12 @@ response start_exec(api& a, const request& r, const std::string& name) {
   if (auto there = a.passed_to_owner(r, s, *i)) return *std::move(there);
   // Its status may be that of a moment in which its files are copied.
   if (i->wanted == power::frozen) return error(400, "Instance is frozen");
-  if (a.driver().pid_of(i->head.id) == 0) return error(400, "Instance is not running");
+  if (a.drivers().processes->pid_of(i->head.id) == 0) return error(400, "Instance is not running");
   const auto c = instances::container_of(s, *i, a.server().data_dir());
   if (c.is_machine)
     if (auto there = instances::vms::check_agent(c); !there) return error(there.error());
-  if (!c.is_machine &&
-      !a.driver().has_devices(c))  // the command shall see what was changed before it
+  if (!c.is_machine && !a.drivers().runtime_of(c).has_devices(
+                           c))  // the command shall see what was changed before it
     (void)a.order(r, key_of(*i), instances::orders::apply_devices{}).ok();
   constexpr std::string_view prefix = "environment.";
   for (const auto& [key, value] : c.config)
@@ -199,21 +200,14 @@ response recorded_output(api& a, const request& r, const state_view& s, const ca
   if (file == c.end()) {
     json_writer w;
     w.begin_array();
-    std::error_code ignored;
-    for (const auto& f : std::filesystem::directory_iterator(directory, ignored))
-      w.value("/1.0/instances/" + i->name + "/logs/exec-output/" + f.path().filename().string());
+    for (const auto& name : workflows::list_recorded_output(directory))
+      w.value("/1.0/instances/" + i->name + "/logs/exec-output/" + name);
     return sync(w.end_array().take());
   }
-  const auto& name = file->second;
-  const auto is_plain = [](char one) {
-    return (one >= 'a' && one <= 'z') || (one >= '0' && one <= '9') || one == '-' || one == '_' ||
-           one == '.';
-  };
-  if (!name.starts_with("exec_") || !std::all_of(name.begin(), name.end(), is_plain))
-    return error(404, "not found");
   if (r.method == "DELETE")
-    return ::unlink((directory + "/" + name).c_str()) == 0 ? empty_sync() : error(404, "not found");
-  auto content = storage::read_file(directory + "/" + name, exec_recorded_bytes_max);
+    return workflows::delete_recorded_output(directory, file->second) ? empty_sync()
+                                                                      : error(404, "not found");
+  auto content = workflows::read_recorded_output(directory, file->second);
   if (!content) return error(404, "not found");
   response out;
   out.content_type = "application/octet-stream";
@@ -229,7 +223,7 @@ response recorded_output(api& a, const request& r, const state_view& s, const ca
 upgrade_answer api::open_operation(const request& r) {
   upgrade_answer answer;
   const auto& uuid = r.segments[2];
-  if (const auto both = work().open_migrations().find(uuid)) {
+  if (const auto both = work().open_migrations().get(uuid)) {
     auto name = both->claim(r.parameter("secret"));
     if (name)
       answer.take_stream = [both, name = *name](std::shared_ptr<tls::stream> stream) {
@@ -239,7 +233,7 @@ upgrade_answer api::open_operation(const request& r) {
       answer.refusal = error(name.error());
     return answer;
   }
-  if (auto session = execs_->find(uuid)) {
+  if (auto session = execs_->get(uuid)) {
     const auto o = node_.ops().get(uuid);
     if (!o || caller_of(r).may == access::none || !is_of_same(o->who, r)) {
       answer.refusal = error(403, "not authorized");
@@ -264,12 +258,12 @@ upgrade_answer api::open_operation(const request& r) {
   }
   auto stream = node_.dial_member(m->address, m->fingerprint, clock::now() + limits::dial_deadline);
   if (!stream) {
-    answer.refusal = error(workflows::unreachable(m->name, stream.error()));
+    answer.refusal = error(rpc::unreachable(m->name, stream.error()));
     return answer;
   }
   tls::http_request ask;
   ask.target = r.target;
-  ask.headers = workflows::forwarded_headers(for_whom(r));
+  ask.headers = rpc::forwarded_headers(for_whom(r));
   ask.headers["Sec-WebSocket-Key"] = r.header("sec-websocket-key");
   ask.headers["Sec-WebSocket-Version"] = "13";
   if (auto up = tls::upgrade(**stream, ask, "websocket", clock::now() + limits::dial_deadline);

@@ -1,6 +1,6 @@
-#include "actors/workflows/failover/gathering.hpp"
+#include "actors/node/node.hpp"
+#include "actors/replicas/outgoing_syncs.hpp"
 #include "actors/workflows/members/healing.hpp"
-#include "actors/workflows/replicas/outgoing_syncs.hpp"
 #include "http/resources/failover/failover_json.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/units.hpp"
@@ -8,37 +8,10 @@
 #include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
 
-/// The routes of `muster replica`, and the route by which members exchange the facts needed to
-/// decide whether an instance can fail over.
+/// The routes of `muster replica`.
 namespace muster::http {
 
 namespace {
-
-result<std::vector<object_id>> instance_ids_in(const std::string& list) {
-  std::vector<object_id> ids;
-  for (const auto& word : units::list(list)) {
-    const auto id = units::number(word);
-    if (word.empty()) continue;
-    if (!id) return fail(errc::bad_request, "Invalid instance id \"" + word + "\"");
-    ids.push_back({*id});
-  }
-  if (ids.size() <= failover::ids_per_request) return ids;
-  return fail(errc::too_large, "A request names at most " +
-                                   std::to_string(failover::ids_per_request) + " instances");
-}
-
-response show_failover_facts(api& a, const request& r) {
-  const auto replicas = instance_ids_in(r.parameter("replicas"));
-  const auto starts = instance_ids_in(r.parameter("starts"));
-  if (!replicas || !starts) return error(replicas ? starts.error() : replicas.error());
-  response out;
-  out.body =
-      failover::answer_fact_request(a.work(), {*replicas,
-                                               *starts,
-                                               !r.parameter("vms").empty(),
-                                               {units::number(r.parameter("member")).value_or(0)}});
-  return out;
-}
 
 result<instance> instance_named(const state_view& s, const std::string& in,
                                 const std::string& name) {
@@ -87,7 +60,7 @@ response begin_sync(api& a, const request& r, const state_view& s, const instanc
   return api::begun(a.work().begin(
       workflows::instance_operation(a.work(), s, i, "Syncing replicas"),
       [&a, key = key_of(i), only](node::operations::handle&) {
-        return workflows::sync_now(a.work(), key, only ? std::optional(only) : std::nullopt);
+        return replicas::sync_now(a.work(), key, only ? std::optional(only) : std::nullopt);
       }));
 }
 
@@ -114,8 +87,6 @@ response change_replica(api& a, const request& r) {
 }  // namespace
 
 void add_failover_routes(router& routes, api& a) {
-  routes.add("GET", "/internal/failover/facts",
-             [&a](const request& r, const captures&) { return show_failover_facts(a, r); });
   routes.add("GET", "/internal/failover/replicas",
              [&a](const request& r, const captures&) { return list_verdicts(a, r); });
   routes.add("POST", "/internal/failover/replicas",

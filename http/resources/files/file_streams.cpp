@@ -1,8 +1,8 @@
 #include "http/resources/files/file_streams.hpp"
 
-#include "actors/instances/instances_actor.hpp"
 #include "actors/link/tls/https_client.hpp"
-#include "actors/workflows/peers/ask_member.hpp"
+#include "actors/node/node.hpp"
+#include "actors/rpc/forwarding.hpp"
 #include "http/resources/volumes/volume_json.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/projects.hpp"
@@ -45,10 +45,10 @@ stream_result dial_owner(api& a, const state_view& s, member_id there, const std
                 "the cluster member that hosts the files is not known to this member yet");
   const auto deadline = clock::now() + limits::dial_deadline;
   auto stream = a.server().dial_member(owner->address, owner->fingerprint, deadline);
-  if (!stream) return workflows::unreachable(owner->name, stream.error());
+  if (!stream) return rpc::unreachable(owner->name, stream.error());
   tls::http_request ask;
   ask.target = target;
-  if (for_whom) ask.headers = workflows::forwarded_headers(*for_whom);
+  if (for_whom) ask.headers = rpc::forwarded_headers(*for_whom);
   auto up = tls::upgrade(**stream, ask, "sftp", clock::now() + limits::forward_deadline);
   return up ? stream : stream_result(refusal_of(up.error()));
 }
@@ -84,7 +84,8 @@ stream_result dial_volume(api& a, const request& r, const state_view& s) {
 stream_result api::dial_files(const request& r, const state_view& s, const instance& i,
                               access rights) {
   if (i.owner == node_.self()) {
-    auto fd = driver().files(instances::container_of(s, i, node_.data_dir()));
+    const auto c = instances::container_of(s, i, node_.data_dir());
+    auto fd = drivers().runtime_of(c).files(c);
     if (!fd) return fd.error();
     return std::make_shared<tls::stream>(*fd, nullptr);
   }

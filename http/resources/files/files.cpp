@@ -1,7 +1,8 @@
 #include "actors/instances/instances_actor.hpp"
-#include "http/resources/files/file_sessions.hpp"
+#include "actors/node/node.hpp"
 #include "http/resources/files/file_streams.hpp"
 #include "http/resources/resources.hpp"
+#include "http/routing/file_sessions.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/projects.hpp"
 
@@ -31,23 +32,24 @@ public:
     if (!i) return fail(errc::not_found, no_instance);
     auto l =
         std::make_shared<lease>(a, i->uuid + "/" + std::to_string(i->generation) + "/" + i->tree);
-    l->client_ = a.files().take(l->key_);
+    l->client_ =
+        a.files().take(l->key_, [](workflows::sftp_client& one) { return !one.has_ended(); });
     if (l->client_) return l;
     return begin(std::move(l), a.dial_files(r, s, *i, access::member));
   }
   lease(api& a, std::string key) : files_(a.files()), key_(std::move(key)) {}
   ~lease() {
-    if (!key_.empty()) files_.give_back(key_, std::move(client_));
+    if (!key_.empty() && client_ && !client_->has_ended()) files_.keep(key_, std::move(client_));
   }
   lease(const lease&) = delete;
   lease& operator=(const lease&) = delete;
-  sftp_client* operator->() { return client_.get(); }
+  workflows::sftp_client* operator->() { return client_.get(); }
 
 private:
   static result<std::shared_ptr<lease>> begin(std::shared_ptr<lease> l,
                                               result<std::shared_ptr<tls::stream>> on) {
     if (!on) return on.error();
-    auto client = sftp_client::begin(*std::move(on));
+    auto client = workflows::sftp_client::begin(*std::move(on));
     if (!client) return client.error();
     l->client_ = *std::move(client);
     return l;
@@ -55,7 +57,7 @@ private:
 
   file_sessions& files_;
   const std::string key_;
-  std::unique_ptr<sftp_client> client_;
+  std::unique_ptr<workflows::sftp_client> client_;
 };
 
 /// As the client has it, from the root on.

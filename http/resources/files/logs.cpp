@@ -1,50 +1,34 @@
 #include "http/resources/files/logs.hpp"
 
-#include "actors/instances/container.hpp"
-#include "actors/instances/vms/vm_files.hpp"
-#include "actors/workflows/failover/promotion.hpp"
+#include "actors/node/node.hpp"
+#include "actors/workflows/members/promotion.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/resources.hpp"
-#include "storage/disk/descriptor.hpp"
+#include "storage/instances/runtime_logs.hpp"
 
 #include <algorithm>
 #include <array>
-#include <sys/stat.h>
 
 /// What liblxc has written about an instance: its last start, and its console.
 namespace muster::http {
 
 namespace {
 
-constexpr std::size_t log_bytes_max = 1u << 20;
 constexpr std::array shown_logs{"console.log", "lxc.log", "qemu.log"};
-
-storage::descriptor open_log(api& a, const instance& i, const std::string& file, int how) {
-  const auto path = instances::container_directory(a.server().data_dir(), i.head.id) +
-                    (file == "qemu.log" ? instances::vms::run_name : "") + "/" + file;
-  return storage::descriptor(::open(path.c_str(), how | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
-}
 
 }  // namespace
 
 std::optional<std::string> log_of(api& a, const instance& i, const std::string& name) {
-  const auto file = open_log(a, i, name, O_RDONLY);
-  struct stat about{};
-  if (file.fd < 0 || ::fstat(file.fd, &about) != 0 || !S_ISREG(about.st_mode)) return std::nullopt;
-  const auto size = static_cast<std::uint64_t>(about.st_size);
-  std::string text(std::min<std::uint64_t>(size, log_bytes_max), '\0');
-  text.resize(storage::read_at(file.fd, size - text.size(), text.data(), text.size()).value_or(0));
+  auto text = instances::read_runtime_log(a.server().data_dir(), i.head.id, name);
+  if (!text) return std::nullopt;
   // The one text of the server's that `incus info` shows.
   return name == "lxc.log" || name == "qemu.log"
-             ? failover::losses_of(*a.server().local_view(), i) + text
+             ? failover::losses_of(*a.server().local_view(), i) + *text
              : text;
 }
 
 void clear_log(api& a, const instance& i, const std::string& name) {
-  const auto file = open_log(a, i, name, O_WRONLY);
-  struct stat about{};
-  if (file.fd >= 0 && ::fstat(file.fd, &about) == 0 && S_ISREG(about.st_mode))
-    (void)!::ftruncate(file.fd, 0);
+  instances::clear_runtime_log(a.server().data_dir(), i.head.id, name);
 }
 
 namespace {

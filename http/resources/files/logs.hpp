@@ -3,8 +3,7 @@
 
 namespace muster::http {
 
-/// Returns the end of a log that liblxc wrote for a local instance, or nothing if it never ran. The
-/// directory belongs to the container, so symbolic links are not followed.
+/// Returns the end of a log that liblxc wrote for a local instance, or nothing if it never ran.
 std::optional<std::string> log_of(api& a, const instance& i, const std::string& file);
 /// Truncates the log file.
 void clear_log(api& a, const instance& i, const std::string& file);

@@ -1,9 +1,10 @@
-#include "actors/instances/files/image_texts.hpp"
 #include "actors/instances/instances_actor.hpp"
+#include "actors/node/node.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/text_rules.hpp"
+#include "storage/instances/image_texts.hpp"
 
 /// What an instance has of its image beside the root: metadata and templates.
 namespace muster::http {

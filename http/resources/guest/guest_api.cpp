@@ -1,48 +1,23 @@
 #include "http/resources/guest/guest_api.hpp"
 
-#include "actors/instances/ids/user_ids.hpp"
-#include "actors/instances/instances_actor.hpp"
-#include "http/message/envelope.hpp"
+#include "actors/host/limits/user_ids.hpp"
+#include "actors/host/process/pid_namespaces.hpp"
+#include "actors/node/node.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/json/json_writer.hpp"
 
-#include <fcntl.h>
-#include <linux/nsfs.h>
 #include <optional>
-#include <sys/ioctl.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 namespace muster::http {
 
 namespace {
 
-/// Returns the inode numbers of the process's PID namespace and of all its ancestors, which matter
-/// because containers may be nested.
-std::vector<ino_t> pid_namespaces_of(pid_t pid) {
-  constexpr std::size_t depth_max = 32;
-  std::vector<ino_t> all;
-  int fd = ::open(("/proc/" + std::to_string(pid) + "/ns/pid").c_str(), O_RDONLY | O_CLOEXEC);
-  struct stat about{};
-  while (fd >= 0 && all.size() < depth_max && ::fstat(fd, &about) == 0) {
-    all.push_back(about.st_ino);
-    const int above = ::ioctl(fd, NS_GET_PARENT);
-    ::close(fd);
-    fd = above;
-  }
-  if (fd >= 0) ::close(fd);
-  return all;
-}
-
 std::optional<instance> instance_of(const workflows::context& ctx, const state_view& s, pid_t pid) {
-  const auto around = pid_namespaces_of(pid);
+  const auto around = host::pid_namespaces_of(pid);
   for (auto& i : s.referring<instance>(by_id(table::member, ctx.server().self()))) {
-    const auto init = is_machine(i) ? 0 : ctx.driver().pid_of(i.head.id);
-    struct stat about{};
-    if (init != 0 && ::stat(("/proc/" + std::to_string(init) + "/ns/pid").c_str(), &about) == 0 &&
-        std::find(around.begin(), around.end(), about.st_ino) != around.end())
-      return std::move(i);
+    const auto init = is_machine(i) ? 0 : ctx.drivers().processes->pid_of(i.head.id);
+    if (init != 0 && host::is_in_pid_namespace(init, around)) return std::move(i);
   }
   return std::nullopt;
 }
@@ -110,7 +85,7 @@ response show_metadata(const instance& i, const expanded& all) {
 
 std::string guest_group_of(const peer_info& peer) {
   // The last namespace is the host's, so the one before it is the outermost container's.
-  const auto spaces = pid_namespaces_of(peer.pid);
+  const auto spaces = host::pid_namespaces_of(peer.pid);
   return spaces.size() < 2 ? "" : std::to_string(spaces[spaces.size() - 2]);
 }
 
@@ -125,7 +100,8 @@ response answer_guest(const workflows::context& ctx, const request& r) {
   const auto i = instance_of(ctx, *s, r.peer.pid);
   if (!i) return refused(403, "not authorized: the calling process belongs to no instance");
   // Only the instance's root user may ask, because cloud-init data contains passwords and keys.
-  if (r.peer.uid != 0 && r.peer.uid != instances::ids_inside(ctx.driver().pid_of(i->head.id)).base)
+  if (r.peer.uid != 0 &&
+      r.peer.uid != instances::ids_inside(ctx.drivers().processes->pid_of(i->head.id)).base)
     return refused(401, "Access denied for non-root user");
   const auto all = expand(*s, *i);
   if (!units::flag(value_in(all.config, "security.guestapi")).value_or(true))

@@ -1,5 +1,6 @@
-#include "actors/state/commands/lifecycle.hpp"
-#include "http/resources/images/image_lookup.hpp"
+#include "actors/node/node.hpp"
+#include "actors/state/lifecycle.hpp"
+#include "http/resources/image_lookup.hpp"
 #include "http/resources/resources.hpp"
 
 namespace muster::http {

@@ -1,17 +1,16 @@
+#include "actors/images/calls.hpp"
 #include "actors/node/join_token.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/node/node.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/workflows/images/image_copies.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
+#include "http/message/send_file.hpp"
+#include "http/resources/image_lookup.hpp"
 #include "http/resources/images/image_import.hpp"
-#include "http/resources/images/image_lookup.hpp"
-#include "http/resources/images/send_file.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/projects.hpp"
-#include "storage/disk/descriptor.hpp"
 #include "storage/images/image_files.hpp"
-
-#include <caf/function_view.hpp>
 
 namespace muster::http {
 
@@ -147,21 +146,6 @@ response change_image(api& a, const request& r) {
   });
 }
 
-/// What a file is called, from its first bytes: nothing that its uploader says.
-std::string export_name(const std::string& name, const std::string& path, std::uint64_t from = 0) {
-  const storage::descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  char first[6] = "";
-  (void)storage::read_at(file.fd, from, first, sizeof first);
-  const std::string_view bytes(first, sizeof first);
-  constexpr std::pair<std::string_view, const char*> kinds[] = {
-      {"\x1f\x8b", ".tar.gz"}, {"\xfd\x37zXZ", ".tar.xz"},       {"\x28\xb5\x2f\xfd", ".tar.zst"},
-      {"BZh", ".tar.bz2"},     {"\x04\x22\x4d\x18", ".tar.lz4"}, {"hsqs", ".squashfs"},
-      {"QFI\xfb", ".qcow2"}};
-  for (const auto& [magic, end] : kinds)
-    if (bytes.starts_with(magic)) return name + end;
-  return name + ".tar";
-}
-
 /// What comes here, as it comes.
 response pass_on(const request& r, const std::shared_ptr<storage::incoming_image>& file) {
   const auto size = file->chunks().size_bytes;
@@ -196,10 +180,11 @@ response send_image(api& a, const request& r, const std::string& fingerprint) {
 
 /// Metadata and root, as they were uploaded.
 response send_two(const image& i, const std::string& path) {
-  return send_form(
-      path, {{"metadata", export_name("meta-" + i.fingerprint, path), 0, i.root_at},
-             {i.type == machine_type ? storage::disk_name : "rootfs",
-              export_name(i.fingerprint, path, i.root_at), i.root_at, i.size_bytes - i.root_at}});
+  return send_form(path,
+                   {{"metadata", storage::export_name("meta-" + i.fingerprint, path), 0, i.root_at},
+                    {i.type == machine_type ? storage::disk_name : "rootfs",
+                     storage::export_name(i.fingerprint, path, i.root_at), i.root_at,
+                     i.size_bytes - i.root_at}});
 }
 
 response export_image(api& a, const request& r, const state_view& s, const std::string& name) {
@@ -212,7 +197,8 @@ response export_image(api& a, const request& r, const state_view& s, const std::
   auto answer = i->root_at == 0 ? send_image(a, r, i->fingerprint) : send_two(*i, path);
   if (answer.status >= 400) return answer;
   if (i->root_at == 0)
-    answer.headers["Content-Disposition"] = "inline;filename=" + export_name(i->fingerprint, path);
+    answer.headers["Content-Disposition"] =
+        "inline;filename=" + storage::export_name(i->fingerprint, path);
   answer.headers["X-Incus-Type"] = "incus";
   return answer;
 }
@@ -251,13 +237,19 @@ void add_image_routes(router& routes, api& a) {
   routes.add("POST", "/1.0/images/{fingerprint}/refresh",
              [&a](const request& r, const captures&) { return refresh(a, r); });
   routes.add("GET", "/internal/debug/image-refresh", [&a](const request&, const captures&) {
-    constexpr auto patience = std::chrono::minutes(10);
-    auto refresher = caf::make_function_view(a.newer_images(), caf::duration(patience));
-    return refresher(workflows::update_images{}) ? empty_sync()
-                                                 : error(504, "the images are still being updated");
+    return a.update_images() ? empty_sync() : error(504, "the images are still being updated");
   });
   routes.add("POST", "/1.0/images/{fingerprint}/secret",
              [&a](const request& r, const captures&) { return give_secret(a, r); });
+  a.add_streamed_call<images::read_image>([&a](const request& r, const images::read_image& what) {
+    auto ranged = r;
+    ranged.headers.erase("range");
+    if (what.bytes != 0)
+      ranged.headers["range"] =
+          "bytes=" + std::to_string(what.first) + "-" + std::to_string(what.first + what.bytes - 1);
+    return send_image(a, ranged, what.fingerprint);
+  });
+  // Members of earlier releases send any range that HTTP allows.
   routes.add("GET", "/internal/images/{fingerprint}", [&a](const request& r, const captures& c) {
     return send_image(a, r, c.at("fingerprint"));
   });

@@ -1,34 +1,17 @@
 #include "http/resources/instances/applications.hpp"
 
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/node/node.hpp"
+#include "actors/state/lifecycle.hpp"
+#include "actors/workflows/images/image_resolution.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/placement/image_architectures.hpp"
-#include "http/resources/instances/sources.hpp"
-#include "http/resources/instances/targets.hpp"
-#include "http/resources/resources.hpp"
+#include "http/resources/instances/creation.hpp"
+#include "http/resources/instances/requests.hpp"
 #include "schemas/projects.hpp"
 
 namespace muster::http {
-
-namespace {
-
-/// Pulls the image from the registry for the first of `architectures` that is available.
-result<image> pull_first_available(api& a, const workflows::caller& by,
-                                   workflows::image_query quest,
-                                   const std::vector<std::string>& architectures, project_id where,
-                                   node::operations::handle& h) {
-  result<image> pulled = fail(errc::not_found, "Image not found");
-  for (const auto& architecture : architectures) {
-    quest.architecture = architecture;
-    pulled = workflows::pull_for_instance(a.work(), by, quest, where, h);
-    if (pulled || pulled.error().code != errc::not_found) break;
-  }
-  return pulled;
-}
-
-}  // namespace
 
 std::optional<response> create_from_registry(api& a, const request& r, const state_view& s,
                                              const json_object& body, instance_builder read) {
@@ -58,7 +41,8 @@ std::optional<response> create_from_registry(api& a, const request& r, const sta
       [&a, by = a.for_whom(r), quest = *quest, where, asked, name = first->name,
        architectures = *architectures, read = std::move(read),
        start = body.flag("start")](auto& h) -> status {
-        const auto pulled = pull_first_available(a, by, quest, architectures, where, h);
+        const auto pulled =
+            workflows::pull_first_available(a.work(), by, quest, architectures, where, h);
         const auto now = a.server().local_view();
         auto i = pulled ? read(*now, *pulled) : pulled.error();
         if (!i) return i.error();

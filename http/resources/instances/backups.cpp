@@ -1,14 +1,15 @@
 #include "http/resources/instances/backups.hpp"
 
-#include "actors/instances/trees/upkeep.hpp"
+#include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/link/tls/https_client.hpp"
+#include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/rpc/forwarding.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
-#include "actors/state/rules/rules.hpp"
+#include "actors/state/rules.hpp"
 #include "actors/workflows/instances/creation.hpp"
-#include "actors/workflows/peers/ask_member.hpp"
-#include "http/resources/images/send_file.hpp"
+#include "http/message/send_file.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/instances/snapshots_json.hpp"
@@ -24,7 +25,6 @@ namespace muster::http {
 
 namespace {
 
-using workflows::within;
 namespace orders = instances::orders;
 constexpr const char* no_backup = "Instance backup not found";
 
@@ -154,10 +154,10 @@ result<tls::http_response> piece_of(api& a, const request& r, const member& owne
                                     std::uint64_t from) {
   const auto now = clock::now();
   auto way = a.server().way_to(owner, now + limits::dial_deadline);
-  if (!way) return workflows::unreachable(owner.name, way.error());
+  if (!way) return rpc::unreachable(owner.name, way.error());
   tls::http_request ask;
   ask.target = r.target;
-  ask.headers = workflows::forwarded_headers(a.for_whom(r));
+  ask.headers = rpc::forwarded_headers(a.for_whom(r));
   ask.headers["Range"] =
       "bytes=" + std::to_string(from) + "-" + std::to_string(from + piece_bytes - 1);
   auto answer = way->ask(ask, {now + limits::forward_deadline, 2 * piece_bytes, {}});

@@ -1,15 +1,17 @@
 #include "actors/workflows/instances/copies.hpp"
 
+#include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
+#include "actors/workflows/due_templates.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/instances/remakes.hpp"
 #include "http/resources/instances/copies.hpp"
+#include "http/resources/instances/creation.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/rebuild.hpp"
 #include "http/resources/instances/requests.hpp"
-#include "http/resources/instances/targets.hpp"
 #include "http/resources/validation/instance_validation.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
@@ -33,10 +35,10 @@ result<workflows::copy_source> find_source(api& a, const state_view& s, const re
   workflows::copy_source from{*of, {}, {}};
   if (slash == path.size()) {
     if (!source.flag("instance_only") && !source.flag("container_only"))
-      from.kept = s.all<instance_snapshot>(workflows::within(*of));
+      from.kept = s.all<instance_snapshot>(within(*of));
     return from;
   }
-  from.at = s.by_name<instance_snapshot>(workflows::within(*of), path.substr(slash + 1));
+  from.at = s.by_name<instance_snapshot>(within(*of), path.substr(slash + 1));
   if (!from.at) return fail(errc::not_found, "Instance snapshot not found");
   return from;
 }

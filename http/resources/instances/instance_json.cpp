@@ -1,17 +1,18 @@
 #include "http/resources/instances/instance_json.hpp"
 
+#include "actors/host/instance_devices/running_devices.hpp"
+#include "actors/host/limits/cgroups.hpp"
+#include "actors/host/limits/disk_size.hpp"
+#include "actors/host/limits/limits_core.hpp"
 #include "actors/host/net_interfaces.hpp"
-#include "actors/instances/devices/fit.hpp"
 #include "actors/instances/instances_actor.hpp"
-#include "actors/instances/limits/cgroups.hpp"
-#include "actors/instances/limits/disk_size.hpp"
-#include "actors/instances/limits/limits_core.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/instances/interface_cache.hpp"
+#include "actors/node/node.hpp"
+#include "actors/rpc/parallel.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
-#include "actors/workflows/parallel.hpp"
 #include "http/config/instance_keys.hpp"
-#include "http/resources/instances/interface_cache.hpp"
-#include "http/resources/vms/guest_state.hpp"
+#include "http/resources/instances/guest_state.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
@@ -66,7 +67,7 @@ std::string network_of(const instances::container& box, const instances::usage& 
     }
     return w.end_object().take();
   };
-  static interface_cache kept;
+  static instances::interface_cache kept;
   return is_listed && use.cpu_ns != 0 ? kept.of(box.id, use, nics, look) : look();
 }
 
@@ -216,11 +217,12 @@ std::map<object_id, std::string> states(api& a, const std::vector<instance>& row
   constexpr std::size_t worth_a_thread = 16;
   std::vector<std::string> found(rows.size());
   // Each thread ends in the network of a container.
-  const auto threads = std::min<std::size_t>(workflows::cpus(), rows.size() / worth_a_thread + 1);
-  workflows::run_in_parallel(rows.size(), threads, [&] {
+  const auto threads = std::min<std::size_t>(rpc::cpus(), rows.size() / worth_a_thread + 1);
+  rpc::run_in_parallel(rows.size(), threads, [&] {
     return [&, s = std::shared_ptr(a.server().local_view())](std::size_t i) {
       const bool is_stopped = rows[i].status == instance_status::stopped;
-      found[i] = state(*s, rows[i], is_stopped ? std::nullopt : a.driver().use_of(rows[i].head.id),
+      found[i] = state(*s, rows[i],
+                       is_stopped ? std::nullopt : a.drivers().processes->use_of(rows[i].head.id),
                        a.server().data_dir(), rows.size() > 1);
     };
   });

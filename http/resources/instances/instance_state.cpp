@@ -1,5 +1,6 @@
 #include "actors/node/join_token.hpp"
-#include "actors/workflows/parallel.hpp"
+#include "actors/node/node.hpp"
+#include "actors/rpc/parallel.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/resources.hpp"
@@ -89,7 +90,7 @@ status change_own_states(api& a, const request& r, const orders::any& what) {
   if (me && !allows_starts(*me) && !rows.empty() && !std::holds_alternative<orders::stop>(what))
     return fail(errc::forbidden, "Cluster member \"" + me->name + "\" is evacuated");
   std::vector<status> ends(rows.size(), ok());
-  workflows::run_in_parallel(rows.size(), threads_max, [&] {
+  rpc::run_in_parallel(rows.size(), threads_max, [&] {
     return [&](std::size_t n) { ends[n] = a.order(r, key_of(rows[n]), what); };
   });
   std::string failed;
@@ -130,7 +131,7 @@ response change_all_states(api& a, const request& r) {
         const auto others = a.work().others_online(*a.server().local_view());
         std::vector<response> said(others.size());
         auto there = std::async(std::launch::async, [&] {
-          workflows::run_in_parallel(others.size(), others.size(), [&] {
+          rpc::run_in_parallel(others.size(), others.size(), [&] {
             return
                 [&](std::size_t n) { said[n] = a.forward(*r, others[n], limits::order_time_max); };
           });

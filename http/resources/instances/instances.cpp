@@ -1,240 +1,38 @@
-#include "actors/instances/vms/hardware.hpp"
+#include "actors/host/qemu/hardware.hpp"
+#include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/rpc/parallel.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/workflows/instances/creation.hpp"
-#include "actors/workflows/parallel.hpp"
-#include "actors/workflows/placement/image_architectures.hpp"
 #include "http/config/instance_keys.hpp"
 #include "http/message/when_answered.hpp"
+#include "http/reports/calls.hpp"
 #include "http/resources/instances/applications.hpp"
 #include "http/resources/instances/copies.hpp"
-#include "http/resources/instances/imports.hpp"
+#include "http/resources/instances/creation.hpp"
+#include "http/resources/instances/guest_state.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/moves.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/instances/snapshots.hpp"
 #include "http/resources/instances/snapshots_json.hpp"
-#include "http/resources/instances/sources.hpp"
-#include "http/resources/instances/targets.hpp"
 #include "http/resources/migration/migration.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/validation/instance_validation.hpp"
-#include "http/resources/vms/guest_state.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 
-#include <charconv>
-#include <cmath>
 #include <future>
 
 namespace muster::http {
 
 namespace {
 
-/// The old names show one type each.
-bool is_in_view(const request& r, const instance& i) {
-  const auto type = r.view.empty() ? r.parameter("instance-type") : r.view;
-  return type.empty() || type == "any" || type.starts_with(i.type);
-}
-
-std::optional<instance> find_instance(const state_view& s, const request& r,
-                                      const std::string& name) {
-  auto i = s.by_name<instance>(api::project_of(s, r, ""), name);
-  return i && is_in_view(r, *i) ? i : std::nullopt;
-}
-
 response no_instance() { return error(404, "Instance not found"); }
-
-// --- create
-
-/// "c2-m4": two processors, 4 GiB of memory. Parts of a processor are a share of its time.
-status take_size(const std::string& type, string_map& config) {
-  if (type.empty()) return ok();
-  const auto unknown = [&] {
-    return fail(errc::bad_request,
-                "Instance type \"" + type +
-                    "\" is not known: specify CPUs and GiB of memory, such as c2-m4 or c0.5-m0.2");
-  };
-  const auto number_in = [](std::string_view text) -> std::optional<double> {
-    double n = 0;
-    const auto [end, bad] = std::from_chars(text.data(), text.data() + text.size(), n);
-    const bool is_one = bad == std::errc{} && end == text.data() + text.size() && n > 0 && n < 1e6;
-    return is_one ? std::optional(n) : std::nullopt;
-  };
-  std::string_view rest = type;
-  while (!rest.empty()) {
-    const auto end = std::min(rest.find('-'), rest.size());
-    const auto n = number_in(rest.substr(1, end - 1));
-    if (!n || (rest[0] != 'c' && rest[0] != 'm')) return unknown();
-    if (rest[0] == 'm')
-      config.try_emplace("limits.memory", std::to_string(static_cast<int>(*n * 1024)) + "MiB");
-    if (rest[0] == 'c') {
-      const auto whole = static_cast<int>(std::ceil(*n));
-      config.try_emplace("limits.cpu", std::to_string(whole));
-      if (*n < whole)
-        config.try_emplace("limits.cpu.allowance",
-                           std::to_string(static_cast<int>(*n * 100)) + "%");
-    }
-    rest.remove_prefix(std::min(end + 1, rest.size()));
-  }
-  return ok();
-}
-
-/// What another server has noted leaves the configuration. Gives what means the same here.
-string_map take_notes(string_map& config) {
-  string_map kept;
-  std::erase_if(config, [&](const auto& item) {
-    if (!item.first.starts_with("volatile.")) return false;
-    if (state::is_portable_key(item.first)) kept.insert(item);
-    return true;
-  });
-  return kept;
-}
-
-/// Its root disk, as a volume, begins with the keys of users that the device has behind "initial.".
-void note_initial_keys(const state_view& s, instance& i) {
-  constexpr std::string_view initial = "initial.";
-  const auto all = expand(s, i);
-  for (const auto& [name, device] : all.devices)
-    for (const auto& [key, value] : device)
-      if (key.starts_with("initial.user.") && !value.empty() && value_in(device, "path") == "/")
-        i.config.try_emplace(std::string(volume_notes) + key.substr(initial.size()), value);
-}
-
-/// The instance that is there, and is to get the files of one on another server.
-std::optional<instance> find_refreshed(const state_view& s, const request& r,
-                                       const json_object& body) {
-  const auto source = body.object("source");
-  if (source.text("type") != "migration" || !source.flag("refresh")) return std::nullopt;
-  return find_instance(s, r, body.text("name"));
-}
-
-/// Returns the architectures that a new instance may get. One without an image, which is empty or
-/// comes from another server, has the architecture that the request states.
-result<std::vector<std::string>> architectures_asked(api& a, const state_view& s, const request& r,
-                                                     const json_object& body, instance i,
-                                                     const std::string& type) {
-  const auto stated = architectures::kernel_name(body.text("architecture"));
-  if (!stated.empty() && !names_server(body.object("source"))) return std::vector{stated};
-  if (type == machine_type) i.type = machine_type;
-  i.profiles = body.list("profiles").value_or(std::vector<std::string>{"default"});
-  return workflows::image_architectures_for(a.work(), s, i, r.parameter("target"));
-}
-
-/// The record of a new instance; its owner is not chosen yet. @param pulled its image, if that is
-/// known
-result<instance> read_wish(api& a, const state_view& s, const request& r, const json_object& body,
-                           const image* pulled = nullptr) {
-  instance i;
-  i.name = body.text("name");
-  i.description = body.text("description");
-  i.ephemeral = body.flag("ephemeral");
-  i.config = body.map("config").value_or(string_map{});
-  i.devices = body.devices("devices").value_or(device_map{});
-  if (auto sized = take_size(body.text("instance_type"), i.config); !sized) return sized.error();
-  const auto source = body.object("source");
-  auto notes = source.text("type") == "migration" ? take_notes(i.config) : string_map{};
-  const auto type = r.view == "virtual-machines" ? machine_type : body.text("type");
-  if (auto good = body.good(); !good) return good.error();
-  if (!instances::is_instance_kind(type) && !type.empty())
-    return fail(errc::bad_request,
-                "Instance type \"" + type + "\" is not supported on this server");
-  i.head.project = api::project_of(s, r, "");
-  if (!i.head.project) return fail(errc::not_found, "Project not found");
-  if (auto good = check_identity(s, i, i.config); !good) return good.error();
-  if (auto good = keep_volatile_keys({}, i.config, false); !good) return good.error();
-  auto from = pulled ? *pulled : resolve_image(a, r, s, source, type == machine_type, [&] {
-    return architectures_asked(a, s, r, body, i, type);
-  });
-  if (!from) return from.error();
-  if (type == machine_type || (type.empty() && from->type == machine_type)) i.type = machine_type;
-  if (auto fits = check_image_type(*from, i); !fits) return fits.error();
-  const bool is_here = static_cast<bool>(from->head.id);
-  i.profiles = body.list("profiles")
-                   .value_or(is_here ? from->profiles : std::vector<std::string>{"default"});
-  if (auto good = check_instance(s, nullptr, i); !good) return good.error();
-  if (auto good = state::check_restrictions(s, nullptr, i); !good) return good.error();
-  i.image_fingerprint = from->fingerprint;
-  i.config.merge(std::move(notes));
-  note_initial_keys(s, i);
-  i.architecture = from->architecture;
-  for (const auto& [key, value] : from->properties) i.config["image." + key] = value;
-  copy_image_layer(s, i);
-  workflows::record_due_templates(s, i, "create");
-  if (i.name.empty()) i.name = "instance-" + node::random_hex(4);
-  i.uuid = node::make_uuid({0});
-  return i;
-}
-
-/// It keeps its own configuration, so it takes no more of its project than it has.
-response refresh_from_server(api& a, const request& r, const state_view& s, instance i,
-                             const json_object& body) {
-  if (auto there = a.passed_to_owner(r, s, i)) return *std::move(there);
-  if (i.wanted != power::stopped) return error(400, "Instance must be stopped to be refreshed");
-  if (const auto stated = body.text("architecture"); !stated.empty())
-    i.architecture = architectures::kernel_name(stated);
-  if (auto runs = scheduler::check_architecture_of_owner(s, i); !runs) return error(runs.error());
-  auto o = a.new_operation("Refreshing instance", project_name(s, i.head.project));
-  o.resources["instances"] = {instance_json::url(s, i)};
-  i.config[state::base_image_key] =
-      value_in(body.map("config").value_or(string_map{}), state::base_image_key);
-  return receive_instance(a, r, i, body, std::move(o));
-}
-
-response create_instance(api& a, const request& r) {
-  if (r.read_body) return import_instance(a, r);
-  auto body = json_object::parse(r.body);
-  if (!body) return error(body.error());
-  if (body->object("source").text("type") == "copy") return copy_instance(a, r, *body);
-  auto state = a.server().read(node::freshness::strict);
-  if (!state) return error(state.error());
-  const auto& s = *state->state;
-  if (const auto there = find_refreshed(s, r, *body))
-    return refresh_from_server(a, r, s, *there, *body);
-  if (auto pulls = create_from_registry(a, r, s, *body, [&a, r, body = *body](auto& now, auto& of) {
-        return read_wish(a, now, r, body, &of);
-      }))
-    return *std::move(pulls);
-  auto wish = read_wish(a, s, r, *body);
-  if (!wish) return error(wish.error());
-  if (s.find(table::instance, wish->head.project, wish->name))
-    return error(409, "Instance \"" + wish->name + "\" already exists");
-  const auto by = a.for_whom(r);
-  const auto asked = requested_placement(a, r);
-  auto target = workflows::choose_member(a.work(), by, s, *wish, asked);
-  if (!target) return error(target.error());
-  if (asked.is_dry_run) {
-    json_writer w;
-    w.begin_object().field("location", target->name);
-    return sync(
-        w.field("placement", value_in(wish->config, workflows::choice_key)).end_object().take());
-  }
-  if (target->id() != a.server().self()) {
-    auto there = r;
-    forward_choice(there, *wish, *target);
-    auto answer = a.forward(there, *target);
-    if (answer.status >= 400) workflows::release_reservation(a.work(), *wish);
-    return answer;
-  }
-  if (auto there = workflows::check_pool_on(s, *wish, target->id()); !there)
-    return error(there.error());
-  wish->owner = target->id();
-  auto o = a.new_operation("Creating instance", project_name(s, wish->head.project));
-  wish->operation = o.uuid;
-  o.resources["instances"] = {instance_json::url(s, *wish)};
-  if (body->object("source").text("type") == "migration")
-    return receive_instance(a, r, *std::move(wish), *body, std::move(o));
-  const auto bring_image = image_source_of(a, r, body->object("source"), *wish);
-  if (!bring_image) return error(bring_image.error());
-  return a.start_operation(std::move(o), [&a, by, i = *wish, start = body->flag("start"),
-                                          bring = *bring_image](node::operations::handle& h) {
-    return workflows::create_instance(a.work(), by, i, start, bring, h);
-  });
-}
 
 // --- list and show
 
@@ -248,20 +46,15 @@ std::map<object_id, std::string> states_of(api& a, const state_view& s,
   });
   auto others = a.work().others_online(s);
   std::erase_if(others, [&](const member& m) { return !owned.contains(m.id()); });
-  const auto target = [&](const member& m) {
+  const auto request_for = [&](const member& m) {
     const auto& its = owned.at(m.id());
-    const auto only = its.size() == 1 ? std::to_string(its[0].head.id.value) : std::string{};
-    return "/internal/instances/state?only=" + only;
+    return reports::list_instance_states{its.size() == 1 ? its[0].head.id : object_id{}};
   };
-  const auto said = a.work().ask_each(others, target, clock::now() + std::chrono::seconds(2));
+  auto said = a.work().peers().query_each(others, request_for, std::chrono::seconds(2));
   auto all = own.get();
-  for (const auto& one : said) {
-    const auto body = one ? json_object::parse(*one, limits::answer_bytes_max)
-                          : result<json_object>(fail(errc::unavailable, "no answer"));
-    auto states = body ? body->texts() : std::nullopt;
-    if (!states) continue;
-    for (auto& [id, state] : *states) all[{std::stoull(id)}] = std::move(state);
-  }
+  for (auto& one : said)
+    if (one)
+      for (auto& state : one->all) all[state.of] = std::move(state.json);
   return all;
 }
 
@@ -301,7 +94,7 @@ all_details details_of(api& a, const state_view& s, const std::vector<instance>&
   for (const auto& i : rows) {
     auto& its = all[i.head.id];
     its.state = std::move(states[i.head.id]);
-    if (with_some && !with_some->contains(workflows::within(i))) continue;
+    if (with_some && !with_some->contains(within(i))) continue;
     its.backups = snapshots_json::backups_of(s, i);
     its.snapshots = snapshots_json::snapshots_of(s, i);
   }
@@ -313,7 +106,7 @@ void see_what_runs(api& a, std::vector<instance>& rows) {
   const auto running = a.server().now();
   if (running && (*running)->has_leader()) return;
   for (auto& i : rows)
-    if (i.owner == a.server().self() && a.driver().pid_of(i.head.id) == 0 &&
+    if (i.owner == a.server().self() && a.drivers().processes->pid_of(i.head.id) == 0 &&
         (i.status == instance_status::running || i.status == instance_status::frozen))
       i.status = instance_status::stopped;
 }
@@ -340,7 +133,7 @@ response list_instances(api& a, const request& r, const state_view& s) {
   };
   constexpr std::size_t worth_threads = 500;
   if (rows.size() >= worth_threads)
-    workflows::run_in_parallel(rows.size(), workflows::cpus(), [&] { return show; });
+    rpc::run_in_parallel(rows.size(), rpc::cpus(), [&] { return show; });
   else
     for (std::size_t n = 0; n < rows.size(); ++n) show(n);
   return list_answer(r, recursion_of(r) == 0 ? urls_of(r, s, rows) : std::vector<std::string>{},
@@ -359,18 +152,13 @@ response show_instance(api& a, const request& r, const state_view& s, const std:
   return answer;
 }
 
-/// By id; `only` one if it is named.
-response own_states(api& a, const request& r) {
+reports::instance_states own_states(api& a, object_id only) {
   auto rows = a.server().local_view()->referring<instance>(by_id(table::member, a.server().self()));
-  if (const auto only = r.parameter("only"); !only.empty())
-    std::erase_if(rows, [&](const instance& i) { return std::to_string(i.head.id.value) != only; });
-  json_writer w;
-  w.begin_object();
-  for (const auto& [id, state] : instance_json::states(a, rows))
-    w.field(std::to_string(id.value), state);
-  response out;
-  out.body = w.end_object().take();
-  return out;
+  if (only) std::erase_if(rows, [&](const instance& i) { return i.head.id != only; });
+  reports::instance_states own;
+  for (auto& [id, state] : instance_json::states(a, rows))
+    own.all.push_back({id, std::move(state)});
+  return own;
 }
 
 // --- change
@@ -487,7 +275,7 @@ response update_instance(api& a, const request& r, const state_view& s, const in
                  "the keys again afterwards");
   if (auto from = (*body)->text("restore"); !from.empty())
     return restore_instance_from(a, r, s, i, std::move(from));
-  const bool is_running = a.driver().pid_of(i.head.id) != 0;
+  const bool is_running = a.drivers().processes->pid_of(i.head.id) != 0;
   if (r.method == "PATCH" && is_running) return change_running(a, r, **body);
   if (r.method == "PATCH")
     return a.changing(r, [body](const request& q, const state_view& now) -> api::change {
@@ -572,8 +360,6 @@ void add_instance_routes(router& routes, api& a) {
              a.reading([&a](const request& r, const captures&, const state_view& s) {
                return list_instances(a, r, s);
              }));
-  routes.add("POST", "/1.0/instances",
-             [&a](const request& r, const captures&) { return create_instance(a, r); });
   routes.add("GET", "/1.0/instances/{name}",
              a.reading([&a](const request& r, const captures& c, const state_view& s) {
                return show_instance(a, r, s, c.at("name"));
@@ -582,8 +368,10 @@ void add_instance_routes(router& routes, api& a) {
     routes.add(method, "/1.0/instances/{name}", [&a](const request& r, const captures& c) {
       return change_instance(a, r, c.at("name"));
     });
-  routes.add("GET", "/internal/instances/state",
-             [&a](const request& r, const captures&) { return own_states(a, r); });
+  a.calls().on<reports::list_instance_states>(
+      [&a](const rpc::incoming&, const reports::list_instance_states& r) {
+        return own_states(a, r.only);
+      });
 }
 
 }  // namespace muster::http

@@ -1,17 +1,19 @@
 #include "actors/workflows/instances/moves.hpp"
 
+#include "actors/node/node.hpp"
+#include "actors/replicas/outgoing_syncs.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
+#include "actors/workflows/instances/live_moves.hpp"
 #include "actors/workflows/instances/remakes.hpp"
-#include "actors/workflows/replicas/outgoing_syncs.hpp"
-#include "actors/workflows/vms/live_moves.hpp"
+#include "http/resources/instances/creation.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/moves.hpp"
 #include "http/resources/instances/requests.hpp"
-#include "http/resources/instances/targets.hpp"
 #include "http/resources/migration/migration.hpp"
 #include "http/resources/validation/instance_validation.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
+#include "storage/data_layout.hpp"
 
 /// `incus move`: to another member, pool or project, with another name or configuration.
 namespace muster::http {
@@ -73,12 +75,14 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
   const bool stays = !r.parameter("target").empty() || !body.text("pool").empty() ||
                      !body.text("project").empty() || !body.text("name").empty();
   if (!body.object("target").names().empty() || !stays) return send_instance(a, r, s, i, body);
-  const bool runs = i.wanted != power::stopped || a.driver().pid_of(i.head.id) != 0;
+  const bool runs = i.wanted != power::stopped || a.drivers().processes->pid_of(i.head.id) != 0;
   if (runs && !body.flag("live") && !body.flag("refresh"))
     return error(400, "Instance must be stopped to be moved statelessly");
-  const auto check_way =
-      workflows::wants_live_move(s, i) ? workflows::check_live_move : workflows::check_can_sync;
-  if (const auto may = runs ? check_way(a.work(), i) : ok(); !may)
+  const auto check_way = [&] {
+    return workflows::wants_live_move(s, i) ? workflows::check_live_move(a.work(), i)
+                                            : replicas::check_can_sync(a.work(), i);
+  };
+  if (const auto may = runs ? check_way() : ok(); !may)
     return error(400, "The instance cannot be moved while it runs, as " + may.error().detail +
                           ": stop it first");
   const auto next = read_moved(a, r, s, i, body);

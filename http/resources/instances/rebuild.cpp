@@ -1,15 +1,15 @@
 #include "http/resources/instances/rebuild.hpp"
 
+#include "actors/node/node.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
-#include "actors/workflows/applications/revisions.hpp"
+#include "actors/workflows/due_templates.hpp"
 #include "actors/workflows/instances/remakes.hpp"
 #include "actors/workflows/placement/image_architectures.hpp"
+#include "actors/workflows/revisions/revisions.hpp"
+#include "http/resources/instances/creation.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
-#include "http/resources/instances/sources.hpp"
-#include "http/resources/internal/arrivals.hpp"
 #include "http/resources/resources.hpp"
-#include "http/resources/travel/incoming_parcels.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/projects.hpp"
@@ -39,7 +39,7 @@ response rebuild_instance(api& a, const request& r) {
                             "\": it is a replica of an application. Set "
                             "application.image in the application's profile instead, and start "
                             "this replica again");
-    if (!s.all<instance_snapshot>(workflows::within(i)).empty())
+    if (!s.all<instance_snapshot>(within(i)).empty())
       return error(
           400, "Instances with snapshots cannot be rebuilt: a restore would need the old image");
     const auto source = body->object("source");
@@ -73,46 +73,6 @@ response rebuild_instance(api& a, const request& r) {
   });
 }
 
-/// What a request from the member of the source is about. @errors errc::not_found
-result<workflows::refresh_notice> refresh_in(api& a, const request& r) {
-  const auto i = arrival_in(a, r);
-  if (!i) return i.error();
-  const auto number = [&](const char* name) {
-    return units::number(r.parameter(name)).value_or(0);
-  };
-  return workflows::refresh_notice{*i,
-                                   {number("like_home")},
-                                   {number("like")},
-                                   r.parameter("image_was"),
-                                   r.parameter("tree"),
-                                   !r.parameter("snapshots").empty(),
-                                   !r.parameter("changes").empty()};
-}
-
-response begin_refresh(api& a, const request& r) {
-  const auto about = refresh_in(a, r);
-  auto list = about ? workflows::begin_refresh(a.work(), *about) : about.error();
-  if (!list) return error(list.error());
-  response out;
-  out.body = *std::move(list);
-  return out;
-}
-
-response take_refresh(api& a, const request& r) {
-  const auto about = refresh_in(a, r);
-  if (!about) return error(about.error());
-  const auto receive = [&](const body_reader& read) {
-    return answer_of(workflows::receive_refresh(a.work(), *about, layout_in(r), read));
-  };
-  return a.parcels().take(r, receive, [&] { return has_moved_or_is_deleted(a, about->of); });
-}
-
-response end_refresh(api& a, const request& r) {
-  const auto about = refresh_in(a, r);
-  return about ? answer_of(workflows::end_refresh(a.work(), a.for_whom(r), *about))
-               : error(about.error());
-}
-
 }  // namespace
 
 response refresh_instance(api& a, const request& r, const state_view& s, const instance& i,
@@ -126,7 +86,7 @@ response refresh_instance(api& a, const request& r, const state_view& s, const i
   if (auto runs = scheduler::check_architecture_of_owner(s, refreshed); !runs)
     return error(runs.error());
   if (!with_snapshots && i.image_fingerprint != from.image_fingerprint &&
-      !s.all<instance_snapshot>(workflows::within(i)).empty())
+      !s.all<instance_snapshot>(within(i)).empty())
     return error(400,
                  "The instance's snapshots are based on another image: refresh the snapshots, too");
   return begin_instance_operation(
@@ -138,12 +98,6 @@ response refresh_instance(api& a, const request& r, const state_view& s, const i
 void add_rebuild_routes(router& routes, api& a) {
   routes.add("POST", "/1.0/instances/{name}/rebuild",
              [&a](const request& r, const captures&) { return rebuild_instance(a, r); });
-  routes.add("GET", "/internal/arrivals/refreshes/{id}",
-             [&a](const request& r, const captures&) { return begin_refresh(a, r); });
-  routes.add("PUT", "/internal/arrivals/refreshes/{id}",
-             [&a](const request& r, const captures&) { return take_refresh(a, r); });
-  routes.add("POST", "/internal/arrivals/refreshes/{id}",
-             [&a](const request& r, const captures&) { return end_refresh(a, r); });
 }
 
 }  // namespace muster::http

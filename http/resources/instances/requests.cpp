@@ -1,6 +1,7 @@
 #include "http/resources/instances/requests.hpp"
 
 #include "actors/node/join_token.hpp"
+#include "actors/node/node.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 
@@ -43,6 +44,25 @@ result<project_id> visible_project(api& a, const request& r, const state_view& s
   const auto id = s.find(table::project, {}, name);
   if (!id) return fail(errc::not_found, "Project not found");
   return project_id{id->value};
+}
+
+bool is_in_view(const request& r, const instance& i) {
+  const auto type = r.view.empty() ? r.parameter("instance-type") : r.view;
+  return type.empty() || type == "any" || type.starts_with(i.type);
+}
+
+std::optional<instance> find_instance(const state_view& s, const request& r,
+                                      const std::string& name) {
+  auto i = s.by_name<instance>(api::project_of(s, r, ""), name);
+  return i && is_in_view(r, *i) ? i : std::nullopt;
+}
+
+std::optional<response> forward_to_leader(api& a, const request& r) {
+  const auto running = a.server().now();
+  if (!running || a.is_of_member(r)) return std::nullopt;
+  const auto leader = a.local_member((*running)->board().raft.leader);
+  if (!leader || leader->id() == a.server().self()) return std::nullopt;
+  return a.forward(r, *leader);
 }
 
 }  // namespace muster::http

@@ -33,6 +33,14 @@ std::string shown_expiry(const Snapshot& of) {
   return of.expires_as.empty() ? render::time_or_zero(of.expires_ms) : of.expires_as;
 }
 
+/// Returns whether the instance has the type that the request's URL or `?instance-type=` asks for.
+bool is_in_view(const request& r, const instance& i);
+std::optional<instance> find_instance(const state_view& s, const request& r,
+                                      const std::string& name);
+/// Forwards the request to the leader, and returns the leader's response. Returns nothing if this
+/// member is the leader, knows no leader, or got the request from another member.
+std::optional<response> forward_to_leader(api& a, const request& r);
+
 /// Handles a request about an instance, on the instance's owner.
 using owner_handler = std::function<response(const state_view&, const instance&)>;
 /// Calls `then` with the instance that the request names, after a linearizable read. If another

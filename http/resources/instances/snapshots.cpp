@@ -1,11 +1,11 @@
 #include "http/resources/instances/snapshots.hpp"
 
-#include "actors/instances/trees/snapshot_names.hpp"
+#include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
-#include "actors/state/rules/rules.hpp"
+#include "actors/state/rules.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
@@ -16,13 +16,13 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
+#include "storage/instances/snapshot_names.hpp"
 
 /// Snapshots of instances.
 namespace muster::http {
 
 namespace {
 
-using workflows::within;
 namespace orders = instances::orders;
 
 response no_snapshot() { return error(404, "Instance snapshot not found"); }

@@ -1,6 +1,5 @@
 #include "http/resources/instances/snapshots_json.hpp"
 
-#include "actors/workflows/instances/creation.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "schemas/expanded.hpp"
@@ -45,7 +44,7 @@ std::string list_of(const state_view& s, const instance& i,
   json_writer w;
   w.begin_array();
   bool is_empty = true;
-  s.each(Row::where, workflows::within(i), [&](const object& row) {
+  s.each(Row::where, within(i), [&](const object& row) {
     is_empty = false;
     w.raw(shown(std::get<Row>(row)));
     return true;

@@ -1,3 +1,4 @@
+#include "actors/node/node.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/projects.hpp"
 

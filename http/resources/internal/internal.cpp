@@ -1,6 +1,8 @@
+#include "actors/link/probe.hpp"
+#include "actors/membership/membership.hpp"
 #include "actors/node/activation.hpp"
+#include "actors/node/node.hpp"
 #include "actors/workflows/members/evacuation.hpp"
-#include "actors/workflows/projects/emptying.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
@@ -118,37 +120,6 @@ response show_status(api& a) {
   return sync(w.end_array().end_object().take());
 }
 
-/// @param with_projects false: as members of older versions ask for it.
-response own_operations(api& a, bool with_projects) {
-  json_writer w;
-  w.begin_object();
-  for (const auto& o : a.server().ops().list()) {
-    if (o.kind == node::op_class::token) continue;  // every member knows them
-    if (!with_projects) {
-      w.field(o.uuid, render::operation(o));
-      continue;
-    }
-    w.key(o.uuid).begin_object().field("project", o.project);
-    w.field("json", render::operation(o)).end_object();
-  }
-  response out;
-  out.body = w.end_object().take();
-  return out;
-}
-
-/// With `everywhere`, an entry: the leader answers once all members have applied it.
-response be_current(api& a, const request& r) {
-  if (!r.query.contains("everywhere")) {
-    auto current = a.server().wait_readable();
-    return current ? empty_sync() : error(current.error());
-  }
-  const auto index = number_of(r.parameter("everywhere"));
-  if (!index) return error(400, "the log index must be a number");
-  return a.work().wait_until_applied({*index})
-             ? empty_sync()
-             : error(503, "not all members have applied the log entry");
-}
-
 response show_log_levels() {
   json_writer w;
   w.begin_object();
@@ -210,7 +181,7 @@ response record_address(api& a, const request& r) {
   const auto who = a.server().find_trusted(r.peer.fingerprint);
   if (!who || !who->member) return error(403, "not authorized");
   if (auto refusal = refusal_of_claim(a, r, r.body)) return *std::move(refusal);
-  auto done = a.server().relocate(who->member, r.body, api::requestor_of(r));
+  auto done = membership::record_address(a.server(), who->member, r.body, api::requestor_of(r));
   return done ? empty_sync() : error(done.error());
 }
 
@@ -228,17 +199,7 @@ void add_internal_routes(router& routes, api& a) {
   routes.add("POST", "/internal/instances/{name}/owner", [&a](const request& r, const captures& c) {
     return give_instance(a, r, c.at("name"));
   });
-  using ender = status (*)(const workflows::context&, const workflows::caller&, const row_key&);
-  const auto add_end = [&](const char* path, table of, ender end) {
-    routes.add("DELETE", path, [&a, of, end](const request& r, const captures& c) {
-      const auto id = number_of(c.at("id"));
-      const auto home = number_of(r.parameter("home"));
-      if (!id || !home) return error(400, "the object id and the project id must be numbers");
-      return answer_of(end(a.work(), a.for_whom(r), {of, {*home}, {*id}}));
-    });
-  };
-  add_end("/internal/instances/{id}", table::instance, workflows::force_delete_instance);
-  add_end("/internal/volumes/{id}", table::volume, workflows::force_delete_volume);
+
   routes.add("PUT", "/internal/shutdown", [&a](const request& r, const captures&) {
     if (a.server().is_clustered()) {
       workflows::evacuate_at_shutdown(a.work(), a.for_whom(r));
@@ -250,15 +211,6 @@ void add_internal_routes(router& routes, api& a) {
   });
   routes.add("GET", "/internal/ready", [&a](const request&, const captures&) {
     return a.is_ready() ? empty_sync() : error(503, "Daemon is starting up");
-  });
-  // Once this answers, the member has applied all that was committed when it was asked.
-  routes.add("GET", "/internal/current",
-             [&a](const request& r, const captures&) { return be_current(a, r); });
-  routes.add("GET", "/internal/roles-rest", [&a](const request& r, const captures&) {
-    const auto index = number_of(r.parameter("index"));
-    if (!index) return error(400, "the log index must be a number");
-    return a.work().wait_for_roles({*index}) ? empty_sync()
-                                             : error(503, "member roles are still being changed");
   });
   routes.add("GET", "/internal/log", [](const request&, const captures&) {
     response out;
@@ -272,9 +224,6 @@ void add_internal_routes(router& routes, api& a) {
              [](const request& r, const captures&) { return set_log_levels(r); });
   routes.add("GET", "/internal/status",
              [&a](const request&, const captures&) { return show_status(a); });
-  routes.add("GET", "/internal/operations", [&a](const request& r, const captures&) {
-    return own_operations(a, r.parameter("projects") == "true");
-  });
   routes.add("GET", "/internal/snapshot",
              [&a](const request& r, const captures&) { return offer_snapshot(a, r); });
   routes.add("GET", "/internal/snapshot/{id}/{chunk}",
@@ -308,7 +257,7 @@ upgrade_answer api::on_upgrade(const std::string& protocol, request& r) {
     };
     return answer;
   }
-  if (protocol == "muster-machine")
+  if (protocol == rpc::stream_protocol)
     return who.may == access::member ? open_machine(r) : refuse(error(403, "not authorized"));
   if (protocol == "muster-probe") {
     if (!is_whole || r.peer.is_unix) return refuse(error(403, "not authorized"));

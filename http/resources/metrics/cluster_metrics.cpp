@@ -1,8 +1,9 @@
 #include "http/resources/metrics/cluster_metrics.hpp"
 
+#include "actors/node/node.hpp"
 #include "actors/workflows/failover/assessment.hpp"
+#include "actors/workflows/failover/replica_report.hpp"
 #include "actors/workflows/images/image_copies.hpp"
-#include "actors/workflows/replicas/replica_report.hpp"
 #include "http/resources/cluster/member_status.hpp"
 #include "http/resources/vaults/vault_json.hpp"
 #include "schemas/basic/text_rules.hpp"

@@ -1,5 +1,5 @@
 #pragma once
-#include "http/resources/metrics/metric_page.hpp"
+#include "http/message/metric_page.hpp"
 #include "http/routing/api.hpp"
 
 namespace muster::http {

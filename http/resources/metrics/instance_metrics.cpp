@@ -1,115 +1,27 @@
 #include "http/resources/metrics/instance_metrics.hpp"
 
-#include "actors/host/net_interfaces.hpp"
-#include "actors/instances/limits/cgroups.hpp"
+#include "actors/host/limits/cgroups.hpp"
+#include "actors/instances/counters.hpp"
+#include "actors/node/node.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
-#include "storage/identity.hpp"
 
-#include <sstream>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 namespace muster::http {
 
 namespace {
 
-using numbers = std::map<std::string, std::uint64_t>;
+using instances::disk_use;
+using instances::first_of;
 
-/// Reads and writes of one device.
-struct disk_use {
-  std::uint64_t read_bytes = 0;
-  std::uint64_t reads = 0;
-  std::uint64_t written_bytes = 0;
-  std::uint64_t writes = 0;
-};
-
-/// One instance, read once.
-struct sample {
-  metric_labels labels;
-  instances::usage use;
+struct sample : instances::counters {
+  metric_labels labels{};
+  instances::usage use{};
   std::uint64_t memory_bytes_max = 0;
   std::uint64_t cpus = 0;
-  numbers memory;  ///< memory.stat of its cgroup
-  numbers cpu;     ///< cpu.stat or cpuacct.stat
-  std::uint64_t oom_kills = 0;
-  std::map<std::string, disk_use> disks;
-  std::map<std::string, host::net_counts> networks;
-  struct statvfs root{};
 };
-
-/// "NAME VALUE" lines.
-numbers numbers_in(const std::string& text) {
-  std::istringstream words(text);
-  numbers all;
-  std::uint64_t value = 0;
-  for (std::string name; words >> name >> value;) all[name] = value;
-  return all;
-}
-
-/// The first of these that is there: the two cgroup versions name them differently.
-std::uint64_t first_of(const numbers& all, std::initializer_list<const char*> names) {
-  for (const char* name : names)
-    if (const auto at = all.find(name); at != all.end()) return at->second;
-  return 0;
-}
-
-/// "8:0 rbytes=1 wbytes=2 rios=3 wios=4" lines of cgroup v2.
-std::map<std::string, disk_use> disks_in(const std::string& io_stat) {
-  std::map<std::string, disk_use> all;
-  std::istringstream lines(io_stat);
-  for (std::string line; std::getline(lines, line);) {
-    std::istringstream words(line);
-    std::string device;
-    words >> device;
-    auto& d = all[device];
-    for (std::string word; words >> word;) {
-      const auto is = word.find('=');
-      const auto value = units::number(word.substr(std::min(is + 1, word.size()))).value_or(0);
-      const auto name = word.substr(0, is);
-      if (name == "rbytes") d.read_bytes = value;
-      if (name == "wbytes") d.written_bytes = value;
-      if (name == "rios") d.reads = value;
-      if (name == "wios") d.writes = value;
-    }
-  }
-  return all;
-}
-
-/// "8:0 Read 1" lines of cgroup v1: bytes and counts lie in a file each.
-void add_old(std::map<std::string, disk_use>& all, const std::string& text,
-             std::uint64_t disk_use::* read, std::uint64_t disk_use::* written) {
-  std::istringstream words(text);
-  std::string device;
-  std::string what;
-  std::uint64_t value = 0;
-  while (words >> device >> what >> value) {
-    if (what == "Read") all[device].*read = value;
-    if (what == "Write") all[device].*written = value;
-  }
-}
-
-sample sample_of(const std::string& data_dir, const instance& i, const instances::usage& use) {
-  const instances::container_cgroups groups(data_dir, i.head.id);
-  const auto text = [&](const char* file) { return groups.text(file); };
-  sample now;
-  now.use = use;
-  now.memory = numbers_in(text("memory.stat"));
-  now.cpu = numbers_in(text("cpu.stat"));
-  if (!now.cpu.contains("user_usec")) now.cpu = numbers_in(text("cpuacct.stat"));
-  now.oom_kills =
-      first_of(numbers_in(text("memory.events") + text("memory.oom_control")), {"oom_kill"});
-  now.disks = disks_in(text("io.stat"));
-  add_old(now.disks, text("blkio.throttle.io_service_bytes"), &disk_use::read_bytes,
-          &disk_use::written_bytes);
-  add_old(now.disks, text("blkio.throttle.io_serviced"), &disk_use::reads, &disk_use::writes);
-  const auto process = "/proc/" + std::to_string(use.pid);
-  if (const auto net = storage::read_file(process + "/net/dev"))
-    now.networks = host::parse_net_dev(*net);
-  (void)::statvfs((process + "/root").c_str(), &now.root);
-  return now;
-}
 
 std::vector<sample> samples_of(api& a, const state_view& s, const caller& who) {
   const auto host_bytes = instances::memory_total_bytes();
@@ -118,9 +30,10 @@ std::vector<sample> samples_of(api& a, const state_view& s, const caller& who) {
   for (const auto& i : s.referring<instance>(by_id(table::member, a.server().self()))) {
     const auto project = project_name(s, i.head.project);
     if (who.is_confined && !who.sees(project)) continue;
-    const auto use = a.driver().use_of(i.head.id);
+    const auto use = a.drivers().processes->use_of(i.head.id);
     if (!use) continue;
-    auto now = sample_of(a.server().data_dir(), i, *use);
+    sample now{instances::read_counters(a.server().data_dir(), i.head.id, use->pid)};
+    now.use = *use;
     now.labels = {{"name", i.name}, {"project", project}, {"type", i.type}};
     const auto config = expand(s, i).config;
     const auto limit = units::bytes(value_in(config, "limits.memory"));
@@ -234,13 +147,15 @@ constexpr network_number by_network[]{
 
 struct space_number {
   metric_family what;
-  fsblkcnt_t statvfs::* of;
+  std::uint64_t storage::disk_space::* of;
 };
 constexpr space_number by_file_system[]{
-    {{"incus_filesystem_avail_bytes", gauge, "The available space in bytes."}, &statvfs::f_bavail},
-    {{"incus_filesystem_free_bytes", gauge, "The free space in bytes."}, &statvfs::f_bfree},
+    {{"incus_filesystem_avail_bytes", gauge, "The available space in bytes."},
+     &storage::disk_space::free},
+    {{"incus_filesystem_free_bytes", gauge, "The free space in bytes."},
+     &storage::disk_space::unused},
     {{"incus_filesystem_size_bytes", gauge, "The size of the filesystem in bytes."},
-     &statvfs::f_blocks}};
+     &storage::disk_space::total}};
 
 /// Ticks or microseconds of the two cgroup versions.
 double cpu_seconds(const sample& i, const char* mode) {
@@ -275,9 +190,7 @@ void write_instance_metrics(metric_page& page, api& a, const state_view& s, cons
   }
   for (const auto& m : by_file_system) {
     page.begin(m.what);
-    for (const auto& i : all)
-      page.line(with(i.labels, "mountpoint", "/"),
-                static_cast<std::uint64_t>(i.root.*m.of) * i.root.f_frsize);
+    for (const auto& i : all) page.line(with(i.labels, "mountpoint", "/"), i.root.*m.of);
   }
 }
 

@@ -1,11 +1,12 @@
-#include "actors/keeper/pools/pool_places.hpp"
+#include "actors/node/node.hpp"
+#include "actors/pools/pool_driver.hpp"
+#include "actors/pools/pool_places.hpp"
 #include "http/resources/metrics/cluster_metrics.hpp"
 #include "http/resources/metrics/instance_metrics.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/projects.hpp"
 
 #include <ctime>
-#include <sys/statvfs.h>
 
 /// /1.0/metrics, of this member, and whether it is well.
 namespace muster::http {
@@ -24,20 +25,24 @@ void write_counts(metric_page& page, const state_view& s, member_id self, const 
       page.line({{"project", of.first}, {"type", of.second}}, count);
 }
 
-void write_pools(metric_page& page, const std::string& data_dir, const state_view& s) {
-  std::vector<std::pair<std::string, struct statvfs>> all;
-  for (const auto& pool : s.all<storage_pool>()) {
-    struct statvfs disk{};
-    if (::statvfs(keeper::pool_place(data_dir, pool.name).c_str(), &disk) == 0)
-      all.emplace_back(pool.name, disk);
-  }
+void write_pools(metric_page& page, api& a, const state_view& s) {
+  std::vector<std::pair<std::string, storage::disk_space>> all;
+  for (const auto& pool : s.all<storage_pool>())
+    if (const auto disk = keeper::space_of_pool(a.server().data_dir(), pool.name))
+      all.emplace_back(pool.name, *disk);
   page.begin({"incus_storage_pool_size_bytes", gauge,
               "The size of a storage pool's file system on this member."});
-  for (const auto& [name, disk] : all) page.line({{"pool", name}}, disk.f_blocks * disk.f_frsize);
+  for (const auto& [name, disk] : all) page.line({{"pool", name}}, disk.total);
   page.begin({"incus_storage_pool_used_bytes", gauge,
               "The used space of a storage pool's file system on this member."});
-  for (const auto& [name, disk] : all)
-    page.line({{"pool", name}}, (disk.f_blocks - disk.f_bfree) * disk.f_frsize);
+  for (const auto& [name, disk] : all) page.line({{"pool", name}}, disk.total - disk.unused);
+  page.begin({"muster_storage_pool_healthy", gauge,
+              "1 if the pool is available on this member, and is neither degraded nor read-only."});
+  for (const auto& pool : s.all<storage_pool>())
+    if (!pool.across.is_pending)
+      page.line({{"pool", pool.name}},
+                std::uint64_t{keeper::is_pool_healthy(s, a.server().self(), pool) &&
+                              a.work().drivers().store->check_pool(pool.name).ok()});
 }
 
 std::uint64_t open_warnings(const state_view& s) {
@@ -61,7 +66,7 @@ void write_server(metric_page& page, api& a, const state_view& s, clock::time_po
       {{"incus_time_seconds", gauge, "The current unix time in seconds."},
        static_cast<std::uint64_t>(std::time(nullptr))}};
   for (const auto& [what, value] : all) page.begin(what).line({}, value);
-  write_pools(page, a.server().data_dir(), s);
+  write_pools(page, a, s);
 }
 
 /// Returns the caller, confined to the project that the request names if it names one.

@@ -59,7 +59,7 @@ response receive_instance(api& a, const request& r, const instance& i, const jso
 response send_instance(api& a, const request& r, const state_view& s, const instance& i,
                        const json_object& body, const std::optional<instance_snapshot>& at) {
   if (is_machine(i)) return error(400, no_vms);
-  const bool runs = a.driver().pid_of(i.head.id) != 0;
+  const bool runs = a.drivers().processes->pid_of(i.head.id) != 0;
   if (runs && !at && body.flag("live")) return error(400, live_container_error);
   const auto to = target_in(a, r, body.object("target"));
   if (!to) return error(to.error());

@@ -1,6 +1,8 @@
 #include "actors/state/networks/acls.hpp"
 
 #include "actors/networks/logs/acl_log.hpp"
+#include "actors/node/node.hpp"
+#include "http/reports/calls.hpp"
 #include "http/resources/networks/named_objects.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/projects.hpp"
@@ -97,18 +99,16 @@ const object_kind<address_set> set_kind{
         }};
 
 /// Responds with an ACL's log.
-/// @param is_whole whether to include the log lines of the other members
-response show_log(api& a, const request& r, const state_view& s, bool is_whole) {
+
+response show_log(api& a, const request& r, const state_view& s) {
   const auto at = scope_of_rules(s, r);
   const auto name = r.found.at("name");
   if (!at || !s.find(table::network_acl, at->within, name))
     return error(404, "Network ACL not found");
   auto text = networks::read_acl_log(a.server().data_dir(), at->within, name);
-  if (is_whole)
-    for (const auto& more :
-         a.work().ask_others(s, "/internal/network-acls/" + percent_encode(name) +
-                                    "/log?project=" + percent_encode(api::project_asked(r))))
-      text += more;
+  for (const auto& more :
+       a.work().query_others(s, reports::read_acl_log{api::project_asked(r), name}))
+    text += more.data;
   std::vector<std::string> lines;
   for (std::size_t at_line = 0; at_line < text.size();) {
     const auto end = std::min(text.find('\n', at_line), text.size() - 1);
@@ -126,12 +126,19 @@ response show_log(api& a, const request& r, const state_view& s, bool is_whole) 
 }  // namespace
 
 void add_acl_routes(router& routes, api& a) {
-  for (const bool is_whole : {true, false})
-    routes.add("GET",
-               is_whole ? "/1.0/network-acls/{name}/log" : "/internal/network-acls/{name}/log",
-               a.reading([&a, is_whole](const request& r, const captures&, const state_view& s) {
-                 return show_log(a, r, s, is_whole);
-               }));
+  routes.add("GET", "/1.0/network-acls/{name}/log",
+             a.reading([&a](const request& r, const captures&, const state_view& s) {
+               return show_log(a, r, s);
+             }));
+  a.calls().on<reports::read_acl_log>([&a](const rpc::incoming&, const reports::read_acl_log& r) {
+    request of_project;
+    of_project.query["project"] = r.project;
+    const auto view = a.server().local_view();
+    const auto at = scope_of_rules(*view, of_project);
+    return rpc::bulk{at && view->find(table::network_acl, at->within, r.acl)
+                         ? networks::read_acl_log(a.server().data_dir(), at->within, r.acl)
+                         : ""};
+  });
   add_named_objects(routes, a, acl_kind, "/1.0/network-acls");
   add_named_objects(routes, a, set_kind, "/1.0/network-address-sets");
 }

@@ -1,5 +1,4 @@
-#include "actors/instances/instances_actor.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/spreads/leases.hpp"
 #include "schemas/expanded.hpp"

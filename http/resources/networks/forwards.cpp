@@ -1,5 +1,5 @@
-#include "actors/instances/container.hpp"
 #include "actors/networks/health/health_watch.hpp"
+#include "actors/node/node.hpp"
 #include "actors/state/networks/host_reports.hpp"
 #include "actors/state/networks/port_mappings.hpp"
 #include "http/resources/networks/named_objects.hpp"
@@ -9,6 +9,7 @@
 #include "schemas/network_kinds.hpp"
 #include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
+#include "storage/data_layout.hpp"
 
 /// The routes for network forwards and load balancers, which pass traffic from external addresses
 /// to instances.

@@ -1,6 +1,6 @@
 #pragma once
-#include "actors/state/commands/lifecycle.hpp"
-#include "http/resources/networks/applied_response.hpp"
+#include "actors/state/lifecycle.hpp"
+#include "actors/workflows/networks/applied_changes.hpp"
 #include "http/resources/resources.hpp"
 
 /// Generic routes for the named network objects: ACLs, address sets, forwards, load balancers,
@@ -68,8 +68,9 @@ response once_applied(api& a, const Row& row, response done) {
     give([&a, row, done] {
       // Look the record up again, because a new record gets its id only when it is committed.
       const auto now = a.server().local_view()->by_name<Row>(row.head.project, row.name);
-      return respond_when_applied(a, key_of(now.value_or(row)),
-                                  a.work().wait_for_networks(scope_of_change(row)), done);
+      const auto silent = workflows::wait_for_networks(a.work(), scope_of_change(row));
+      const auto failed = workflows::names_that_failed(a.work(), key_of(now.value_or(row)), silent);
+      return failed ? naming_missing(done, *failed) : error(failed.error());
     });
   };
   return answer;

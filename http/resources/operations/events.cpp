@@ -1,3 +1,5 @@
+#include "actors/events/event_hub.hpp"
+#include "actors/node/node.hpp"
 #include "actors/state/cluster/event_shares.hpp"
 #include "actors/state/cluster/kept_events.hpp"
 #include "http/resources/resources.hpp"

@@ -1,4 +1,6 @@
+#include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
+#include "http/reports/calls.hpp"
 #include "http/resources/resources.hpp"
 #include "http/routing/operation_waits.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -63,19 +65,10 @@ std::vector<listed> own_operations(api& a, const request& r, const caller& who) 
 std::vector<listed> others_operations(api& a, const request& r, const state_view& s,
                                       const caller& who) {
   std::vector<listed> all;
-  for (const auto& answer : a.work().ask_others(s, "/internal/operations?projects=true")) {
-    auto body = json_object::parse(answer, limits::answer_bytes_max);
-    if (!body) continue;
-    for (const auto& uuid : body->names()) {
-      auto json = body->text(uuid);  // of a member of an older version, which says no project
-      const auto whole = body->object(uuid);
-      if (json.empty()) json = whole.text("json");
-      const auto project = whole.text("project");
-      if (!may_see(who, project) || !is_asked_for(r, project)) continue;
-      all.push_back(
-          {text_rules::lower(json_at(json, "status").value_or("running")), uuid, std::move(json)});
-    }
-  }
+  for (const auto& answer : a.work().query_others(s, reports::list_operations{}))
+    for (const auto& [uuid, project, json] : answer.all)
+      if (may_see(who, project) && is_asked_for(r, project))
+        all.push_back({text_rules::lower(json_at(json, "status").value_or("running")), uuid, json});
   return all;
 }
 
@@ -223,15 +216,17 @@ void api::follow_tokens() {
     if (o.is_open && !o.has_ended() && !there.contains(o.uuid)) node_.ops().end_open(o.uuid);
 }
 
-void api::hear_operation(const std::string& event_json) {
-  const auto event = json_object::parse(event_json);
-  if (!event) return;
-  const auto o = event->object("metadata");
-  if (o.number("status_code") >= static_cast<int>(node::op_status::success))
-    waits_->hear_end(o.text("id"));
-}
+void api::hear_operation_end(const std::string& uuid) { waits_->hear_end(uuid); }
 
 void add_operation_routes(router& routes, api& a) {
+  a.calls().on<reports::list_operations>(
+      [&a](const rpc::incoming&, const reports::list_operations&) {
+        reports::running_operations own;
+        for (const auto& o : a.server().ops().list())
+          if (o.kind != node::op_class::token)  // every member knows the tokens
+            own.all.push_back({o.uuid, o.project, render::operation(o)});
+        return own;
+      });
   routes.add("GET", "/1.0/operations",
              a.reading([&a](const request& r, const captures&, const state_view& s) {
                return list_operations(a, r, s);

@@ -1,22 +1,25 @@
-#include "actors/instances/container.hpp"
+#include "actors/node/node.hpp"
 #include "actors/raft/core/quorum.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
 #include "actors/state/spreads/warnings.hpp"
-#include "actors/workflows/replicas/replica_report.hpp"
+#include "actors/workflows/failover/replica_report.hpp"
+#include "http/reports/calls.hpp"
 #include "http/resources/cluster/member_status.hpp"
 #include "http/resources/failover/failover_json.hpp"
 #include "http/resources/overview/verdict.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/vaults/vault_json.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/box/container.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/replica_policy.hpp"
 #include "schemas/texts/version.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
 
 #include <algorithm>
-#include <filesystem>
 
 /// One look at the whole cluster: `muster status` on any member. docs/reference/api.md has its
 /// fields.
@@ -57,7 +60,7 @@ instance_counts count_here(api& a) {
   const auto s = a.server().local_view();
   for (const auto& i : s->referring<instance>(by_id(table::member, a.server().self()))) {
     ++n.all;
-    if (a.driver().pid_of(i.head.id) != 0) ++n.running;
+    if (a.drivers().processes->pid_of(i.head.id) != 0) ++n.running;
   }
   return n;
 }
@@ -68,10 +71,8 @@ std::string own_part(api& a) {
   w.begin_object().field("name", a.server().name());
   w.field("address", a.server().address()).field("data_dir", a.server().data_dir());
   w.field("version", build_version);
-  std::error_code failed;
-  const auto disk = std::filesystem::space(a.server().data_dir(), failed);
-  w.key("disk").begin_object().field("total", failed ? 0 : std::uint64_t{disk.capacity});
-  w.field("free", failed ? 0 : std::uint64_t{disk.available}).end_object();
+  const auto disk = storage::space_of(a.server().data_dir()).value_or(storage::disk_space{});
+  w.key("disk").begin_object().field("total", disk.total).field("free", disk.free).end_object();
   if (double load = 0; ::getloadavg(&load, 1) == 1)
     w.field("load", static_cast<std::int64_t>(100 * load) / ::sysconf(_SC_NPROCESSORS_ONLN));
   const auto counted = count_here(a);
@@ -132,7 +133,8 @@ public:
     online_ = a.online();
     auto judged = std::async(std::launch::async,
                              [this] { judge_failover(); });  // both wait for silent members
-    for (const auto& text : a.work().ask_others(*state_, "/internal/overview/own")) add_part(text);
+    for (const auto& part : a.work().query_others(*state_, reports::report_member{}))
+      add_part(part.data);
     add_part(own_part(a));
     judged.get();
     for (const auto& h : now_->peers().health()) links_[h.id] = h;
@@ -325,8 +327,11 @@ private:
         const auto in = project_name(*state_, i.head.project);
         s.one_without_files = i.name + (in == default_project ? "" : " --project " + in);
         const auto pool = root_pool_of(expand(*state_, i).devices);
-        s.its_directory = (pool.empty() || pool == "default" ? "" : "storage-pools/" + pool + "/") +
-                          "containers/" + instances::container_name(i.head.id);
+        s.its_directory =
+            (pool.empty() || (pool == "default" && !has_subvolume_syncs(*state_, pool))
+                 ? ""
+                 : "storage-pools/" + pool + "/") +
+            "containers/" + instances::container_name(i.head.id);
       }
     s.recorded_address = m.address;
     s.days_left = days_left(m.certificate);
@@ -450,22 +455,26 @@ std::optional<response> told_by_leader(api& a) {
   const auto leader = (*r)->board().raft.leader;
   const auto m = (*r)->view()->row<member>({}, {leader.value});
   if (!m || leader == a.server().self()) return std::nullopt;
-  auto said = a.work().ask_each(
-      {*m}, [](const auto&) { return "/internal/overview"; }, clock::now() + leader_answers_within);
-  if (!said[0]) return std::nullopt;
+  auto said =
+      a.work().peers().call({}, *m, reports::report_overview{}, {leader_answers_within, true});
+  if (!said) return std::nullopt;
   response out;
-  out.body = *std::move(said[0]);
+  out.body = std::move(said->data);
   return out;
 }
 
 }  // namespace
 
 void add_overview_routes(router& routes, api& a) {
-  routes.add("GET", "/internal/overview/own", [&a](const request&, const captures&) {
-    response out;
-    out.body = own_part(a);
-    return out;
-  });
+  a.calls().on<reports::report_member>(
+      [&a](const rpc::incoming&, const reports::report_member&) { return rpc::bulk{own_part(a)}; });
+  a.calls().on<reports::report_overview>(
+      [&a](const rpc::incoming&, const reports::report_overview&) -> result<rpc::bulk> {
+        const bool has_quorum = a.server().wait_readable().ok();
+        const auto now = a.server().now();
+        if (!now) return now.error();
+        return rpc::bulk{sync(look(a, *now, has_quorum).json()).body};
+      });
   const auto whole = [&a](const request& r, const captures&) {
     const bool has_quorum = a.server().wait_readable().ok();
     if (has_quorum && !a.is_of_member(r))  // a member asks whom it takes for the leader

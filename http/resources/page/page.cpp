@@ -1,4 +1,4 @@
-#include "http/resources/page/page_files.hpp"
+#include "http/page/page_files.hpp"
 #include "http/resources/resources.hpp"
 #include "http/routing/api.hpp"
 

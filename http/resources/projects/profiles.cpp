@@ -1,5 +1,5 @@
-#include "actors/instances/vms/hardware.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/host/qemu/hardware.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "http/config/device_keys.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/validation/instance_validation.hpp"

@@ -1,7 +1,8 @@
 #include "schemas/projects.hpp"
 
-#include "actors/state/commands/groups.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/node/node.hpp"
+#include "actors/state/groups.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/quotas.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules/projects.hpp"

@@ -1,13 +1,15 @@
-#include "actors/instances/lost/lost.hpp"
+#include "actors/instances/recovery/lost.hpp"
+#include "actors/node/node.hpp"
+#include "actors/pools/pool_places.hpp"
 #include "actors/workflows/recovery/recover_files.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "storage/data_layout.hpp"
 
 #include <algorithm>
 #include <filesystem>
 #include <set>
-#include <unistd.h>
 
 /// `incus admin recover`: instances and volumes of this member whose records are gone, as after a
 /// restore from a backup. What is found is as its records were last.
@@ -35,8 +37,8 @@ result<found_on_pools> find_asked(api& a, const request& r, const state_view& s)
           errc::bad_request,
           "Storage pool \"" + name +
               "\" is not known. Create it first, with its existing source: `incus storage create`");
-    if (auto there = a.driver().check_pool(name); !there) return there.error();
-    if (::access((a.server().data_dir() + "/storage-pools/" + name).c_str(), F_OK) != 0)
+    if (auto there = a.drivers().store->check_pool(name); !there) return there.error();
+    if (!keeper::space_of_pool(a.server().data_dir(), name))
       return fail(errc::unavailable,
                   "Storage pool \"" + name + "\" is not set up on this member yet");
     names.insert(name);

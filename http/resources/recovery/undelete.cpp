@@ -1,6 +1,8 @@
+#include "actors/node/node.hpp"
+#include "actors/pools/volumes/volume_files.hpp"
 #include "actors/state/volumes.hpp"
-#include "actors/volumes/volume_files.hpp"
 #include "actors/workflows/recovery/recover_files.hpp"
+#include "http/reports/calls.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
@@ -114,9 +116,9 @@ response list_deleted(api& a, const request& r) {
   response out;
   out.body = own_list(a);
   if (!r.parameter("own").empty()) return out;
-  auto lists = a.work().ask_others(*a.server().local_view(), "/internal/deleted?own=1");
-  lists.push_back(kept_list(a));
-  for (const auto& more : lists) out.body += (out.body.empty() || more.empty() ? "" : ",") + more;
+  auto lists = a.work().query_others(*a.server().local_view(), reports::list_deleted{});
+  lists.push_back({kept_list(a)});
+  for (const auto& [more] : lists) out.body += (out.body.empty() || more.empty() ? "" : ",") + more;
   return sync("[" + out.body + "]");
 }
 
@@ -197,13 +199,12 @@ result<std::vector<std::string>> ask_for_later_copies(api& a, const state_view& 
   // Files that a failover left behind are restored as a separate object, which has no later files.
   if (one.is_left_behind) return std::vector<std::string>{};
   const auto asked = a.work().others_online(s);
-  const auto lists = a.work().ask_each(
-      asked, [](const member&) { return "/internal/deleted?own=1"; },
-      clock::now() + std::chrono::seconds(2));
+  const auto lists = a.work().peers().query_each(
+      asked, [](const member&) { return reports::list_deleted{}; }, std::chrono::seconds(2));
   std::set<member_id> answered{a.server().self()};
   for (std::size_t n = 0; n < asked.size(); ++n) {
-    const auto parsed =
-        json_object::parse("{\"all\":[" + lists[n].value_or("") + "]}", limits::answer_bytes_max);
+    const auto parsed = json_object::parse("{\"all\":[" + (lists[n] ? lists[n]->data : "") + "]}",
+                                           limits::answer_bytes_max);
     const auto listed = parsed ? parsed->objects("all") : std::nullopt;
     if (!lists[n] || !listed) continue;
     answered.insert(asked[n].id());
@@ -258,6 +259,8 @@ response undelete(api& a, const request& r) {
 }  // namespace
 
 void add_undelete_routes(router& routes, api& a) {
+  a.calls().on<reports::list_deleted>(
+      [&a](const rpc::incoming&, const reports::list_deleted&) { return rpc::bulk{own_list(a)}; });
   routes.add("GET", "/internal/deleted",
              [&a](const request& r, const captures&) { return list_deleted(a, r); });
   routes.add("POST", "/internal/deleted",

@@ -1,5 +1,6 @@
 #include "http/resources/scriptlet/placement_scripts.hpp"
 
+#include "actors/node/node.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/scriptlet/script_functions.hpp"
@@ -79,6 +80,7 @@ response placement_scripts::try_out(const request& r) {
 }
 
 void add_scriptlet_routes(router& routes, api& a) {
+  a.set_scripts(std::make_shared<placement_scripts>(a));
   routes.add("POST", "/internal/scriptlet",
              [&a](const request& r, const captures&) { return a.scripts().try_out(r); });
 }

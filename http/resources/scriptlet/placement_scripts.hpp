@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/scriptlet/interpreter.hpp"
+#include "actors/scheduler/scriptlet/interpreter.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "http/resources/scriptlet/member_reports.hpp"
 #include "http/routing/api.hpp"

@@ -1,5 +1,6 @@
 #include "http/resources/scriptlet/script_functions.hpp"
 
+#include "actors/node/node.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/projects.hpp"
@@ -10,10 +11,8 @@ namespace {
 
 constexpr std::size_t answer_bytes_max = 32u << 20;
 
-std::string state_path(const member& of) {
-  return "/1.0/cluster/members/" + percent_encode(of.name) + "/state";
-}
-std::string resources_path(const member&) { return "/1.0/resources"; }
+reports::report_host_state state_request(const member& of) { return {of.name}; }
+reports::report_host_resources resources_request(const member&) { return {}; }
 
 /// A value of the configuration in bytes; 0: not set.
 result<std::uint64_t> bytes_in(const std::string& value, const char* what) {
@@ -98,7 +97,7 @@ result<std::string> script_functions::answer(const std::string& function, string
 result<std::string> script_functions::states(const strings&) {
   json_writer w;
   w.begin_object();
-  for (const auto& [name, state] : reports_.of(asked_, state_path)) {
+  for (const auto& [name, state] : reports_.collect(asked_, state_request)) {
     if (state)
       w.key(name).raw(*state);
     else
@@ -108,7 +107,7 @@ result<std::string> script_functions::states(const strings&) {
 }
 
 result<std::string> script_functions::resources(const strings& arguments) {
-  if (resources_.empty()) resources_ = reports_.of(asked_, resources_path);
+  if (resources_.empty()) resources_ = reports_.collect(asked_, resources_request);
   const auto at = resources_.find(arguments[0]);
   if (at == resources_.end()) return fail(errc::not_found, "Invalid member name: " + arguments[0]);
   return at->second;

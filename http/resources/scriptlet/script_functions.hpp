@@ -37,7 +37,7 @@ private:
   const script_log& log_;
   expanded whole_;
   std::vector<member> candidates_;
-  member_reports::reports resources_;  ///< once they were asked for
+  member_reports::by_member resources_;  ///< once they were asked for
   std::vector<member> asked_;  ///< the candidates and this member: others are none to ask for
 };
 

@@ -1,4 +1,6 @@
 #include "actors/host/hardware.hpp"
+#include "actors/node/node.hpp"
+#include "http/reports/calls.hpp"
 #include "http/resources/resources.hpp"
 
 #include <cstdio>
@@ -178,6 +180,10 @@ response show_resources(api& a) {
 }  // namespace
 
 void add_host_resource_routes(router& routes, api& a) {
+  a.calls().on<reports::report_host_resources>(
+      [&a](const rpc::incoming&, const reports::report_host_resources&) {
+        return rpc::as_bulk(show_resources(a).body);
+      });
   routes.add("GET", "/1.0/resources",
              [&a](const request&, const captures&) { return show_resources(a); });
 }

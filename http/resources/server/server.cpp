@@ -1,10 +1,12 @@
+#include "actors/host/hardware.hpp"
 #include "actors/host/net_interfaces.hpp"
 #include "actors/host/personalities.hpp"
-#include "actors/keeper/pools/pool_driver.hpp"
+#include "actors/node/node.hpp"
+#include "actors/pools/pool_driver.hpp"
+#include "actors/pools/volumes/server_folders.hpp"
 #include "actors/state/volumes.hpp"
-#include "actors/volumes/server_folders.hpp"
+#include "actors/workflows/networks/applied_changes.hpp"
 #include "http/config/server_keys.hpp"
-#include "http/resources/networks/applied_response.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/scriptlet/placement_scripts.hpp"
 #include "schemas/codec/levels.hpp"
@@ -211,17 +213,6 @@ const std::vector<std::string> extensions{"etag",
                                           "resources_system",
                                           "resources_load"};
 
-std::string os_field(const char* field) {
-  auto content = storage::read_file("/etc/os-release");
-  if (!content) return "";
-  const auto at = content->find(std::string(field) + "=");
-  if (at == std::string::npos) return "";
-  auto value = content->substr(at + std::string(field).size() + 1);
-  value = value.substr(0, value.find('\n'));
-  if (value.size() >= 2 && value.front() == '"') value = value.substr(1, value.size() - 2);
-  return value;
-}
-
 /// What its users set.
 string_map own_config(const state_view& s, member_id of) {
   auto own = s.row<member>({}, {of.value}).value_or(member{}).own_config;
@@ -273,15 +264,20 @@ void write_environment(json_writer& w, api& a, const state_view& s) {
   w.field("addresses", listens ? host::reachable_at(host, port) : std::vector<std::string>{});
   w.field("architectures", host::supported_architectures());
   w.field("certificate", shown.certificate).field("certificate_fingerprint", print ? *print : "");
-  const auto [driver, version] = a.driver().program();
+  auto [driver, version] = a.drivers().containers->program();
+  if (const auto [name, of_vms] = a.drivers().vms->program(); !of_vms.empty()) {
+    driver += " | " + name;
+    version += " | " + of_vms;
+  }
   w.field("driver", driver)
       .field("driver_version", version)
-      .field("firewall", instances::has_program("nft") ? "nftables" : "");
+      .field("firewall", host::has_program("nft") ? "nftables" : "");
   w.field("kernel", u.sysname).field("kernel_architecture", u.machine);
   w.key("kernel_features").begin_object().end_object();
   w.field("kernel_version", u.release);
   w.key("lxc_features").begin_object().end_object();
-  w.field("os_name", os_field("NAME")).field("os_version", os_field("VERSION_ID"));
+  w.field("os_name", host::os_release_field("NAME"))
+      .field("os_version", host::os_release_field("VERSION_ID"));
   w.field("project", "default").field("server", "incus");
   w.field("server_clustered", c && c->enabled).field("server_event_mode", event_mode(a, s));
   w.field("server_name", n.name()).field("server_pid", static_cast<std::int64_t>(::getpid()));
@@ -420,8 +416,10 @@ response after_dns(api& a) {
   response answer;
   answer.later = [&a](const deliver& give) {
     give([&a] {
-      return respond_when_applied(a, {table::member, {}, {a.server().self().value}},
-                                  workflows::wait_for_local_networks(a.work()), empty_sync());
+      const auto failed =
+          workflows::names_that_failed(a.work(), {table::member, {}, {a.server().self().value}},
+                                       workflows::wait_for_local_networks(a.work()));
+      return failed ? naming_missing(empty_sync(), *failed) : error(failed.error());
     });
   };
   return answer;

@@ -1,4 +1,4 @@
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/projects.hpp"

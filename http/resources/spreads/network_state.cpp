@@ -1,5 +1,8 @@
+#include "actors/host/bridge_state.hpp"
 #include "actors/networks/drivers/network_driver.hpp"
+#include "actors/node/node.hpp"
 #include "actors/state/networks/host_reports.hpp"
+#include "http/reports/calls.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/spreads/leases.hpp"
@@ -7,9 +10,7 @@
 #include "http/resources/spreads/visible_networks.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
-#include "storage/identity.hpp"
 
-#include <filesystem>
 #include <unistd.h>
 
 /// What networks are on this server now: their interfaces, and the addresses they have given out.
@@ -24,21 +25,11 @@ std::string interface_of(const network& n, member_id here) {
 }
 
 void write_bridge(json_writer& w, const std::string& name) {
-  const auto folder = "/sys/class/net/" + name;
-  const auto shown = [&](const char* file) {
-    auto text = storage::read_file(folder + "/bridge/" + file);
-    return text ? text->substr(0, text->find('\n')) : std::string{};
-  };
-  const auto number = [&](const char* file) {
-    return static_cast<std::int64_t>(std::strtoll(shown(file).c_str(), nullptr, 10));
-  };
-  w.key("bridge").begin_object().field("id", shown("bridge_id"));
-  w.field("stp", shown("stp_state") == "1").field("forward_delay", number("forward_delay"));
-  w.field("vlan_default", number("default_pvid"));
-  w.field("vlan_filtering", shown("vlan_filtering") == "1").key("upper_devices").begin_array();
-  std::error_code none;
-  for (const auto& port : std::filesystem::directory_iterator(folder + "/brif", none))
-    w.value(port.path().filename().string());
+  const auto bridge = host::read_bridge(name);
+  w.key("bridge").begin_object().field("id", bridge.id).field("stp", bridge.has_stp);
+  w.field("forward_delay", bridge.forward_delay).field("vlan_default", bridge.default_vlan);
+  w.field("vlan_filtering", bridge.filters_vlans).key("upper_devices").begin_array();
+  for (const auto& port : bridge.ports) w.value(port);
   w.end_array().end_object();
 }
 
@@ -111,7 +102,7 @@ response show_state(api& a, const request& r, const state_view& s) {
   w.key("bond").null();
   // /sys may show another network namespace.
   const bool is_ours = n && kind_of_network(n->type).nictype == "bridged";
-  if (is_ours || ::access(("/sys/class/net/" + interface + "/bridge").c_str(), F_OK) == 0)
+  if (is_ours || host::is_bridge(interface))
     write_bridge(w, interface);
   else
     w.key("bridge").null();
@@ -124,19 +115,14 @@ const networks::network_driver* lender_of(const network& n) {
   return d && d->leases ? d : nullptr;
 }
 
-/// What was given out on this server: JSON objects with commas between.
-std::string own_leases(api& a, const network& n) {
-  const auto* lender = lender_of(n);
-  if (!lender) return {};
+/// Returns the leases that this server has given out.
+reports::dhcp_leases own_leases(api& a, const network& n) {
+  reports::dhcp_leases own;
   const auto location = a.server().is_clustered() ? a.server().name() : std::string("none");
-  std::string all;
-  for (const auto& l : lender->leases(a.server().data_dir(), n)) {
-    json_writer w;
-    w.begin_object().field("hostname", l.hostname).field("hwaddr", l.hwaddr);
-    w.field("address", l.address).field("type", l.type).field("location", location);
-    all += (all.empty() ? "" : ",") + w.end_object().take();
-  }
-  return all;
+  if (const auto* lender = lender_of(n))
+    for (const auto& l : lender->leases(a.server().data_dir(), n))
+      own.all.push_back({l.hostname, l.hwaddr, l.address, l.type, location});
+  return own;
 }
 
 /// Where the log gives addresses, members drop the lease of a deleted instance a moment later.
@@ -170,26 +156,18 @@ response show_leases(api& a, const request& r, const state_view& s) {
   return sync(kind_of_network(n->type).is_cluster_wide ? without_ended_leases(s, all) : all);
 }
 
-response show_own_leases(api& a, const request& r, const std::string& name) {
-  const auto view = a.server().local_view();
-  const auto n = find_network(*view, api::project_of(*view, r, ""), name);
-  response out;
-  out.content_type = "text/plain";
-  if (n) out.body = own_leases(a, *n);
-  return out;
-}
-
 }  // namespace
 
 std::string leases_everywhere(api& a, const state_view& s, const network& n) {
   if (!lender_of(n)) return "[]";
-  auto all = own_leases(a, n);
-  const auto in = project_name(s, n.head.project);
-  for (const auto& more :
-       a.work().ask_others(s, "/internal/networks/" + n.name + "/leases" +
-                                  (in.empty() ? "" : "?project=" + percent_encode(in))))
-    all += (all.empty() || more.empty() ? "" : ",") + more;
-  return "[" + all + "]";
+  auto members =
+      a.work().query_others(s, reports::list_leases{project_name(s, n.head.project), n.name});
+  members.insert(members.begin(), own_leases(a, n));
+  json_writer w;
+  w.begin_array();
+  for (const auto& one : members)
+    for (const auto& lease : one.all) reports::write_lease(w, lease);
+  return w.end_array().take();
 }
 
 void add_network_state_routes(router& routes, api& a) {
@@ -209,15 +187,12 @@ void add_network_state_routes(router& routes, api& a) {
                  "Network driver does not support peering: give instances an interface on each "
                  "network, or use one network with ACLs");
   });
-  // Whether networks here have followed what was written when it was asked.
-  routes.add("GET", "/internal/networks/current", [&a](const request& r, const captures&) {
-    auto current = a.server().wait_readable();
-    if (!current) return error(current.error());
-    const auto scope = networks::scope_in_query(r.parameter("scope"), r.parameter("zones"));
-    return sync(a.work().reconcile_local_networks(scope) ? "true" : "false");
-  });
-  routes.add("GET", "/internal/networks/{name}/leases", [&a](const request& r, const captures& c) {
-    return show_own_leases(a, r, c.at("name"));
+  a.calls().on<reports::list_leases>([&a](const rpc::incoming&, const reports::list_leases& r) {
+    const auto view = a.server().local_view();
+    const auto in = view->find(table::project, {},
+                               r.project.empty() ? std::string(default_project) : r.project);
+    const auto n = find_network(*view, in ? project_id{in->value} : project_id{}, r.network);
+    return n ? own_leases(a, *n) : reports::dhcp_leases{};
   });
 }
 

@@ -1,6 +1,6 @@
 #include "http/resources/spreads/spread_json.hpp"
 
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "http/resources/spreads/spread_wishes.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"

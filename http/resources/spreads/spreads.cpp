@@ -1,8 +1,10 @@
+#include "actors/host/bridge_state.hpp"
 #include "actors/host/net_interfaces.hpp"
-#include "actors/keeper/pools/pool_driver.hpp"
 #include "actors/networks/drivers/host_settings.hpp"
+#include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/pools/pool_driver.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/workflows/networks/applied_changes.hpp"
@@ -112,7 +114,8 @@ response after_members(api& a, const request& r, const spread_noun& n, const std
   warn(a, r, *of, name, last.absent);
   if (n.where == table::network) {
     const auto scope = networks::reconcile_scope::of(of->project, true);
-    auto silent = last.is_done ? a.work().wait_for_networks(scope) : std::vector<std::string>{};
+    auto silent =
+        last.is_done ? workflows::wait_for_networks(a.work(), scope) : std::vector<std::string>{};
     for (const auto& m : last.late) silent.push_back(m.name);
     if (auto is = workflows::check_applied(a.work(), {*of}, silent); !is) return error(is.error());
   }
@@ -289,8 +292,7 @@ std::string shown(const state_view& s, const object& row, std::optional<member_i
 
 std::string type_of(const std::string& name, const host::net_interface& of) {
   if (of.is_loopback) return "loopback";
-  const bool is_bridge = ::access(("/sys/class/net/" + name + "/bridge").c_str(), F_OK) == 0;
-  return is_bridge ? "bridge" : "physical";
+  return host::is_bridge(name) ? "bridge" : "physical";
 }
 
 /// Networks of the cluster, and what else this server has for interfaces.

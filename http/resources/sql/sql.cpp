@@ -1,3 +1,4 @@
+#include "actors/node/node.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/sql/sql_query.hpp"
 #include "schemas/basic/limits.hpp"

@@ -3,10 +3,9 @@
 #include "http/resources/sql/sql_tables.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "storage/disk/resource_lock.hpp"
 
-#include <condition_variable>
 #include <memory>
-#include <mutex>
 #include <sqlite3.h>
 
 namespace muster::http {
@@ -84,27 +83,6 @@ status write_result(json_writer& w, sqlite3* db, sqlite3_stmt* s) {
   return ok();
 }
 
-/// One query at a time: the bound of memory is that of the process.
-class turns {
-public:
-  static std::unique_ptr<turns> wait(clock::time_point deadline) {
-    std::unique_lock guard(lock_);
-    if (!ended_.wait_until(guard, deadline, [] { return !is_taken_; })) return nullptr;
-    is_taken_ = true;
-    return std::make_unique<turns>();
-  }
-  ~turns() {
-    const std::lock_guard guard(lock_);
-    is_taken_ = false;
-    ended_.notify_one();
-  }
-
-private:
-  static inline std::mutex lock_;
-  static inline std::condition_variable ended_;
-  static inline bool is_taken_ = false;
-};
-
 using database = std::unique_ptr<sqlite3, close_database>;
 
 result<database> open_filled(const sql_source& from, sql_database which) {
@@ -137,10 +115,13 @@ std::string rows_as_statements(const std::string& table, const std::vector<std::
   return "SELECT 'INSERT INTO " + table + " VALUES(' || " + values + " || ');' FROM " + table;
 }
 
+/// One query runs at a time, because SQLite's memory limit applies to the whole process.
+constexpr const char* sql_engine = "SQL engine";
+
 }  // namespace
 
 result<std::string> dump_sql(const sql_source& from, sql_database which) {
-  const auto turn = turns::wait(clock::now() + limits::sql_deadline);
+  const storage::resource_lock turn(sql_engine, clock::now() + limits::sql_deadline);
   if (!turn) return fail(errc::busy, "another query is running; try again");
   const auto db = open_filled(from, which);
   if (!db) return db.error();
@@ -158,7 +139,7 @@ result<std::string> dump_sql(const sql_source& from, sql_database which) {
 
 result<std::string> run_sql(const sql_source& from, sql_database which, const std::string& query,
                             clock::time_point deadline) {
-  const auto turn = turns::wait(deadline);
+  const storage::resource_lock turn(sql_engine, deadline);
   if (!turn) return fail(errc::busy, "another query is running; try again");
   const auto filled = open_filled(from, which);
   if (!filled) return filled.error();

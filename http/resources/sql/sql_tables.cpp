@@ -1,6 +1,6 @@
 #include "http/resources/sql/sql_tables.hpp"
 
-#include "actors/state/commands/groups.hpp"
+#include "actors/state/groups.hpp"
 
 #include <algorithm>
 #include <sqlite3.h>

@@ -1,11 +1,10 @@
 #include "http/resources/validation/instance_validation.hpp"
 
-#include "actors/instances/instances_actor.hpp"
+#include "actors/state/instance_references.hpp"
 #include "actors/state/networks/network_checks.hpp"
-#include "actors/state/restrictions/instance_references.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
-#include "actors/workflows/vms/vm_support.hpp"
+#include "actors/workflows/placement/vm_support.hpp"
 #include "http/config/device_keys.hpp"
 #include "http/config/instance_keys.hpp"
 #include "schemas/applications.hpp"
@@ -13,8 +12,6 @@
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
-
-#include <algorithm>
 
 namespace muster::http {
 

@@ -1,6 +1,6 @@
 #include "http/resources/vaults/vault_json.hpp"
 
-#include "actors/workflows/vaults/backup_origins.hpp"
+#include "actors/vaults/backup_origins.hpp"
 #include "http/routing/api.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/vault_plan.hpp"

@@ -1,6 +1,6 @@
 #pragma once
-#include "actors/workflows/vaults/restic.hpp"
-#include "http/resources/metrics/metric_page.hpp"
+#include "actors/vaults/restic.hpp"
+#include "http/message/metric_page.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/state_view.hpp"
 

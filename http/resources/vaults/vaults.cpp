@@ -1,12 +1,13 @@
 #include "actors/node/join_token.hpp"
-#include "actors/workflows/vaults/disaster_recovery.hpp"
-#include "actors/workflows/vaults/vault_setup.hpp"
+#include "actors/node/node.hpp"
+#include "actors/vaults/disaster_recovery.hpp"
+#include "actors/vaults/path_restore.hpp"
+#include "actors/vaults/vault_setup.hpp"
 #include "http/config/member_config.hpp"
-#include "http/resources/instances/targets.hpp"
+#include "http/listeners/addresses.hpp"
+#include "http/listeners/listeners.hpp"
+#include "http/resources/instances/requests.hpp"
 #include "http/resources/resources.hpp"
-#include "http/resources/server/addresses.hpp"
-#include "http/resources/server/listeners.hpp"
-#include "http/resources/vaults/path_restore.hpp"
 #include "http/resources/vaults/vault_json.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/vault_secrets.hpp"
@@ -164,8 +165,11 @@ response restore_from_vault(const vault_request& q) {
   return begin_vault_operation(
       q.a, q.r, "Restoring from vault " + q.v.name, q.v.head.id,
       [&a = q.a, r = q.r, v = q.v, options = *options, path = q.body.text("path")](auto& job) {
+        const auto connect = [&](const instance& i) {
+          return a.dial_files(r, *a.server().local_view(), i, access::member);
+        };
         return path.empty() ? workflows::restore_from(a.work(), job, v, options)
-                            : restore_path(a, r, job, v, options, path);
+                            : workflows::restore_path(a.work(), connect, job, v, options, path);
       });
 }
 
@@ -250,18 +254,6 @@ response list_vaults(const request& r, const state_view& s) {
   return list_answer(r, urls, objects);
 }
 
-response serve_member_work(api& a, const request& r) {
-  const auto work = json_object::parse(r.parameter("work"));
-  if (!work) return error(work.error());
-  const auto said = workflows::serve_vault_work(a.work(), a.for_whom(r),
-                                                {units::number(r.found.at("id")).value_or(0)},
-                                                work->texts().value_or(string_map{}));
-  if (!said) return error(said.error());
-  response out;
-  out.body = *said;
-  return out;
-}
-
 }  // namespace
 
 void add_vault_routes(router& routes, api& a) {
@@ -297,8 +289,6 @@ void add_vault_routes(router& routes, api& a) {
   add("POST", "/{name}/key", of_vault(rotate_key_of_vault));
   add("POST", "/{name}/restore", of_vault(restore_from_vault));
   add("POST", "/{name}/everything", restore_everything);
-  routes.add("POST", "/internal/vaults/{id}",
-             [&a](const request& r, const captures&) { return serve_member_work(a, r); });
 }
 
 }  // namespace muster::http

@@ -81,7 +81,7 @@ response show_root_snapshots(const request& r, const state_view& s) {
   if (!i) return error(404, "Storage volume not found");
   std::vector<std::string> urls;
   std::vector<std::string> objects;
-  for (const auto& one : s.all<instance_snapshot>(workflows::within(*i))) {
+  for (const auto& one : s.all<instance_snapshot>(within(*i))) {
     const volume_snapshot shown{one.head,
                                 one.home,
                                 one.name,
@@ -139,8 +139,7 @@ response change_root_snapshot(api& a, const request& r) {
   if (!edit) return error(edit.error());
   return a.changing(r, [edit = *edit](const request& q, const state_view& s) -> api::change {
     const auto i = find_root(s, q);
-    auto one = i ? s.by_name<instance_snapshot>(workflows::within(*i), q.found.at("snapshot"))
-                 : std::nullopt;
+    auto one = i ? s.by_name<instance_snapshot>(within(*i), q.found.at("snapshot")) : std::nullopt;
     if (!one) return error(404, "Storage volume snapshot not found");
     if (s.only<cluster>().value_or(cluster{}).level < levels::fourth)
       return error(503,

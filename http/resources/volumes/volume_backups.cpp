@@ -1,11 +1,11 @@
 #include "actors/workflows/volumes/volume_backups.hpp"
 
-#include "actors/instances/trash.hpp"
 #include "actors/node/join_token.hpp"
+#include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
-#include "actors/state/rules/rules.hpp"
+#include "actors/state/rules.hpp"
 #include "actors/state/volumes.hpp"
 #include "http/config/volume_keys.hpp"
 #include "http/resources/instances/backups.hpp"
@@ -21,10 +21,10 @@
 #include "storage/disk/steady_file.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/images/parts/backup_index.hpp"
+#include "storage/instances/trash.hpp"
 #include "storage/owners/settled_clock.hpp"
 
 #include <fcntl.h>
-#include <filesystem>
 #include <sys/stat.h>
 
 /// Backups of custom volumes: files on the member that has the volume, and nothing else. A file's
@@ -34,7 +34,6 @@ namespace muster::http {
 
 namespace {
 
-namespace fs = std::filesystem;
 constexpr const char* no_volume_backup = "Storage volume backup not found";
 
 std::string url_of(const state_view& s, const volume& v, const std::string& name) {
@@ -61,7 +60,7 @@ workflows::packed_volume plan_of(api& a, const state_view& s, const volume& v, b
   json_writer kept;
   kept.begin_array();
   std::vector<std::string> names;
-  for (const auto& one : s.all<volume_snapshot>(workflows::within(v))) {
+  for (const auto& one : s.all<volume_snapshot>(within(v))) {
     if (volume_only) break;
     p.files.push_back({p.files[0].data_dir, p.files[0].pool, one.uuid});
     p.names.push_back("backup/volume-snapshots/" + one.name);
@@ -80,7 +79,7 @@ workflows::packed_volume plan_of(api& a, const state_view& s, const volume& v, b
 /// As those of instances. @errors errc::forbidden: its project allows none
 status check_backups(const state_view& s, const volume& v) {
   backup like;
-  like.head.project = workflows::within(v);
+  like.head.project = within(v);
   like.home = v.head.project;
   return state::check_restrictions(s, nullptr, like);
 }
@@ -235,8 +234,7 @@ response import_iso(api& a, const request& r, std::shared_ptr<storage::image_upl
   if (!state) return error(state.error());
   volume v;
   v.content = "iso";
-  std::error_code none;
-  v.config["size"] = std::to_string(fs::file_size(file->path(), none));
+  v.config["size"] = std::to_string(file->size_bytes());
   if (auto good = settle_place(a, r, *state->state, v); !good) return error(good.error());
   auto o = a.new_operation("Creating ISO volume", project_name(*state->state, v.head.project));
   o.resources["storage_volumes"] = {state::path_of(*state->state, v)};

@@ -1,5 +1,6 @@
+#include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
@@ -64,7 +65,7 @@ std::optional<response> passed_on(api& a, const request& r, const state_view& s,
 void add_snapshots(const state_view& s, workflows::volume_transfer& j, project_id home,
                    bool are_new) {
   j.what.replaces_kept = true;
-  for (auto one : s.all<volume_snapshot>(workflows::within(j.of))) {
+  for (auto one : s.all<volume_snapshot>(within(j.of))) {
     one.uuid = renewed(j, one.uuid);
     one.home = home;
     if (are_new) one.head = head_of_copy(one);
@@ -77,7 +78,7 @@ status plan_copy(const state_view& s, const json_object& body, const std::string
                  volume next, const std::optional<volume>& there, workflows::volume_transfer& j) {
   auto files = j.of.uuid;
   if (!snapshot.empty()) {
-    const auto at = s.by_name<volume_snapshot>(workflows::within(j.of), snapshot);
+    const auto at = s.by_name<volume_snapshot>(within(j.of), snapshot);
     if (!at) return fail(errc::not_found, "Storage volume snapshot not found");
     files = at->uuid;
     j.is_at_rest = true;
@@ -93,8 +94,7 @@ status plan_copy(const state_view& s, const json_object& body, const std::string
     next = *there;
     j.replaced.push_back(there->uuid);
     if (with_snapshots)
-      for (const auto& one : s.all<volume_snapshot>(workflows::within(*there)))
-        j.replaced.push_back(one.uuid);
+      for (const auto& one : s.all<volume_snapshot>(within(*there))) j.replaced.push_back(one.uuid);
   }
   next.uuid = renewed(j, files);
   const row_key key{table::volume, next.head.project, there ? there->head.id : object_id{}};

@@ -1,8 +1,9 @@
 #include "http/resources/volumes/volume_json.hpp"
 
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/node/node.hpp"
+#include "actors/pools/volumes/volume_upkeep.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/state/volumes.hpp"
-#include "actors/volumes/volume_upkeep.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "schemas/projects.hpp"
 

@@ -1,8 +1,7 @@
-#include "actors/instances/trees/snapshot_names.hpp"
 #include "actors/node/secrets.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
-#include "actors/state/rules/rules.hpp"
+#include "actors/state/rules.hpp"
 #include "http/resources/instances/backups.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/instances/snapshots_json.hpp"
@@ -11,6 +10,7 @@
 #include "http/resources/volumes/volume_json.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/projects.hpp"
+#include "storage/instances/snapshot_names.hpp"
 
 /// Snapshots of custom volumes.
 namespace muster::http {
@@ -22,7 +22,7 @@ response no_volume_snapshot() { return error(404, "Storage volume snapshot not f
 result<volume_snapshot> read_volume_snapshot(const state_view& s, const volume& v,
                                              const json_object& body) {
   volume_snapshot made;
-  made.head.project = workflows::within(v);
+  made.head.project = within(v);
   made.home = v.head.project;
   made.uuid = node::make_uuid({0});
   made.name = body.text("name");
@@ -33,13 +33,13 @@ result<volume_snapshot> read_volume_snapshot(const state_view& s, const volume& 
   if (auto good = body.good(); !good) return good.error();
   if (made.name.empty()) {
     std::vector<std::string> taken;
-    for (const auto& one : s.all<volume_snapshot>(workflows::within(v))) taken.push_back(one.name);
+    for (const auto& one : s.all<volume_snapshot>(within(v))) taken.push_back(one.name);
     auto name =
         instances::next_snapshot_name(value_in(v.config, "snapshots.pattern"), taken, wall_ms());
     if (!name) return name.error();
     made.name = *std::move(name);
   }
-  if (s.find(table::volume_snapshot, workflows::within(v), made.name))
+  if (s.find(table::volume_snapshot, within(v), made.name))
     return fail(errc::conflict, "Snapshot \"" + made.name + "\" already in use");
   if (auto good = state::check_texts(made, true); !good) return good.error();
   if (auto may = state::rules_of(table::volume_snapshot).may_create(s, made); !may)
@@ -76,7 +76,7 @@ response list_volume_snapshots(const request& r, const state_view& s) {
   if (!v) return error(v.error());
   std::vector<std::string> urls;
   std::vector<std::string> objects;
-  for (const auto& one : s.all<volume_snapshot>(workflows::within(*v))) {
+  for (const auto& one : s.all<volume_snapshot>(within(*v))) {
     urls.push_back(state::path_of(s, one));
     objects.push_back(volume_json::snapshot(one, v->name + "/" + one.name, v->content));
   }
@@ -87,7 +87,7 @@ response show_volume_snapshot(const request& r, const state_view& s) {
   if (instances::is_instance_kind(r.found.at("type"))) return show_root_snapshots(r, s);
   const auto v = volume_asked(s, r);
   if (!v) return error(v.error());
-  const auto one = s.by_name<volume_snapshot>(workflows::within(*v), r.found.at("snapshot"));
+  const auto one = s.by_name<volume_snapshot>(within(*v), r.found.at("snapshot"));
   if (!one) return no_volume_snapshot();
   auto answer = sync(volume_json::snapshot(*one, one->name, v->content));
   answer.headers["ETag"] = etag_of(volume_json::writable(*one));
@@ -101,7 +101,7 @@ response edit_volume_snapshot(api& a, const request& r) {
   return a.changing(r, [body](const request& q, const state_view& s) -> api::change {
     const auto v = volume_asked(s, q);
     if (!v) return error(v.error());
-    auto one = s.by_name<volume_snapshot>(workflows::within(*v), q.found.at("snapshot"));
+    auto one = s.by_name<volume_snapshot>(within(*v), q.found.at("snapshot"));
     if (!one) return no_volume_snapshot();
     if (auto match = check_etag(q, [&] { return volume_json::writable(*one); }); !match)
       return error(match.error());
@@ -122,7 +122,7 @@ response change_volume_snapshot(api& a, const request& r) {
   const auto body = json_object::parse(r.method == "DELETE" ? "{}" : r.body);
   if (!body) return error(body.error());
   return at_volume(a, r, [&](const state_view& s, const volume& v) {
-    auto one = s.by_name<volume_snapshot>(workflows::within(v), r.found.at("snapshot"));
+    auto one = s.by_name<volume_snapshot>(within(v), r.found.at("snapshot"));
     if (!one) return no_volume_snapshot();
     const auto write = [&a, r](command_body what) -> status {
       auto done = a.submit(r, std::move(what));

@@ -1,4 +1,5 @@
-#include "actors/instances/limits/disk_size.hpp"
+#include "actors/host/limits/disk_size.hpp"
+#include "actors/node/node.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/volumes/volume_json.hpp"
 #include "schemas/expanded.hpp"

@@ -1,9 +1,10 @@
 #include "actors/state/volumes.hpp"
 
+#include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
-#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
-#include "actors/state/rules/rules.hpp"
+#include "actors/state/rules.hpp"
 #include "http/config/volume_keys.hpp"
 #include "http/resources/migration/migration.hpp"
 #include "http/resources/resources.hpp"
@@ -123,7 +124,7 @@ response list_volumes(api& a, const request& r, const state_view& s) {
       if (v.pool != *pool || is_elsewhere(v.owner)) continue;
       urls.push_back(state::path_of(s, v));
       objects.push_back(volume_json::whole(s, v, who));
-      for (const auto& one : s.all<volume_snapshot>(workflows::within(v))) {
+      for (const auto& one : s.all<volume_snapshot>(within(v))) {
         urls.push_back(state::path_of(s, one));
         objects.push_back(volume_json::listed(s, v, one));
       }
@@ -162,7 +163,7 @@ status check_size(api& a, const state_view& s, const volume& v, const volume& ne
 
 response restore_from(api& a, const request& r, const state_view& s, const volume& v,
                       const std::string& name) {
-  const auto from = s.by_name<volume_snapshot>(workflows::within(v), name);
+  const auto from = s.by_name<volume_snapshot>(within(v), name);
   if (!from) return error(404, "Storage volume snapshot not found");
   const auto restored = workflows::restore_volume(a.work(), a.for_whom(r), v, *from);
   if (restored) a.tell(r, "storage-volume-restored", r.path, {{"snapshot", name}});

@@ -1,7 +1,8 @@
 #include "actors/workflows/images/remote/registry.hpp"
 
-#include "actors/instances/box/external_program.hpp"
+#include "actors/host/process/box_client.hpp"
 #include "actors/node/join_token.hpp"
+#include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/images/remote/registry_logins.hpp"
@@ -10,11 +11,12 @@
 #include "schemas/applications.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/fault_point.hpp"
-#include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/resource_lock.hpp"
 #include "storage/identity.hpp"
 
 #include <algorithm>
@@ -41,11 +43,8 @@ std::chrono::seconds registry_idle_timeout() {
   return std::chrono::seconds(shorter ? units::number(shorter).value_or(usual_s) : usual_s);
 }
 
-std::timed_mutex& pull_mutex(project_id where) {
-  static std::mutex lock;
-  static std::map<project_id, std::timed_mutex> all;
-  const std::lock_guard guard(lock);
-  return all[where];
+std::string layer_cache_of(project_id where) {
+  return "layers of project " + std::to_string(where.value);
 }
 
 /// Returns whether a manifest may contain the field anywhere, in any spelling that skopeo accepts.
@@ -85,7 +84,7 @@ std::string incus_architecture(const std::string& name) {
 
 /// Returns the directory of the layer caches. Each project has its own cache, so that knowing a
 /// layer's digest does not give access to another project's layer.
-std::string layer_cache_directory(const std::string& data_dir) { return data_dir + "/layers"; }
+std::string layer_cache_directory(const std::string& data_dir) { return data_dir + paths::layers; }
 
 /// The parsed reference to an image in an OCI registry.
 struct registry_name {
@@ -245,13 +244,11 @@ public:
     const auto runtime = unpack(*bytes);
     const auto said = runtime ? properties_in_runtime_config(*runtime) : runtime.error();
     if (!said) return said.error();
-    instances::helper_wish pack{{}, {{"folder", in("rootfs")}, {"config", *runtime}}, {}, {}};
-    pack.options["metadata"] = metadata_of(*config);
-    pack.command = split_command(value_in(*said, "oci.volumes")).value_or(pack.command);
-    pack.command.push_back(value_in(*said, "oci.cwd"));
-    return instances::ended_well(instances::run_box_into(
-        {"pack-bundle", instances::helper_message_word}, registry_idle_timeout(), encode(pack),
-        [&](std::string_view part) { return into.take(part); }));
+    box::pack_bundle pack{in("rootfs"), metadata_of(*config), *runtime};
+    pack.directories = split_command(value_in(*said, "oci.volumes")).value_or(pack.directories);
+    pack.directories.push_back(value_in(*said, "oci.cwd"));
+    return box::run_into(pack, registry_idle_timeout(),
+                         [&](std::string_view part) { return into.take(part); });
   }
 
 private:
@@ -266,11 +263,10 @@ private:
     words.push_back("--authfile=" + in("auth.json"));
     if (!query_.from.certificate.empty()) words.push_back(certificates + place_->path());
     words.insert(words.begin(), "--tmpdir=" + place_->path());
-    instances::helper_wish w{{}, {{"written", place_->path()}}, {}, std::move(words)};
-    w.options["bytes_max"] = std::to_string(traffic_max(manifest_));
+    box::skopeo request{std::move(words), {}, place_->path(), traffic_max(manifest_)};
     if (!query_.by.url.empty())
-      w.environment = {{"HTTPS_PROXY", query_.by.url}, {"NO_PROXY", query_.by.ignored}};
-    auto said = instances::external_output("skopeo", w, registry_idle_timeout(), keep_going_);
+      request.environment = {{"HTTPS_PROXY", query_.by.url}, {"NO_PROXY", query_.by.ignored}};
+    auto said = box::external_output(request, registry_idle_timeout(), keep_going_);
     return said ? std::move(said) : tool_failure(said.error());
   }
 
@@ -383,14 +379,13 @@ private:
     const storage::unpack_budget budget;
     const auto most =
         std::min(budget.bytes, (std::uint64_t{1} << 30) + budget.times * packed_bytes);
-    const string_map options{
-        {"folder", place_->path()}, {"blobs", blobs_}, {"bytes_max", std::to_string(most)}};
+
     for (const registry_arguments& words :
          {registry_arguments{"raw", "unpack", "--image=/files/oci:it", "/files/rootfs"},
           registry_arguments{"raw", "runtime-config", "--image=/files/oci:it",
                              "--rootfs=/files/rootfs", "/files/config.json"}})
-      if (const auto done = instances::external_output("umoci", {{}, options, {}, words},
-                                                       registry_idle_timeout(), keep_going_);
+      if (const auto done = box::external_output(box::umoci{words, place_->path(), blobs_, most},
+                                                 registry_idle_timeout(), keep_going_);
           !done)
         return fail(errc::bad_request,
                     "the image cannot be unpacked: " + tool_failure(done.error()).detail);
@@ -461,7 +456,7 @@ result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
   };
   if (auto there = known()) return pulled_image{*std::move(there)};
   report_pull_progress(h, "Getting the image from its registry");
-  const std::unique_lock alone(pull_mutex(w.project), std::chrono::hours(1));
+  const storage::resource_lock alone(layer_cache_of(w.project), std::chrono::hours(1));
   if (!alone) return fail(errc::busy, "too many other images are being pulled: try again");
   if (auto there = known()) return pulled_image{*std::move(there)};
   auto file = storage::image_upload::begin(ctx.server().data_dir());
@@ -514,7 +509,7 @@ void drop_unused_layers(const context& ctx) {
        fs::directory_iterator(layer_cache_directory(ctx.server().data_dir()), none)) {
     std::set<std::string> used;
     const project_id where{units::number(of.path().filename().string()).value_or(0)};
-    const std::unique_lock alone(pull_mutex(where), std::try_to_lock);
+    const auto alone = storage::resource_lock::if_free(layer_cache_of(where));
     if (!alone) continue;
     for (const auto& i : ctx.server().local_view()->all<image>(where))
       for (auto& layer : units::words(value_in(i.properties, "oci.layers")))

@@ -1,7 +1,7 @@
 #include "actors/workflows/images/remote/remote_image.hpp"
 
 #include "actors/host/background.hpp"
-#include "actors/instances/instance_driver.hpp"
+#include "actors/instances/drivers/drivers.hpp"
 #include "actors/node/node.hpp"
 #include "actors/workflows/images/image_body.hpp"
 #include "schemas/basic/text_rules.hpp"

@@ -1,0 +1,262 @@
+#include "actors/applications/health_checker.hpp"
+
+#include "actors/applications/readiness.hpp"
+#include "actors/instances/applications/probes.hpp"
+#include "actors/instances/applications/program_exit.hpp"
+#include "actors/raft/guarded.hpp"
+#include "actors/state/spreads/warnings.hpp"
+#include "actors/workflows/instances/moves.hpp"
+#include "schemas/application_replicas.hpp"
+#include "schemas/expanded.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/instances/output_log.hpp"
+
+namespace muster::workflows {
+
+namespace {
+
+using namespace std::chrono_literals;
+constexpr auto while_ready = 2s;    ///< interval between readiness probes of a ready replica
+constexpr int stop_timeout_s = 10;  ///< time that an unhealthy container gets to stop, as in Docker
+
+struct watched_instance {
+  instance row;
+  std::optional<health_check> check;
+  readiness_probes probes;
+};
+
+/// The health and readiness state of one run of a container, from its start to its exit.
+struct checked_run {
+  pid_t init = 0;
+  std::string health = "starting";
+  clock::time_point began = clock::now();
+  clock::time_point due{};
+  /// When a failed check was last counted while the container was still starting.
+  clock::time_point last_counted = began;
+  std::uint64_t failures = 0;
+  std::uint64_t number = 0;  ///< see `container_run`
+  bool is_probing_health = false;
+  std::optional<status> answer{};
+  readiness ready{"it is starting"};
+  /// The last readiness probe failed; only a second failure in a row counts.
+  bool has_missed_once = false;
+  clock::time_point readiness_due{};
+  bool is_probing_readiness = false;
+  std::string log_failure{};
+
+  /// Returns the time between probes until the first success.
+  [[nodiscard]] clock::duration eager_interval() const {
+    return clock::now() - began < 10s ? clock::duration(200ms) : 1s;
+  }
+};
+
+/// Records the result of a health check. Returns why the container is unhealthy, if it has just
+/// become unhealthy. A starting container is probed more often than its interval, but its failures
+/// count only once in each interval, and not before the start period has ended.
+std::string record_health(checked_run& run, const health_check& how, const status& result) {
+  const auto now = clock::now();
+  const std::chrono::seconds interval(how.interval_s);
+  const bool is_starting = run.health == "starting";
+  run.due = now + (is_starting && !result ? run.eager_interval() : interval);
+  if (result) {
+    run.failures = 0;
+    run.health = "healthy";
+    return {};
+  }
+  if (is_starting &&
+      (now - run.began < std::chrono::seconds(how.start_s) || now - run.last_counted < interval))
+    return {};
+  run.last_counted = now;
+  if (++run.failures != how.retries) return {};
+  run.health = "unhealthy";
+  return result.error().detail;
+}
+
+class health_checker {
+public:
+  health_checker(health_checks_handle::pointer self, const context& ctx,
+                 reconcile::work_starter start)
+      : self_(self), ctx_(ctx), start_(std::move(start)) {}
+
+  void record(const health_probed& m) {
+    auto* run = find(m.of);
+    if (!run) return;
+    run->is_probing_health = false;
+    run->answer = m.how;
+  }
+  void record(const readiness_probed& m) {
+    auto* run = find(m.of);
+    if (!run) return;
+    run->is_probing_readiness = false;
+    record_readiness(*run, m.found);
+  }
+
+  std::chrono::milliseconds reconcile(std::uint64_t changes) {
+    const auto me = ctx_.server().acting();
+    if (!me) return 1s;
+    if (std::exchange(seen_, changes) != changes) list_watched(*me);
+    std::map<object_id, checked_run> next;
+    for (const auto& one : watched_) {
+      const auto id = one.row.head.id;
+      const auto init = ctx_.drivers().processes->pid_of(id);
+      if (init == 0) {
+        if (one.check && value_in(one.row.config, health_key) == "healthy")
+          store(*me, one.row, checked_run{}.health, {});
+        continue;
+      }
+      auto& run = next[id] = std::move(runs_[id]);
+      if (run.init != init) run = is_first_ ? run_from_record(one.row, init) : checked_run{init};
+      if (run.number == 0) run.number = ++runs_begun_;
+      check_instance(*me, one, run);
+    }
+    runs_ = std::move(next);
+    is_first_ = false;
+    return watched_.empty() ? 1000ms : 200ms;
+  }
+
+private:
+  /// Returns null if the run has ended.
+  checked_run* find(const container_run& of) {
+    const auto at = runs_.find(of.instance);
+    return at != runs_.end() && at->second.number == of.number ? &at->second : nullptr;
+  }
+
+  /// Restores the health and readiness of a running container from the cluster state, after a
+  /// restart of musterd.
+  static checked_run run_from_record(const instance& row, pid_t init) {
+    checked_run run{init};
+    if (value_in(row.config, health_key) == "healthy") run.health = "healthy";
+    run.ready = {value_in(row.config, unready_key), value_in(row.config, closed_ports_key)};
+    return run;
+  }
+
+  /// Lists this member's instances that need checks. Instances that are being stopped are skipped,
+  /// because a move needs their records unchanged.
+  void list_watched(const acting_member& me) {
+    watched_.clear();
+    std::optional<std::vector<load_balancer>> balancers;
+    for (auto& row : me.view->referring<instance>(by_id(table::member, me.self))) {
+      const bool is_replica = row.config.contains(replica_revision_key);
+      if (row.wanted != power::running ||
+          !(is_application(row.config) || is_replica || row.config.contains(health_key)))
+        continue;
+      if (is_replica && !balancers) balancers = me.view->all<load_balancer>();
+      auto check =
+          is_application(row.config) ? health_check_of(expand(*me.view, row).config) : std::nullopt;
+      auto probes = is_replica && balancers ? readiness_probes_of(*me.view, row, *balancers)
+                                            : readiness_probes{};
+      watched_.push_back({std::move(row), std::move(check), std::move(probes)});
+    }
+  }
+
+  void check_instance(const acting_member& me, const watched_instance& one, checked_run& run) {
+    const auto& row = one.row;
+    const container_run of{row.head.id, run.number};
+    const auto box = [&] {
+      return instances::container_of(*me.view, row, ctx_.server().data_dir());
+    };
+    if (is_application(row.config)) collect_output(row, run);
+    std::string why_unhealthy;
+    if (const auto answer = std::exchange(run.answer, {}); answer && one.check)
+      why_unhealthy = record_health(run, *one.check, *answer);
+    // Each probe needs a thread of its own, because it enters the container's network namespace.
+    if (one.check && clock::now() >= run.due && !std::exchange(run.is_probing_health, true))
+      reconcile::run_worker(self_, start_,
+                            [&drivers = ctx_.drivers(), of, c = box(), how = *one.check] {
+                              return health_probed{of, instances::probe_health(drivers, c, how)};
+                            });
+    if (one.probes.empty())
+      run.ready = {};
+    else if (clock::now() >= run.readiness_due && !std::exchange(run.is_probing_readiness, true))
+      reconcile::run_worker(self_, start_,
+                            [&drivers = ctx_.drivers(), of, c = box(), all = one.probes] {
+                              return readiness_probed{of, probe_readiness(drivers, c, all)};
+                            });
+    if (one.check || row.status == instance_status::running)
+      store(me, row, one.check ? run.health : "", run.ready);
+    if (!why_unhealthy.empty()) restart_unhealthy(me, row, run.init, why_unhealthy);
+  }
+
+  static void record_readiness(checked_run& run, readiness found) {
+    const bool is_worse = run.ready.unready.empty() && found != run.ready && found != readiness{};
+    run.has_missed_once = is_worse && !run.has_missed_once;
+    if (!run.has_missed_once) run.ready = std::move(found);
+    const bool is_settled = run.ready == readiness{} && !run.has_missed_once;
+    run.readiness_due = clock::now() + (is_settled ? while_ready : run.eager_interval());
+  }
+
+  void collect_output(const instance& row, checked_run& run) const {
+    const auto done = instances::collect_output(
+        instances::container_directory(ctx_.server().data_dir(), row.head.id));
+    const auto failure = done ? "" : done.error().detail;
+    if (std::exchange(run.log_failure, failure) != failure && !done)
+      ctx_.log("warning", "Failed to store the log of instance " + row.name + ": " + failure);
+  }
+
+  void store(const acting_member& me, const instance& row, const std::string& health,
+             const readiness& ready) const {
+    const string_map notes{
+        {health_key, health}, {unready_key, ready.unready}, {closed_ports_key, ready.closed_ports}};
+    const bool is_stored = std::ranges::all_of(
+        notes, [&](const auto& note) { return value_in(row.config, note.first) == note.second; });
+    if (is_stored || !ctx_.server().wait_readable()) return;
+    const auto by = internal_caller("health");
+    // After a failure, the next call tries again.
+    (void)edit_config(ctx_, by, key_of(row), notes).ok();
+    if ((health == "healthy" || health.empty()) &&
+        state::is_raised(*me.view, application_unhealthy, me.self, key_of(row)))
+      (void)ctx_.submit(by, settle_warning{application_unhealthy, me.self, key_of(row)}).ok();
+  }
+
+  /// Raises a warning, and restarts the unhealthy container if its restart policy allows that.
+  /// Sends the stop signal first, and kills the container if it does not exit.
+  void restart_unhealthy(const acting_member& me, const instance& row, pid_t init,
+                         const std::string& why) {
+    const auto by = internal_caller("health");
+    // Restart only if the warning was committed: without a quorum, the container would not be
+    // started again.
+    const auto raised = ctx_.submit(
+        by, raise_warning{application_unhealthy, me.self, key_of(row), why, severity::moderate});
+    if (!raised || !instances::should_restart(row, expand(*me.view, row).config, true)) return;
+    reconcile::run_worker(self_, start_, [&ctx = ctx_, by, key = key_of(row), init] {
+      const auto is_same_run = [&] { return ctx.drivers().processes->pid_of(key.id) == init; };
+      if (is_same_run() && !ctx.order(by, key, instances::orders::restart{false, stop_timeout_s}) &&
+          is_same_run())
+        ctx.drivers().processes->kill(key.id);
+      return restart_done{};
+    });
+  }
+
+  health_checks_handle::pointer self_;
+  const context& ctx_;
+  const reconcile::work_starter start_;
+  std::uint64_t runs_begun_ = 0;
+  std::uint64_t seen_ = 0;
+  bool is_first_ = true;
+  std::vector<watched_instance> watched_;
+  std::map<object_id, checked_run> runs_;
+};
+
+}  // namespace
+
+health_checks_handle::behavior_type health_checks_actor(health_checks_handle::pointer self,
+                                                        const context* ctx,
+                                                        const raft::stop_member& stop,
+                                                        const reconcile::change_counter& changes,
+                                                        const reconcile::work_starter& start) {
+  raft::stop_on_exception(self, "health of applications", stop);
+  const auto checks = std::make_shared<health_checker>(self, *ctx, start);
+  self->send(self, check_applications{});
+  return {[=](check_applications) {
+            self->delayed_send(self, checks->reconcile(*changes), check_applications{});
+          },
+          [=](const health_probed& m) { checks->record(m); },
+          [=](const readiness_probed& m) { checks->record(m); }, [](restart_done) {}};
+}
+
+reconcile::change_counter subscribe_health_checks(reconcile::subscriptions& to) {
+  return to.count_changes({table::project, table::profile, table::instance, table::network_lease,
+                           table::load_balancer});
+}
+
+}  // namespace muster::workflows

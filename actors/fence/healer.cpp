@@ -1,0 +1,52 @@
+#include "actors/fence/healer.hpp"
+
+#include "actors/fence/fence.hpp"
+#include "actors/raft/guarded.hpp"
+
+#include <caf/send.hpp>
+
+namespace muster::workflows {
+
+namespace {
+
+using std::chrono::milliseconds;
+using healer_pointer = healer_handle::stateful_pointer<healer_state>;
+constexpr auto poll_interval = milliseconds(200);
+/// Delay before a failed failover is retried.
+constexpr auto again_after = std::chrono::seconds(10);
+
+void find_lost_members(healer_pointer self, const std::shared_ptr<const healer_settings>& with) {
+  auto& state = self->state;
+  const auto now = with->listen();
+  // Lost members that are back get their instances only while no failover runs. Otherwise both
+  // actions could decide about the same member at once.
+  if (now.is_healing && !state.in_progress) with->return_instances();
+  const auto at = with->now();
+  for (const auto id :
+       state.watch.lost(to_ms(at), now.is_healing, now.received, now.threshold_ms)) {
+    if (state.in_progress) return;
+    if (at < state.not_before[id] || !with->is_healable(id)) continue;
+    state.in_progress = id;
+    with->heal(id, [id, boss = healer_handle(self)](status how) {
+      caf::anon_send(boss, healed{id, std::move(how)});
+    });
+  }
+}
+
+}  // namespace
+
+healer_handle::behavior_type healer(healer_pointer self, healer_settings with) {
+  raft::stop_on_exception(self, "healer", with.stop);
+  const auto all = std::make_shared<const healer_settings>(std::move(with));
+  self->send(self, check_lost_members{});
+  return {[=](check_lost_members) {
+            find_lost_members(self, all);
+            self->delayed_send(self, poll_interval, check_lost_members{});
+          },
+          [=](const healed& m) {
+            self->state.in_progress.reset();
+            if (!m.how) self->state.not_before[m.lost] = all->now() + again_after;
+          }};
+}
+
+}  // namespace muster::workflows

@@ -1,0 +1,28 @@
+#pragma once
+#include "actors/fence/healer_settings.hpp"
+#include "actors/fence/lease.hpp"
+#include "actors/fence/protocol.hpp"
+#include "schemas/basic/result.hpp"
+
+#include <caf/typed_event_based_actor.hpp>
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <optional>
+
+namespace muster::workflows {
+
+struct healer_state {
+  fence::silence_watch watch;
+  /// The member being failed over; only one is handled at a time.
+  std::optional<member_id> in_progress;
+  std::map<member_id, std::chrono::steady_clock::time_point> not_before;
+  static inline const char* name = "healer";
+};
+
+/// The actor that fails over the instances of lost members while this member is the leader.
+healer_handle::behavior_type healer(healer_handle::stateful_pointer<healer_state> self,
+                                    healer_settings with);
+
+}  // namespace muster::workflows

@@ -1,0 +1,84 @@
+#include "actors/host/instance_devices/vlans.hpp"
+
+#include "actors/host/instance_devices/interfaces.hpp"
+#include "schemas/net/ports.hpp"
+#include "storage/disk/sha256.hpp"
+
+#include <net/if.h>
+
+namespace muster::instances {
+
+namespace {
+
+std::string vlan_parent(const nic& n) { return n.vlan.substr(0, n.vlan.rfind('.')); }
+std::string vlan_number(const nic& n) { return n.vlan.substr(n.vlan.rfind('.') + 1); }
+
+/// Enables VLAN filtering on a bridge. Fails for a bridge that muster did not create, because
+/// tagged packets would stop passing that bridge.
+status enable_vlan_filtering(const std::string& name) {
+  const auto bridge = read_interface({}, name);
+  if (!bridge) return bridge.error();
+  if (bridge->filters_vlans) return ok();
+  if (!bridge->alias.starts_with("muster:"))
+    return fail(errc::refused, "VLAN filtering is disabled on the bridge: run `ip link set dev " +
+                                   name + " type bridge vlan_filtering 1`");
+  return host_net::set_link({}, name, {"type", "bridge", "vlan_filtering", "1"});
+}
+
+/// Keeps the host from getting IPv6 addresses in the VLAN.
+status keep_host_out_of_vlan(const nic& n) {
+  const auto setting = "ipv6/conf/" + n.link + "/accept_ra";
+  if (!host_net::sysctl({}, setting)) return ok();  // the interface has no IPv6
+  if (auto set = host_net::set_sysctl({}, setting, "0"); !set || n.type == routed_type) return set;
+  return host_net::set_link({}, n.link, {"addrgenmode", "none"});
+}
+
+status ensure_vlan_link(const nic& n) {
+  auto made = host_net::add_link({}, n.link,
+                                 {"link", vlan_parent(n), "type", "vlan", "id", vlan_number(n)});
+  if (made) {
+    if (auto kept = keep_host_out_of_vlan(n); !kept) return kept;
+  } else if (const auto there = read_interface({}, n.link);
+             !there || std::to_string(there->tag) != vlan_number(n)) {
+    return made;
+  }
+  if (auto up = host_net::set_link({}, vlan_parent(n), {"up"}); !up) return up;
+  return host_net::set_link({}, n.link, {"up"});
+}
+
+}  // namespace
+
+void assign_vlan(nic& n, const std::string& text) {
+  if (text.empty() || n.link.empty() || n.type == wire_type) return;
+  // An invalid VLAN id becomes 0, which `prepare_vlan` refuses when the instance starts.
+  constexpr unsigned vlan_max = 4094;
+  const auto number =
+      std::to_string(net::parse_number(text, vlan_max, net::number_syntax::lenient).value_or(0));
+  n.vlan = n.link + "." + number;
+  if (n.type == "veth") return;
+  n.link =
+      n.vlan.size() < IFNAMSIZ ? n.vlan : "muv" + sha256_hex(n.link).substr(0, 7) + "." + number;
+}
+
+status prepare_vlan(const nic& n) {
+  if (n.vlan.empty()) return ok();
+  if (vlan_number(n) == "0") return fail(errc::bad_request, "Invalid \"vlan\": use 1 to 4094");
+  const auto there = n.type == "veth" ? enable_vlan_filtering(n.link) : ensure_vlan_link(n);
+  if (there) return ok();
+  return fail(errc::refused, "cannot create VLAN " + vlan_number(n) + " on " + vlan_parent(n) +
+                                 " (the kernel module 8021q is required): " + there.error().detail);
+}
+
+status join_vlan(const nic& n) {
+  if (n.vlan.empty() || n.type != "veth") return ok();
+  const auto bridge = read_interface({}, n.link);
+  if (!bridge) return bridge.error();
+  auto commands = host_net::batch::for_bridges();
+  commands.add({"vlan", "add", "dev", n.host_name, "vid", vlan_number(n), "pvid", "untagged"});
+  if (const auto usual = std::to_string(bridge->default_vlan);
+      usual != "0" && usual != vlan_number(n))
+    commands.add({"vlan", "del", "dev", n.host_name, "vid", usual});
+  return commands.run({});
+}
+
+}  // namespace muster::instances

@@ -1,0 +1,18 @@
+#pragma once
+#include "schemas/basic/result.hpp"
+#include "schemas/box/container.hpp"
+
+/// Sets up the VLANs of NICs. A bridged NIC's port joins the VLAN. Other NICs use the parent's VLAN
+/// interface, which is shared and never removed.
+namespace muster::instances {
+
+/// Assigns the NIC to the VLAN whose id is `text`; empty means no VLAN. Does no I/O.
+void assign_vlan(nic& n, const std::string& text);
+/// Prepares the host for the NIC's VLAN.
+/// @errors errc::refused
+status prepare_vlan(const nic& n);
+/// Makes the NIC's bridge port a member of its VLAN only.
+/// @errors errc::refused
+status join_vlan(const nic& n);
+
+}  // namespace muster::instances

@@ -1,0 +1,52 @@
+#include "actors/host/limits/disk_size.hpp"
+
+#include "storage/data_layout.hpp"
+
+namespace muster::instances {
+
+namespace {
+
+/// Its own files; empty: the file system does not count them.
+std::string counted_tree(const container& c) {
+  const auto directory = container_directory(c.data_dir, c.id) + "/";
+  for (const auto& name : c.tree.empty() ? std::vector<std::string>{"upper", "rootfs"}
+                                         : std::vector<std::string>{c.tree})
+    if (storage::is_counted(directory + name)) return directory + name;
+  return {};
+}
+
+}  // namespace
+
+status hold_to_disk_size(const container& c) {
+  const auto tree = counted_tree(c);
+  if (!tree.empty()) return storage::hold_to_size(tree, c.disk_size);
+  if (c.disk_size == 0) return ok();
+  return fail(errc::refused, storage::not_counted);
+}
+
+status check_disk_size(const container& c) {
+  const auto tree = c.disk_size == 0 ? std::string{} : counted_tree(c);
+  if (c.disk_size == 0 || (!tree.empty() && storage::bytes_in(tree))) return ok();
+  return fail(errc::refused, storage::not_counted);
+}
+
+void lift_disk_size(const container& c) {
+  const auto tree = c.disk_size == 0 ? std::string{} : counted_tree(c);
+  if (!tree.empty()) (void)storage::hold_to_size(tree, 0).ok();
+}
+
+std::map<std::string, storage::counted_bytes> disk_uses(const container& c,
+                                                        const device_map& devices) {
+  std::map<std::string, storage::counted_bytes> all;
+  const auto add = [&](const std::string& device, const std::string& folder) {
+    const auto use = folder.empty() ? std::nullopt : storage::bytes_in(folder);
+    if (use) all[device] = *use;
+  };
+  for (const auto& [name, device] : devices)
+    if (value_in(device, "type") == "disk" && value_in(device, "path") == "/")
+      add(name, counted_tree(c));
+  for (const auto& d : c.disks) add(d.device, d.directory);
+  return all;
+}
+
+}  // namespace muster::instances

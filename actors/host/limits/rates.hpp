@@ -1,0 +1,29 @@
+#pragma once
+#include "actors/host/limits/limits_core.hpp"
+
+#include <cstdint>
+#include <string_view>
+
+/// Rates as devices have them in their configuration. Pure.
+namespace muster::instances {
+
+/// Of a network, in bits a second: "100Mbit", "1Gibit"; none: it is damaged, or 0.
+std::optional<std::uint64_t> bit_rate(std::string_view text);
+
+/// Of copies, in bytes a second, as rsync writes them: "500" (KiB), "20M", "20MB"; 0: no bound;
+/// none: it is damaged
+std::optional<std::uint64_t> copy_rate(std::string_view text);
+
+/// Of a disk, in a second; 0: no bound.
+struct disk_rate {
+  std::uint64_t bytes = 0;
+  std::uint64_t operations = 0;
+};
+/// "30MB", or "500iops"; none: it is damaged, or 0.
+std::optional<disk_rate> disk_rate_of(std::string_view text);
+
+/// Holds a container to such rates on a block device, "254:0". Damaged ones count as none.
+std::vector<group_limit> disk_limits(const std::string& device, std::string_view read,
+                                     std::string_view write);
+
+}  // namespace muster::instances

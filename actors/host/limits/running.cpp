@@ -1,0 +1,116 @@
+#include "actors/host/limits/running.hpp"
+
+#include "actors/host/limits/cgroups.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/vm_files.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <fstream>
+#include <signal.h>
+#include <sstream>
+
+namespace muster::instances {
+
+namespace fs = std::filesystem;
+
+namespace {
+
+constexpr int end_time_ms = 10'000;  ///< of what was killed, and of monitors
+constexpr std::string_view title = "[lxc monitor] ";
+
+void add_marked(std::vector<running_container>& all, const fs::path& containers) {
+  std::error_code ignored;
+  for (const auto& entry : fs::directory_iterator(containers, ignored))
+    if (const auto name = entry.path().filename().string(); container_of_name(name))
+      if (const auto run = load_run_mark(entry.path().string());
+          run && life_of(*run) != life::ended)
+        all.push_back({name, run->init, run->monitor, run->patience_s,
+                       vms::has_run_here(entry.path().string())});
+}
+
+/// Started by a version that writes no `run`, or whose helper was killed before it did.
+void add_titled(std::vector<running_container>& all, const fs::path& containers) {
+  std::error_code ignored;
+  for (const auto& entry : fs::directory_iterator("/proc", ignored)) {
+    const auto name = entry.path().filename().string();
+    pid_t pid = 0;
+    std::from_chars(name.data(), name.data() + name.size(), pid);
+    if (pid == 0) continue;
+    auto read = storage::read_file(entry.path().string() + "/cmdline");  // it may end meanwhile
+    if (!read) continue;
+    auto line = *std::move(read);
+    while (line.ends_with('\0') || line.ends_with(' ')) line.pop_back();
+    const auto space = line.rfind(' ');
+    if (!line.starts_with(title) || space <= title.size()) continue;
+    const auto place = line.substr(title.size(), space - title.size());
+    const auto known = [pid](const running_container& r) { return r.monitor.pid == pid; };
+    if (!fs::equivalent(place, containers, ignored) || std::any_of(all.begin(), all.end(), known))
+      continue;
+    if (const auto monitor = mark_of(pid))
+      all.push_back({line.substr(space + 1), child_of(pid).value_or(process_mark{}), *monitor});
+  }
+}
+
+/// What the first process of a container takes for the wish to shut down: systemd and its like
+/// block SIGRTMIN+3 to read it, others know SIGPWR.
+int shutdown_signal(pid_t init) {
+  std::ifstream status("/proc/" + std::to_string(init) + "/status");
+  for (std::string line; std::getline(status, line);)
+    if (line.starts_with("SigBlk:")) {
+      const auto blocked = std::strtoull(line.c_str() + 7, nullptr, 16);
+      const int wanted = SIGRTMIN + 3;
+      return (blocked >> (wanted - 1) & 1U) != 0 ? wanted : SIGPWR;
+    }
+  return SIGPWR;
+}
+
+}  // namespace
+
+std::vector<running_container> running_in(const std::string& data_dir) {
+  std::vector<running_container> all;
+  for (const auto& containers : own_containers(data_dir)) {
+    add_marked(all, containers);
+    add_titled(all, containers);
+  }
+  return all;
+}
+
+std::string names_of(const std::vector<running_container>& all) {
+  std::string names;
+  for (const auto& r : all)
+    names += (names.empty() ? "" : ", ") + r.name + " (process " + std::to_string(r.init.pid) + ")";
+  return names;
+}
+
+status end_running(const std::string& data_dir, const std::vector<running_container>& all) {
+  for (const auto& r : all) {
+    thaw(data_dir, container_of_name(r.name));
+    if (r.is_machine)
+      begin_kill(r.monitor, SIGPWR);  // it presses the power button
+    else
+      begin_kill(r.init, shutdown_signal(r.init.pid));
+  }
+  const auto begun = std::chrono::steady_clock::now();
+  for (const auto& r : all) {
+    const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(
+        begun + std::chrono::seconds(r.patience_s) - std::chrono::steady_clock::now());
+    if (!wait_until_ended(r.init, std::max(0, static_cast<int>(left.count())))) {
+      begin_kill(r.init, SIGKILL);
+      if (!wait_until_ended(r.init, end_time_ms))
+        return fail(errc::refused,
+                    "container " + r.name + " did not exit: process " + std::to_string(r.init.pid));
+    }
+    if (wait_until_ended(r.monitor, end_time_ms)) continue;
+    begin_kill(r.monitor, SIGKILL);
+    if (!wait_until_ended(r.monitor, end_time_ms))
+      return fail(errc::refused, "the monitor of container " + r.name + " did not exit: process " +
+                                     std::to_string(r.monitor.pid));
+  }
+  for (const auto& r : all) remove_cgroups(data_dir, container_of_name(r.name));
+  return ok();
+}
+
+}  // namespace muster::instances

@@ -1,0 +1,22 @@
+#pragma once
+#include "storage/instances/container_files.hpp"
+
+/// What runs from a data directory, whatever name it was reached by. Needs no liblxc.
+namespace muster::instances {
+
+struct running_container {
+  std::string name;
+  process_mark init;
+  process_mark monitor;
+  int patience_s = 30;  ///< as in its `run`
+  bool is_machine = false;
+};
+
+/// By their `run` files, also of those that an earlier reset has put aside, and by the titles of
+/// liblxc's monitors.
+std::vector<running_container> running_in(const std::string& data_dir);
+std::string names_of(const std::vector<running_container>& all);
+/// Asks them to shut down, and kills those that have not in the time that each was given.
+status end_running(const std::string& data_dir, const std::vector<running_container>& all);
+
+}  // namespace muster::instances

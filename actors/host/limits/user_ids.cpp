@@ -1,0 +1,123 @@
+#include "actors/host/limits/user_ids.hpp"
+
+#include "schemas/basic/units.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/descriptor.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <fcntl.h>
+#include <filesystem>
+#include <fstream>
+#include <pwd.h>
+#include <sstream>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+namespace muster::instances {
+
+namespace {
+
+constexpr const char* noted_name = "/ids";
+
+/// The first range that is large enough, as files on the disk may have its ids already.
+id_range granted_to(const std::string& name, const std::string& file) {
+  std::ifstream in(file);
+  for (std::string line; std::getline(in, line);) {
+    std::istringstream fields(line);
+    std::string whose;
+    char colon = 0;
+    id_range r;
+    std::getline(fields, whose, ':');
+    if (whose == name && fields >> r.base >> colon >> r.count && r.count >= usual_ids) return r;
+  }
+  return {};
+}
+
+/// By name, or by number.
+id_range granted_in(const std::string& file, const std::string& user) {
+  const auto by_name = granted_to(user, file);
+  const auto* known = ::getpwnam(user.c_str());
+  return by_name.count != 0 || !known ? by_name : granted_to(std::to_string(known->pw_uid), file);
+}
+
+id_range noted_in(const std::string& directory) {
+  std::ifstream in(directory + noted_name);
+  id_range r;
+  return in >> r.base >> r.count ? r : id_range{};
+}
+
+/// Of all containers but one.
+std::vector<id_range> noted_by_others(const std::string& above, object_id but) {
+  std::vector<id_range> all;
+  std::error_code failed;
+  for (const auto& entry : std::filesystem::directory_iterator(above, failed)) {
+    const auto id = container_of_name(entry.path().filename());
+    if (id == object_id{} || id == but) continue;  // their names lead there, too
+    if (const auto r = noted_in(entry.path()); r.count != 0) all.push_back(r);
+  }
+  return all;
+}
+
+}  // namespace
+
+result<id_range> granted_range(const std::string& user) {
+  const auto uids = granted_in("/etc/subuid", user);
+  const auto gids = granted_in("/etc/subgid", user);
+  const id_range both{uids.base, std::min(uids.count, gids.count)};
+  if (both.count >= usual_ids && uids.base == gids.base) return both;
+  return fail(
+      errc::refused,
+      "no subordinate user IDs are allocated for unprivileged containers: add the line \"" + user +
+          ":1000000:1000000000\" to /etc/subuid and /etc/subgid, or set security.privileged=true");
+}
+
+result<id_range> file_ids_of(const container& c) {
+  if (::geteuid() != 0) return id_range{::geteuid(), 1};
+  if (units::is_true(value_in(c.config, "security.privileged"))) return id_range{};
+  return granted_range("root");
+}
+
+id_range ids_on_disk(const std::string& tree) {
+  struct stat s{};
+  const auto shared = granted_range("root");
+  return ::stat(tree.c_str(), &s) == 0 ? range_on_disk(s.st_uid, shared ? *shared : id_range{})
+                                       : id_range{};
+}
+
+result<id_range> take_ids(const container& c) {
+  auto shared = file_ids_of(c);
+  const auto directory = container_directory(c.data_dir, c.id);
+  const auto wish = own_range_in(c.config);
+  if (!shared || ::geteuid() != 0) return shared;
+  if (!wish || shared->count == 0) {
+    ::unlink((directory + noted_name).c_str());
+    return shared;
+  }
+  const auto above = containers_directory(c.data_dir);
+  const storage::descriptor one_at_a_time(
+      ::open(above.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (one_at_a_time.fd < 0 || ::flock(one_at_a_time.fd, LOCK_EX) != 0)
+    return fail(errc::refused, "cannot lock " + above + ": " + std::strerror(errno));
+  const auto before = noted_in(directory);
+  auto own = choose_range(*wish, *shared, before, noted_by_others(above, c.id));
+  if (!own || *own == before) return own;
+  std::ofstream note(directory + noted_name);
+  note << own->base << " " << own->count << "\n";
+  note.flush();
+  if (note.good()) return own;
+  return fail(errc::refused,
+              "cannot write " + directory + noted_name + ": " + std::strerror(errno));
+}
+
+id_range ids_inside(pid_t init) {
+  std::ifstream map("/proc/" + std::to_string(init) + "/uid_map");
+  unsigned inside = 0;
+  id_range r;
+  if (map >> inside >> r.base >> r.count && r.base != 0) return r;
+  return {};
+}
+
+}  // namespace muster::instances

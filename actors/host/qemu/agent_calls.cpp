@@ -1,0 +1,86 @@
+#include "actors/host/qemu/agent_calls.hpp"
+
+#include "schemas/basic/quotes.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/instances/vm_files.hpp"
+
+#include <chrono>
+#include <csignal>
+#include <poll.h>
+#include <sys/socket.h>
+
+namespace muster::instances::vms {
+
+namespace {
+
+/// Sets the socket's send and receive timeouts.
+/// @param seconds 0: no timeout
+void set_socket_timeout(int line, int seconds) {
+  const timeval timeout{seconds, 0};
+  for (const int which : {SO_RCVTIMEO, SO_SNDTIMEO})
+    ::setsockopt(line, SOL_SOCKET, which, &timeout, sizeof timeout);
+}
+
+result<int> connect_to_agent(const container& c) {
+  const auto directory = container_directory(c.data_dir, c.id);
+  const auto reached = connect_to_unix_socket(directory + run_name, "agent");
+  storage::descriptor line(reached ? *reached : -1);
+  set_socket_timeout(line.fd, 5);
+  if (char first = 0; ::read(line.fd, &first, 1) != 1 || first != agent_is_there)
+    return fail(errc::unavailable, "VM agent isn't currently running");
+  set_socket_timeout(line.fd, 0);
+  return std::exchange(line.fd, -1);
+}
+
+}  // namespace
+
+result<int> call_agent(const container& c, message_type what, std::string_view content) {
+  auto line = connect_to_agent(c);
+  if (line) send_message(*line, what, content);  // a failed send is detected by the next read
+  return line;
+}
+
+status check_agent(const container& c, int within_s) {
+  const auto called = call_agent(c, message_type::ping);
+  if (!called) return called.error();
+  const storage::descriptor line(*called);
+  if (pollfd answered{line.fd, POLLIN, 0}; ::poll(&answered, 1, within_s * 1000) != 0) return ok();
+  return fail(errc::timed_out, "The VM agent of " + in_quotes(c.host_name) +
+                                   " did not answer within " + std::to_string(within_s) +
+                                   " s: restart the agent from the console, or restart the VM");
+}
+
+std::string query_agent(const container& c, message_type what, int within_s) {
+  const auto called = call_agent(c, what);
+  if (!called) return {};
+  const storage::descriptor line(*called);
+  std::string all;  // one deadline for the whole answer, however slowly it arrives
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(within_s);
+  set_socket_timeout(line.fd, within_s);
+  char part[4096];
+  constexpr std::size_t bytes_max = 256U << 10;
+  for (ssize_t n = 0; (n = ::read(line.fd, part, sizeof part)) != 0;) {
+    if (n < 0 || all.size() > bytes_max || std::chrono::steady_clock::now() > end) return {};
+    all.append(part, static_cast<std::size_t>(n));
+  }
+  return all;
+}
+
+result<int> freeze_guest(const container& c) {
+  constexpr int frozen_within_s = 20;
+  const auto called = call_agent(c, message_type::freeze);
+  if (!called) return called;
+  storage::descriptor line(*called);
+  set_socket_timeout(line.fd, frozen_within_s);
+  if (char frozen = 0; ::read(line.fd, &frozen, 1) == 1) return std::exchange(line.fd, -1);
+  return fail(errc::timed_out, "the VM agent did not freeze the file systems within " +
+                                   std::to_string(frozen_within_s) + " s");
+}
+
+status check_still_frozen(int line) {
+  if (pollfd ended{line, POLLIN, 0}; ::poll(&ended, 1, 0) == 0) return ok();
+  return fail(errc::timed_out, "the VM agent ended the freeze before the copy was complete");
+}
+
+}  // namespace muster::instances::vms

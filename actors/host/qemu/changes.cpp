@@ -1,0 +1,152 @@
+#include "actors/host/qemu/changes.hpp"
+
+#include "schemas/basic/quotes.hpp"
+
+#include <algorithm>
+
+namespace muster::instances::vms {
+
+namespace {
+
+/// The device attributes that change only at the next start, because the guest sees them as
+/// hardware. Each is paired with the device key that sets it.
+constexpr std::pair<const char*, const char*> next_start_attributes[]{
+    {"kind", "source"},       {"source", "source"},          {"volume", "source"},
+    {"bus", "io.bus"},        {"cache", "io.cache"},         {"hwaddr", "hwaddr"},
+    {"readonly", "readonly"}, {"priority", "boot.priority"}, {"mtu", "mtu"}};
+
+bool has_same_type(const vm_device& a, const vm_device& b) {
+  return (a.kind() == "nic") == (b.kind() == "nic");
+}
+
+/// Returns the device keys whose new values wait for the next start.
+std::vector<std::string> next_start_keys(const container& c, const std::string& name,
+                                         const vm_device& running, const vm_device& wanted) {
+  if (!has_same_type(running, wanted)) return {"type"};
+  std::vector<std::string> keys;
+  for (const auto& [attribute, key] : next_start_attributes) {
+    // A VM that an earlier release started has no recorded boot priority to compare with.
+    const bool is_known =
+        std::string_view(attribute) != "priority" || running.attributes.contains(attribute);
+    if (is_known &&
+        value_in(running.attributes, attribute) != value_in(wanted.attributes, attribute))
+      keys.emplace_back(key);
+  }
+  if (c.config.contains(next_hwaddr_key(name))) keys.emplace_back("hwaddr");
+  return keys;
+}
+
+/// Returns the devices ("devices.NAME") and limit keys that differ from the configuration and can
+/// be changed while the VM runs.
+std::vector<std::string> outstanding_subjects(const hardware& has, const container& c,
+                                              std::uint64_t server_bytes) {
+  std::vector<std::string> all;
+  auto wanted = vm_devices_of(c);
+  auto running = has.devices;
+  follow_root_rename(running, wanted);
+  for (const auto& [name, one] : running) {
+    if (name.starts_with('/')) continue;
+    const auto next = wanted.extract(name);
+    const bool is_done =
+        !next.empty() && one.is_connected &&
+        (one.slot == absent_slot ? one.attributes == next.mapped().attributes
+                                 : with_live_attributes(one, next.mapped()) == one);
+    if (!is_done) all.push_back(device_subject(name));
+  }
+  for (const auto& [name, one] : wanted) all.push_back(device_subject(name));
+  if (has.base.cpus != cpus_of(c.config)) all.emplace_back("limits.cpu");
+  if (has.base.mib != mib_of(c.config, server_bytes)) all.emplace_back("limits.memory");
+  return all;
+}
+
+void add_base_hardware_changes(const base_hardware& running, const container& c, string_map& to) {
+  const auto planned = plan_hardware(c, {running.has_kvm, running.has_screen, 1, 0}, false);
+  if (!planned) {
+    to["start"] = "the next start will fail: " + planned.error().detail;
+    return;
+  }
+  const auto& next = planned->base;
+  if (next.raw != running.raw) to["raw.qemu"] = at_next_start;
+  if (next.processor != running.processor) to["migration.stateful"] = at_next_start;
+  if (next.firmware == running.firmware) return;
+  const bool is_bios = next.firmware == "bios" || running.firmware == "bios";
+  to[is_bios ? "security.csm" : "security.secureboot"] = at_next_start;
+}
+
+}  // namespace
+
+attribute_class class_of_attribute(std::string_view name) {
+  for (const auto& [attribute, key] : next_start_attributes)
+    if (name == attribute) return attribute_class::next_start;
+  return name == "read" || name == "write" || name == "size" ? attribute_class::live
+                                                             : attribute_class::host_side;
+}
+
+vm_device with_live_attributes(const vm_device& running, const vm_device& wanted) {
+  auto next = running;
+  if (!has_same_type(running, wanted)) return next;
+  next.limits = wanted.limits;
+  for (const auto& [name, value] : wanted.attributes)
+    if (class_of_attribute(name) != attribute_class::next_start) next.attributes[name] = value;
+  // Routes follow a new MTU at once. A bridge port keeps the MTU that its guest uses.
+  next.attributes.erase("route_mtu");
+  const auto mtu = value_in(wanted.attributes, "mtu");
+  if (mtu != value_in(running.attributes, "mtu") &&
+      !value_in(wanted.attributes, "way").starts_with("veth "))
+    next.attributes["route_mtu"] = mtu;
+  return next;
+}
+
+void follow_root_rename(vm_device_map& running, const vm_device_map& wanted) {
+  const auto is_root_part = [](const auto& one) { return one.second.kind() == "root"; };
+  const auto old = std::ranges::find_if(running, is_root_part);
+  const auto next = std::ranges::find_if(wanted, is_root_part);
+  if (old == running.end() || next == wanted.end() || running.contains(next->first)) return;
+  auto moved = running.extract(old);
+  moved.key() = next->first;
+  running.insert(std::move(moved));
+}
+
+bool matches_configuration(const hardware& has, const container& c, std::uint64_t server_bytes) {
+  return has.failed.empty() && outstanding_subjects(has, c, server_bytes).empty();
+}
+
+std::string device_subject(const std::string& device) { return "devices." + device; }
+
+string_map pending_changes(const hardware& has, const container& c, std::uint64_t server_bytes) {
+  auto all = has.failed;
+  for (const auto& subject : outstanding_subjects(has, c, server_bytes))
+    all.try_emplace(subject, "is being applied");
+  const auto wanted = vm_devices_of(c);
+  auto running = has.devices;
+  follow_root_rename(running, wanted);
+  for (const auto& [name, one] : running)
+    if (const auto next = wanted.find(name); next != wanted.end() && one.slot != absent_slot)
+      for (const auto& key : next_start_keys(c, name, one, next->second))
+        all[device_subject(name) + "." + key] = at_next_start;
+  add_base_hardware_changes(has.base, c, all);
+  return all;
+}
+
+std::string live_move_obstacle(const hardware& has, const container& c) {
+  const auto wanted = vm_devices_of(c);
+  for (const auto& [name, one] : has.devices) {
+    if (name.starts_with('/') || one.slot == absent_slot) continue;
+    const auto device = "its device " + in_quotes(name);
+    const auto next = wanted.find(name);
+    if (next == wanted.end() || one.is_leaving)
+      return "the guest was asked to release " + device + " and has not done so";
+    for (const auto& key : next_start_keys(c, name, one, next->second))
+      if (key == "type" || key == "source" || key == "hwaddr")
+        return "a new " + key + " of " + device + " is pending until the next start";
+    if (value_in(one.attributes, "bus") == "nvme") return "QEMU cannot live-migrate NVMe disks";
+    if (one.kind() == "disk" && !one.is_read_only() && value_in(one.attributes, "volume").empty())
+      return device + " is a writable file or block device of this server";
+  }
+  if (has.base.processor == "host" && std::ranges::count(has.base.raw, "-cpu") == 0)
+    return "it was started without migration.stateful and uses all features of the host CPU: "
+           "restart it";
+  return {};
+}
+
+}  // namespace muster::instances::vms

@@ -1,0 +1,77 @@
+#include "actors/host/qemu/hardware_file.hpp"
+
+#include "schemas/basic/units.hpp"
+#include "schemas/json/json_reader.hpp"
+#include "schemas/json/json_writer.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/vm_files.hpp"
+
+namespace muster::instances::vms {
+
+namespace {
+
+constexpr std::pair<const char*, std::uint64_t base_hardware::*> hardware_numbers[]{
+    {"ports", &base_hardware::ports},         {"cpus_max", &base_hardware::cpus_max},
+    {"first_mib", &base_hardware::first_mib}, {"most_mib", &base_hardware::most_mib},
+    {"cpus", &base_hardware::cpus},           {"mib", &base_hardware::mib}};
+
+}  // namespace
+
+status store_hardware(const std::string& directory, const hardware& of) {
+  const auto& b = of.base;
+  json_writer w;
+  w.begin_object().field("kvm", b.has_kvm).field("screen", b.has_screen).field("raw", b.raw);
+  w.field("processor", b.processor).field("firmware", b.firmware);
+  for (const auto& [name, number] : hardware_numbers) w.field(name, b.*number);
+  w.field("failed", of.failed).key("added_mib").begin_array();
+  for (const auto mib : b.added_mib) w.value(std::to_string(mib));
+  w.end_array().key("parts").begin_array();
+  for (const auto& [name, one] : of.devices) {
+    w.begin_object().field("name", name).field("fixed", one.attributes).field("loose", one.limits);
+    w.field("slot", one.slot).field("boot", one.boot).field("leaving", one.is_leaving);
+    w.field("disconnected", !one.is_connected).end_object();
+  }
+  return storage::write_passing_file(directory + hardware_name, w.end_array().end_object().take());
+}
+
+result<hardware> load_hardware(const std::string& directory) {
+  const auto text = storage::read_file(directory + hardware_name);
+  const auto json = text ? json_object::parse(*text) : text.error();
+  if (!json) return json.error();
+  hardware all;
+  auto& b = all.base;
+  b.has_kvm = json->flag("kvm");
+  b.has_screen = json->flag("screen");
+  b.raw = json->list("raw").value_or(std::vector<std::string>{});
+  b.processor = json->text("processor");
+  b.firmware = json->text("firmware");
+  for (const auto& [name, number] : hardware_numbers)
+    b.*number = static_cast<std::uint64_t>(json->number(name));
+  for (const auto& mib : json->list("added_mib").value_or(std::vector<std::string>{}))
+    b.added_mib.push_back(units::number(mib).value_or(0));
+  for (const auto& one : json->objects("parts").value_or(std::vector<json_object>{}))
+    all.devices[one.text("name")] = {one.map("fixed").value_or(string_map{}),
+                                     one.map("loose").value_or(string_map{}),
+                                     static_cast<std::uint64_t>(one.number("slot")),
+                                     static_cast<std::uint64_t>(one.number("boot")),
+                                     one.flag("leaving"),
+                                     !one.flag("disconnected")};
+  all.failed = json->map("failed").value_or(string_map{});
+  return all;
+}
+
+status store_copy_outcome(const std::string& directory, const copy_outcome& of) {
+  json_writer w;
+  w.begin_object().field("frozen", of.is_frozen).field("fault", of.is_fault);
+  return storage::write_passing_file(directory + run_name + last_copy_name,
+                                     w.field("reason", of.reason).end_object().take());
+}
+
+std::optional<copy_outcome> load_copy_outcome(const std::string& directory) {
+  const auto text = storage::read_file(directory + run_name + last_copy_name);
+  const auto json = text ? json_object::parse(*text) : text.error();
+  if (!json) return std::nullopt;
+  return copy_outcome{json->flag("frozen"), json->flag("fault"), json->text("reason")};
+}
+
+}  // namespace muster::instances::vms

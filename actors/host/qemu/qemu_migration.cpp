@@ -1,0 +1,200 @@
+#include "actors/host/qemu/qemu_migration.hpp"
+
+#include "storage/instances/vm_files.hpp"
+
+namespace muster::instances::vms {
+
+namespace {
+
+using namespace std::chrono_literals;
+constexpr const char* mirror_job = "mirror";
+constexpr auto copy_time_max = 24h;
+/// How many times the size of the VM's memory may be sent before the live move is aborted.
+constexpr std::int64_t memory_passes_max = 50;
+constexpr auto copy_silence_max = 60s;
+
+/// Detects that a progress counter has not changed for too long.
+class stall_detector {
+public:
+  status check(std::int64_t now) {
+    const auto at = std::chrono::steady_clock::now();
+    if (std::exchange(last_, now) != now) since_ = at;
+    return at - since_ < copy_silence_max
+               ? ok()
+               : fail(errc::timed_out, "timed out: the copy of the VM makes no progress");
+  }
+
+private:
+  std::int64_t last_ = -1;
+  std::chrono::steady_clock::time_point since_;
+};
+
+std::string job_of(const std::string& node) {
+  return node == root_node ? mirror_job : mirror_job + ("-" + node);
+}
+
+std::vector<json_object> list_of(const result<json_object>& answer) {
+  return answer ? answer->objects("return").value_or(std::vector<json_object>{})
+                : std::vector<json_object>{};
+}
+
+/// Returns the QEMU job that mirrors the node.
+/// @errors errc::not_found: there is no such job
+result<json_object> query_mirror_job(qmp& of, const std::string& node) {
+  const auto all = of.query("query-jobs");
+  if (!all) return all;
+  for (const auto& job : list_of(all))
+    if (job.text("id") == job_of(node)) return job;
+  return fail(errc::not_found, "the QEMU job that copies the VM's disk no longer exists");
+}
+
+result<bool> has_mirror_status(const result<json_object>& job, const char* wanted) {
+  if (!job) return job.error();
+  if (job->has("error"))
+    return fail(errc::refused, "failed to copy the VM's disk: " + job->text("error"));
+  return job->text("status") == wanted;
+}
+
+/// Pauses an emulated VM that has hot-plugged memory modules. During a live migration, QEMU 7.2
+/// misses writes to memory blocks whose size is a multiple of 256 KiB, which the modules' size is:
+/// see `arguments_for`.
+status stop_if_writes_are_missed(qmp& of) {
+  const auto kvm = of.query("query-kvm");
+  const auto modules = kvm ? of.query("query-memory-devices") : kvm;
+  if (!modules) return modules.error();
+  const bool has_any = !modules->objects("return").value_or(std::vector<json_object>{}).empty();
+  return has_any && !kvm->object("return").flag("enabled") ? of.execute("stop") : ok();
+}
+
+status wait_for_memory(qmp& of, const char* wanted, const progress& keep_going) {
+  stall_detector sent;
+  return wait_until(
+      [&]() -> result<bool> {
+        const auto answer = of.query("query-migrate");
+        if (!answer) return answer.error();
+        const auto now = answer->object("return");
+        if (now.text("status") == wanted) return true;
+        if (now.text("status") == "failed" || now.text("status") == "cancelled")
+          return fail(errc::refused,
+                      "failed to copy the VM's memory: " + now.text("error-desc", "cancelled"));
+        const auto ram = now.object("ram");
+        if (ram.number("transferred") > ram.number("total") * memory_passes_max)
+          return fail(errc::timed_out, "the VM changes its memory faster than it can be copied");
+        auto may = sent.check(ram.number("transferred"));
+        if (may) may = keep_going();
+        return may ? result<bool>(false) : may.error();
+      },
+      copy_time_max, "copying the VM's memory timed out after one day");
+}
+
+}  // namespace
+
+std::string copy_node_of(const std::string& node) {
+  return node == root_node ? "copy" : "copy-" + node;
+}
+
+result<std::uint64_t> node_bytes(qmp& of, const std::string& node) {
+  const auto all = of.query("query-named-block-nodes", {{"flat", true}});
+  if (!all) return all.error();
+  for (const auto& one : list_of(all))
+    if (one.text("node-name") == node)
+      return static_cast<std::uint64_t>(one.object("image").number("virtual-size"));
+  return fail(errc::not_found, "QEMU has no block node " + node);
+}
+
+status begin_mirrors(qmp& to, const std::vector<std::string>& nodes, const progress& keep_going) {
+  for (const auto& node : nodes) {
+    auto done = to.execute("blockdev-mirror", {{"job-id", job_of(node)},
+                                               {"device", node},
+                                               {"target", copy_node_of(node)},
+                                               {"sync", "full"},
+                                               {"copy-mode", "write-blocking"},
+                                               {"auto-dismiss", false}});
+    stall_detector copied;
+    const auto is_in_sync = [&]() -> result<bool> {
+      const auto job = query_mirror_job(to, node);
+      auto is_ready = has_mirror_status(job, "ready");
+      if (!is_ready || *is_ready) return is_ready;
+      auto may = copied.check(job->number("current-progress"));
+      if (may) may = keep_going();
+      return may ? result<bool>(false) : may.error();
+    };
+    if (done)
+      done = wait_until(is_in_sync, copy_time_max, "copying the VM's disk timed out after one day");
+    if (!done) return done;
+  }
+  return ok();
+}
+
+status end_mirrors(qmp& to, const std::vector<std::string>& nodes) {
+  for (const auto& node : nodes) {
+    const auto is_ready = has_mirror_status(query_mirror_job(to, node), "ready");
+    if (!is_ready) return is_ready.error();
+    // Cancelling a mirror job in the state "ready" makes QEMU finish the copy instead of aborting
+    // it.
+    auto ended = to.execute("block-job-cancel", {{"device", job_of(node)}});
+    if (ended)
+      ended =
+          wait_until([&] { return has_mirror_status(query_mirror_job(to, node), "concluded"); },
+                     copy_silence_max, "timed out waiting for the copy of the VM's disk to finish");
+    if (ended) ended = to.execute("job-dismiss", {{"id", job_of(node)}});
+    if (ended) ended = to.execute("blockdev-del", {{"node-name", copy_node_of(node)}});
+    if (!ended) return ended;
+  }
+  return ok();
+}
+
+status set_migration_options(qmp& with) {
+  std::string all;
+  for (const char* name : {"pause-before-switchover", "late-block-activate", "auto-converge"})
+    all += (all.empty() ? "[" : ",") +
+           argument::object("", {{"capability", name}, {"state", true}}).json;
+  return with.execute("migrate-set-capabilities", {argument::raw("capabilities", all + "]")});
+}
+
+status send_memory(qmp& to, int socket, const std::vector<std::string>& nodes,
+                   const progress& keep_going) {
+  constexpr std::uint64_t still_ms = 100;
+  constexpr std::uint64_t no_bound = 1ULL << 36;
+  auto done = set_migration_options(to);
+  if (done)
+    done = to.execute("migrate-set-parameters",
+                      {{"downtime-limit", still_ms}, {"max-bandwidth", no_bound}});
+  if (done) done = to.pass_descriptor("memory", socket);
+  if (done) done = stop_if_writes_are_missed(to);
+  if (done) done = to.execute("migrate", {{"uri", "fd:memory"}});
+  if (done) done = wait_for_memory(to, "pre-switchover", keep_going);
+  if (done) done = end_mirrors(to, nodes);
+  if (done) done = to.execute("migrate-continue", {{"state", "pre-switchover"}});
+  return done ? wait_for_memory(to, "completed", keep_going) : done;
+}
+
+void cancel_copies(qmp& of) {
+  const auto is_over = [&]() -> result<bool> {
+    const auto now = of.query_status("query-migrate");
+    if (!now) return now.error();
+    for (const auto& job : list_of(of.query("query-jobs")))
+      if (job.text("status") != "concluded") return false;
+    return now->empty() || *now == "completed" || *now == "failed" || *now == "cancelled";
+  };
+  // Errors are ignored: each command fails if there is nothing to cancel.
+  const auto jobs = list_of(of.query("query-jobs"));
+  for (const auto& job : jobs)
+    (void)of.execute("block-job-cancel", {{"device", job.text("id")}, {"force", true}}).ok();
+  (void)of.execute("migrate_cancel").ok();
+  (void)wait_until(is_over, 20s, "").ok();
+  for (const auto& job : jobs) (void)of.execute("job-dismiss", {{"id", job.text("id")}}).ok();
+  for (const auto& node : list_of(of.query("query-named-block-nodes", {{"flat", true}})))
+    if (const auto name = node.text("node-name"); name.starts_with(copy_node_of(root_node)))
+      (void)of.execute("blockdev-del", {{"node-name", name}}).ok();
+}
+
+status cancel_copies_and_resume(const std::string& directory) {
+  qmp to(directory + run_name);
+  cancel_copies(to);
+  auto runs = to.execute("cont");
+  if (runs) ::unlink((directory + halted_name).c_str());
+  return runs;
+}
+
+}  // namespace muster::instances::vms

@@ -1,0 +1,34 @@
+#pragma once
+#include "actors/host/qemu/qmp.hpp"
+
+/// Copies the disks and the memory of a running VM. The caller holds the instance's lock.
+namespace muster::instances::vms {
+
+/// The block node of the root disk.
+constexpr const char* root_node = "root";
+/// Returns the name of the block node that a disk's node is copied to.
+std::string copy_node_of(const std::string& node);
+/// Returns the size of a block node.
+result<std::uint64_t> node_bytes(qmp& of, const std::string& node);
+
+/// A callback that is called while a copy makes progress. If it returns a failure, the copy is
+/// aborted.
+using progress = std::function<status()>;
+
+/// Starts mirroring each block node to the node named by `copy_node_of`, and waits until the copies
+/// are in sync. After that, the copies receive every write.
+status begin_mirrors(qmp& to, const std::vector<std::string>& nodes, const progress& keep_going);
+/// Completes the QEMU mirror jobs and closes the copies, which receive no further writes.
+status end_mirrors(qmp& to, const std::vector<std::string>& nodes);
+/// Sends the VM's memory to a socket, and ends the disk mirrors once the guest is paused for the
+/// switchover. After a success, the guest does not resume by itself.
+status send_memory(qmp& to, int socket, const std::vector<std::string>& nodes,
+                   const progress& keep_going);
+/// Sets QEMU's migration options, which must match on source and target.
+status set_migration_options(qmp& with);
+/// Cancels all disk mirrors and any migration.
+void cancel_copies(qmp& of);
+/// Cancels all copies and resumes the VM in that directory.
+status cancel_copies_and_resume(const std::string& directory);
+
+}  // namespace muster::instances::vms

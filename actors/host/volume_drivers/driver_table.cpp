@@ -1,0 +1,14 @@
+#include "actors/host/volume_drivers/driver_table.hpp"
+
+#include "actors/host/volume_drivers/zfs/zfs_driver.hpp"
+
+#include <array>
+
+namespace muster::host {
+
+std::span<const storage::volume_driver* const> volume_drivers() {
+  static const std::array all{&zfs::driver()};
+  return all;
+}
+
+}  // namespace muster::host

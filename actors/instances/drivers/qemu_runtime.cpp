@@ -1,0 +1,59 @@
+#include "actors/instances/drivers/qemu_runtime.hpp"
+
+#include "actors/host/instance_devices/reservations.hpp"
+#include "actors/host/limits/cgroups.hpp"
+#include "actors/host/qemu/agent_calls.hpp"
+#include "actors/host/qemu/qemu.hpp"
+#include "actors/host/qemu/running_vm.hpp"
+#include "schemas/basic/units.hpp"
+#include "storage/data_layout.hpp"
+
+namespace muster::instances {
+
+namespace {
+
+/// Returns the configuration with only the limits that cgroups enforce on QEMU. The other limits
+/// are virtual hardware.
+container cgroup_limits_only(container c) {
+  std::erase_if(c.config, [](const auto& item) {
+    const std::string& key = item.first;
+    const bool is_pinned = key == "limits.cpu" && units::cpu_set(item.second);
+    return !is_pinned && !key.starts_with("limits.cpu.") && key != "limits.disk.priority";
+  });
+  return c;
+}
+
+}  // namespace
+
+std::pair<std::string, std::string> qemu_runtime::program() const {
+  return {"qemu", vms::qemu_version()};
+}
+
+status qemu_runtime::start(const container& c) {
+  auto started = box_runtime::start(c);
+  if (started) (void)limit(c).ok();  // the next reconcile reports rejected limits
+  return started;
+}
+
+status qemu_runtime::limit(const container& c) {
+  if (processes().pid_of(c.id) == 0) return ok();
+  reserve(c);
+  return apply_cgroup_limits(c.data_dir, c.id, all_limits(cgroup_limits_only(c)));
+}
+
+bool qemu_runtime::has_devices(const container& c) const {
+  return processes().pid_of(c.id) == 0 || vms::is_configuration_applied(c);
+}
+
+result<int> qemu_runtime::files(const container& c) {
+  if (processes().pid_of(c.id) == 0)
+    return fail(
+        errc::bad_request,
+        "Instance is not running: access to the files of a virtual machine needs its agent");
+  if (vms::is_halted(container_directory(c.data_dir, c.id)))
+    return fail(errc::busy, "the instance is paused, or being moved; try again");
+  if (auto answers = vms::check_agent(c); !answers) return answers.error();
+  return vms::call_agent(c, vms::message_type::files);
+}
+
+}  // namespace muster::instances

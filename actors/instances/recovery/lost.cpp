@@ -1,0 +1,431 @@
+#include "actors/instances/recovery/lost.hpp"
+
+#include "actors/state/restrictions/volatile_keys.hpp"
+#include "schemas/attached_volumes.hpp"
+#include "schemas/basic/limits.hpp"
+#include "schemas/codec/codec.hpp"
+#include "schemas/expanded.hpp"
+#include "schemas/intent.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/resource_lock.hpp"
+#include "storage/driver_volumes/anchors.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/trash.hpp"
+#include "storage/owners/pool_mark.hpp"
+#include "storage/owners/provenance.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <set>
+#include <sys/stat.h>
+
+namespace muster::instances {
+
+namespace fs = std::filesystem;
+
+namespace {
+
+constexpr std::size_t record_bytes_max = 16u << 20;
+
+void append(std::string& to, const object& row) {
+  const auto bytes = codec::encode(row);
+  const auto size = static_cast<std::uint32_t>(bytes.bytes().size());
+  to.append(reinterpret_cast<const char*>(&size), sizeof size).append(bytes.bytes());
+}
+
+result<std::vector<object>> rows_in(std::string_view text) {
+  std::vector<object> all;
+  while (!text.empty()) {
+    std::uint32_t size = 0;
+    if (text.size() < sizeof size) return fail(errc::corrupt, "a recovery record is truncated");
+    std::memcpy(&size, text.data(), sizeof size);
+    text.remove_prefix(sizeof size);
+    if (text.size() < size) return fail(errc::corrupt, "a recovery record is truncated");
+    auto row = codec::decode_row(text.substr(0, size));
+    if (!row) return row.error();
+    all.push_back(*std::move(row));
+    text.remove_prefix(size);
+  }
+  return all;
+}
+
+/// Its snapshots and backups.
+std::vector<object> kept_of(const state_view& s, const object& row) {
+  const auto where =
+      table_of(row) == table::volume ? table::volume_snapshot : table::instance_snapshot;
+  std::vector<object> all;
+  const project_id within{head_of(row).id.value};
+  s.each(where, within, [&](const object& one) {
+    all.push_back(one);
+    return true;
+  });
+  if (where == table::instance_snapshot)
+    for (auto& one : s.all<backup>(within)) all.emplace_back(std::move(one));
+  return all;
+}
+
+std::set<std::string> volumes_known(const state_view& s) {
+  std::set<std::string> all;
+  std::set<object_id> without_files;
+  for (const auto& i : s.all<instance>())
+    for (const auto& v : kept_volumes_of(s, i)) without_files.insert(v.row.head.id);
+  for (const auto& v : s.all<volume>())
+    if (!without_files.contains(v.head.id)) all.insert(v.uuid);
+  return all;
+}
+
+/// After a restore the records go on without the files. So does the record of an instance that
+/// awaits a promotion, when its former member joins again with its disk.
+bool has_record(const state_view& s, object_id id, const container_identity& who,
+                bool is_born_here) {
+  const auto rows = s.referring<instance>(by_id(table::instance, id));
+  if (!rows.empty() && awaits_promotion(rows[0]) && who.generation >= rows[0].generation)
+    return false;
+  return !rows.empty() && rows[0].uuid == who.instance &&
+         (is_born_here || rows[0].generation <= who.generation);
+}
+
+/// Returns whether a directory belongs to an instance in the records, or holds no instance's files.
+bool is_accounted_for(const state_view& s, const fs::path& directory,
+                      const result<container_identity>& who) {
+  const auto id = container_of_name(directory.filename().string());
+  const auto rows = s.referring<instance>(by_id(table::instance, id));
+  if (!id || (!rows.empty() && (!who || rows[0].uuid == who->instance))) return true;
+  return !who && holds_nothing_own(directory.string());
+}
+
+/// Its link, unless that number is another's by now.
+void remove_link(const std::string& data_dir, const lost_one& lost) {
+  const auto name = fs::path(lost.folder).filename().string();
+  const auto link = containers_directory(data_dir) + "/" + name;
+  std::error_code none;
+  if (fs::read_symlink(link, none) == "../storage-pools/" + lost.pool + "/containers/" + name)
+    fs::remove(link, none);
+}
+
+/// An instance, or a snapshot from before it was rebuilt.
+bool lies_over(const last_record& was, const std::string& image) {
+  const auto* i = std::get_if<instance>(&was.row);
+  return i && (i->image_fingerprint == image ||
+               std::any_of(was.kept.begin(), was.kept.end(), [&](const object& one) {
+                 return std::get<instance_snapshot>(one).was.image_fingerprint == image;
+               }));
+}
+
+/// What went on has the name.
+std::string name_apart(const std::string& name) {
+  const std::string suffix = left_behind_suffix;
+  return name.substr(0, limits::name_bytes_max - 1 - suffix.size()) + suffix;
+}
+
+/// Its number is that of the volume that went on.
+void set_apart(volume& v) {
+  v.name = name_apart(v.name);
+  v.head.id = {};
+}
+
+/// Name, uuid and addresses are those of the instance that went on.
+void set_apart(instance& i) {
+  i.name = name_apart(i.name);
+  const auto fresh = storage::read_file("/proc/sys/kernel/random/uuid");
+  i.uuid = fresh ? fresh->substr(0, fresh->find('\n')) : "";
+  for (auto& [name, device] : i.devices)
+    for (const char* key : {"hwaddr", "ipv4.address", "ipv6.address"}) device.erase(key);
+  std::erase_if(i.config, [](const auto& item) {
+    return state::volatile_scope_of(item.first) == state::volatile_scope::instance_only;
+  });
+}
+
+/// Returns whether the volume has been in use on another member since this record of it was stored,
+/// as after a failover.
+bool has_successor(const state_view& s, const volume& was) {
+  const auto now = s.row<volume>(was.head.project, was.head.id);
+  return now && now->head.created_ms == was.head.created_ms && now->owner != was.owner &&
+         now->uuid != was.uuid && now->head.modified_ms > was.head.modified_ms;
+}
+
+/// Calls `visit` with each directory that holds instances or volumes, its pool and their table.
+void each_storage_directory(
+    const state_view& s, const std::string& data_dir,
+    const std::function<void(const std::string&, const std::string&, table)>& visit) {
+  for (const auto& containers : own_containers(data_dir))
+    visit("default", containers, table::instance);
+  for (const auto& pool : s.all<storage_pool>()) {
+    const auto place = paths::pool(data_dir, pool.name);
+    visit(pool.name, place + "/containers", table::instance);
+    visit(pool.name, place + "/custom", table::volume);
+  }
+}
+
+failure cannot_take_up(const std::string& folder) {
+  return fail(errc::refused, "cannot recover " + folder + ": " + std::strerror(errno));
+}
+
+}  // namespace
+
+void note_record(const state_view& s, const object& row, const std::string& folder,
+                 log_index& noted) {
+  const auto all_kept = kept_of(s, row);
+  auto last = head_of(row).modified;
+  for (const auto& one : all_kept) last = std::max(last, head_of(one).modified);
+  if (std::exchange(noted, last) == last) return;
+  const auto in = s.row<project>({}, {head_of(row).project.value});
+  if (!in) return;
+  std::string text;
+  append(text, *in);
+  append(text, row);
+  for (const auto& one : all_kept) append(text, one);
+  const auto path = folder + record_name;
+  const storage::resource_lock alone(
+      "record file of " +
+      std::to_string(head_of(row).id.value));  // writers share the temporary file
+  const auto before = storage::read_file(path, record_bytes_max);
+  if (before && *before == text) return;
+  // The first record must survive a power cut. Later ones fall back to an earlier record.
+  if (!before) {
+    if (!storage::write_file_durably(path, text)) noted = {};  // the next upkeep tries again
+    return;
+  }
+  const auto unfinished = path + ".new";
+  std::ofstream out(unfinished, std::ios::binary);
+  out << text;
+  out.close();
+  ::chmod(unfinished.c_str(), 0600);
+  if (out) ::rename(unfinished.c_str(), path.c_str());  // else the disk is full
+}
+
+result<last_record> read_last_record(const std::string& folder) {
+  const auto text = storage::read_file(folder + record_name, record_bytes_max);
+  if (!text) return text.error();
+  auto rows = rows_in(*text);
+  if (!rows) return rows.error();
+  if (rows->size() < 2 || !std::holds_alternative<project>(rows->front()))
+    return fail(errc::corrupt, folder + record_name + " is damaged");
+  last_record was{std::get<project>(rows->front()), std::move((*rows)[1])};
+  for (auto at = rows->begin() + 2; at != rows->end(); ++at)
+    if (const auto* made = std::get_if<backup>(&*at))
+      was.backups.push_back(*made);
+    else
+      was.kept.push_back(std::move(*at));
+  return was;
+}
+
+std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir) {
+  std::vector<lost_one> all;
+  const auto volumes = volumes_known(s);
+  const auto look_in = [&](const std::string& pool, const std::string& above, table what) {
+    std::error_code none;
+    for (const auto& entry : fs::directory_iterator(above, none)) {
+      const auto who = load_container_identity(entry.path());
+      if (entry.is_symlink(none) || !who || who->cluster.empty()) continue;
+      const auto name = entry.path().filename().string();
+      const bool is_own = storage::is_created_here(data_dir, entry.path(), who->birth);
+      if (what == table::volume ? volumes.contains(name)
+                                : has_record(s, container_of_name(name), *who, is_own))
+        continue;
+      auto was = read_last_record(entry.path());
+      if (!was || table_of(was->row) != what) continue;
+      // Under its old name, a move of the instance to this member would attach the outdated copy.
+      if (auto* v = std::get_if<volume>(&was->row); v && has_successor(s, *v)) set_apart(*v);
+      all.push_back({pool, entry.path(), *who, *std::move(was)});
+    }
+  };
+  each_storage_directory(s, data_dir, look_in);
+  return all;
+}
+
+std::vector<unusable_directory> find_unusable(const state_view& s, const std::string& data_dir) {
+  auto accounted = volumes_known(s);
+  for (const auto& one : s.all<volume_snapshot>()) accounted.insert(one.uuid);
+  std::vector<unusable_directory> all;
+  const auto look_in = [&](const std::string& pool, const std::string& above, table what) {
+    std::error_code none;
+    for (const auto& entry : fs::directory_iterator(above, none)) {
+      const auto name = entry.path().filename().string();
+      if (entry.is_symlink(none) || !entry.is_directory(none) ||
+          name.find('.') != std::string::npos || accounted.contains(name) ||
+          fs::is_empty(entry.path(), none))
+        continue;
+      const auto who = load_container_identity(entry.path());
+      const auto was = read_last_record(entry.path());
+      if (what == table::instance && is_accounted_for(s, entry.path(), who)) continue;
+      if (was && what == table::volume)
+        for (const auto& one : was->kept) accounted.insert(std::get<volume_snapshot>(one).uuid);
+      if (!who || !was)
+        all.push_back({pool, entry.path(), (who ? was.error() : who.error()).detail});
+    }
+  };
+  each_storage_directory(s, data_dir, look_in);
+  std::erase_if(all, [&](const unusable_directory& d) {
+    return accounted.contains(fs::path(d.path).filename().string());  // a snapshot of a lost volume
+  });
+  return all;
+}
+
+std::vector<deleted_one> find_deleted(const std::string& data_dir) {
+  std::vector<deleted_one> all;
+  for (const auto& thrown : look_into_trash(data_dir)) {
+    if (::access((thrown.path + replaced_name).c_str(), F_OK) == 0) continue;
+    const auto who = load_container_identity(thrown.path);
+    auto was = who ? read_last_record(thrown.path) : result<last_record>(who.error());
+    if (!was) continue;
+    const bool is_left = ::access((thrown.path + lost_name).c_str(), F_OK) == 0;
+    if (auto* i = std::get_if<instance>(&was->row); i && is_left) set_apart(*i);
+    if (auto* v = std::get_if<volume>(&was->row); v && is_left) set_apart(*v);
+    const bool has_moved = !is_left && ::access((thrown.path + moved_name).c_str(), F_OK) == 0;
+    all.push_back({{thrown.pool, thrown.path, *who, *std::move(was)},
+                   thrown.seconds_ago,
+                   is_left,
+                   has_moved});
+  }
+  return all;
+}
+
+std::vector<volume_key> set_volumes_apart(const state_view& s, instance& left) {
+  std::vector<volume_key> all;
+  const auto devices = expand(s, left).devices;
+  for (const auto& [name, device] : devices) {
+    const auto pool = value_in(device, "pool");
+    const auto source = value_in(device, "source");
+    if (pool.empty() || source.empty()) continue;
+    const auto end = std::min(source.find('/'), source.size());  // behind it is a folder
+    all.push_back({pool, name_apart(source.substr(0, end))});
+    left.devices[name] = device;
+    left.devices[name]["source"] = all.back().name + source.substr(end);
+  }
+  return all;
+}
+
+std::set<std::string> volumes_left_behind(const state_view& s,
+                                          const std::vector<std::string>& folders) {
+  std::map<object_id, std::string> now;
+  for (const auto& v : s.all<volume>()) now[v.head.id] = v.uuid;
+  std::set<std::string> all;
+  for (const auto& folder : folders) {
+    if (::access((folder + replaced_name).c_str(), F_OK) == 0) continue;
+    const auto was = read_last_record(folder);
+    const auto* v = was ? std::get_if<volume>(&was->row) : nullptr;
+    if (!v || !now.contains(v->head.id) || now[v->head.id] == v->uuid) continue;
+    const auto above = fs::path(folder).parent_path();
+    all.insert(folder);
+    for (const auto& one : was->kept) all.insert(above / std::get<volume_snapshot>(one).uuid);
+  }
+  return all;
+}
+
+result<lost_one> put_volume_back(const lost_one& deleted, const std::string& data_dir) {
+  const auto place = paths::pool(data_dir, deleted.pool) + "/custom/";
+  std::error_code failed;
+  fs::create_directories(place, failed);  // its own pool may have gone
+  ::chmod(place.c_str(), 0711);
+  const auto put_back = [&](const std::string& from, const std::string& uuid) -> status {
+    if (::access((place + uuid).c_str(), F_OK) == 0) return ok();
+    const auto who = load_container_identity(from);
+    if (auto noted = storage::record_undelete(data_dir, place + uuid, who ? who->birth : "");
+        !noted)
+      return noted;
+    if (storage::rename_tree(from, place + uuid) == 0) return ok();
+    return cannot_take_up(from);
+  };
+  for (const auto& row : deleted.was.kept) {
+    const auto& uuid = std::get<volume_snapshot>(row).uuid;
+    for (const auto& thrown : look_into_trash(data_dir))
+      if (fs::path(thrown.path).filename().string().starts_with(uuid + "."))
+        if (auto back = put_back(thrown.path, uuid); !back) return back.error();
+  }
+  auto found = deleted;
+  const auto& uuid = std::get<volume>(deleted.was.row).uuid;
+  if (auto back = put_back(deleted.folder, uuid); !back) return back.error();
+  found.folder = place + uuid;
+  for (const auto& changed : {place, fs::path(deleted.folder).parent_path().string()})
+    if (auto synced = storage::sync_directory(changed); !synced) return synced.error();
+  return found;
+}
+
+void note_old_folders(const std::string& data_dir) {
+  std::vector<std::string> places{containers_directory(data_dir)};
+  for (const auto& pool : storage::own_pools(data_dir))
+    for (const char* kind : {"/containers", "/custom"})
+      places.push_back(paths::pool(data_dir, pool) + kind);
+  std::vector<std::string> old;
+  for (const auto& place : places) {
+    std::error_code none;
+    for (const auto& entry : fs::directory_iterator(place, none))
+      if (const auto who = load_container_identity(entry.path()); who && who->birth.empty())
+        old.push_back(entry.path());
+  }
+  storage::record_legacy_provenance(data_dir, old);
+}
+
+bool is_below_a_container(const std::string& data_dir, const std::string& image) {
+  std::vector<std::string> folders;
+  auto places = own_containers(data_dir);
+  for (const auto& pool : storage::own_pools(data_dir))
+    places.push_back(paths::pool(data_dir, pool) + "/containers");
+  for (const auto& place : places) {
+    std::error_code none;
+    for (const auto& entry : fs::directory_iterator(place, none))
+      if (!entry.is_symlink(none)) folders.push_back(entry.path());
+  }
+  for (const auto& thrown : look_into_trash(data_dir)) folders.push_back(thrown.path);
+  return std::any_of(folders.begin(), folders.end(), [&](const std::string& folder) {
+    const auto was = read_last_record(folder);
+    return was && lies_over(*was, image);
+  });
+}
+
+bool has_no_files_yet(const lost_one& lost) {
+  const auto* was = std::get_if<instance>(&lost.was.row);
+  return was && was->tree.empty() && was->last_used_ms == 0 &&
+         ::access((lost.folder + "/" + tree_name({}, lost.who.how)).c_str(), F_OK) != 0;
+}
+
+status take_up(const lost_one& lost, const container& next) {
+  const auto held = container_lock::take(lost.folder);
+  if (!held) return held.error();
+  if (const auto run = load_run_mark(lost.folder); run && life_of(*run) != life::ended)
+    return fail(errc::refused,
+                "cannot recover the instance: its container is still running from " + lost.folder);
+  const auto own = lost.folder + "/" + next.tree;
+  if (::access(own.c_str(), F_OK) != 0 &&
+      storage::rename_tree(lost.folder + "/" + tree_name({}, lost.who.how), own) != 0)
+    return cannot_take_up(own);
+  // liblxc would read its old configuration, and create the log under the old id. A start writes a
+  // new one.
+  if (::unlink((lost.folder + "/config").c_str()) != 0 && errno != ENOENT)
+    return cannot_take_up(lost.folder);
+  auto who = lost.who;
+  who.instance = next.uuid;
+  who.generation = next.generation;
+  who.cluster = next.cluster;
+  if (auto stored = store_container_identity(lost.folder, who); !stored) return stored;
+  const bool is_in_data_dir = lost.pool == "default" && !storage::volume_pool_at(lost.folder);
+  const auto to = is_in_data_dir ? container_directory(next.data_dir, next.id)
+                                 : pool_directory(next.data_dir, lost.pool, next.id);
+  if (::rename(lost.folder.c_str(), to.c_str()) != 0) return cannot_take_up(lost.folder);
+  ::unlink((to + lost_name).c_str());  // if it was kept after a failover, it is not any more
+  ::unlink((to + moved_name).c_str());
+  if (is_in_data_dir) return ok();
+  remove_link(next.data_dir, lost);
+  std::error_code none;
+  fs::create_directories(containers_directory(next.data_dir), none);
+  ::chmod(containers_directory(next.data_dir).c_str(), 0711);
+  fs::create_directory_symlink(
+      "../storage-pools/" + lost.pool + "/containers/" + container_name(next.id),
+      container_directory(next.data_dir, next.id), none);
+  return none ? cannot_take_up(to) : ok();
+}
+
+status own(const container& it) {
+  const auto folder = container_directory(it.data_dir, it.id);
+  auto who = load_container_identity(folder);
+  if (!who) return who.error();
+  who->birth = storage::record_creation(it.data_dir, folder);
+  return store_container_identity(folder, *who);
+}
+
+}  // namespace muster::instances

@@ -1,0 +1,137 @@
+#include "actors/instances/snapshots/disk_snapshots.hpp"
+
+#include "actors/host/qemu/hardware_file.hpp"
+#include "actors/instances/snapshots/upkeep.hpp"
+#include "actors/instances/vms/open_volumes.hpp"
+#include "actors/instances/vms/vm_disks.hpp"
+#include "actors/instances/vms/vm_warnings.hpp"
+#include "actors/pools/volumes/volume_upkeep.hpp"
+#include "schemas/attached_volumes.hpp"
+#include "schemas/basic/fault_point.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "schemas/codec/levels.hpp"
+#include "storage/data_layout.hpp"
+
+#include <algorithm>
+
+namespace muster::instances::vms {
+
+namespace {
+
+/// Returns the description of a volume snapshot that is taken with the instance snapshot `of`. Only
+/// this description links the volume snapshot to the instance snapshot.
+std::string description_for(const instance_snapshot& of) {
+  return "Taken with instance snapshot " + of.uuid;
+}
+
+/// Returns whether the VM can write to the volume, either as configured or as it currently runs. A
+/// running guest may still write to a disk that is read-only from its next start on.
+bool is_written_by(const container& c, const volumes::place& files) {
+  return writes_to(c, files.directory()) || std::ranges::any_of(c.disks, [&](const disk& d) {
+           return d.directory == files.directory() && !d.is_read_only;
+         });
+}
+
+std::vector<attached_volume> volumes_in_use(const state_view& s, const subject& of) {
+  auto all = volumes_of(s, of.row);
+  for (auto& v : lingering_volumes(s, of.row, of.box.data_dir)) all.push_back(std::move(v));
+  return all;
+}
+
+class vm_snapshot {
+public:
+  vm_snapshot(const subject& of, instance_snapshot made) : of_(of), made_(std::move(made)) {}
+
+  status take() {
+    const auto me = of_.with.acting();
+    if (!me)
+      return fail(errc::unavailable, "this server is not currently an active cluster member");
+    auto done = of_.with.drivers.store->check_pool(of_.box.pool);
+    for (const auto& v : volumes_in_use(*me->view, of_))
+      if (done && v.row.content == "block" && !v.is_shared) done = add_volume(*me->view, v);
+    if (done) done = copy_disks(of_.box, snapshot_tree(made_), {}, copies_);
+    const auto copy = load_copy_outcome(container_directory(of_.box.data_dir, of_.box.id));
+    if (copy && me->view->only<cluster>().value_or(cluster{}).level >= levels::sixth)
+      made_.was.config[snapshot_frozen_key] = copy->is_frozen ? "true" : "false";
+    fault_point("snapshot.before_record");
+    for (const auto& one : rows_)
+      if (done) done = write(one);
+    if (done) done = write(made_);
+    if (!done && done.error().code != errc::unknown_outcome) undo();
+    return done;
+  }
+
+private:
+  status add_volume(const state_view& s, const attached_volume& v) {
+    const volumes::place from{of_.box.data_dir, v.pool, v.row.uuid};
+    if (!is_written_by(of_.box, from)) return ok();
+    auto unnamed = v.row;
+    unnamed.config.erase("snapshots.pattern");
+    auto row = volumes::next_snapshot(s, unnamed, wall_ms());
+    if (!row) return row.error();
+    row->name = of_.row.name + "-" + made_.name;
+    if (s.find(table::volume_snapshot, row->head.project, row->name))
+      row->name += "-" + std::to_string(wall_ms());
+    row->config = v.row.config;
+    row->description = description_for(made_);
+    row->expires_ms = made_.expires_ms;
+    const volumes::place to{from.data_dir, from.pool, row->uuid};
+    if (auto there = of_.with.drivers.store->check_pool(v.pool); !there) return there;
+    places_.push_back(to);
+    if (auto begun = volumes::make(to, of_.box.cluster); !begun) return begun;
+    for (const auto& one : {from, to}) {
+      auto held = lock_volume(one.directory(), v.row.name);
+      if (!held) return held.error();
+      locks_.push_back(*std::move(held));
+    }
+    copies_.emplace_back(from.directory(), to.files());
+    rows_.push_back(*std::move(row));
+    return ok();
+  }
+
+  status write(const object& row) const {
+    const auto done = of_.with.write(create_object{row}, of_.what.who, of_.what.trace);
+    return done ? ok() : status(done.error());
+  }
+
+  /// Undoes the snapshot. Files that remain have no record, and are removed with other leftovers.
+  void undo() {
+    locks_.clear();
+    (void)of_.with.drivers.store->drop(of_.box, {snapshot_tree(made_)}).ok();
+    if (!drop_volume_snapshots(of_, made_)) return;
+    for (const auto& one : places_) (void)volumes::remove_unrecorded(one).ok();
+  }
+
+  const subject& of_;
+  instance_snapshot made_;
+  std::vector<volume_snapshot> rows_;
+  volumes::places places_;
+  box::name_pairs copies_;
+  std::vector<volumes::volume_lock> locks_;
+};
+
+}  // namespace
+
+status snapshot_disks(const subject& of, instance_snapshot made) {
+  // If an earlier disk copy has left an unreported result (whether the guest was frozen), report
+  // and delete that result first, so that it is not attributed to this snapshot.
+  update_vm_warnings(of.with, of.row, of.box);
+  return vm_snapshot(of, std::move(made)).take();
+}
+
+status drop_volume_snapshots(const subject& of, const instance_snapshot& gone) {
+  const auto me = of.with.acting();
+  if (!me) return fail(errc::unavailable, "this server is not currently an active cluster member");
+  for (const auto& v : volumes_in_use(*me->view, of))
+    for (const auto& one : me->view->all<volume_snapshot>(project_id{v.row.head.id.value})) {
+      if (gone.uuid.empty() || one.description != description_for(gone)) continue;
+      const auto erased =
+          of.with.write(erase_object{key_of(one), one.head.modified}, of.what.who, of.what.trace);
+      if (!erased) return erased.error();
+      if (auto moved = volumes::move_to_trash({of.box.data_dir, v.pool, one.uuid}); !moved)
+        return moved;
+    }
+  return ok();
+}
+
+}  // namespace muster::instances::vms

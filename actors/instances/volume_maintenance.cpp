@@ -1,0 +1,261 @@
+#include "actors/instances/volume_maintenance.hpp"
+
+#include "actors/instances/holding.hpp"
+#include "actors/instances/recovery/lost.hpp"
+#include "actors/pools/volumes/volume_upkeep.hpp"
+#include "actors/state/spreads/warnings.hpp"
+#include "actors/state/volumes.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/trash.hpp"
+#include "storage/owners/provenance.hpp"
+#include "storage/owners/settled_clock.hpp"
+
+#include <thread>
+
+namespace muster::instances {
+
+namespace {
+
+/// How long a volume directory without a record is kept. After this time, no write of its record
+/// can still be pending.
+constexpr std::uint64_t orphan_min_age_ms = 20'000;
+/// How long a volume directory that was received from another member is kept while the volume has
+/// not appeared in the cluster state.
+constexpr std::uint64_t arrived_least_ms = 900'000;
+constexpr std::uint64_t minute_ms = 60'000;
+/// How long to wait for the new owner of a moved volume to confirm that it has the files. The new
+/// owner puts the files in place just after the move is committed.
+constexpr auto confirmation_timeout = std::chrono::seconds(5);
+constexpr auto confirmation_interval = std::chrono::milliseconds(50);
+
+bool has_deferred_snapshot(const acting_member& me, const volume& v) {
+  return state::is_raised(*me.view, snapshot_waits, me.self, key_of(v));
+}
+
+void resolve_deferred_snapshot(const instances_settings& with, member_id self, const volume& v) {
+  (void)with.write(settle_warning{snapshot_waits, self, key_of(v)}, {}, "schedule").ok();
+}
+
+/// Returns whether a snapshot is due: by its schedule, or because an earlier release postponed a
+/// snapshot until no running instance used the volume.
+bool should_take_snapshot(const instances_settings& with, const acting_member& me, const volume& v,
+                          std::uint64_t began_ms, std::uint64_t now_ms) {
+  const bool owed = has_deferred_snapshot(me, v);
+  const bool is_scheduled = !value_in(v.config, "snapshots.schedule").empty();
+  if (owed && !is_scheduled) resolve_deferred_snapshot(with, me.self, v);
+  return is_scheduled && (owed || volumes::is_snapshot_due(*me.view, v, began_ms, now_ms));
+}
+
+/// A directory without a record, and how long it must be kept.
+struct orphaned_directory {
+  /// Identifies the directory and the transfer that brought it. The value changes when the sender
+  /// begins another transfer.
+  std::string seen_as;
+  std::uint64_t least_ms;
+};
+
+/// Describes a volume directory that no volume in the cluster state refers to, and how long the
+/// directory must be kept.
+/// @param behind the local directories of volumes that still exist but are now on another member
+orphaned_directory describe_orphan(const volumes::place& place,
+                                   const std::set<std::string>& behind) {
+  const auto directory = place.directory();
+  const auto was = storage::load_provenance(place.data_dir, directory);
+  if (was && !was->undelete_token.empty())
+    return {directory + " " + was->undelete_token, orphan_min_age_ms};
+  // A directory may still carry the token of the transfer that brought it, although its volume has
+  // since been in use on this member. The token is ignored in that case.
+  const auto last =
+      behind.contains(directory) ? read_last_record(directory) : fail(errc::not_found, "");
+  const auto* used = last ? std::get_if<volume>(&last->row) : nullptr;
+  const auto arrival =
+      was && !(used && used->uuid == place.uuid) ? was->arrival_token : std::string{};
+  const auto least_ms = behind.contains(directory) ? 0 : orphan_min_age_ms;
+  return {directory + " " + arrival, arrival.empty() ? least_ms : arrived_least_ms};
+}
+
+std::set<std::string> superseded_directories(const state_view& s, const volumes::places& all) {
+  std::vector<std::string> directories;
+  directories.reserve(all.size());
+  for (const auto& place : all) directories.push_back(place.directory());
+  return volumes_left_behind(s, directories);
+}
+
+/// Tries to lock a volume's directory without waiting. If another operation holds the lock, the
+/// volume's record may be about to be written.
+result<volumes::volume_lock> try_lock_volume(const volumes::place& place) {
+  return volumes::volume_lock::take(place.directory(), container_lock::when_held::refuse);
+}
+
+/// Records that the directories of a volume and its snapshots belong to this server.
+void claim_directories(const state_view& s, const volume& v, volumes::place files) {
+  volumes::own(files);
+  for (const auto& one : s.all<volume_snapshot>(project_id{v.head.id.value})) {
+    files.uuid = one.uuid;
+    volumes::own(files);
+  }
+}
+
+/// Returns the volume that has this UUID itself or in one of its snapshots.
+std::optional<volume> volume_with_uuid(const state_view& s, const std::string& uuid) {
+  for (auto& v : s.all<volume>())
+    if (v.uuid == uuid) return std::move(v);
+  for (const auto& one : s.all<volume_snapshot>())
+    if (one.uuid == uuid) return s.row<volume>(one.home, {one.head.project.value});
+  return std::nullopt;
+}
+
+/// Keeps the old local files of a moved volume permanently. The volume was lost on its new member
+/// before that member confirmed that it had the files, so the local files may be the only copy.
+void keep_permanently(const instances_settings& with, const volumes::place& files) {
+  storage::remove_provenance(with.data_dir, files.directory());
+  with.log(files.directory() +
+           " is kept: its volume was moved to another member and lost there. Use `incus admin "
+           "recover` to recover it");
+}
+
+/// Removes the files of moved volumes once their new owners confirm that they have them.
+void discard_moved_files(const instances_settings& with, const std::vector<volumes::moved>& all,
+                         std::chrono::seconds wait) {
+  const auto deadline = std::chrono::steady_clock::now() + wait;
+  if (!with.readable()) return;
+  std::map<object_id, std::pair<row_key, status>> reported;
+  volumes::places sources;
+  for (const auto& one : all) sources.push_back(one.from);
+  const auto me = with.acting();
+  if (!me) return;
+  const auto continued = superseded_directories(*me->view, sources);
+  for (const auto& one : all) {
+    const auto now = volume_with_uuid(*me->view, one.uuid);
+    // The move was interrupted, and the volume is still on this member.
+    if (const auto here = now ? std::nullopt : volume_with_uuid(*me->view, one.from.uuid)) {
+      // A move in progress holds the lock of the volume, but not the locks of its snapshots.
+      if (try_lock_volume({one.from.data_dir, one.from.pool, here->uuid}))
+        volumes::note_move(one.from, "");
+      continue;
+    }
+    // The volume has been moved again, or has failed over. `remove_orphaned_volumes` keeps such
+    // files for a week.
+    if (!now && continued.contains(one.from.directory())) {
+      volumes::note_move(one.from, "");
+      continue;
+    }
+    if (!now) {
+      keep_permanently(with, one.from);
+      continue;
+    }
+    auto there = with.has_files(*me->view, *now, one.uuid);
+    while (!there && std::chrono::steady_clock::now() < deadline && with.acting()) {
+      std::this_thread::sleep_for(confirmation_interval);
+      there = with.has_files(*me->view, *now, one.uuid);
+    }
+    auto& of_all = reported.try_emplace(now->head.id, key_of(*now), ok()).first->second.second;
+    if (!there)
+      of_all = fail(
+          there.error().code,
+          there.error().detail + ". This member keeps the former files in " + one.from.directory());
+    else if (auto gone = volumes::throw_replaced(one.from); !gone)
+      with.log(gone.error().detail);
+  }
+  for (const auto& [id, what] : reported)
+    if (const auto later = with.acting()) note(with, *later, files_wait, what.first, what.second);
+}
+
+}  // namespace
+
+void note(const instances_settings& with, const acting_member& me, const char* type,
+          const row_key& about, const status& how) {
+  if (how.ok() != state::is_raised(*me.view, type, me.self, about)) return;
+  command_body what = settle_warning{type, me.self, about};
+  if (!how) what = raise_warning{type, me.self, about, how.error().detail, severity::moderate};
+  (void)with.write(std::move(what), {}, "schedule").ok();
+}
+
+void remove_orphaned_volumes(const instances_settings& with, const acting_member& before,
+                             volume_rounds& rounds) {
+  const auto now = steady_ms();
+  std::map<std::string, std::uint64_t> since;
+  bool is_any_old = false;
+  const auto seen = volumes::left_over(*before.view, with.data_dir);
+  const auto seen_behind = superseded_directories(*before.view, seen);
+  for (const auto& place : seen) {
+    const auto what = describe_orphan(place, seen_behind);
+    const auto at = rounds.left_since.find(what.seen_as);
+    const bool is_known = at != rounds.left_since.end() && try_lock_volume(place);
+    since[what.seen_as] = is_known ? at->second : now;
+    is_any_old = is_any_old || (is_known && now - at->second >= what.least_ms);
+  }
+  rounds.left_since = std::move(since);
+  if (!is_any_old || !with.readable()) return;
+  const auto me = with.acting();
+  if (!me) return;
+  const auto all = volumes::left_over(*me->view, with.data_dir);
+  const auto behind = superseded_directories(*me->view, all);
+  for (const auto& directory : behind)
+    // With this marker file, the trash keeps the directory for longer than the usual hour.
+    (void)storage::write_passing_file(directory + lost_name, "").ok();
+  for (const auto& place : all) {
+    const auto alone = try_lock_volume(place);
+    if (!alone) continue;
+    const auto what = describe_orphan(place, behind);
+    const auto at = rounds.left_since.find(what.seen_as);
+    if (at == rounds.left_since.end() || now - at->second < what.least_ms) continue;
+    if (auto moved = volumes::move_to_trash(place); !moved) with.log(moved.error().detail);
+  }
+}
+
+void release_moved_volumes(const instances_settings& with) {
+  if (!with.readable()) return;
+  const auto me = with.acting();
+  if (!me) return;
+  auto moved = volumes::moved_away(with.data_dir);
+  // Moves that are not committed to the cluster state are left to the periodic maintenance.
+  std::erase_if(moved, [&](const auto& one) { return !volume_with_uuid(*me->view, one.uuid); });
+  if (!moved.empty()) discard_moved_files(with, moved, confirmation_timeout);
+}
+
+void maintain_volumes(
+    const std::shared_ptr<const instances_settings>& with, const acting_member& me,
+    volume_rounds& rounds,
+    const std::function<void(const std::string& pool, const status&)>& report_size,
+    const std::function<void(std::function<void()>)>& begin) {
+  const auto now = wall_ms();
+  const auto settled = storage::settled_now(with->data_dir);
+  if (auto moved = volumes::moved_away(with->data_dir);
+      !moved.empty() && !rounds.is_asking->exchange(true))
+    begin([with, moved = std::move(moved), is_asking = rounds.is_asking] {
+      discard_moved_files(*with, moved, {});
+      *is_asking = false;
+    });
+  for (const auto& v : me.view->referring<volume>(by_id(table::member, me.self))) {
+    const auto pool = state::pool_name(*me.view, v);
+    const volumes::place files{with->data_dir, pool, v.uuid};
+    auto& noted = rounds.noted[v.head.id];
+    const auto before = noted;
+    note_record(*me.view, v, files.directory(), noted);
+    if (noted != before) claim_directories(*me.view, v, files);
+    if (!value_in(v.config, "size").empty())
+      report_size(pool, volumes::hold_to_size(state_of(*with), with->data_dir, key_of(v)));
+    for (const auto& over : volumes::expired_snapshots(*me.view, v, settled))
+      if (with->write(erase_object{key_of(over), over.head.modified}, {}, "schedule"))
+        (void)volumes::move_to_trash({with->data_dir, pool, over.uuid}).ok();
+    auto& last = rounds.snapshot_minutes[v.head.id];
+    if (last == now / minute_ms || !should_take_snapshot(*with, me, v, rounds.began_ms, now))
+      continue;
+    last = now / minute_ms;
+    auto made = volumes::next_snapshot(*me.view, v, now);
+    note(*with, me, snapshot_unnamed, key_of(v), made ? ok() : status(made.error()));
+    if (made)
+      begin(
+          [with, v, made = *std::move(made), self = me.self, owed = has_deferred_snapshot(me, v)] {
+            if (auto done = with->snapshot_volume(v, made); !done)
+              with->log("Failed to create a snapshot of storage volume " + v.name + ": " +
+                        done.error().detail);
+            else if (owed)
+              resolve_deferred_snapshot(*with, self, v);
+          });
+  }
+}
+
+}  // namespace muster::instances

@@ -1,0 +1,324 @@
+#include "actors/pools/pool_pass.hpp"
+
+#include "actors/pools/mount_table.hpp"
+#include "actors/pools/pool_places.hpp"
+#include "actors/state/spreads/warnings.hpp"
+#include "schemas/basic/fault_point.hpp"
+#include "schemas/box/container.hpp"
+#include "schemas/expanded.hpp"
+#include "schemas/projects.hpp"
+#include "schemas/replica_policy.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/owners/pool_mark.hpp"
+
+#include <algorithm>
+
+namespace muster::keeper {
+
+namespace {
+
+constexpr auto absent_least = std::chrono::minutes(1);
+constexpr auto pool_maintenance_interval = std::chrono::minutes(1);
+constexpr const char* pool_read_only = "Storage pool is read-only";
+constexpr const char* pool_degraded = "Storage pool is degraded";
+constexpr const char* pool_maintenance_failed = "Storage pool maintenance failed";
+
+/// @errors errc::refused: a newer build has made the row
+result<const pool_driver*> driver_of(const keeper_settings& with, const object& row) {
+  if (const auto* known = find_driver(with.pools, kind_of(row))) return known;
+  return fail(errc::refused, "this version of the server does not support the storage driver \"" +
+                                 std::string(kind_of(row)) + "\"");
+}
+
+string_map config_on(const object& row, member_id self) {
+  auto all = config_of(row);
+  const auto& parts = spread_of(row)->parts;
+  if (const auto own = parts.find(self); own != parts.end())
+    for (const auto& [key, value] : own->second.config) all[key] = value;
+  return all;
+}
+
+/// One look, with what it needs at hand.
+class look {
+public:
+  look(keeper_state& state, const acting_member& me)
+      : state_(state), with_(*state.with), self_(me.self), cluster_(me.cluster), view_(*me.view) {}
+
+  void run(bool is_first, bool checks_disks) {
+    const auto now = situation_now(is_first);
+    for (const auto& t : plan(now)) carry_out(t, now);
+    report_read_only_pools(now);
+    if (checks_disks) check_disks(now);
+  }
+
+private:
+  /// What is lost is written again at a later look.
+  void write(command_body what) {
+    if (auto said = with_.write(std::move(what)); !said)
+      with_.log("Failed to report the status of storage pools: " + said.error().detail);
+  }
+
+  /// Raises or resolves the warning about each pool whose file system has become read-only.
+  void report_read_only_pools(const situation& now) {
+    constexpr const char* type = pool_read_only;
+    const auto mounts = mount_table::read();
+    if (!mounts)
+      return with_.log("Failed to check for read-only storage pools: " + mounts.error().detail);
+    for (const auto& row : now.wanted) {
+      const auto key = key_of(row);
+      if (!now.made.contains(key)) continue;
+      const std::string name(name_of(row));
+      const auto source = value_in(config_on(row, self_), "source");
+      // A block device is writable even if /dev is mounted read-only.
+      const bool is_read_only = mounts->is_read_only(pool_place(with_.data_dir, name)) ||
+                                (!source.starts_with("/dev/") && mounts->is_read_only(source));
+      if (is_read_only == state::is_raised(view_, type, self_, key)) continue;
+      const auto text = "The file system of storage pool \"" + name +
+                        "\" is read-only, usually because its disk is full or faulty: check the "
+                        "kernel log, remove the cause, and mount the file system again";
+      if (is_read_only)
+        write(raise_warning{type, self_, key, text, severity::high});
+      else
+        write(settle_warning{type, self_, key});
+    }
+  }
+
+  /// Raises the warning if there is a problem, and resolves the warning otherwise.
+  void update_warning(const char* type, const object& pool, const std::string& problem) {
+    const auto key = key_of(pool);
+    const auto text = "Storage pool \"" + std::string(name_of(pool)) + "\": " + problem;
+    const bool is_open = state::is_raised(view_, type, self_, key);
+    if (problem.empty() && is_open) write(settle_warning{type, self_, key});
+    if (problem.empty() ||
+        (is_open &&
+         std::ranges::any_of(view_.referring<warning>(by_subject(key)), [&](const warning& w) {
+           return w.location == self_ && w.message == text;
+         })))
+      return;
+    write(raise_warning{type, self_, key, text, severity::high});
+  }
+
+  void check_disks(const situation& now) {
+    const auto time = std::chrono::steady_clock::now();
+    const bool is_maintenance_due = time >= state_.next_maintenance;
+    if (is_maintenance_due) state_.next_maintenance = time + pool_maintenance_interval;
+    for (const auto& row : now.wanted) {
+      const auto* of = find_driver(with_.pools, kind_of(row));
+      if (!of || !of->find_damage || !now.made.contains(key_of(row)) ||
+          state_.failed.contains(key_of(row)))
+        continue;
+      const auto request = wish_of(row);
+      const auto damage = of->find_damage(request);
+      update_warning(pool_degraded, row,
+                     damage ? *damage : "its disks cannot be checked: " + damage.error().detail);
+      if (!of->maintain || !is_maintenance_due) continue;
+      const auto maintained = of->maintain(request);
+      update_warning(pool_maintenance_failed, row, maintained ? "" : maintained.error().detail);
+    }
+  }
+
+  situation situation_now(bool is_first) {
+    situation now;
+    now.self = self_;
+    now.is_first = is_first;
+    for (const auto& pool : view_.all<storage_pool>()) now.wanted.emplace_back(pool);
+    for (const auto& left : view_.all<leftover>())
+      if (left.of.where == table::storage_pool) now.left.push_back(left);
+    for (const auto& [key, m] : state_.made->all()) {
+      now.made[key] = spread_of(m.row)->version;
+      if (m.cluster != cluster_) now.strange.insert(key);
+    }
+    now.failed = state_.failed;
+    note_absent(now);
+    return now;
+  }
+
+  void note_absent(situation& now) {
+    const auto at = std::chrono::steady_clock::now();
+    std::map<row_key, std::chrono::steady_clock::time_point> absent;
+    for (const auto& [key, version] : now.made) {
+      const auto is_it = [key = key](const object& row) { return key_of(row) == key; };
+      if (std::any_of(now.wanted.begin(), now.wanted.end(), is_it)) continue;
+      const auto known = state_.absent_since.find(key);
+      absent[key] = known == state_.absent_since.end() ? at : known->second;
+      if (at - absent[key] >= absent_least) now.long_absent.insert(key);
+    }
+    state_.absent_since = std::move(absent);
+    // The absence must not be one of old records.
+    if (!now.long_absent.empty() && !with_.readable()) now.long_absent.clear();
+  }
+
+  void carry_out(const task& t, const situation& now) {
+    if (t.what == step::remove) return remove(t.key, now);
+    if (t.what == step::report_gone) return report(t.key, 0, part_state::created, {}, {});
+    for (const auto& row : now.wanted)
+      if (key_of(row) == t.key) return t.what == step::make ? make(row) : report_made(row);
+  }
+
+  pool_request wish_of(const object& row) const {
+    pool_request w{with_.data_dir, std::string(name_of(row)), config_on(row, self_), std::nullopt,
+                   false};
+    w.cluster = cluster_;
+    w.server = view_.row<member>({}, {self_.value}).value_or(member{}).name;
+    w.has_mark = state_.made->has_mark(key_of(row));
+    w.is_in_use = holds_something(row);
+    for (const auto& pool : view_.all<storage_pool>())
+      if (pool.name != w.name) w.others.push_back(pool.name);
+    const auto& reported = spread_of(row)->parts;
+    const auto own = reported.find(self_);
+    w.was_made = own != reported.end() && own->second.state == part_state::created &&
+                 own->second.version != 0;
+    const auto before = state_.made->all().find(key_of(row));
+    if (before != state_.made->all().end() && spread_of(before->second.row)->version != 0) {
+      const auto& parts = spread_of(before->second.row)->parts;
+      w.before = config_on(before->second.row, parts.empty() ? self_ : parts.begin()->first);
+      // Where a pool lies is chosen here, and perhaps not reported yet.
+      if (const auto* of = find_driver(with_.pools, kind_of(row)))
+        for (const auto key : of->chosen)
+          if (const auto at = w.before->find(std::string(key)); at != w.before->end())
+            w.config.insert(*at);
+    }
+    return w;
+  }
+
+  /// Instances of the pool "default" are in the data directory, unless it has a volume driver.
+  bool holds_something(const object& pool) const {
+    const auto here = by_id(table::member, self_);
+    const auto volumes = view_.referring<volume>(here);
+    const auto instances = view_.referring<instance>(here);
+    return std::any_of(volumes.begin(), volumes.end(),
+                       [&](const volume& v) { return v.pool == head_of(pool).id; }) ||
+           ((name_of(pool) != "default" || has_subvolume_syncs(view_, "default")) &&
+            std::any_of(instances.begin(), instances.end(), [&](const instance& i) {
+              return root_pool_of(expand(view_, i).devices) == name_of(pool);
+            }));
+  }
+
+  /// What is made is known before: whatever happens then, it can be removed.
+  result<string_map> begin(const object& row) {
+    if (state_.made->all().contains(key_of(row))) return string_map{};
+    auto kept = keep(row, 0, {});
+    return kept ? result<string_map>(string_map{}) : kept.error();
+  }
+
+  /// @param version 0: not made yet.
+  status keep(const object& row, std::uint64_t version, const string_map& chosen) {
+    made m{cluster_, row};
+    auto& across = *spread_of(m.row);
+    auto own = across.parts[self_].config;
+    for (const auto& [k, v] : chosen) own[k] = v;
+    across.version = version;
+    across.parts = {{self_, {own, part_state::created, {}, version}}};
+    return state_.made->keep(m);
+  }
+
+  void make(const object& row) {
+    const auto key = key_of(row);
+    const auto version = spread_of(row)->version;
+    const auto how = driver_of(with_, row);
+    auto chosen = how ? begin(row) : result<string_map>(how.error());
+    const auto w = wish_of(row);
+    if (chosen) chosen = (*how)->make(w);
+    fault_point("keeper.after_make");
+    const auto place = pool_place(with_.data_dir, w.name);
+    with_.told_pool(w.name, chosen ? ok() : status(chosen.error()), is_mount_point(place));
+    if (chosen)
+      if (auto kept = keep(row, version, *chosen); !kept) chosen = kept.error();
+    if (chosen) (void)state_.made->note_mark(key, is_apart(place)).ok();
+    const auto& parts = spread_of(row)->parts;
+    const auto part = parts.find(self_);
+    if (chosen) {
+      if (is_due(*spread_of(row), self_) || part == parts.end() ||
+          part->second.state != part_state::created)
+        report(key, version, part_state::created, {}, *chosen);
+      return;
+    }
+    state_.failed[key] = version;
+    const auto& why = chosen.error().detail;
+    with_.log(std::string(name_of(row)) + " cannot be created on this member: " + why);
+    if (part == parts.end() || part->second.version < version || part->second.reason != why)
+      report(key, version, part_state::errored, why, {});
+  }
+
+  void remove(const row_key& key, const situation& now) {
+    const auto& m = state_.made->all().at(key);
+    const auto how = driver_of(with_, m.row);
+    auto w = wish_of(m.row);
+    const bool is_strange_pool = m.cluster != cluster_;
+    // Containers that were put aside with their cluster lie over images in its pools.
+    const bool stays = is_strange_pool && instances::has_containers_aside(with_.data_dir);
+    const auto gone = how && !stays ? (*how)->remove(w) : ok();
+    if (!gone && is_strange_pool) {
+      with_.log("the storage pool " + w.name +
+                " of an earlier cluster could not be removed: " + gone.error().detail);
+      state_.made->forget(key);
+    } else if (!gone) {
+      state_.failed[key] = 0;
+      with_.log(w.name + " cannot be removed from this member: " + gone.error().detail);
+    } else {
+      state_.made->forget(key);
+    }
+    // A removal that only has to wait is retried, and is not reported as a failure.
+    if (!gone && !is_strange_pool && gone.error().code == errc::busy) return;
+    for (const auto& l : now.left)
+      if (l.on == self_ && l.of == key && (gone || l.reason != gone.error().detail))
+        report(key_of(l), 0, gone ? part_state::created : part_state::errored,
+               gone ? "" : gone.error().detail, {});
+  }
+
+  void report_made(const object& row) {
+    report(key_of(row), spread_of(row)->version, part_state::created, {},
+           spread_of(state_.made->all().at(key_of(row)).row)->parts.begin()->second.config);
+  }
+
+  void report(const row_key& key, std::uint64_t version, part_state what, const std::string& why,
+              const string_map& chosen) {
+    write(report_part{key, self_, version, what, why, chosen});
+  }
+
+  keeper_state& state_;
+  const keeper_settings& with_;
+  member_id self_;
+  std::string cluster_;
+  const state_view& view_;
+};
+
+}  // namespace
+
+void run_pool_pass(keeper_state& state, bool retries_failures) {
+  const auto as = [](const acting_member& m) {
+    return m.cluster + " " + std::to_string(m.self.value);
+  };
+  auto me = state.with->acting();
+  const bool is_first = !me || as(*me) != state.looked_in;
+  if (is_first) {
+    state.looked_in.clear();
+    state.absent_since.clear();
+    if (!me || !state.with->readable()) return;  // a join is not complete; the records may be old
+    me = state.with->acting();
+    if (!me) return;
+  }
+  if (is_first || retries_failures) state.failed.clear();
+  state.looked_in = as(*me);
+  look now(state, *me);
+  now.run(is_first, retries_failures && !is_first);
+  if (is_first) state.with->told_ready();
+}
+
+bool is_pool_healthy(const state_view& s, member_id on, const storage_pool& pool) {
+  const auto part = pool.across.parts.find(on);
+  return part != pool.across.parts.end() && part->second.state == part_state::created &&
+         !state::is_raised(s, pool_degraded, on, key_of(pool)) &&
+         !state::is_raised(s, pool_read_only, on, key_of(pool));
+}
+
+void report_unmounted_pools(const keeper_settings& with) {
+  const made_files pools(with.data_dir, table::storage_pool);
+  for (const auto& [key, pool] : pools.all()) {
+    const std::string name(name_of(pool.row));
+    if (pools.has_mark(key) && !storage::load_pool_mark(pool_place(with.data_dir, name)))
+      with.told_pool(name, fail(errc::unavailable, "its disk has not been mounted yet"), false);
+  }
+}
+
+}  // namespace muster::keeper

@@ -1,0 +1,48 @@
+#pragma once
+#include "actors/pools/pool_driver.hpp"
+#include "actors/reconcile/keeper_core.hpp"
+#include "schemas/acting_member.hpp"
+#include "schemas/commands.hpp"
+#include "schemas/stop_member.hpp"
+#include "storage/owners/made_files.hpp"
+
+#include <chrono>
+#include <functional>
+#include <memory>
+
+namespace muster::keeper {
+
+struct keeper_settings {
+  std::string data_dir;
+  std::function<std::optional<acting_member>()> acting;
+  /// Waits for a fresh read index: before it nothing is made or removed.
+  std::function<status()> readable;
+  std::function<result<outcome>(command_body)> write;
+  /// Everything that was there at the start has been looked at.
+  std::function<void()> told_ready;
+  /// Whether a pool can be used on this server, and whether a file system of its own is mounted
+  /// there.
+  std::function<void(const std::string& pool, const status& in_place, bool is_mounted)> told_pool;
+  std::function<void(const std::string&)> log;
+  raft::stop_member stop;
+  std::vector<pool_driver> pools = pool_drivers();
+};
+
+struct keeper_state {
+  std::shared_ptr<const keeper_settings> with;
+  std::unique_ptr<made_files> made;
+  std::map<row_key, std::uint64_t> failed;
+  std::map<row_key, std::chrono::steady_clock::time_point> absent_since;
+  std::chrono::steady_clock::time_point next_maintenance{};
+  std::string looked_in;  ///< cluster and member of the first look
+};
+
+/// Reports each pool as unavailable whose disk is not mounted, as after a reboot. Must be called
+/// before musterd serves requests: the actor mounts pools only once there is a quorum, and files
+/// that arrived earlier would be hidden beneath the mount point.
+void report_unmounted_pools(const keeper_settings& with);
+
+/// Creates, updates and removes this server's pools as the records say. Blocks the calling thread.
+void run_pool_pass(keeper_state& state, bool retries_failures);
+
+}  // namespace muster::keeper

@@ -1,0 +1,43 @@
+#include "actors/replicas/context.hpp"
+
+#include "actors/replicas/replica_tracker.hpp"
+
+namespace muster::replicas {
+
+context::context(services with)
+    : with_(std::move(with)), replicas_(std::make_unique<replica_tracker>()) {}
+
+context::~context() = default;
+
+/// The deadline of the write is measured from this call, because an operation may write long after
+/// its request arrived.
+result<outcome> context::submit(const caller& by, command_body body) const {
+  return server().write(std::move(body), by.who, by.trace, by.deadline_for(limits::write_deadline));
+}
+
+status context::order(const caller& by, const row_key& of, instances::orders::any what) const {
+  auto o =
+      std::make_shared<instances::order>(instances::order{of, std::move(what), by.who, by.trace});
+  auto answer = o->answer.get_future();
+  with_.begin_order(o);
+  if (answer.wait_until(by.deadline_for(limits::order_time_max)) != std::future_status::ready)
+    return fail(errc::unknown_outcome,
+                "Timed out waiting for the operation on the instance, which is still running: "
+                "check the instance's state later");
+  return answer.get();
+}
+
+result<instance> find_instance(const context& ctx, const rpc::object_ref& of) {
+  auto state = ctx.server().read(node::freshness::strict);
+  if (!state) return state.error();
+  auto i = state->state->row<instance>(of.project, of.id);
+  if (!i) return fail(errc::not_found, "Instance not found");
+  return *std::move(i);
+}
+
+bool has_moved_or_is_deleted(const context& ctx, const instance& before) {
+  const auto now = ctx.server().local_view()->row<instance>(before.head.project, before.head.id);
+  return !now || now->owner != before.owner;
+}
+
+}  // namespace muster::replicas

@@ -1,0 +1,343 @@
+#include "actors/replicas/stored_replicas.hpp"
+
+#include "actors/host/process/box_client.hpp"
+#include "actors/pools/volumes/volume_files.hpp"
+#include "actors/replicas/base_images.hpp"
+#include "actors/replicas/confirmations.hpp"
+#include "actors/replicas/replica_tracker.hpp"
+#include "actors/replicas/sync_space.hpp"
+#include "schemas/basic/fault_point.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "schemas/expanded.hpp"
+#include "schemas/replica_policy.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/disk_room.hpp"
+#include "storage/driver_volumes/volumes.hpp"
+#include "storage/images/image_files.hpp"
+#include "storage/instances/replica_store.hpp"
+#include "storage/instances/stream_plan.hpp"
+#include "storage/instances/trash.hpp"
+#include "storage/owners/pool_mark.hpp"
+#include "storage/sizes/counted_folder.hpp"
+
+#include <algorithm>
+#include <ctime>
+#include <filesystem>
+#include <sys/stat.h>
+#include <unistd.h>
+
+namespace muster::replicas {
+
+namespace {
+
+using namespace std::chrono_literals;
+constexpr auto sync_idle_timeout = 2min;
+/// The longest time for reading a whole plain-directory replica (mirror), or replaying its journal.
+constexpr auto mirror_time_max = 60min;
+constexpr auto open_time_max = 30s;
+
+struct found_store {
+  std::string pool;
+  std::string dir;
+};
+
+/// Finds the directory (store) of an instance's replica. If several pools have such a directory,
+/// prefers the pool of the instance's root disk.
+std::optional<found_store> find_store(const context& ctx, object_id id) {
+  const auto& data_dir = ctx.server().data_dir();
+  const auto s = ctx.server().local_view();
+  const auto rows = s->referring<instance>(by_id(table::instance, id));
+  const auto named = rows.empty() ? std::string{} : root_pool_of(expand(*s, rows[0]).devices);
+  std::optional<found_store> found;
+  for (const auto& pool : storage::own_pools(data_dir)) {
+    auto directory = instances::replica_store(data_dir, pool, id);
+    if (::access(directory.c_str(), F_OK) == 0 && (!found || pool == named))
+      found = {pool, std::move(directory)};
+  }
+  return found;
+}
+
+/// Returns the directory that receives the instance's syncs.
+result<std::string> store_for(const context& ctx, const instance& i, const std::string& pool) {
+  const auto& data_dir = ctx.server().data_dir();
+  if (!storage::is_own_pool(data_dir, pool))
+    return fail(errc::unavailable, "the storage pool \"" + pool + "\" is not on this member");
+  auto may = ctx.drivers().store->check_pool(pool);
+  if (may) may = storage::check_room(paths::pool(data_dir, pool), 0);
+  const auto store = instances::replica_store(data_dir, pool, i.head.id);
+  const auto info = ctx.server().local_view()->only<cluster>().value_or(cluster{});
+  if (may) may = instances::claim_store(data_dir, store, info.uuid, i.uuid);
+  return may ? result<std::string>(store) : may.error();
+}
+
+bool is_replica_member(const instance& i, member_id self) {
+  return std::find(i.holders.begin(), i.holders.end(), self) != i.holders.end();
+}
+
+/// Returns the fingerprint of the replica's base image. An owner that runs an older release does
+/// not send the fingerprint, which is then taken from the instance's record.
+std::string base_image_of(const context& ctx, object_id id, const instances::sync_manifest& sync) {
+  if (!sync.image.empty() || sync.layout != "overlay") return sync.image;
+  const auto rows = ctx.server().local_view()->referring<instance>(by_id(table::instance, id));
+  return rows.empty() ? std::string{} : rows.front().image_fingerprint;
+}
+
+bool has_base_image(const std::string& data_dir, const std::string& pool,
+                    const std::string& image) {
+  return image.empty() ||
+         ::access(instances::unpacked_directory(data_dir, pool, image).c_str(), F_OK) == 0 ||
+         ::access(storage::image_path(data_dir, image).c_str(), F_OK) == 0;
+}
+
+/// Unpacks the replica's base image, so that a failover does not wait for unpacking. Keeping only
+/// the image file is not enough, because the file may be deleted as a surplus copy.
+void unpack_base_image(const context& ctx, const state_view& s, const instance& i,
+                       const std::string& pool) {
+  auto box = instances::container_of(s, i, ctx.server().data_dir());
+  box.pool = pool;
+  const auto place = instances::unpacked_directory(box.data_dir, pool, box.image);
+  if (::access(place.c_str(), F_OK) == 0 || !ensure_local_image(ctx, i)) return;
+  if (auto there = ctx.drivers().store->provide_unpacked_image(box, i.head.id); !there)
+    ctx.log("warning", "Failed to unpack the base image for the replica of instance " + i.name +
+                           ": " + there.error().detail);
+}
+
+void confirm_replica(const context& ctx, object_id id, const std::string& store,
+                     const instances::sync_manifest& sync, std::chrono::milliseconds ago) {
+  ctx.replicas().confirm(id, sync.number, clock::now() - ago);
+  const auto now = wall_ms();
+  const auto at_ms = now - std::min(now, static_cast<std::uint64_t>(ago.count()));
+  if (auto stored = store_confirmation(store, sync, at_ms); !stored)
+    ctx.log("warning", "Failed to record that the replica of " + instances::container_name(id) +
+                           " is current: " + stored.error().detail);
+}
+
+/// Adds what a pool of a volume driver has kept of interrupted syncs, so that the owner resumes
+/// them.
+void add_uncommitted_parts(const std::string& store, string_map& parts) {
+  for (const auto& name : instances::parts_in(store)) {
+    const auto part =
+        parts.contains(name) ? std::nullopt : storage::find_anchor(store + "/" + name);
+    if (!part || !part->id.is_checkpoint) continue;
+    auto value = part->attribute(storage::state_attribute);
+    if (part->attribute(storage::source_attribute).empty()) {
+      const auto token = part->pool.driver->resume_token(part->pool, part->id);
+      if (!token) continue;  // the owner sends this part from its beginning
+      value += " " + *token;
+    }
+    parts[std::string(instances::uncommitted_prefix) + name] = value;
+  }
+}
+
+}  // namespace
+
+calls::replica_description describe_replica(const context& ctx, object_id id, std::uint64_t still,
+                                            std::chrono::milliseconds ago) {
+  calls::replica_description d;
+  const auto store = find_store(ctx, id);
+  const auto sync = store ? instances::load_sync_manifest(store->dir, instances::manifest_name)
+                          : result<instances::sync_manifest>(fail(errc::not_found, ""));
+  const auto parts = store ? instances::complete_parts(store->dir) : string_map{};
+  if (sync && (!sync->mark.empty() || parts.contains(instance_part(*sync)))) {
+    if (still == sync->number) confirm_replica(ctx, id, store->dir, *sync, ago);
+    const auto now = wall_ms();
+    std::uint64_t age_ms = now - std::min(now, confirmed_at_ms(store->dir, *sync));
+    if (const auto at = ctx.replicas().confirmed(id, sync->number))
+      age_ms = static_cast<std::uint64_t>(
+          std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - *at).count());
+    d = {true, sync->of.generation, sync->of.tree, sync->number, age_ms};
+    for (const auto& v : sync->volumes) d.volumes[v.uuid] = std::to_string(v.id);
+    d.image = base_image_of(ctx, id, *sync);
+    d.lacks_image = !has_base_image(ctx.server().data_dir(), store->pool, d.image);
+    d.pool = store->pool;
+  }
+  d.parts = parts;
+  if (store) add_uncommitted_parts(store->dir, d.parts);
+  d.supports_mirrors = true;
+  if (store) d.mark = instances::mirror_mark(store->dir);
+  d.clock_ms = wall_ms();
+  return d;
+}
+
+described_replica read_description(const calls::replica_description& said, member_id on) {
+  described_replica d{{}, said.parts, said.volumes, {}, said.image, !said.lacks_image};
+  if (said.is_complete) d.whole = {on, {said.generation, said.tree}, said.number, said.age_ms};
+  if (said.supports_mirrors) d.mark = said.mark;
+  return d;
+}
+
+status receive_replica_sync(const context& ctx, const instance& i, const std::string& pool,
+                            const announced_sync& sync, const part_source& read) {
+  const auto now = wall_ms();
+  const auto captured_ms = now - std::min(now, sync.age_ms);
+  const auto store = store_for(ctx, i, pool);
+  if (!store) return store.error();
+  const bool is_mirror = !has_subvolume_syncs(*ctx.server().local_view(), pool);
+  auto bytes = sync.bytes;
+  if (is_mirror && bytes != 0) {
+    // The directory may already hold copied files, or files from an interrupted first sync. The
+    // sync reuses them, so reserve space only for the rest.
+    const auto present = measure_directories({*store});
+    if (!present) return present.error();
+    bytes -= std::min(bytes, present->front());
+  }
+  auto space = space_reservation::reserve(ctx.server().data_dir(), *store, bytes);
+  if (!space) return space.error();
+  fault_point("arrival.before_files");
+  auto taken =
+      box::run_from(is_mirror ? box::request(box::receive_changes{*store, captured_ms})
+                              : box::receive_sync{*store, captured_ms},
+                    is_mirror ? mirror_time_max : sync_idle_timeout, [&](const auto& write) {
+                      return read([&](std::string_view part) {
+                        const auto fits = space->consume(part.size());
+                        return fits ? write(part) : fits;
+                      });
+                    });
+  fault_point("arrival.after_files");
+  const auto self = ctx.server().self();
+  if (taken && is_replica_member(i, self) && std::ranges::count(i.seeded, self) == 0)
+    unpack_base_image(ctx, *ctx.server().local_view(), i, pool);
+  return taken;
+}
+
+result<std::string> list_replica(const context& ctx, const instance& i, const std::string& pool,
+                                 const std::string& seed_request) {
+  const auto store = store_for(ctx, i, pool);
+  if (!store) return store.error();
+  if (!seed_request.empty()) return list_by_helper(box::seed_snapshots{*store, seed_request});
+  return list_by_helper(
+      box::list_mirror{*store, instances::container_directory(ctx.server().data_dir(), i.head.id)});
+}
+
+result<std::string> list_by_helper(const box::request& command) {
+  return box::output_of(command, mirror_time_max);
+}
+
+status open_replica(const context& ctx, const instance& i, std::uint64_t sync) {
+  const auto& data_dir = ctx.server().data_dir();
+  const auto store = find_store(ctx, i.head.id);
+  if (!store) return fail(errc::changed, "the replica of the instance is no longer on this member");
+  const auto note = instances::load_sync_manifest(store->dir, instances::manifest_name);
+  if (!note) return note.error();
+  auto next = i;
+  next.owner = ctx.server().self();
+  ++next.generation;
+  auto box = instances::container_of(*ctx.server().local_view(), next, data_dir);
+  box.pool = store->pool;
+  const auto directory = instances::container_directory(data_dir, i.head.id);
+  // `layout_for` creates the link to the instance's directory in the pool. That directory may still
+  // hold files from before this server was reset, so check whose files they are.
+  if (const auto linked = ctx.drivers().store->layout_for(box); !linked) return linked.error();
+  if (const auto who = instances::load_container_identity(directory)) {
+    const auto carried = i.carried == 0 ? i.generation : i.carried;
+    if (who->generation < carried)
+      return fail(errc::refused,
+                  directory + " contains files that belong to no instance: move them away");
+    if (auto noted = instances::note_if_lost(data_dir, i); !noted) return noted;
+    if (auto left = ctx.drivers().store->discard_outdated_files(box); !left) return left;
+  }
+  const auto how = ctx.drivers().store->layout_for(box);
+  if (!how) return how.error();
+  if (note->layout != (*how == instances::layout::copy ? "copy" : "overlay"))
+    return fail(errc::refused,
+                "the replica needs overlayfs, which this member's storage pool does not support");
+  if (!note->mark.empty())
+    return box::run(box::open_mirror{store->dir, directory, sync}, mirror_time_max);
+  auto opened = box::run(box::open_sync{store->dir, directory, sync}, open_time_max);
+  if (!opened) return opened;
+  volumes::places come;
+  for (const auto& [old, uuid] : uuids_after_failover(*note))
+    come.push_back({data_dir, store->pool, uuid});
+  return volumes::keep_waiting(come);
+}
+
+namespace {
+
+/// Returns whether the replica's directory has changed in the last 15 minutes, which means that the
+/// instance may be moving to this member.
+bool is_in_use(const std::string& store) {
+  constexpr std::time_t used_for_s = 900;
+  struct stat about{};
+  return ::stat(store.c_str(), &about) == 0 && std::time(nullptr) - about.st_mtime < used_for_s;
+}
+
+/// Returns whether this member still needs the replica directory `store` of the instance `id`.
+bool is_needed(const context& ctx, const state_view& s, object_id id, member_id self,
+               const std::string& store) {
+  const auto rows = s.referring<instance>(by_id(table::instance, id));
+  if (rows.empty()) return false;
+  const auto& i = rows.front();
+  if (is_in_use(store) ||
+      instances::is_still_in_mirror(instances::container_directory(ctx.server().data_dir(), id)))
+    return true;
+  // The instance has moved to another pool: keep the old replica until a new one is complete.
+  if (const auto now = find_store(ctx, id); now && now->dir != store)
+    return i.seeded.empty() && !i.holders.empty();
+  if (i.owner == self) return !i.holders.empty() || i.status == instance_status::creating;
+  if (is_replica_member(i, self)) return true;
+  const instances::former_replica_member here{replica_policy_of(s, i).count != 0,
+                                              ctx.online().contains(i.owner), i.seeded.size()};
+  return !instances::may_drop_replica(here);
+}
+
+/// Moves the volumes of a promoted replica out of the replica's directory, before that directory is
+/// deleted. The volumes are still there if the instance was deleted before the promotion had moved
+/// its files into place.
+status save_volumes(const context& ctx, const state_view& s, object_id id,
+                    const std::string& store) {
+  const auto opened = instances::load_sync_manifest(store, instances::opened_name);
+  if (!opened) return ok();
+  const auto there = uuids_after_failover(*opened);
+  for (const auto& v : s.all<volume>())
+    for (const auto& [old, uuid] : there)
+      if (v.uuid == uuid && v.owner == ctx.server().self() && !instances::parts_in(store).empty())
+        return box::run(box::promote_volumes{store, instances::container_directory(
+                                                        ctx.server().data_dir(), id)},
+                        open_time_max);
+  return ok();
+}
+
+/// Deletes the btrfs quota groups of deleted subvolumes. Kernels before 6.11 keep these groups,
+/// until there are so many that btrfs slows down.
+void drop_stale_qgroups(const context& ctx, const std::string& pool, const std::string& directory) {
+  constexpr auto count_time_max = 60s;
+  if (::access(directory.c_str(), F_OK) != 0 || !ctx.replicas().may_drop_qgroups(pool)) return;
+  const auto words = storage::forget_words(directory);
+  // Ignore failures: btrfs quotas may be disabled.
+  if (!words.empty()) (void)host::run_program(words, count_time_max).ok();
+}
+
+}  // namespace
+
+void maintain_replicas(const context& ctx) {
+  const auto& data_dir = ctx.server().data_dir();
+  for (const auto& pool : storage::own_pools(data_dir)) {
+    std::error_code none;
+    const auto above = instances::replicas_directory(data_dir, pool);
+    drop_stale_qgroups(ctx, pool, above);
+    for (const auto& entry : std::filesystem::directory_iterator(above, none)) {
+      const auto id = instances::container_of_name(entry.path().filename().string());
+      const auto me = ctx.server().acting();
+      if (!id || !me || !instances::is_own_store(data_dir, entry.path(), me->cluster)) continue;
+      if (is_needed(ctx, *me->view, id, me->self, entry.path())) {
+        const auto rows = me->view->referring<instance>(by_id(table::instance, id));
+        if (is_replica_member(rows.front(), me->self))
+          unpack_base_image(ctx, *me->view, rows.front(), pool);
+        continue;
+      }
+      // Check again after a linearizable read, because the local records may be stale.
+      const auto now = ctx.server().wait_readable() ? ctx.server().acting() : std::nullopt;
+      if (!now || is_needed(ctx, *now->view, id, now->self, entry.path())) continue;
+      if (auto saved = save_volumes(ctx, *now->view, id, entry.path()); !saved) {
+        ctx.log("warning", saved.error().detail);
+        continue;
+      }
+      ctx.log("info", "Moving the replica in " + entry.path().string() + " to the trash");
+      ctx.replicas().forget(id);
+      if (auto moved = instances::move_to_pool_trash(data_dir, pool, entry.path()); !moved)
+        ctx.log("warning", moved.error().detail);
+    }
+  }
+}
+
+}  // namespace muster::replicas

@@ -1,0 +1,237 @@
+#include "actors/host/limits/pauses.hpp"
+#include "actors/host/process/box_client.hpp"
+#include "actors/replicas/sync_space.hpp"
+#include "actors/replicas/sync_strategies.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "storage/disk/disk_room.hpp"
+#include "storage/driver_volumes/volumes.hpp"
+#include "storage/instances/replica_store.hpp"
+#include "storage/instances/stream_plan.hpp"
+#include "storage/subvolumes/readonly_snapshot.hpp"
+#include "storage/write_error_watch.hpp"
+
+#include <algorithm>
+#include <unistd.h>
+
+/// The sync strategy for btrfs and for volume drivers, which takes read-only snapshots and sends
+/// the differences between two snapshots.
+namespace muster::replicas {
+
+namespace {
+
+/// Returns whether the read-only snapshot at the path `kept` still matches the live subvolume.
+bool is_unchanged(const std::string& kept, const storage::subvolume_facts& now) {
+  const auto then = storage::inspect_subvolume(kept);
+  return then && then->parent == now.uuid && then->changed == now.changed;
+}
+
+/// Returns whether two syncs cover the same version of the instance's files, and the same
+/// snapshots, volumes and base image.
+bool has_same_parts(const instances::sync_manifest& one, const instances::sync_manifest& other) {
+  return one.of == other.of && one.snapshots == other.snapshots && one.volumes == other.volumes &&
+         one.image == other.image;
+}
+
+/// Returns whether the instance or one of its volumes was written to since the sync `last`.
+bool has_changed(const replication_source& r, const instances::sync_manifest& last) {
+  const auto differs = [&](const std::string& part, const std::string& live) {
+    if (const auto checkpoint = storage::find_anchor(r.store + "/" + part))
+      return !storage::is_unchanged_since(*checkpoint, live);
+    const auto now = storage::inspect_subvolume(live);
+    return !now || !is_unchanged(r.store + "/" + part, *now);
+  };
+  return differs(instance_part(last), r.directory + "/" + last.dir) ||
+         std::any_of(last.volumes.begin(), last.volumes.end(), [&](const auto& v) {
+           return differs(volume_part(last, v.id),
+                          instances::volumes_directory_of(r.store) + "/" + v.uuid);
+         });
+}
+
+/// Flushes the pool: writes become visible as changes only once they are on disk.
+clock::time_point flush_written(const context& ctx, const replication_source& r) {
+  const std::chrono::seconds shared_for(r.is_requested ? 0 : 2);
+  return ctx.replicas().flush_pool(r.pool, clock::now() - shared_for, [&] {
+    // A failure is ignored, because the sync to the replica reports the write error.
+    (void)storage::write_error_watch(r.directory).sync().ok();
+  });
+}
+
+/// Reuses the snapshots of the last sync if a sync to another member has just taken them, or if
+/// nothing was written since. Returns whether the snapshots were reused.
+bool reuse_last_capture(const context& ctx, replication_source& r) {
+  const auto last = instances::load_sync_manifest(r.store, instances::sent_name);
+  if (!last || !has_same_parts(*last, r.next)) return false;
+  if (r.shared->newest == last->number && r.shared->captured_at >= r.as_of) {
+    r.as_of = r.shared->captured_at;
+  } else {
+    const auto settled = flush_written(ctx, r);
+    if (has_changed(r, *last)) return false;
+    r.as_of = settled;
+  }
+  r.next = *last;
+  return true;
+}
+
+/// Returns the next sync number. Numbers rise even if the clock goes back.
+std::uint64_t next_number(const replication_source& r, const described_replica& there) {
+  auto next = wall_ms();
+  if (there.whole && there.whole->of.generation == r.next.of.generation)
+    next = std::max(next, there.whole->number + 1);
+  for (const auto& name : instances::parts_in(r.store))
+    if (const auto n = instances::number_of_part(name); n && n->generation == r.next.of.generation)
+      next = std::max(next, n->number + 1);
+  return next;
+}
+
+/// Takes read-only snapshots of the instance and its volumes for the next sync. A running instance
+/// that has volumes is paused briefly.
+status capture_state(const context& ctx, replication_source& r, const described_replica& there) {
+  // The timeout if instance snapshots may first have to be converted to subvolumes.
+  constexpr std::chrono::seconds convert_time_max{600};
+  if (auto ours = claim_store_of(ctx, r); !ours) return ours;
+  const bool pauses =
+      !r.next.volumes.empty() && ctx.drivers().processes->pid_of(r.row.head.id) != 0;
+  // Flush in advance, so that little remains to be flushed while the instance is paused.
+  if (pauses) (void)flush_written(ctx, r);
+  const auto snapshots = instances::snapshots_in(r.next);
+  const bool has_new = std::any_of(snapshots.begin(), snapshots.end(), [&](const auto& uuid) {
+    return ::access((r.store + "/" + instances::snapshot_part(uuid)).c_str(), F_OK) != 0;
+  });
+  r.next.number = next_number(r, there);
+  r.as_of = clock::now();
+  if (auto kept = box::run(box::begin_sync{r.store, r.directory, pauses, text_of(r.next)},
+                           has_new ? convert_time_max : snapshot_timeout);
+      !kept) {
+    instances::resume_after_interrupted_sync(r.directory);
+    return kept;
+  }
+  auto captured = instances::load_sync_manifest(r.store, instances::sent_name);
+  if (!captured) return captured.error();
+  r.next = *std::move(captured);
+  r.shared->newest = r.next.number;
+  r.shared->captured_at = r.as_of;
+  return ok();
+}
+
+/// Prevents the deletion of all stored sync snapshots while it is unknown which of them a replica
+/// member has. After a restart of the daemon, a member that has not answered yet may need any of
+/// them as the base of its next incremental sync.
+void protect_unknown_bases(const context& ctx, const replication_source& r) {
+  auto stored = instances::parts_in(r.store);
+  std::erase_if(stored, [](const auto& name) { return !instances::number_of_part(name); });
+  for (const auto id : r.row.holders)
+    ctx.replicas().update(r.row.head.id, id, [&](replica_progress& progress) {
+      if (!progress.parts) progress.parts = stored;
+    });
+}
+
+/// Takes or reuses the snapshots for a sync, and protects them from deletion. A move always takes
+/// new snapshots, because the latest writes may not show up as changes yet.
+status begin_subvolumes(const context& ctx, replication_source& r, const sync_target& to) {
+  protect_unknown_bases(ctx, r);
+  if (r.purpose != move_sync_phase::replicas || !reuse_last_capture(ctx, r))
+    if (auto captured = capture_state(ctx, r, to.has); !captured) return captured;
+  ctx.replicas().update(r.row.head.id, to.who.id(), [&](replica_progress& progress) {
+    progress.parts.emplace(1, instance_part(r.next));
+    progress.in_use = parts_of(r.next);
+    for (const auto& [reported, origin] : to.has.parts) {
+      const auto name = instances::part_name_of(reported);
+      // Keep the snapshots that the member already has too: if this sync gets no answer, the next
+      // sync may need either the new snapshot or an old one as its base.
+      progress.parts->push_back(name);
+      progress.in_use.push_back(name);
+    }
+  });
+  return ok();
+}
+
+/// Returns a lower bound for the size of a full copy. The snapshots of one disk share data, so each
+/// disk needs at least as much space as its largest snapshot.
+result<std::uint64_t> size_of_subvolumes(const replication_source& r,
+                                         const described_replica& there) {
+  std::uint64_t bytes = 0;
+  for (const auto& chain : chains_of(r.next)) {
+    std::vector<std::string> paths{r.store + "/" + chain.last};
+    for (const auto& name : chain.snapshots)
+      if (!there.parts.contains(name)) paths.push_back(r.store + "/" + name);
+    const auto sizes = measure_directories(paths);
+    if (!sizes) return sizes.error();
+    bytes += *std::max_element(sizes->begin(), sizes->end());
+  }
+  return bytes;
+}
+
+bool has_common_part(const replication_source& r, const described_replica& there) {
+  return std::any_of(there.parts.begin(), there.parts.end(), [&](const auto& part) {
+    const auto here =
+        storage::inspect_subvolume(r.store + "/" + instances::part_name_of(part.first));
+    return here && here->origin == part.second.substr(0, part.second.find(' '));
+  });
+}
+
+result<std::uint64_t> post_subvolumes(const context& ctx, const caller& by,
+                                      const replication_source& r, sync_target& to) {
+  sync_source source{
+      box::send_sync{r.store, r.directory, text_of(r.next), to.has.parts, to.is_full_copy}};
+  const bool is_incremental = !to.is_full_copy && has_common_part(r, to.has);
+  if (!is_incremental && r.purpose == move_sync_phase::replicas) {
+    const auto size = size_of_subvolumes(r, to.has);
+    if (!size) return size.error();
+    source.announced.bytes = *size;
+  }
+  source.announced.age_ms = static_cast<std::uint64_t>(
+      std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - r.as_of).count());
+  const auto posted = post_sync(ctx, by, r, to.who, source);
+  const bool has_parent = is_incremental || !instances::snapshots_in(r.next).empty();
+  to.needs_full_copy = has_parent && (posted.was_rejected || posted.has_helper_failed);
+  return posted.bytes;
+}
+
+result<sent_sync> send_subvolumes(const context& ctx, const caller& by, const replication_source& r,
+                                  sync_target& to) {
+  sent_sync sent{r.next.number};
+  if (to.has.whole && to.has.whole->of == r.next.of && to.has.whole->number == r.next.number) {
+    if (auto confirmed = query_replica_member(ctx, r, to.who, sent.number); !confirmed)
+      return confirmed.error();
+  } else {
+    const auto bytes = post_subvolumes(ctx, by, r, to);
+    if (!bytes) return bytes.error();
+    sent.bytes = *bytes;
+  }
+  ctx.replicas().update(r.row.head.id, to.who.id(), [&](replica_progress& progress) {
+    progress.parts.emplace(1, instance_part(r.next));
+  });
+  return sent;
+}
+
+/// Deletes incomplete snapshots, and those that no replica member needs as the base of an
+/// incremental sync. Snapshots keep deleted files on disk. So if the disk is nearly full, no base
+/// is kept for a member whose last sync failed, such as an offline member, which later gets a full
+/// copy.
+void drop_unneeded_parts(const context& ctx, const replication_source& r,
+                         const replica_tracker::progress_by_member& all) {
+  const bool has_space = storage::check_room(r.directory, 0).ok();
+  std::map<member_id, instances::known_parts> reported;
+  for (const auto& [id, one] : all)
+    if (has_space || one.failed.empty()) reported[id] = one.parts;
+  const auto held = instances::complete_parts(r.store);
+  std::vector<std::string> whole;
+  std::vector<std::string> spare;
+  for (auto& name : instances::parts_in(r.store))
+    (held.contains(name) ? whole : spare).push_back(std::move(name));
+  for (auto& name : instances::unneeded_parts(whole, instances::snapshots_in(r.next), reported))
+    spare.push_back(std::move(name));
+  if (reported.empty()) spare = instances::parts_in(r.store);
+  for (const auto& [id, one] : all)
+    for (const auto& name : one.in_use) std::erase(spare, name);
+  if (spare.empty()) return;
+  if (auto gone = box::run(box::drop_parts{r.store, spare}, snapshot_timeout); !gone)
+    ctx.log("warning", "Failed to clean up the sync snapshots of instance " + r.row.name + ": " +
+                           gone.error().detail);
+}
+
+}  // namespace
+
+const sync_strategy subvolume_syncs{begin_subvolumes, send_subvolumes, drop_unneeded_parts};
+
+}  // namespace muster::replicas

@@ -1,0 +1,106 @@
+#include "actors/replicas/sync_space.hpp"
+
+#include "actors/host/process/box_client.hpp"
+#include "actors/replicas/stored_replicas.hpp"
+#include "storage/disk/disk_room.hpp"
+#include "storage/disk/resource_lock.hpp"
+#include "storage/instances/trash.hpp"
+#include "storage/threads/shared_map.hpp"
+
+#include <algorithm>
+#include <list>
+#include <sstream>
+
+namespace muster::replicas {
+
+namespace {
+
+using reserved_bytes = std::shared_ptr<std::atomic<std::uint64_t>>;
+
+/// Returns, by the name of a replica's directory, whether the replica's last sync in the past ten
+/// minutes was refused for lack of disk space.
+storage::shared_map<std::string, bool>& refusals_for_space() {
+  static storage::shared_map<std::string, bool> all(std::chrono::minutes(10));
+  return all;
+}
+
+/// Registers a reservation of disk space if it fits, and returns 0. Otherwise returns how many
+/// bytes must be free for this reservation and the others on the same disk.
+std::uint64_t try_to_reserve(const std::string& store, const reserved_bytes& wanted) {
+  static std::list<std::pair<std::string, reserved_bytes::weak_type>> all;
+  const storage::resource_lock one_at_a_time("reservations of disk space");
+  all.remove_if([](const auto& one) { return one.second.expired(); });
+  std::uint64_t total = *wanted;
+  for (const auto& [other_store, reservation] : all)
+    if (const auto other = reservation.lock();
+        other && other_store != store && storage::is_same_disk(store, other_store))
+      total += *other;
+  if (!storage::check_room(store, total)) return total;
+  all.emplace_back(store, wanted);
+  return 0;
+}
+
+failure first_sync_does_not_fit(const std::string& data_dir, const std::string& store,
+                                std::uint64_t bytes, std::uint64_t with_others) {
+  const auto mib = [](std::uint64_t n) { return std::to_string(n >> 20) + " MiB"; };
+  const auto disk = storage::space_of(store).value_or(storage::disk_space{});
+  auto text = "No space left for the replica in " + store + ": its first sync needs " + mib(bytes) +
+              ", and the disk has " + mib(disk.free - std::min(disk.free, disk.reserve)) +
+              " available";
+  if (with_others > bytes)
+    text += ", with " + mib(with_others - bytes) + " reserved for other syncs";
+  text += ". Free some space there";
+  for (const auto& kept : instances::kept_after_failover(data_dir))
+    if (storage::is_same_disk(store, kept))
+      return fail(errc::unavailable, text + ", or delete the files kept after a failover in " +
+                                         kept + " if `muster undelete` is not needed for them");
+  return fail(errc::unavailable, text);
+}
+
+}  // namespace
+
+result<std::vector<std::uint64_t>> measure_directories(const std::vector<std::string>& paths) {
+  const auto answer = list_by_helper(box::measure{paths});
+  if (!answer) return answer.error();
+  std::istringstream numbers(*answer);
+  std::vector<std::uint64_t> sizes(paths.size());
+  for (auto& size : sizes)
+    if (!(numbers >> size))
+      return fail(errc::corrupt, "Failed to measure " + paths.front() + ": incomplete output");
+  return sizes;
+}
+
+bool lacked_space_for(const std::string& store_name) {
+  return refusals_for_space().get(store_name);
+}
+
+result<space_reservation> space_reservation::reserve(const std::string& data_dir,
+                                                     const std::string& store,
+                                                     std::uint64_t bytes) {
+  constexpr std::chrono::minutes reclaim_time_max{10};
+  const auto name = store.substr(store.rfind('/') + 1);
+  space_reservation made;
+  made.store_ = store;
+  made.remaining_ = std::make_shared<std::atomic<std::uint64_t>>(bytes);
+  auto missing = bytes == 0 ? 0 : try_to_reserve(store, made.remaining_);
+  if (missing == 0 && bytes != 0) refusals_for_space().put(name, false);
+  if (missing == 0) return made;
+  if (auto reclaimed = box::run(box::reclaim_trash{data_dir, store, missing}, reclaim_time_max);
+      !reclaimed)
+    return reclaimed.error();
+  missing = try_to_reserve(store, made.remaining_);
+  refusals_for_space().put(name, missing != 0);
+  if (missing == 0) return made;
+  return first_sync_does_not_fit(data_dir, store, bytes, missing);
+}
+
+status space_reservation::consume(std::size_t bytes) {
+  constexpr std::uint64_t check_each_bytes = 4U << 20;
+  *remaining_ -= std::min<std::uint64_t>(*remaining_, bytes);
+  unchecked_ += bytes;
+  if (unchecked_ < check_each_bytes) return ok();
+  unchecked_ = 0;
+  return storage::check_room(store_, 0);
+}
+
+}  // namespace muster::replicas

@@ -1,0 +1,50 @@
+#include "actors/rpc/forwarding.hpp"
+
+#include "schemas/basic/limits.hpp"
+#include "schemas/basic/units.hpp"
+
+namespace muster::rpc {
+
+namespace {
+
+std::map<std::string, std::string> headers_with(const caller& by, const std::string& prefix) {
+  return {{"User-Agent", forwarded_mark},
+          {"X-Muster-Request", by.trace},
+          {prefix + "username", by.who.username},
+          {prefix + "protocol", by.who.protocol},
+          {prefix + "address", by.who.address}};
+}
+
+}  // namespace
+
+std::map<std::string, std::string> forwarded_headers(const caller& by) {
+  return headers_with(by, "X-Incus-forwarded-");
+}
+
+std::map<std::string, std::string> headers_of_member(const caller& by) {
+  auto headers = headers_with(by, "X-Muster-asked-");
+  headers["X-Muster-asked-rights"] = std::to_string(static_cast<unsigned>(by.who.kind)) + "," +
+                                     std::to_string(by.who.certificate_id.value);
+  return headers;
+}
+
+bool read_rights(const std::string& header, requestor& who) {
+  const auto fields = units::list(header);
+  if (fields.size() != 2) return false;
+  const auto kind = units::number(fields[0], static_cast<std::uint64_t>(principal_kind::last));
+  const auto id = units::number(fields[1]);
+  if (!kind || !id) return false;
+  who.kind = static_cast<principal_kind>(*kind);
+  who.certificate_id = {*id};
+  return true;
+}
+
+failure unreachable(const std::string& member, const failure& why) {
+  const bool is_silent = why.code == errc::timed_out || (why.code == errc::unavailable &&
+                                                         !why.detail.starts_with("cannot resolve"));
+  const auto who = "Cluster member \"" + member + "\" ";
+  return fail(errc::unavailable,
+              who + (is_silent ? "is offline" : "cannot be reached: " + why.detail));
+}
+
+}  // namespace muster::rpc

@@ -1,0 +1,22 @@
+#pragma once
+#include "actors/scheduler/scheduler_core.hpp"
+
+namespace muster::scheduler {
+
+/// The longest wait for the scheduler's choice.
+inline constexpr auto choice_time_max = std::chrono::seconds(2);
+
+/// A request to choose the member for a new instance. Other members send it to the leader's
+/// scheduler.
+struct placement_wish {
+  using reply = placement;
+  project_id project;
+  std::string name;
+  wish bounds;
+  member_id target{};  ///< if set, the only member that may be chosen
+  bool only_look =
+      false;  ///< nothing will be created: nothing is reserved, and the reply covers all members
+  bool is_given_up = false;  ///< releases the reservation of an instance that will not be created
+};
+
+}  // namespace muster::scheduler

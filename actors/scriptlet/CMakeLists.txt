@@ -1,1 +1,0 @@
-muster_library(muster_scriptlet SOURCES frames.cpp helper.cpp interpreter.cpp LINKS muster_process)

@@ -1,0 +1,21 @@
+#include "actors/state/healing_conditions.hpp"
+
+#include "schemas/replica_policy.hpp"
+
+namespace muster::fence {
+
+bool wants_healing(const state_view& s, const instance& i) {
+  const auto how = replica_policy_of(s, i).healing;
+  if (how == "replica") return !i.holders.empty();
+  return how == "recreate" && s.all<instance_snapshot>(project_id{i.head.id.value}).empty();
+}
+
+bool is_fencing_confirmed(const instance& i) {
+  return value_in(i.config, guarded_key) == std::to_string(i.generation);
+}
+
+bool may_be_healed(const state_view& s, const instance& i) {
+  return is_fencing_confirmed(i) && wants_healing(s, i);
+}
+
+}  // namespace muster::fence

@@ -1,0 +1,329 @@
+#include "actors/state/instance_references.hpp"
+
+#include "actors/state/network_users.hpp"
+#include "actors/state/networks/acls.hpp"
+#include "actors/state/networks/host_conflicts.hpp"
+#include "actors/state/networks/network_checks.hpp"
+#include "actors/state/restrictions/redaction.hpp"
+#include "actors/state/volumes.hpp"
+#include "schemas/attached_volumes.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/basic/text_rules.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
+#include "schemas/intent.hpp"
+#include "schemas/network_kinds.hpp"
+#include "schemas/projects.hpp"
+#include "schemas/relations/identities.hpp"
+
+#include <algorithm>
+
+namespace muster::state {
+
+namespace {
+
+/// An instance's expanded configuration after and before a change.
+struct instance_change {
+  const instance& row;
+  expanded now;
+  expanded was;
+  bool is_renamed = false;
+  /// If the instance changes because one of its profiles changes: the new version of that profile.
+  /// Otherwise null.
+  const profile* under = nullptr;
+};
+
+failure bad_device(const std::string& name, const std::string& why) {
+  return fail(errc::bad_request,
+              "Invalid devices: Device validation failed for " + in_quotes(name) + ": " + why);
+}
+
+status check_profiles(const state_view& s, const instance* old, const instance& next) {
+  const auto home = home_of(s, next.head.project, "profiles");
+  const bool had_same = old && home == home_of(s, old->head.project, "profiles");
+  for (const auto& name : next.profiles)
+    if (!s.find(table::profile, home, name) &&
+        !(had_same &&
+          std::find(old->profiles.begin(), old->profiles.end(), name) != old->profiles.end()))
+      return fail(errc::refused, "Requested profile " + in_quotes(name) + " doesn't exist");
+  return ok();
+}
+
+/// Checks that the volume of a disk device exists on the instance's member, because volumes are not
+/// accessible over the network.
+status check_volume(const state_view& s, const instance_change& i, const std::string& name,
+                    const string_map& device) {
+  const auto source = value_in(device, "source");
+  const auto pool = value_in(device, "pool");
+  if (value_in(device, "type") != "disk" || source.empty() || pool.empty()) return ok();
+  const auto all =
+      volumes_named(s, home_of(s, i.row.head.project, "storage.volumes"), pool, source);
+  const bool is_part = source.find('/') != source.npos;
+  const auto level = s.only<cluster>().value_or(cluster{}).level;
+  if (all.empty() || (is_part && level < levels::fourth))
+    return bad_device(name, "Storage volume " + in_quotes(source) + " not found");
+  const bool is_here =
+      std::any_of(all.begin(), all.end(), [&](const volume& v) { return v.owner == i.row.owner; });
+  if (!i.row.owner || is_here || !units::flag(value_in(device, "required")).value_or(true))
+    return ok();
+  const auto name_of_member = [&](member_id id) {
+    return in_quotes(s.row<member>({}, {id.value}).value_or(member{}).name);
+  };
+  return bad_device(name, "Storage volume " + in_quotes(source) + " is on " +
+                              name_of_member(all.front().owner) + ", and " +
+                              (i.under ? "an instance" : "the instance " + in_quotes(i.row.name)) +
+                              " on " + name_of_member(i.row.owner) + ": move one of them first");
+}
+
+bool has(const device_map& devices, const std::string& link, const char* key,
+         const std::string& value) {
+  return std::any_of(devices.begin(), devices.end(), [&](const auto& device) {
+    const auto theirs = units::words(text_rules::lower(value_in(device.second, key)));
+    return link_of(device.second) == link &&
+           std::find(theirs.begin(), theirs.end(), value) != theirs.end();
+  });
+}
+
+bool is_taken(const state_view& s, const instance_change& i, const std::string& link,
+              const char* key, const std::string& address) {
+  bool is_had = false;
+  const auto look = [&](const instance& other) {
+    is_had = is_had || (other.head.id != i.row.head.id &&
+                        refer_to_same_network(s, i.row.head.project, other.head.project, link) &&
+                        has(expand(s, other, i.under).devices, link, key, address));
+  };
+  each_user_of(s, by_address(link, address), look);
+  const auto on = find_network(s, i.row.head.project, link);
+  const auto lease = on ? s.by_name<network_lease>({on->head.id.value}, address) : std::nullopt;
+  if (i.under && has(i.under->devices, link, key, address)) each_user_of_profile(s, *i.under, look);
+  return is_had || (lease && lease->holder != i.row.head.id);
+}
+
+/// Checks that a NIC's addresses are unique. DHCP gives an address to only one NIC, which it
+/// identifies by MAC address.
+/// @param before the device before the change. Addresses that have not changed are not checked, so
+/// an existing duplicate does not block other changes
+status check_addresses(const state_view& s, const instance_change& i, const std::string& name,
+                       const string_map& device, const string_map& before) {
+  const auto link = link_of(device);
+  if (link.empty()) return ok();  // the NIC shares no network with other NICs
+  const bool may_be_none = s.only<cluster>().value_or(cluster{}).level >= levels::fourth;
+  for (const auto& [key, what] : {std::pair{"ipv4.address", "IP"}, std::pair{"hwaddr", "MAC"}}) {
+    const auto all = text_rules::lower(value_in(device, key));
+    if (all.empty() || (all == "none" && may_be_none)) continue;
+    if (link_of(before) == link && text_rules::lower(value_in(before, key)) == all) continue;
+    for (const auto& address : units::words(value_in(device, key)))
+      if (is_taken(s, i, link, key, text_rules::lower(address)))
+        return bad_device(name, std::string(what) + " address " + in_quotes(address) +
+                                    " already defined on another NIC");
+  }
+  return ok();
+}
+
+/// Returns whether the network resolves the names of its instances.
+bool resolves_instance_names(const state_view& s, project_id of, const std::string& link) {
+  const auto n = find_network(s, of, link);
+  if (!n || !kind_of_network(n->type).has_dhcp_and_dns || value_in(n->config, "dns.mode") == "none")
+    return false;
+  return std::any_of(n->config.begin(), n->config.end(), [](const auto& item) {
+    return (item.first == "ipv4.address" || item.first == "ipv6.address") &&
+           item.second.find('/') != std::string::npos;
+  });
+}
+
+bool is_attached_to(const device_map& devices, const std::string& link) {
+  return std::any_of(devices.begin(), devices.end(), [&](const auto& device) {
+    return value_in(device.second, "type") == "nic" && link_of(device.second) == link;
+  });
+}
+
+/// Checks that the instance's DNS name is unique on the network. Otherwise the name would resolve
+/// to whichever instance came last.
+status check_dns_name(const state_view& s, const instance_change& i, const string_map& device) {
+  const auto link = link_of(device);
+  const bool is_new = i.is_renamed || !is_attached_to(i.was.devices, link);
+  if (value_in(device, "type") != "nic" || !is_new ||
+      !resolves_instance_names(s, i.row.head.project, link))
+    return ok();
+  for (const auto& other : s.referring<instance>(by_dns_name(i.row.name)))
+    if (other.head.id != i.row.head.id &&
+        refer_to_same_network(s, i.row.head.project, other.head.project, link) &&
+        is_attached_to(expand(s, other, i.under).devices, link))
+      return fail(errc::conflict, "Instance DNS name " + in_quotes(i.row.name) +
+                                      " already used on network " + in_quotes(link));
+  return ok();
+}
+
+/// Checks that a NIC's ACLs exist, and that its network supports ACLs per NIC.
+status check_nic_acls(const state_view& s, const instance_change& i, const std::string& name,
+                      const string_map& device) {
+  if (s.only<cluster>().value_or(cluster{}).level >= levels::sixth) {
+    auto good = check_nic_on_network(s, i.row, device);
+    if (good) good = check_device_on_hosts(s, i.row, device);
+    return good ? ok() : status(bad_device(name, good.error().detail));
+  }
+  const auto acls = value_in(device, "security.acls");
+  if (acls.empty() || s.only<cluster>().value_or(cluster{}).level < levels::fourth) return ok();
+  const auto on = find_network(s, i.row.head.project, value_in(device, "network"));
+  if (!on || !kind_of_network(on->type).is_cluster_wide)
+    return bad_device(
+        name,
+        "\"security.acls\" can only be set on NICs of ovn networks: set it for the whole network");
+  const auto there = check_acl_names(s, home_of(s, i.row.head.project, "networks"), acls);
+  return there ? ok() : status(bad_device(name, there.error().detail));
+}
+
+/// Refuses a NIC's `vlan` key where the key would have no effect, because users rely on it to
+/// separate NICs.
+status check_vlan_of(const state_view& s, const instance_change& i, const std::string& name,
+                     const string_map& device) {
+  if (value_in(device, "vlan").empty() ||
+      s.only<cluster>().value_or(cluster{}).level < levels::fourth)
+    return ok();
+  const auto on = find_network(s, i.row.head.project, value_in(device, "network"));
+  if (link_of(device).empty() || value_in(device, "nictype") == "p2p" ||
+      (on && kind_of_network(on->type).is_cluster_wide))
+    return bad_device(name, "\"vlan\" needs a bridge or a parent: remove the key");
+  if (on && !value_in(on->config, "vlan").empty())
+    return bad_device(name, "its network sets \"vlan\": remove the key from the device");
+  return ok();
+}
+
+/// Returns why a VM cannot have the device; empty if the device is supported.
+std::string vm_device_obstacle(const state_view& s, const instance& i, const string_map& device) {
+  const auto type = value_in(device, "type");
+  if (type.starts_with("unix-")) return "Virtual machines do not support devices of type " + type;
+  if (type == "proxy" && !units::is_true(value_in(device, "nat")))
+    return "Proxy devices of virtual machines need \"nat\"";
+  if (type == "nic") {
+    const auto on = find_network(s, i.head.project, value_in(device, "network"));
+    const auto how =
+        on ? std::string(kind_of_network(on->type).nictype) : value_in(device, "nictype");
+    if (how == "macvlan" || how == "physical")
+      return "Virtual machines do not support NICs of type " + how + " yet: use a bridge";
+  }
+  const auto source = value_in(device, "source");
+  if (type != "disk" || source.empty()) return {};
+  const auto all = volumes_named(s, home_of(s, i.head.project, "storage.volumes"),
+                                 value_in(device, "pool"), source);
+  const bool is_directory = std::any_of(all.begin(), all.end(), [&](const volume& v) {
+    return v.content.empty() && (!i.owner || v.owner == i.owner);
+  });
+  if (!is_directory && value_in(device, "path").empty()) return {};
+  return "Directories cannot be shared with virtual machines yet: attach a volume of type block or "
+         "iso, without a \"path\"";
+}
+
+failure promotion_required(const std::string& what, const instance& kept) {
+  return fail(errc::bad_request, what + ": " + needs_promotion(kept).detail);
+}
+
+bool uses_volume(const device_map& devices, const std::string& pool, const std::string& name) {
+  return std::ranges::any_of(devices, [&](const auto& device) {
+    return value_in(device.second, "pool") == pool &&
+           volume_in(value_in(device.second, "source")) == name;
+  });
+}
+
+/// Checks a new or changed device. An instance that awaits a promotion cannot get further volumes,
+/// and other instances cannot use the volumes that exist only inside its replicas.
+status check_kept_volumes(const state_view& s, const instance_change& i, const string_map& device) {
+  const auto pool = value_in(device, "pool");
+  const std::string name(volume_in(value_in(device, "source")));
+  if (value_in(device, "type") != "disk" || pool.empty() || name.empty() ||
+      uses_volume(i.was.devices, pool, name))
+    return ok();
+  const auto refusal = "Cannot attach storage volume " + in_quotes(name);
+  if (awaits_promotion(i.row)) return promotion_required(refusal, i.row);
+  const auto all = volumes_named(s, home_of(s, i.row.head.project, "storage.volumes"), pool, name);
+  for (const auto& v : all)
+    if (const auto kept = instance_with_only_copy(s, v);
+        kept && kept->head.id != i.row.head.id &&
+        (i.row.owner ? v.owner == i.row.owner : all.size() == 1))
+      // An instance of another project is not named, because the client may be restricted.
+      return kept->head.project == i.row.head.project
+                 ? promotion_required(refusal, *kept)
+                 : fail(errc::bad_request,
+                        refusal +
+                            ": it exists only in the replicas of an instance in another project. "
+                            "Ask an administrator to promote one of these replicas");
+  return ok();
+}
+
+status check_devices(const state_view& s, const instance_change& i) {
+  for (const auto& v : i.under ? kept_volumes_of(s, i.row) : std::vector<attached_volume>{})
+    if (!uses_volume(i.now.devices, v.pool, v.row.name))
+      return promotion_required("Cannot detach storage volume " + in_quotes(v.row.name), i.row);
+  for (const auto& [name, device] : i.now.devices) {
+    if (auto good = check_dns_name(s, i, device); !good) return good;
+    const auto before = i.was.devices.find(name);
+    if (before != i.was.devices.end() && before->second == device) continue;
+    if (auto good = check_volume(s, i, name, device); !good) return good;
+    if (auto good = check_kept_volumes(s, i, device); !good) return good;
+    if (s.only<cluster>().value_or(cluster{}).level >= levels::fifth)
+      if (auto good = check_type_supports_device(s, i.row, name, device); !good) return good;
+    if (auto good = check_nic_acls(s, i, name, device); !good) return good;
+    if (auto good = check_vlan_of(s, i, name, device); !good) return good;
+    const auto& old = before == i.was.devices.end() ? string_map{} : before->second;
+    if (auto good = check_addresses(s, i, name, device, old); !good) return good;
+  }
+  return ok();
+}
+
+/// Returns whether devices, profiles, project and name are unchanged, as in most changes.
+bool has_same_references(const instance* old, const instance& next) {
+  return old && old->devices == next.devices && old->profiles == next.profiles &&
+         old->head.project == next.head.project && old->name == next.name;
+}
+
+status check_instance(const state_view& s, const instance* old, const instance& next) {
+  if (has_same_references(old, next)) return ok();
+  if (!old && !next.uuid.empty())
+    for (const auto& other : s.referrers(by_uuid(next.uuid), table::instance))
+      if (other.id != next.head.id)
+        return fail(errc::changed, "Another instance already has the UUID " + next.uuid);
+  if (auto good = check_profiles(s, old, next); !good) return good;
+  // In another project, the same names refer to other volumes.
+  const bool stays = old && old->head.project == next.head.project;
+  return check_devices(s, {next, expand(s, next), stays ? expand(s, *old) : expanded{},
+                           old && old->name != next.name});
+}
+
+status check_profile(const state_view& s, const requestor& who, const profile& old,
+                     const profile& next) {
+  status all = ok();
+  if (old.devices == next.devices) return all;
+  each_user_of_profile(s, old, [&](const instance& i) {
+    if (all)
+      all = redacted_for(s, who, i.head.project,
+                         check_devices(s, {i, expand(s, i, &next), expand(s, i), false, &next}));
+  });
+  return all;
+}
+
+}  // namespace
+
+std::string link_of(const string_map& device) {
+  auto network = value_in(device, "network");
+  return network.empty() ? value_in(device, "parent") : network;
+}
+
+status check_type_supports_device(const state_view& s, const instance& i, const std::string& name,
+                                  const string_map& device) {
+  if (const auto why = is_machine(i) ? vm_device_obstacle(s, i, device) : ""; !why.empty())
+    return bad_device(name, why);
+  if (!is_machine(i) && value_in(device, "type") == "disk" && value_in(device, "path").empty())
+    return bad_device(name, "containers only support file system disks, each with a \"path\"");
+  return ok();
+}
+
+status check_instance_references(const state_view& s, const object* old, const object& next,
+                                 const requestor& who) {
+  if (const auto* i = std::get_if<instance>(&next))
+    return check_instance(s, old ? &std::get<instance>(*old) : nullptr, *i);
+  if (const auto* p = std::get_if<profile>(&next); p && old)
+    return check_profile(s, who, std::get<profile>(*old), *p);
+  return ok();
+}
+
+}  // namespace muster::state

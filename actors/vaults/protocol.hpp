@@ -1,0 +1,22 @@
+#pragma once
+#include "schemas/records.hpp"
+
+#include <caf/allowed_unsafe_message_type.hpp>
+#include <caf/typed_actor.hpp>
+
+/// The messages of the vaults actor.
+namespace muster::workflows {
+
+/// Timer message: start the backup runs and checks that are due.
+struct check_vaults {};
+/// A scheduled run or check has ended.
+struct vault_work_done {
+  object_id vault;
+};
+using vaults_handle =
+    caf::typed_actor<caf::reacts_to<check_vaults>, caf::reacts_to<vault_work_done>>;
+
+}  // namespace muster::workflows
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::check_vaults)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::vault_work_done)

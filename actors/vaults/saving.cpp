@@ -1,0 +1,280 @@
+#include "actors/vaults/saving.hpp"
+
+#include "actors/host/process/box_client.hpp"
+#include "actors/instances/vms/vm_disks.hpp"
+#include "actors/node/recovery/restore.hpp"
+#include "actors/node/runtime.hpp"
+#include "actors/vaults/saved_record.hpp"
+#include "actors/workflows/staging_directory.hpp"
+#include "actors/workflows/volumes/stable_copy.hpp"
+#include "actors/workflows/volumes/volume_work.hpp"
+#include "schemas/basic/fault_point.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/disk_room.hpp"
+#include "storage/disk/resource_lock.hpp"
+#include "storage/instances/replica_store.hpp"
+#include "storage/sizes/counted_folder.hpp"
+
+#include <algorithm>
+#include <sys/stat.h>
+
+namespace muster::workflows {
+
+namespace {
+
+/// Takes point-in-time copies of the files to back up, and collects the options that expose the
+/// copies to restic.
+class stable_copies {
+public:
+  stable_copies(const context& ctx, saved_record of) : record(std::move(of)), ctx_(ctx) {}
+
+  /// Copies the files of an instance or volume that this member owns. Containers that use the
+  /// volumes are paused for the copy. VMs are not paused, because QEMU copies their disks.
+  status capture_own(const caller& by, const row_key& what) {
+    std::vector<row_key> still;
+    if (record.it) still.push_back(what);
+    for (const auto& user : current_users())
+      if (std::find(still.begin(), still.end(), user) == still.end()) still.push_back(user);
+    if (still.empty()) return copy_own(what, still);
+    // The queued command works on its own copy of this object, because it may outlive this call.
+    const auto self = std::make_shared<stable_copies>(*this);
+    auto done = ctx_.order(
+        by, still.front(),
+        instances::orders::run_frozen{[self, what, still] { return self->copy_own(what, still); },
+                                      {still.begin() + 1, still.end()},
+                                      std::ranges::any_of(record.volumes, [](const auto& v) {
+                                        return v.row.content.empty();
+                                      })});
+    if (!done) return done;
+    record = self->record;
+    shown = self->shown;
+    stages_ = self->stages_;
+    return ok();
+  }
+
+  status capture_replica(const instance& i, std::uint64_t after_ms) {
+    const auto& data_dir = ctx_.server().data_dir();
+    const auto c = instances::container_of(*ctx_.server().local_view(), i, data_dir);
+    const auto to = stage_in(c.pool);
+    if (!to) return to.error();
+    const auto store = instances::replica_store(data_dir, c.pool, c.id);
+    if (auto copied = box::run_into(box::copy_replica{store, *to}, std::chrono::minutes(10));
+        !copied)
+      return copied;
+    const auto sync = instances::load_sync_manifest(*to, instances::manifest_name);
+    if (!sync) return sync.error();
+    if (sync->instance != i.uuid || sync->of != instances::file_lineage{i.generation, i.tree})
+      return fail(errc::unavailable,
+                  "the replica is of an earlier state of the instance, whose files have since been "
+                  "replaced");
+    if (sync->received_ms <= after_ms)
+      return fail(errc::unavailable,
+                  "the instance's member cannot back it up, and its replica has nothing new");
+    time_ms = sync->received_ms;
+    for (const auto& v : record.volumes)
+      shown.sources[v.folder()] = *to + "/" + std::to_string(v.row.head.id.value) + "/files";
+    if (sync->layout == "overlay")
+      if (auto there = ctx_.drivers().store->provide_unpacked_image(c, c.id); !there) return there;
+    expose_root(c, *to + "/0/files", sync->layout == "overlay");
+    return ok();
+  }
+
+  saved_record record;
+  box::restic shown;
+  std::uint64_t time_ms = 0;  ///< the time of the copied data; 0: the current time
+
+private:
+  [[nodiscard]] std::vector<row_key> current_users() const {
+    std::vector<row_key> all;
+    for (const auto& v : record.volumes)
+      for (const auto& user : running_users(ctx_, v.row)) all.push_back(user);
+    return all;
+  }
+
+  result<std::string> stage_in(const std::string& pool) {
+    if (auto there = ctx_.drivers().store->check_pool(pool); !there) return there.error();
+    const auto begun = staging_directory::begin(ctx_.server().data_dir(), pool);
+    if (!begun) return begun.error();
+    return stages_.emplace_back(*begun)->path();
+  }
+
+  void expose_root(const instances::container& c, const std::string& files, bool is_over_image) {
+    shown.sources["rootfs"] = files;
+    if (is_over_image)
+      shown.lower = instances::unpacked_directory(c.data_dir, c.pool, c.image) + "/rootfs";
+  }
+
+  /// Volumes that the saved VM writes to. They are copied together with its root disk.
+  struct vm_volumes {
+    box::name_pairs copies;
+    std::vector<volumes::volume_lock> locks;
+  };
+
+  status copy_volume(const saved_volume& v, const std::vector<row_key>& still, vm_volumes& later) {
+    const auto from = place_of(ctx_, *ctx_.server().local_view(), v.row);
+    auto held = volumes::volume_lock::take(from.directory());
+    if (!held) return held.error();
+    for (const auto& user : current_users())
+      if (std::find(still.begin(), still.end(), user) == still.end())
+        return fail(errc::changed, "another instance began to use its storage volume");
+    const auto to = stage_in(v.pool);
+    if (!to) return to.error();
+    const auto copy = *to + "/volume";
+    shown.sources[v.folder()] = copy + "/files";
+    const auto writer = vm_writing_to(ctx_, from, still);
+    if (!writer && storage::make_like(from.directory(), copy)) return ok();
+    ::mkdir(copy.c_str(), 0711);
+    if (!writer) return volumes::copy_folder(from.files(), copy + "/files");
+    if (!record.it || record.it->head.id != writer->id)
+      return instances::vms::copy_disks(*writer, {}, {}, {{from.directory(), copy + "/files"}});
+    later.copies.emplace_back(from.directory(), copy + "/files");
+    later.locks.push_back(*std::move(held));
+    return ok();
+  }
+
+  /// Copies the instance's and the volumes' files while the instances in `still` are paused. Reads
+  /// the records again, because they may have changed while the backup was queued.
+  status copy_own(const row_key& what, const std::vector<row_key>& still) {
+    const auto s = ctx_.server().local_view();
+    auto now = record_to_save(*s, what, ctx_.server().data_dir());
+    if (!now || now->volumes.size() != record.volumes.size())
+      return fail(errc::changed, "the instance was changed while its backup was queued");
+    record = *std::move(now);
+    vm_volumes later;
+    for (const auto& v : record.volumes)
+      if (auto copied = copy_volume(v, still, later); !copied) return copied;
+    if (!record.it) return ok();
+    auto c = instances::container_of(*s, *record.it, ctx_.server().data_dir());
+    c.pool = instances::pool_of(c.data_dir, c.id);
+    const auto who =
+        instances::load_container_identity(instances::container_directory(c.data_dir, c.id));
+    if (!who) return who.error();
+    const bool is_over_image = who->how == instances::layout::overlay;
+    if (is_over_image)
+      if (auto there = ctx_.drivers().store->provide_unpacked_image(c, c.id); !there) return there;
+    const auto to = stage_in(c.pool);
+    if (!to) return to.error();
+    auto kept = later.copies.empty() ? ctx_.drivers().store->copy_files(c, "own", {}, *to)
+                                     : instances::vms::copy_disks(c, "own", *to, later.copies);
+    if (!kept) return kept;
+    expose_root(c, instances::files_in(*to + "/own"), is_over_image);
+    return ok();
+  }
+
+  const context& ctx_;
+  std::vector<std::shared_ptr<staging_directory>> stages_;
+};
+
+/// Returns a directory's inode number, or 0 if it does not exist.
+ino_t inode_of_directory(const std::string& path) {
+  struct stat about{};
+  return ::stat(path.c_str(), &about) == 0 ? about.st_ino : 0;
+}
+
+status check_wanted(const context& ctx, const vault& v, const row_key& what) {
+  const auto s = ctx.server().local_view();
+  const auto now = s->row<vault>({}, v.head.id);
+  if (!now || !s->get(what))
+    return fail(errc::not_found,
+                "the instance, the volume or the vault was deleted during the backup");
+  if (now->config == v.config) return ok();
+  const auto plan = plan_of(*now);
+  for (const auto& one : plan ? subjects_of(*s, *plan) : std::vector<vault_subject>{})
+    if (one.key == what) return ok();
+  return fail(errc::changed, "the instance or volume was taken out of the vault during the backup");
+}
+
+/// Adds to the saved record what a restore needs for planning: the sizes of the files, and the
+/// excluded paths.
+void describe_files(stable_copies& files, const vault_plan& plan) {
+  const auto bytes_of = [](const std::string& directory) {
+    return directory.empty() ? 0 : storage::allocated_bytes(directory);
+  };
+  files.record.root_bytes =
+      bytes_of(value_in(files.shown.sources, "rootfs")) + bytes_of(files.shown.lower);
+  for (auto& v : files.record.volumes)
+    v.bytes = bytes_of(value_in(files.shown.sources, v.folder()));
+  if (files.record.it && !is_machine(*files.record.it)) files.record.excluded = plan.excluded;
+}
+
+result<saving_outcome> save_subject(const context& ctx, const vault_job& job, const vault& v,
+                                    const row_key& what, std::uint64_t after_ms) {
+  if (auto wanted = job.check(); !wanted) return wanted.error();
+  const auto now = ctx.server().read(node::freshness::strict);
+  if (!now) return now.error();
+  const auto& s = *now->state;
+  const auto plan = plan_of(v);
+  const auto all = plan ? subjects_of(s, *plan) : std::vector<vault_subject>{};
+  const auto it = std::find_if(all.begin(), all.end(), [&](auto& one) { return one.key == what; });
+  auto record = record_to_save(s, what, ctx.server().data_dir());
+  if (it == all.end() || !record)
+    return fail(errc::not_found, "the instance or volume was deleted during the backup");
+  const auto i = record->it;
+  if (i && i->status == instance_status::error)
+    return fail(errc::not_found,
+                "the instance's files are lost: restore them with muster vault restore");
+  if (i && i->status == instance_status::creating)
+    return fail(errc::busy, "the instance is being created or moved");
+  if (!i && it->owner != ctx.server().self())
+    return fail(errc::changed,
+                "the instance or volume was moved to another member during the backup");
+  stable_copies files(ctx, *std::move(record));
+  const auto kept = it->owner == ctx.server().self() ? files.capture_own(job.by(), what)
+                                                     : files.capture_replica(*i, after_ms);
+  if (!kept) return kept.error();
+  fault_point("vault.before_restic");
+  describe_files(files, *plan);
+  files.shown.texts[saved_record_name] = text_of(files.record);
+  auto& beside = files.shown.texts[project_file_name];
+  for (const auto& one : all)
+    if (one.key.project == what.project) beside += one.name + "\n";
+  const auto below = inode_of_directory(files.shown.lower);
+  const auto owner = s.row<member>({}, {it->owner.value}).value_or(member{}).name;
+  const repository repo(ctx.server().data_dir(), v, [&] {
+    const auto wanted = job.check();
+    return wanted ? check_wanted(ctx, v, what) : wanted;
+  });
+  saved_backup label{{}, files.time_ms, it->name, it->shown, owner, cluster_of(s), {}};
+  if (i) label.volumes = files.record.contained();
+  auto out = repo.save(files.shown, label, files.record.excluded_in_backup());
+  if (out.error.empty() && below != inode_of_directory(files.shown.lower))
+    out.error = "the instance's image was deleted during the backup";
+  return out;
+}
+
+status write_records(const context& ctx, const std::string& file) {
+  const auto running = ctx.server().now();
+  if (!running) return running.error();
+  const auto pair = node::pair_to_keep(ctx.server().data_dir());
+  return pair ? (*running)->write_backup(file, *pair) : pair.error();
+}
+
+}  // namespace
+
+saving_outcome save_locally(const context& ctx, const vault_job& job, const vault& v,
+                            const row_key& what, bool waits, std::uint64_t after_ms) {
+  const storage::resource_lock alone("backup to a vault", std::chrono::hours(waits ? 12 : 0));
+  if (!alone) return {.error = "the member is busy with another backup"};
+  auto saved = save_subject(ctx, job, v, what, after_ms);
+  return saved ? *std::move(saved) : saving_outcome{.error = saved.error().detail};
+}
+
+saving_outcome save_records(const context& ctx, const vault_job& job, const vault& v) {
+  const auto place = staging_directory::begin(ctx.server().data_dir());
+  if (!place) return {.error = place.error().detail};
+  const auto directory = (*place)->path() + "/records";
+  ::mkdir(directory.c_str(), 0700);
+  if (const auto written = write_records(ctx, directory + "/" + records_file_name); !written)
+    return {.error = written.error().detail};
+  return job.open(v).save({.sources = {{"records", directory}}},
+                          {{},
+                           0,
+                           records_note,
+                           records_note,
+                           ctx.server().name(),
+                           cluster_of(*ctx.server().local_view()),
+                           {}});
+}
+
+}  // namespace muster::workflows

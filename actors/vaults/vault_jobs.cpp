@@ -1,0 +1,115 @@
+#include "actors/vaults/vault_jobs.hpp"
+
+#include "actors/vaults/calls.hpp"
+#include "schemas/json/json_writer.hpp"
+#include "storage/threads/shared_map.hpp"
+
+#include <future>
+#include <sstream>
+
+namespace muster::workflows {
+
+namespace {
+
+/// Returns the jobs that run on this member, each with the id of its vault.
+storage::shared_map<const vault_job*, object_id>& running_vault_jobs() {
+  static storage::shared_map<const vault_job*, object_id> all;
+  return all;
+}
+
+}  // namespace
+
+vault_job::vault_job(const context& ctx, caller by, object_id vault_id, std::string id)
+    : ctx_(ctx), by_(std::move(by)), id_(std::move(id)) {
+  belongs_to(vault_id);
+}
+
+vault_job::vault_job(const context& ctx, caller by, object_id vault_id,
+                     node::operations::handle& operation)
+    : vault_job(ctx, std::move(by), vault_id, operation.uuid()) {
+  operation_ = &operation;
+}
+
+vault_job::~vault_job() { running_vault_jobs().erase(this); }
+
+void vault_job::belongs_to(object_id vault_id) const { running_vault_jobs().put(this, vault_id); }
+
+status vault_job::check() const {
+  if (is_cancelled_ || (operation_ && operation_->is_cancelled()))
+    return fail(errc::refused, "The operation was cancelled");
+  return ok();
+}
+
+repository vault_job::open(const vault& v) const {
+  return {ctx_.server().data_dir(), v, [this] { return check(); }};
+}
+
+void vault_job::add_output(const std::string& lines) const {
+  constexpr std::size_t lines_max = 1000;
+  const std::lock_guard guard(lock_);
+  std::istringstream text(lines);
+  for (std::string line; std::getline(text, line);) {
+    if (lines_.size() == lines_max) {
+      lines_.erase(lines_.begin());
+      ++dropped_lines_;
+    }
+    lines_.push_back(line);
+  }
+  publish();
+}
+
+void vault_job::progress(const std::string& step, std::size_t number, std::size_t count) const {
+  const std::lock_guard guard(lock_);
+  progress_ = step + " (" + std::to_string(number) + " of " + std::to_string(count) + ")";
+  publish();
+}
+
+void vault_job::publish() const {
+  if (!operation_) return;
+  json_writer w;
+  w.begin_object().field("told", lines_).field("before", dropped_lines_);
+  operation_->set_metadata(w.field("vault_progress", progress_).end_object().take());
+}
+
+std::size_t vault_job::cancel_local(object_id vault_id, const std::string& id) {
+  std::size_t count = 0;
+  running_vault_jobs().for_each([&](const vault_job* job, object_id of) {
+    if (of != vault_id || (!id.empty() && job->id_ != id)) return;
+    job->is_cancelled_ = true;
+    ++count;
+  });
+  return count;
+}
+
+result<std::size_t> cancel_vault_jobs(const context& ctx, const caller& by, object_id vault_id,
+                                      const std::string& id) {
+  auto count = vault_job::cancel_local(vault_id, id);
+  std::string failed;
+  for (const auto& m : ctx.others_online(*ctx.server().local_view())) {
+    const auto answer = ctx.peers().call(by, m, calls::cancel_vault_work{{vault_id, id}},
+                                         {std::chrono::seconds(5)});
+    if (answer)
+      count += answer->cancelled;
+    else
+      failed = "Failed to cancel the vault's work on " + m.name + ": " + answer.error().detail;
+  }
+  return failed.empty() ? result<std::size_t>(count) : fail(errc::unavailable, failed);
+}
+
+result<node::operation> begin_vault_job(const context& ctx, const caller& by, node::operation what,
+                                        object_id vault_id,
+                                        std::function<status(const vault_job&)> work) {
+  what.may_cancel = true;
+  return ctx.begin(std::move(what), [&ctx, by, vault_id,
+                                     work = std::move(work)](node::operations::handle& operation) {
+    const vault_job job(ctx, by, vault_id, operation);
+    auto done = std::async(std::launch::async, [&] { return work(job); });
+    // Forward a cancellation to the other members repeatedly, because a member may receive its
+    // share of the job only after the cancellation.
+    while (done.wait_for(std::chrono::milliseconds(500)) != std::future_status::ready)
+      if (vault_id && !job.check()) (void)cancel_vault_jobs(ctx, by, vault_id, job.id()).ok();
+    return done.get();
+  });
+}
+
+}  // namespace muster::workflows

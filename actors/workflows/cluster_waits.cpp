@@ -1,0 +1,83 @@
+#include "actors/node/runtime.hpp"
+#include "actors/workflows/calls.hpp"
+#include "actors/workflows/context.hpp"
+#include "actors/workflows/repeated_query.hpp"
+
+#include <thread>
+
+namespace muster::workflows {
+
+namespace {
+
+/// The longest wait for the members' roles to become stable. Roles change one at a time, and each
+/// change needs a catch-up and two Raft configuration changes.
+constexpr auto stable_roles_timeout = std::chrono::seconds(15);
+
+/// Sends the query to the leader, or calls `here` if this member leads, until that succeeds or the
+/// deadline passes. The leader may change between attempts. Returns false if there is no leader.
+template <class Request>
+bool query_leader(const context& ctx, const Request& request, const std::function<bool()>& here,
+                  clock::time_point deadline) {
+  while (clock::now() < deadline) {
+    const auto now = ctx.server().now();
+    if (!now || !(*now)->has_leader()) return false;
+    const auto leader = ctx.server().leader();
+    if (leader == ctx.server().self()) {
+      if (here()) break;
+    } else if (const auto m = ctx.server().local_view()->row<member>({}, {leader.value})) {
+      if (ctx.peers().call({{}, {}, deadline}, *m, request, {2 * member_query_timeout, true}))
+        break;
+    }
+    std::this_thread::sleep_for(member_query_retry_delay);
+  }
+  return true;
+}
+
+}  // namespace
+
+std::vector<member> context::others_online(const state_view& s) const {
+  std::vector<member> others;
+  const auto who = online();
+  for (auto& m : s.all<member>())
+    if (m.id() != server().self() && who.contains(m.id())) others.push_back(std::move(m));
+  return others;
+}
+
+/// Waits until the other online members have applied the preceding writes; a read index taken after
+/// a write covers that write. In a large cluster only the leader is asked, because it knows what
+/// each member has applied.
+void context::wait_until_replicated() const {
+  const auto now = server().now();
+  if (!now || !(*now)->facts()->is_large())
+    return (void)query_until_answered(*this, calls::catch_up{});
+  const auto deadline = clock::now() + limits::seen_deadline;
+  // Catch up first, because another member may have submitted the write.
+  (void)server().wait_readable().ok();
+  const auto index = server().local_view()->applied();
+  const bool has_leader = query_leader(
+      *this, calls::await_applied{index}, [&] { return wait_until_applied(index); }, deadline);
+  if (!has_leader) (void)query_until_answered(*this, calls::catch_up{});
+}
+
+bool context::wait_until_applied(log_index index) const {
+  auto now = server().now();
+  return now && (*now)->wait_until_applied(index, clock::now() + member_query_timeout);
+}
+
+void context::wait_for_stable_roles() const {
+  const auto index = server().local_view()->applied();
+  if (!query_leader(
+          *this, calls::await_roles{index}, [&] { return wait_for_roles(index); },
+          clock::now() + stable_roles_timeout))
+    return;
+  // Catch up, so that this member shows the new roles too.
+  (void)server().wait_readable().ok();
+  wait_until_replicated();
+}
+
+bool context::wait_for_roles(log_index index) const {
+  auto now = server().now();
+  return now && (*now)->wait_for_roles(index, clock::now() + member_query_timeout);
+}
+
+}  // namespace muster::workflows

@@ -1,0 +1,111 @@
+#include "actors/workflows/members/lost_members.hpp"
+
+#include "actors/fence/fence.hpp"
+#include "actors/node/runtime.hpp"
+#include "actors/workflows/failover/gathering.hpp"
+#include "actors/workflows/members/healing.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/intent.hpp"
+
+namespace muster::workflows {
+
+namespace {
+
+using std::chrono::milliseconds;
+constexpr std::uint64_t threshold_s_max = 1u << 31;
+
+clock::time_point last_heard(node::runtime& r, member_id id) {
+  for (const auto& peer : r.peers().health())
+    if (peer.id == id) return peer.last_heard;
+  return {};
+}
+
+/// Asks other members when they last heard from a lost member, without blocking the healer. A
+/// leader whose daemon has just started has never heard from the lost member. If another member
+/// has, the silence is not due to a power failure of the whole cluster, and the usual failover
+/// threshold applies.
+class silence_reports {
+public:
+  /// Returns when another member last heard from the member `id`, in the unit of `to_ms`; 0 while
+  /// that is not known.
+  std::uint64_t last_heard_ms(const context& ctx, member_id id) {
+    constexpr auto ask_interval = std::chrono::seconds(3);
+    auto& one = reports_[id];
+    if (one.answer.valid() && one.answer.wait_for(milliseconds(0)) == std::future_status::ready)
+      one.last_ms = one.answer.get();
+    if (one.last_ms != 0 || one.answer.valid() || clock::now() < one.not_before) return one.last_ms;
+    one.not_before = clock::now() + ask_interval;
+    one.answer = std::async(std::launch::async, [&ctx, id]() -> std::uint64_t {
+      const auto silent_ms = failover::reported_silent_ms(ctx, id);
+      const auto now_ms = to_ms(clock::now());
+      return silent_ms == 0 ? 0 : now_ms - std::min(now_ms - 1, silent_ms);
+    });
+    return 0;
+  }
+
+private:
+  struct report {
+    std::uint64_t last_ms = 0;
+    clock::time_point not_before;
+    std::future<std::uint64_t> answer;
+  };
+  std::map<member_id, report> reports_;
+};
+
+member_silence measure_silence(const context& ctx, silence_reports& others) {
+  const auto running = ctx.server().now();
+  if (!running) return {};
+  const auto s = ctx.server().local_view();
+  const auto config = s->only<server_config>().value_or(server_config{}).config;
+  const auto threshold_s =
+      units::number(value_in(config, "cluster.healing_threshold"), threshold_s_max).value_or(0);
+  member_silence now{(*running)->board().raft.now == raft::role::leader && threshold_s != 0,
+                     1000 * threshold_s};
+  if (!now.is_healing) return now;
+  for (const auto& peer : (*running)->peers().health()) {
+    const auto m = s->row<member>({}, {peer.id.value});
+    if (!m) continue;
+    const auto lease =
+        units::number(value_in(m->own_config, fence::lease_key), threshold_s_max * 1000);
+    auto last_ms = peer.level == 0 ? 0 : to_ms(peer.last_heard);  // 0 means never heard
+    if (last_ms == 0 && lease && !is_lost(*m)) last_ms = others.last_heard_ms(ctx, peer.id);
+    // The member is already marked as lost, so an earlier leader has waited out the threshold. The
+    // time 1 makes the member count as silent for long enough.
+    if (last_ms == 0 && is_lost(*m)) last_ms = 1;
+    now.received.push_back({peer.id, last_ms, lease.value_or(0)});
+  }
+  return now;
+}
+
+}  // namespace
+
+healer_settings make_healer_settings(const context& ctx, raft::stop_member stop) {
+  healer_settings with;
+  const auto row = [&ctx](member_id id) {
+    return ctx.server().local_view()->row<member>({}, {id.value});
+  };
+  with.listen = [&ctx, others = std::make_shared<silence_reports>()] {
+    return measure_silence(ctx, *others);
+  };
+  with.is_healable = [&ctx, row](member_id id) {
+    const auto m = row(id);
+    return m && is_healable(*ctx.server().local_view(), *m);
+  };
+  with.heal = [&ctx, row](member_id id, const std::function<void(status)>& then) {
+    const auto running = ctx.server().now();
+    const auto m = row(id);
+    if (!running || !m)
+      return then(fail(errc::unavailable, "this server is not currently an active cluster member"));
+    heal(
+        ctx, *m,
+        [runtime = *running, id, before = last_heard(**running, id)] {
+          return last_heard(*runtime, id) != before;
+        },
+        then);
+  };
+  with.return_instances = [&ctx] { return_instances_to_lost_member(ctx); };
+  with.stop = std::move(stop);
+  return with;
+}
+
+}  // namespace muster::workflows

@@ -1,0 +1,130 @@
+#include "http/resources/instances/guest_state.hpp"
+
+#include "actors/host/instance_devices/reservations.hpp"
+#include "actors/host/limits/cgroups.hpp"
+#include "actors/host/qemu/agent_calls.hpp"
+#include "actors/host/qemu/changes.hpp"
+#include "actors/host/qemu/hardware.hpp"
+#include "actors/instances/vms/vm_disks.hpp"
+#include "http/resources/instances/instance_json.hpp"
+#include "schemas/basic/text_rules.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/instances/vm_files.hpp"
+
+#include <sstream>
+
+namespace muster::http {
+
+namespace {
+
+struct guest_facts {
+  std::int64_t processes = -1;  ///< -1 tells clients that no agent runs
+  std::uint64_t memory_used = 0;
+  std::uint64_t memory_total = 0;
+  std::map<std::string, host::net_interface> interfaces;
+  string_map system;
+};
+
+/// Parses the lines that tools/agent/facts.cpp writes. Unprintable characters are replaced, because
+/// terminals will show this untrusted text.
+guest_facts read_guest_facts(std::string text) {
+  std::replace_if(
+      text.begin(), text.end(), [](char c) { return c != '\n' && (c < ' ' || c > '~'); }, '?');
+  guest_facts all;
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);) {
+    std::istringstream words(line);
+    std::string what;
+    std::string name;
+    words >> what;
+    if (what == "processes") words >> all.processes;
+    if (what == "memory") words >> all.memory_used >> all.memory_total;
+    if (what == "system" && words >> name >> std::ws) std::getline(words, all.system[name]);
+    if (what == "interface" && words >> name) {
+      auto& one = all.interfaces[name];
+      auto& n = one.counts;
+      words >> one.is_up >> one.is_loopback >> one.mtu >> n.bytes_received >> n.bytes_sent >>
+          n.packets_received >> n.packets_sent >> one.hwaddr;
+    }
+    if (host::net_address a;
+        what == "address" && words >> name >> a.family >> a.address >> a.netmask >> a.scope)
+      all.interfaces[name].addresses.push_back(a);
+  }
+  return all;
+}
+
+/// Adds the addresses that the VM's networks have assigned, for a VM without an agent.
+void add_assigned_addresses(const instances::container& c, guest_facts& to) {
+  for (const auto& n : c.nics) {
+    auto& one = to.interfaces[n.device];
+    one.hwaddr = n.hwaddr;
+    one.is_up = true;
+    const auto address = n.type == "veth" ? value_in(instances::lent_addresses(c.data_dir, n.link),
+                                                     text_rules::lower(n.hwaddr))
+                                          : n.ipv4.substr(0, n.ipv4.find(','));
+    if (!address.empty()) one.addresses.push_back({"inet", address, "", "global"});
+  }
+}
+
+void write_guest_network(json_writer& w, const instances::container& c, const guest_facts& of) {
+  w.begin_object();
+  for (const auto& [name, one] : of.interfaces) {
+    std::string end;
+    for (const auto& n : c.nics)
+      if (text_rules::lower(n.hwaddr) == text_rules::lower(one.hwaddr)) end = n.host_name;
+    write_interface(w.key(name).begin_object(), one, true);
+    w.field("host_name", end).end_object();
+  }
+  w.end_object();
+}
+
+}  // namespace
+
+std::vector<std::string> pending_device_keys(const instances::container& c) {
+  std::vector<std::string> all;
+  for (const auto& [subject, why] : instances::vms::pending_changes_of(c))
+    if (subject.starts_with("devices.") && why == instances::vms::at_next_start)
+      all.push_back(subject);
+  return all;
+}
+
+void write_vm_state(json_writer& w, const instances::container& c,
+                    const std::optional<instances::usage>& use) {
+  namespace machines = instances::vms;
+  constexpr std::uint64_t second_ns = 1'000'000'000;
+  const bool answers =
+      use && !machines::is_halted(instances::container_directory(c.data_dir, c.id));
+  auto guest =
+      read_guest_facts(answers ? machines::query_agent(c, machines::message_type::state, 1) : "");
+  const auto u = use.value_or(instances::usage{});
+  if (use && guest.processes < 0) {
+    add_assigned_addresses(c, guest);
+    guest.memory_used = u.memory_bytes;
+    guest.memory_total = machines::mib_of(c.config, instances::memory_total_bytes()) << 20;
+  }
+  w.key("disk").begin_object();
+  for (const auto& [name, drive] : c.drives)
+    if (const auto root =
+            value_in(drive, "path") == "/" ? machines::root_disk_size(c) : std::nullopt) {
+      w.key(name).begin_object().field("usage", root->allocated);
+      w.field("total", root->total).end_object();
+    }
+  w.end_object().key("memory").begin_object().field("usage", guest.memory_used);
+  w.field("usage_peak", 0).field("total", guest.memory_total);
+  w.field("swap_usage", 0).field("swap_usage_peak", 0).end_object().key("network");
+  if (use)
+    write_guest_network(w, c, guest);
+  else
+    w.null();
+  w.field("pid", std::int64_t{u.pid}).field("processes", use ? guest.processes : 0);
+  w.key("cpu").begin_object().field("usage", u.cpu_ns);
+  w.field("allocated_time", use ? machines::cpus_of(c.config) * second_ns : 0).end_object();
+  w.field("pending_changes", machines::pending_changes_of(c));
+  w.field("started_at", render::time_or_zero(u.started_ms)).key("os_info");
+  if (guest.system.empty())
+    w.null();
+  else
+    w.value(guest.system);
+}
+
+}  // namespace muster::http

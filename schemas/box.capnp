@@ -1,0 +1,107 @@
+@0xc1b7e6a2d94f3a15;
+# The requests that musterd sends to muster-box; schemas/box/requests.hpp describes them. Both programs are of the same build, so this
+# schema may change freely.
+using Cxx = import "/capnp/c++.capnp";
+using Records = import "records.capnp";
+$Cxx.namespace("muster::wire::box");
+
+struct Nic { device @0 :Text; name @1 :Text; type @2 :Text; link @3 :Text; hwaddr @4 :Text; hostName @5 :Text; mtu @6 :Text;
+  queue @7 :Text; ingress @8 :Text; egress @9 :Text; filter @10 :Text; filterLabel @11 :Text; ipv4 @12 :Text; ipv6 @13 :Text;
+  gate @14 :Text; routes @15 :Text; vlan @16 :Text; own @17 :Text; gateway @18 :Text; bridgeMtu @19 :Text; }
+struct Disk { device @0 :Text; directory @1 :Text; path @2 :Text; hostPath @3 :Text; below @4 :Text; isReadOnly @5 :Bool;
+  isRecursive @6 :Bool; isShifted @7 :Bool; isRequired @8 :Bool; node @9 :Text; owners @10 :Text; propagation @11 :Text; options @12 :Text;
+  }
+struct Proxy { device @0 :Text; listen @1 :Text; connect @2 :Text; bind @3 :Text; uid @4 :Text; gid @5 :Text; mode @6 :Text;
+  asUid @7 :Text; asGid @8 :Text; tells @9 :Text; nat @10 :Text; }
+struct Reservation { network @0 :Text; device @1 :Text; hwaddr @2 :Text; address @3 :Text; name @4 :Text; address6 @5 :Text;
+  domain @6 :Text; }
+struct DiskBound { path @0 :Text; read @1 :Text; write @2 :Text; }
+struct Instance { dataDir @0 :Text; id @1 :UInt64; cluster @2 :Text; uuid @3 :Text; generation @4 :UInt64; hostName @5 :Text;
+  shownName @6 :Text; image @7 :Text; tree @8 :Text; config @9 :List(Records.Pair); pool @10 :Text; nics @11 :List(Nic);
+  disks @12 :List(Disk); proxies @13 :List(Proxy); reservations @14 :List(Reservation); bounds @15 :List(DiskBound);
+  imageRootAt @16 :UInt64; relatedImages @17 :List(Text); architecture @18 :Text; isEphemeral @19 :Bool; diskSize @20 :UInt64;
+  isMachine @21 :Bool; drives @22 :List(Records.Device); bootPriorities @23 :List(Records.Pair); }
+struct RsyncOptions { firstId @0 :UInt32; withAttributes @1 :Bool; withDeletions @2 :Bool; isCompressed @3 :Bool; isSeeded @4 :Bool; }
+
+struct OnInstance { target @0 :Instance; }
+struct Stop { target @0 :Instance; force @1 :Bool; timeoutS @2 :UInt32; }
+struct Exec { target @0 :Instance; command @1 :List(Text); environment @2 :List(Records.Pair); cwd @3 :Text; uid @4 :UInt32;
+  gid @5 :UInt32; withTerminal @6 :Bool; isProbe @7 :Bool; }
+struct RenewRoot { target @0 :Instance; oldImage @1 :Text; oldTree @2 :Text; imageVolumes @3 :List(Text); }
+struct CopyRoot { target @0 :Instance; from @1 :Text; to @2 :Text; into @3 :Text; volumes @4 :List(Records.Pair); }
+struct DropTrees { target @0 :Instance; trees @1 :List(Text); }
+struct Publish { target @0 :Instance; compression @1 :Text; metadata @2 :Text; isSnapshot @3 :Bool; }
+struct Backup { target @0 :Instance; tree @1 :Text; index @2 :Text; config @3 :Text; metadata @4 :Text; compression @5 :Text;
+  snapshots @6 :List(Records.Pair); }
+struct UnpackBackup { target @0 :Instance; file @1 :Text; trees @2 :List(Records.Pair); }
+struct SendTrees { target @0 :Instance; trees @1 :List(Records.Pair); }
+struct ReceiveTrees { target @0 :Instance; how @1 :UInt8; }
+struct RsyncSend { target @0 :Instance; options @1 :RsyncOptions; }
+struct RsyncSeed { target @0 :Instance; like @1 :Text; }
+struct RsyncReceive { target @0 :Instance; options @1 :RsyncOptions; }
+struct RsyncKeep { target @0 :Instance; to @1 :Text; isLast @2 :Bool; }
+struct PrepareLiveMove { target @0 :Instance; to @1 :Text; volumes @2 :Text; }
+struct ContainerGuard { dataDir @0 :Text; }
+struct ProbeKvm { dataDir @0 :Text; }
+struct SweepTrash { dataDir @0 :Text; }
+struct ReclaimTrash { dataDir @0 :Text; path @1 :Text; bytes @2 :UInt64; }
+struct ProbeOverlay { directory @0 :Text; }
+struct CheckLxcConfig { lines @0 :List(Records.Pair); }
+struct UnpackImage { file @0 :Text; directory @1 :Text; fingerprint @2 :Text; rootAt @3 :UInt64; related @4 :List(Text); }
+struct Skopeo { arguments @0 :List(Text); environment @1 :List(Records.Pair); written @2 :Text; bytesMax @3 :UInt64; }
+struct Umoci { arguments @0 :List(Text); directory @1 :Text; blobs @2 :Text; bytesMax @3 :UInt64; }
+struct PackBundle { root @0 :Text; metadata @1 :Text; config @2 :Text; directories @3 :List(Text); }
+struct Restic { target @0 :Instance; arguments @1 :List(Text); environment @2 :List(Records.Pair); texts @3 :List(Records.Pair);
+  secrets @4 :List(Records.Pair); sources @5 :List(Records.Pair); destinations @6 :List(Records.Pair); lower @7 :Text; newRoot @8 :Text;
+  written @9 :Text; isSparse @10 :Bool; discardsOutput @11 :Bool; }
+struct CopyDirectory { from @0 :Text; to @1 :Text; }
+struct ServeDirectory { directory @0 :Text; }
+struct Measure { directories @0 :List(Text); }
+struct SendDirectory { directory @0 :Text; }
+struct SendDirectories { above @0 :Text; names @1 :List(Text); }
+struct ReceiveDirectory { directory @0 :Text; names @1 :List(Text); }
+struct PackDirectories { compression @0 :Text; index @1 :Text; directories @2 :List(Records.Pair); }
+struct UnpackDirectory { file @0 :Text; name @1 :Text; to @2 :Text; }
+struct RsyncSendDirectory { directory @0 :Text; options @1 :RsyncOptions; }
+struct RsyncReceiveDirectory { directory @0 :Text; options @1 :RsyncOptions; }
+struct BeginSync { store @0 :Text; directory @1 :Text; isRunning @2 :Bool; manifest @3 :Text; }
+struct SendSync { store @0 :Text; directory @1 :Text; manifest @2 :Text; remoteParts @3 :List(Records.Pair); isFull @4 :Bool; }
+struct ReceiveSync { store @0 :Text; receivedMs @1 :UInt64; }
+struct OpenSync { store @0 :Text; directory @1 :Text; number @2 :UInt64; }
+struct DropParts { store @0 :Text; names @1 :List(Text); }
+struct CopyReplica { store @0 :Text; to @1 :Text; }
+struct EndFileSessions { directory @0 :Text; }
+struct SendChanges { store @0 :Text; directory @1 :Text; list @2 :Text; manifest @3 :Text; isAtRest @4 :Bool; }
+struct ReceiveChanges { store @0 :Text; receivedMs @1 :UInt64; }
+struct ListMirror { store @0 :Text; directory @1 :Text; }
+struct SeedSnapshots { store @0 :Text; seeds @1 :Text; }
+struct PrintUnlisted { list @0 :Text; parts @1 :List(Text); }
+struct ExtendList { list @0 :Text; answer @1 :Text; }
+struct OpenMirror { store @0 :Text; directory @1 :Text; number @2 :UInt64; }
+struct PromoteMirror { directory @0 :Text; }
+struct PromoteVolumes { store @0 :Text; directory @1 :Text; }
+struct OfferTrees { directory @0 :Text; trees @1 :List(Records.Pair); }
+struct SendTreeChanges { directory @0 :Text; list @1 :Text; trees @2 :List(Records.Pair); }
+struct ReceiveTreeChanges { directory @0 :Text; }
+
+struct Request {
+  union {
+    start @0 :OnInstance; stop @1 :Stop; freeze @2 :OnInstance; unfreeze @3 :OnInstance; applyDevices @4 :OnInstance;
+    cleanUp @5 :OnInstance; exec @6 :Exec; console @7 :OnInstance; serveFiles @8 :OnInstance; remove @9 :OnInstance;
+    discardOutdated @10 :OnInstance; createRoot @11 :OnInstance; renewRoot @12 :RenewRoot; copyRoot @13 :CopyRoot;
+    dropTrees @14 :DropTrees; publish @15 :Publish; backup @16 :Backup; unpackBackup @17 :UnpackBackup; sendTrees @18 :SendTrees;
+    receiveTrees @19 :ReceiveTrees; rsyncSend @20 :RsyncSend; rsyncSeed @21 :RsyncSeed; rsyncReceive @22 :RsyncReceive;
+    rsyncKeep @23 :RsyncKeep; prepareLiveMove @24 :PrepareLiveMove; beginIncoming @25 :OnInstance;
+    containerGuard @26 :ContainerGuard; probeKvm @27 :ProbeKvm; sweepTrash @28 :SweepTrash; reclaimTrash @29 :ReclaimTrash;
+    probeOverlay @30 :ProbeOverlay; checkLxcConfig @31 :CheckLxcConfig;
+    unpackImage @32 :UnpackImage; skopeo @33 :Skopeo; umoci @34 :Umoci; packBundle @35 :PackBundle; restic @36 :Restic;
+    copyDirectory @37 :CopyDirectory; serveDirectory @38 :ServeDirectory; measure @39 :Measure; sendDirectory @40 :SendDirectory;
+    sendDirectories @41 :SendDirectories; receiveDirectory @42 :ReceiveDirectory; packDirectories @43 :PackDirectories;
+    unpackDirectory @44 :UnpackDirectory; rsyncSendDirectory @45 :RsyncSendDirectory; rsyncReceiveDirectory @46 :RsyncReceiveDirectory;
+    beginSync @47 :BeginSync; sendSync @48 :SendSync; receiveSync @49 :ReceiveSync; openSync @50 :OpenSync; dropParts @51 :DropParts;
+    copyReplica @52 :CopyReplica; endFileSessions @53 :EndFileSessions; sendChanges @54 :SendChanges; receiveChanges @55 :ReceiveChanges;
+    listMirror @56 :ListMirror; seedSnapshots @57 :SeedSnapshots; printUnlisted @58 :PrintUnlisted; extendList @59 :ExtendList;
+    openMirror @60 :OpenMirror; promoteMirror @61 :PromoteMirror; promoteVolumes @62 :PromoteVolumes; offerTrees @63 :OfferTrees;
+    sendTreeChanges @64 :SendTreeChanges; receiveTreeChanges @65 :ReceiveTreeChanges;
+  }
+}

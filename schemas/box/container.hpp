@@ -1,0 +1,149 @@
+#pragma once
+#include "schemas/basic/result.hpp"
+#include "schemas/records.hpp"
+
+#include <map>
+#include <string>
+#include <vector>
+
+/// An instance as one member runs it: its devices and limits are resolved for that member.
+namespace muster::instances {
+
+/// A network interface of a container.
+struct nic {
+  std::string device;
+  std::string name;  ///< inside; empty: the first that is free
+  std::string type;  ///< of liblxc: veth, macvlan or phys; or wire_type, routed_type
+  std::string link;  ///< on this server
+  std::string hwaddr;
+  std::string host_name;  ///< of a veth: its other end
+  std::string mtu{};
+  std::string queue{};    ///< length of the transmit queue
+  std::string ingress{};  ///< most bits a second that it receives
+  std::string egress{};   ///< most that it sends
+  std::string filter{};   ///< what it may send on a bridge: see nic_filter.hpp; empty: anything
+  std::string filter_label{};
+  std::string ipv4{};  ///< of a wire: addresses, and the MAC address of the gateway. Routed: lists
+  std::string ipv6{};
+  std::string gate{};
+  std::string routes{};  ///< further ranges that lead to it, with commas
+  std::string vlan{};    ///< PARENT.NUMBER: see vlans.hpp
+  /// Of an application container, which asks no DHCP server: its IPv4 address with the bits of its
+  /// network, and where all else goes.
+  std::string own{};
+  std::string gateway{};
+  std::string bridge_mtu{};  ///< `bridge.mtu` of its managed bridge, unless it has an `mtu` itself
+  bool operator==(const nic&) const = default;
+};
+
+/// A custom volume, a file or folder of this server, or a device of it, in a container.
+struct disk {
+  std::string device;
+  std::string directory;  ///< of the volume; empty: it is not on this member
+  std::string path;       ///< inside
+  std::string host_path;  ///< instead of a volume
+  std::string below{};    ///< folder that links in it may not lead out of; empty: they may
+  bool is_read_only = false;
+  bool is_recursive = false;  ///< with what is mounted below it
+  bool is_shifted = false;    ///< owners are those that a privileged container would see
+  bool is_required = true;    ///< else it is left out when it is not there
+  /// Of a device: c or b, its two numbers (-1: those of host_path), mode, owner, group. A file of
+  /// its own is made for it.
+  std::string node{};
+  std::string owners{};       ///< of it that are others inside: lines of raw.idmap
+  std::string propagation{};  ///< of later mounts there, as mount(8) calls it; empty: as it is
+  /// Of the file system on a block device, as mount(8) takes them. Of a part of a volume: owner,
+  /// group and mode of folders that are made for it.
+  std::string options{};
+  bool operator==(const disk&) const = default;
+};
+
+/// Connections to `listen` go on to `connect`, on the other side of the container's border.
+struct proxy {
+  std::string device;
+  std::string listen;
+  std::string connect;
+  std::string bind;  ///< instance: it listens inside; else on the server
+  std::string uid;   ///< of a socket file, as the side has them
+  std::string gid;
+  std::string mode;
+  std::string as_uid;  ///< who connects
+  std::string as_gid;
+  std::string tells;  ///< true: the other end is told who the client is, by the PROXY protocol
+  std::string nat{};  ///< true: the firewall passes connections on
+  bool operator==(const proxy&) const = default;
+};
+
+/// Bounds for what is read and written below a path of this server, as the configuration has them.
+struct disk_bound {
+  std::string path;
+  std::string read;
+  std::string write;
+};
+
+/// What an interface gets from the DHCP server of its bridge.
+struct reservation {
+  std::string network;
+  std::string device;
+  std::string hwaddr;
+  std::string address;     ///< IPv4; empty: one that is free
+  std::string name;        ///< for DNS; empty: what it says itself
+  std::string address6{};  ///< IPv6, where DHCP gives it
+  std::string domain{};    ///< set: it takes no lease, and DNS is to know its name all the same
+};
+
+/// In place of a fingerprint: it began empty.
+constexpr const char* no_image = "none";
+
+struct container {
+  std::string data_dir;
+  object_id id;
+  std::string cluster;  ///< uuid; with the next two: whose files they are
+  std::string uuid;     ///< of the instance
+  std::uint64_t generation = 1;
+  std::string host_name;
+  std::string shown_name{};      ///< that people know it by on this server
+  std::string image;             ///< fingerprint
+  std::string tree;              ///< folder of its own files; empty: as it was created
+  string_map config;             ///< with profiles laid under it
+  std::string pool = "default";  ///< for its creation; later its directory tells
+  std::vector<nic> nics;
+  std::vector<disk> disks;
+  std::vector<proxy> proxies{};
+  std::vector<reservation> reservations{};
+  std::vector<disk_bound> bounds{};
+  std::uint64_t image_root_at = 0;  ///< where its root begins, if the image is of two files
+  std::vector<std::string> related_images{};  ///< that have its first layer
+  std::string architecture{};
+  bool is_ephemeral = false;
+  std::uint64_t disk_size = 0;   ///< most bytes that its own files take; 0: no bound
+  bool is_machine = false;       ///< a VM
+  device_map drives{};           ///< of a machine: its disk devices, with `content` of volumes
+  string_map boot_priorities{};  ///< of a machine, by device
+};
+
+/// How a container's root file system is stored: as an overlay on its image, or as a full copy. The
+/// layout is chosen when the container is created.
+enum class layout : unsigned char { overlay, copy, last = copy };
+
+/// Configuration keys that musterd passes to muster-box: the comma-separated name servers and
+/// search domains that an application container's networks would provide by DHCP.
+inline constexpr const char* dhcp_name_servers_key = "volatile.dns.nameservers";
+inline constexpr const char* dhcp_search_key = "volatile.dns.search";
+
+/// Type of an interface on a network that is the same on all members: see devices/routed_nics.hpp.
+constexpr const char* wire_type = "wire";
+/// The same of one that the server leads addresses to.
+constexpr const char* routed_type = "routed";
+
+/// Seconds that it has to end by itself when its server or member goes out of service:
+/// `boot.host_shutdown_timeout`.
+int shutdown_patience_s(const string_map& config);
+
+/// What people are told of a container that does not end.
+inline std::string not_stopped_within(int seconds) {
+  return "Failed shutting down instance, status is \"Running\": it has not stopped within " +
+         std::to_string(seconds) + " s; use --force";
+}
+
+}  // namespace muster::instances

@@ -1,0 +1,151 @@
+#include "schemas/box/requests.hpp"
+
+#include "schemas/codec/structs.hpp"
+
+#include <schemas/box.capnp.h>
+
+namespace muster::codec::detail {
+MUSTER_STRUCT(instances::nic, (device, Device), (name, Name), (type, Type), (link, Link),
+              (hwaddr, Hwaddr), (host_name, HostName), (mtu, Mtu), (queue, Queue),
+              (ingress, Ingress), (egress, Egress), (filter, Filter), (filter_label, FilterLabel),
+              (ipv4, Ipv4), (ipv6, Ipv6), (gate, Gate), (routes, Routes), (vlan, Vlan), (own, Own),
+              (gateway, Gateway), (bridge_mtu, BridgeMtu))
+MUSTER_STRUCT(instances::disk, (device, Device), (directory, Directory), (path, Path),
+              (host_path, HostPath), (below, Below), (is_read_only, IsReadOnly),
+              (is_recursive, IsRecursive), (is_shifted, IsShifted), (is_required, IsRequired),
+              (node, Node), (owners, Owners), (propagation, Propagation), (options, Options))
+MUSTER_STRUCT(instances::proxy, (device, Device), (listen, Listen), (connect, Connect),
+              (bind, Bind), (uid, Uid), (gid, Gid), (mode, Mode), (as_uid, AsUid), (as_gid, AsGid),
+              (tells, Tells), (nat, Nat))
+MUSTER_STRUCT(instances::reservation, (network, Network), (device, Device), (hwaddr, Hwaddr),
+              (address, Address), (name, Name), (address6, Address6), (domain, Domain))
+MUSTER_STRUCT(instances::disk_bound, (path, Path), (read, Read), (write, Write))
+MUSTER_STRUCT(instances::container, (data_dir, DataDir), (id, Id), (cluster, Cluster), (uuid, Uuid),
+              (generation, Generation), (host_name, HostName), (shown_name, ShownName),
+              (image, Image), (tree, Tree), (config, Config), (pool, Pool), (nics, Nics),
+              (disks, Disks), (proxies, Proxies), (reservations, Reservations), (bounds, Bounds),
+              (image_root_at, ImageRootAt), (related_images, RelatedImages),
+              (architecture, Architecture), (is_ephemeral, IsEphemeral), (disk_size, DiskSize),
+              (is_machine, IsMachine), (drives, Drives), (boot_priorities, BootPriorities))
+MUSTER_STRUCT(box::rsync_options, (first_id, FirstId), (with_attributes, WithAttributes),
+              (with_deletions, WithDeletions), (is_compressed, IsCompressed), (is_seeded, IsSeeded))
+
+MUSTER_ALTERNATIVE(box::start, Start, (target, Target))
+MUSTER_ALTERNATIVE(box::stop, Stop, (target, Target), (force, Force), (timeout_s, TimeoutS))
+MUSTER_ALTERNATIVE(box::freeze, Freeze, (target, Target))
+MUSTER_ALTERNATIVE(box::unfreeze, Unfreeze, (target, Target))
+MUSTER_ALTERNATIVE(box::apply_devices, ApplyDevices, (target, Target))
+MUSTER_ALTERNATIVE(box::clean_up, CleanUp, (target, Target))
+MUSTER_ALTERNATIVE(box::exec, Exec, (target, Target), (command, Command),
+                   (environment, Environment), (cwd, Cwd), (uid, Uid), (gid, Gid),
+                   (with_terminal, WithTerminal), (is_probe, IsProbe))
+MUSTER_ALTERNATIVE(box::console, Console, (target, Target))
+MUSTER_ALTERNATIVE(box::serve_files, ServeFiles, (target, Target))
+MUSTER_ALTERNATIVE(box::remove, Remove, (target, Target))
+MUSTER_ALTERNATIVE(box::discard_outdated, DiscardOutdated, (target, Target))
+MUSTER_ALTERNATIVE(box::create_root, CreateRoot, (target, Target))
+MUSTER_ALTERNATIVE(box::renew_root, RenewRoot, (target, Target), (old_image, OldImage),
+                   (old_tree, OldTree), (image_volumes, ImageVolumes))
+MUSTER_ALTERNATIVE(box::copy_root, CopyRoot, (target, Target), (from, From), (to, To), (into, Into),
+                   (volumes, Volumes))
+MUSTER_ALTERNATIVE(box::drop_trees, DropTrees, (target, Target), (trees, Trees))
+MUSTER_ALTERNATIVE(box::publish, Publish, (target, Target), (compression, Compression),
+                   (metadata, Metadata), (is_snapshot, IsSnapshot))
+MUSTER_ALTERNATIVE(box::backup, Backup, (target, Target), (tree, Tree), (index, Index),
+                   (config, Config), (metadata, Metadata), (compression, Compression),
+                   (snapshots, Snapshots))
+MUSTER_ALTERNATIVE(box::unpack_backup, UnpackBackup, (target, Target), (file, File), (trees, Trees))
+MUSTER_ALTERNATIVE(box::send_trees, SendTrees, (target, Target), (trees, Trees))
+MUSTER_ALTERNATIVE(box::receive_trees, ReceiveTrees, (target, Target), (how, How))
+MUSTER_ALTERNATIVE(box::rsync_send, RsyncSend, (target, Target), (options, Options))
+MUSTER_ALTERNATIVE(box::rsync_seed, RsyncSeed, (target, Target), (like, Like))
+MUSTER_ALTERNATIVE(box::rsync_receive, RsyncReceive, (target, Target), (options, Options))
+MUSTER_ALTERNATIVE(box::rsync_keep, RsyncKeep, (target, Target), (to, To), (is_last, IsLast))
+MUSTER_ALTERNATIVE(box::prepare_live_move, PrepareLiveMove, (target, Target), (to, To),
+                   (volumes, Volumes))
+MUSTER_ALTERNATIVE(box::begin_incoming, BeginIncoming, (target, Target))
+MUSTER_ALTERNATIVE(box::container_guard, ContainerGuard, (data_dir, DataDir))
+MUSTER_ALTERNATIVE(box::probe_kvm, ProbeKvm, (data_dir, DataDir))
+MUSTER_ALTERNATIVE(box::sweep_trash, SweepTrash, (data_dir, DataDir))
+MUSTER_ALTERNATIVE(box::reclaim_trash, ReclaimTrash, (data_dir, DataDir), (path, Path),
+                   (bytes, Bytes))
+MUSTER_ALTERNATIVE(box::probe_overlay, ProbeOverlay, (directory, Directory))
+MUSTER_ALTERNATIVE(box::check_lxc_config, CheckLxcConfig, (lines, Lines))
+MUSTER_ALTERNATIVE(box::unpack_image, UnpackImage, (file, File), (directory, Directory),
+                   (fingerprint, Fingerprint), (root_at, RootAt), (related, Related))
+MUSTER_ALTERNATIVE(box::skopeo, Skopeo, (arguments, Arguments), (environment, Environment),
+                   (written, Written), (bytes_max, BytesMax))
+MUSTER_ALTERNATIVE(box::umoci, Umoci, (arguments, Arguments), (directory, Directory),
+                   (blobs, Blobs), (bytes_max, BytesMax))
+MUSTER_ALTERNATIVE(box::pack_bundle, PackBundle, (root, Root), (metadata, Metadata),
+                   (config, Config), (directories, Directories))
+MUSTER_ALTERNATIVE(box::restic, Restic, (target, Target), (arguments, Arguments),
+                   (environment, Environment), (texts, Texts), (secrets, Secrets),
+                   (sources, Sources), (destinations, Destinations), (lower, Lower),
+                   (new_root, NewRoot), (written, Written), (is_sparse, IsSparse),
+                   (discards_output, DiscardsOutput))
+MUSTER_ALTERNATIVE(box::copy_directory, CopyDirectory, (from, From), (to, To))
+MUSTER_ALTERNATIVE(box::serve_directory, ServeDirectory, (directory, Directory))
+MUSTER_ALTERNATIVE(box::measure, Measure, (directories, Directories))
+MUSTER_ALTERNATIVE(box::send_directory, SendDirectory, (directory, Directory))
+MUSTER_ALTERNATIVE(box::send_directories, SendDirectories, (above, Above), (names, Names))
+MUSTER_ALTERNATIVE(box::receive_directory, ReceiveDirectory, (directory, Directory), (names, Names))
+MUSTER_ALTERNATIVE(box::pack_directories, PackDirectories, (compression, Compression),
+                   (index, Index), (directories, Directories))
+MUSTER_ALTERNATIVE(box::unpack_directory, UnpackDirectory, (file, File), (name, Name), (to, To))
+MUSTER_ALTERNATIVE(box::rsync_send_directory, RsyncSendDirectory, (directory, Directory),
+                   (options, Options))
+MUSTER_ALTERNATIVE(box::rsync_receive_directory, RsyncReceiveDirectory, (directory, Directory),
+                   (options, Options))
+MUSTER_ALTERNATIVE(box::begin_sync, BeginSync, (store, Store), (directory, Directory),
+                   (is_running, IsRunning), (manifest, Manifest))
+MUSTER_ALTERNATIVE(box::send_sync, SendSync, (store, Store), (directory, Directory),
+                   (manifest, Manifest), (remote_parts, RemoteParts), (is_full, IsFull))
+MUSTER_ALTERNATIVE(box::receive_sync, ReceiveSync, (store, Store), (received_ms, ReceivedMs))
+MUSTER_ALTERNATIVE(box::open_sync, OpenSync, (store, Store), (directory, Directory),
+                   (number, Number))
+MUSTER_ALTERNATIVE(box::drop_parts, DropParts, (store, Store), (names, Names))
+MUSTER_ALTERNATIVE(box::copy_replica, CopyReplica, (store, Store), (to, To))
+MUSTER_ALTERNATIVE(box::end_file_sessions, EndFileSessions, (directory, Directory))
+MUSTER_ALTERNATIVE(box::send_changes, SendChanges, (store, Store), (directory, Directory),
+                   (list, List), (manifest, Manifest), (is_at_rest, IsAtRest))
+MUSTER_ALTERNATIVE(box::receive_changes, ReceiveChanges, (store, Store), (received_ms, ReceivedMs))
+MUSTER_ALTERNATIVE(box::list_mirror, ListMirror, (store, Store), (directory, Directory))
+MUSTER_ALTERNATIVE(box::seed_snapshots, SeedSnapshots, (store, Store), (seeds, Seeds))
+MUSTER_ALTERNATIVE(box::print_unlisted, PrintUnlisted, (list, List), (parts, Parts))
+MUSTER_ALTERNATIVE(box::extend_list, ExtendList, (list, List), (answer, Answer))
+MUSTER_ALTERNATIVE(box::open_mirror, OpenMirror, (store, Store), (directory, Directory),
+                   (number, Number))
+MUSTER_ALTERNATIVE(box::promote_mirror, PromoteMirror, (directory, Directory))
+MUSTER_ALTERNATIVE(box::promote_volumes, PromoteVolumes, (store, Store), (directory, Directory))
+MUSTER_ALTERNATIVE(box::offer_trees, OfferTrees, (directory, Directory), (trees, Trees))
+MUSTER_ALTERNATIVE(box::send_tree_changes, SendTreeChanges, (directory, Directory), (list, List),
+                   (trees, Trees))
+MUSTER_ALTERNATIVE(box::receive_tree_changes, ReceiveTreeChanges, (directory, Directory))
+}  // namespace muster::codec::detail
+
+namespace muster::box {
+
+std::string encode(const request& what) {
+  return std::string(codec::detail::encode_root<wire::box::Request>(what).bytes());
+}
+
+result<request> decode(std::string_view bytes) {
+  return codec::detail::decode_root<wire::box::Request, request>(blob::copy_of(bytes));
+}
+
+std::vector<std::string> title_of(const request& what) {
+  std::vector<std::string> title{std::string(codec::detail::fields<request>::name_of(what))};
+  std::ranges::replace(title.front(), '_', '-');
+  std::visit(
+      [&](const auto& command) {
+        if constexpr (requires { command.target; })
+          title.push_back("i" + std::to_string(command.target.id.value));
+      },
+      what);
+  // The guard outlives musterd, so its title says which server it belongs to.
+  if (const auto* guard = std::get_if<container_guard>(&what)) title.push_back(guard->data_dir);
+  return title;
+}
+
+}  // namespace muster::box

@@ -1,0 +1,20 @@
+#include "schemas/cluster_facts.hpp"
+
+#include "schemas/basic/limits.hpp"
+#include "schemas/codec/levels.hpp"
+
+#include <algorithm>
+
+namespace muster {
+
+const member_facts* cluster_facts::find(member_id id) const {
+  const auto at = std::lower_bound(members.begin(), members.end(), id,
+                                   [](const member_facts& m, member_id i) { return m.id < i; });
+  return at != members.end() && at->id == id ? &*at : nullptr;
+}
+
+bool cluster_facts::is_large() const {
+  return members.size() > limits::small_cluster_max && level >= levels::fifth;
+}
+
+}  // namespace muster

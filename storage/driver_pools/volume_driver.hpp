@@ -1,0 +1,123 @@
+#pragma once
+#include "schemas/basic/result.hpp"
+#include "schemas/config_key.hpp"
+#include "schemas/records.hpp"
+
+#include <span>
+
+namespace muster::storage {
+
+class volume_driver;
+
+/// A mounted pool of a volume driver.
+struct volume_pool {
+  const volume_driver* driver = nullptr;
+  std::string directory;  ///< the mount point of the pool's own file system
+  std::string location;   ///< the driver's name for the pool, such as a ZFS dataset
+};
+
+/// Identifies a volume or a checkpoint within its pool.
+struct volume_id {
+  std::string family;  ///< shared by a volume, its clones and their checkpoints
+  std::string name;
+  /// A checkpoint is a read-only state of a volume. It can be cloned and sent, but not mounted.
+  bool is_checkpoint = false;
+};
+
+/// The configuration of a pool on this member.
+struct pool_source {
+  std::string name;
+  string_map config;
+  std::string default_file;  ///< the loop file to use if `source` is not set
+  bool is_new = false;       ///< only a new pool may be created or wiped
+};
+
+struct opened_pool {
+  std::string location;
+  string_map chosen;  ///< the member-specific keys, with the defaults that the driver chose
+};
+
+/// One stream between two members. A state is the name that all copies of a checkpoint share.
+struct checkpoint_stream {
+  std::string state;
+  std::string base_state;    ///< empty for a full copy
+  std::string resume_token;  ///< empty unless the stream continues an interrupted stream
+};
+
+struct volume_driver_facts {
+  std::string_view name;
+  long file_system_type = 0;  ///< as `statfs` reports it
+  std::vector<std::string> programs;
+  std::vector<config_key> keys;
+  std::vector<std::string_view> chosen_keys;
+};
+
+/// A storage driver that gives each root disk, custom volume and snapshot a file system of its own.
+/// All methods block, and may be called by several processes at once.
+class volume_driver {
+public:
+  virtual ~volume_driver() = default;
+  [[nodiscard]] virtual const volume_driver_facts& facts() const = 0;
+  /// Checks a change of the pool's keys, without I/O.
+  [[nodiscard]] virtual status check_config(const string_map& before,
+                                            const string_map& config) const = 0;
+
+  /// Creates, imports or grows the pool. Idempotent.
+  [[nodiscard]] virtual result<opened_pool> open_pool(const pool_source& source) const = 0;
+  /// Destroys what `open_pool` has created. Fails if the pool still holds anything else.
+  [[nodiscard]] virtual status destroy_pool(const pool_source& source) const = 0;
+  /// Returns what is wrong with the pool's disks, or an empty text.
+  [[nodiscard]] virtual result<std::string> find_damage(const pool_source& source) const = 0;
+  /// Returns whether any access to the pool would block. Does not block itself.
+  [[nodiscard]] virtual bool is_stalled(const pool_source& source) const = 0;
+  /// Frees the space of all released volumes. The error names what prevents that.
+  [[nodiscard]] virtual status maintain(const volume_pool& pool) const = 0;
+  /// Returns the pool's size in bytes, and keeps some space reserved for the pool's own file
+  /// system.
+  [[nodiscard]] virtual result<std::uint64_t> capacity(const volume_pool& pool) const = 0;
+  /// Returns the source for mount(2) of a volume, or of the pool's own file system if `id` is null.
+  [[nodiscard]] virtual std::string mount_source(const volume_pool& pool,
+                                                 const volume_id* id) const = 0;
+  [[nodiscard]] virtual const char* mount_type() const = 0;
+
+  [[nodiscard]] virtual status create(const volume_pool& pool, const volume_id& id) const = 0;
+  /// Creates the volume `id` with the contents of a volume or checkpoint.
+  [[nodiscard]] virtual status clone(const volume_pool& pool, const volume_id& from,
+                                     const volume_id& id) const = 0;
+  /// @param bytes 0 removes the limit
+  [[nodiscard]] virtual status set_limit(const volume_pool& pool, const volume_id& id,
+                                         std::uint64_t bytes) const = 0;
+  /// Durably marks a volume or checkpoint for deletion. Succeeds if the object does not exist.
+  [[nodiscard]] virtual status release(const volume_pool& pool, const volume_id& id) const = 0;
+  /// Frees the space of a family's released objects, as far as no other object needs their data.
+  [[nodiscard]] virtual status reclaim(const volume_pool& pool,
+                                       const std::string& family) const = 0;
+
+  /// Creates the checkpoint `id` of a volume, and returns its state.
+  [[nodiscard]] virtual result<std::string> capture(const volume_pool& pool, const volume_id& of,
+                                                    const volume_id& id) const = 0;
+  /// Makes all earlier writes visible to `has_changed`.
+  [[nodiscard]] virtual status flush(const volume_pool& pool) const = 0;
+  [[nodiscard]] virtual result<bool> has_changed(const volume_pool& pool, const volume_id& of,
+                                                 const volume_id& since) const = 0;
+  [[nodiscard]] virtual result<std::uint64_t> size_of(const volume_pool& pool,
+                                                      const volume_id& checkpoint) const = 0;
+  /// Returns the checkpoint's state, followed by the states that can be its base, the newest first.
+  [[nodiscard]] virtual result<std::vector<std::string>> history(
+      const volume_pool& pool, const volume_id& checkpoint) const = 0;
+  /// Writes a stream to stdout.
+  [[nodiscard]] virtual status send(const volume_pool& pool, const std::string& family,
+                                    const checkpoint_stream& stream) const = 0;
+  /// Reads exactly one stream from stdin, and stores it durably as the checkpoint `id`.
+  [[nodiscard]] virtual status receive(const volume_pool& pool, const volume_id& id,
+                                       const checkpoint_stream& stream) const = 0;
+  /// Returns the token with which an interrupted `receive` can continue.
+  [[nodiscard]] virtual result<std::string> resume_token(const volume_pool& pool,
+                                                         const volume_id& id) const = 0;
+};
+
+/// The drivers of this program. Drivers run programs and therefore live in a higher layer; `main`
+/// sets this list before any thread starts.
+inline std::span<const volume_driver* const> registered_volume_drivers;
+
+}  // namespace muster::storage

@@ -1,0 +1,224 @@
+#include "storage/driver_volumes/anchors.hpp"
+
+#include "storage/disk/descriptor.hpp"
+#include "storage/driver_volumes/mount_points.hpp"
+#include "storage/identity.hpp"
+
+#include <array>
+#include <cstring>
+#include <filesystem>
+#include <random>
+#include <sstream>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+
+namespace muster::storage {
+
+namespace {
+
+/// A dangling symbolic link in the anchor holds the id. The link has the name of the volume's data
+/// directory, so nothing can be written there while the volume is not mounted.
+constexpr const char* anchor_link = "files";
+constexpr const char* anchor_attribute_prefix = "trusted.muster.";
+/// The deepest anchor is containers/INSTANCE/arrived/snapshots/UUID.
+constexpr int anchor_depth_max = 4;
+
+failure anchor_failure(const std::string& action, const std::string& path) {
+  return fail(errc::refused, "Failed to " + action + " " + path + ": " + std::strerror(errno));
+}
+
+std::string random_volume_name() {
+  std::random_device random;
+  std::string name(16, '0');
+  for (auto& digit : name) digit = "0123456789abcdef"[random() % 16];
+  return name;
+}
+
+/// Returns the path of a second hard link to the anchor's link. Files that come from an instance or
+/// a backup cannot have that hard link, so they cannot pose as an anchor.
+std::string proof_of(const anchor& what) {
+  return what.pool.directory + "/" + volume_pool_files + "/" + what.id.name;
+}
+
+std::optional<anchor> read_anchor(const volume_pool& pool, const std::string& path) {
+  const descriptor directory(open_beneath_mount(path));
+  std::array<char, 128> link{};
+  struct stat about{};
+  if (::fstatat(directory.fd, anchor_link, &about, AT_SYMLINK_NOFOLLOW) != 0 ||
+      ::readlinkat(directory.fd, anchor_link, link.data(), link.size() - 1) < 0)
+    return std::nullopt;
+  anchor found{pool, {}, path};
+  struct stat proof{};
+  std::istringstream(link.data()) >> found.id.family >> found.id.name >> found.id.is_checkpoint;
+  const bool is_valid = found.id.name.find('/') == std::string::npos &&
+                        ::lstat(proof_of(found).c_str(), &proof) == 0 &&
+                        proof.st_ino == about.st_ino && proof.st_dev == about.st_dev;
+  return is_valid ? std::optional(found) : std::nullopt;
+}
+
+status write_anchor(const anchor& what) {
+  const auto text = what.id.family + " " + what.id.name + (what.id.is_checkpoint ? " 1" : " 0");
+  const auto link = what.path + "/" + anchor_link;
+  if (::mkdir(what.path.c_str(), S_IRWXU) != 0 || ::symlink(text.c_str(), link.c_str()) != 0 ||
+      ::link(link.c_str(), proof_of(what).c_str()) != 0)
+    return anchor_failure("create", what.path);
+  return sync_directory(what.path);
+}
+
+std::vector<std::string> entries_of(const std::string& directory) {
+  std::vector<std::string> all;
+  std::error_code failed;
+  for (std::filesystem::directory_iterator at(directory, failed), end; !failed && at != end;
+       at.increment(failed))
+    all.push_back(at->path());
+  return all;
+}
+
+/// Calls `visit` for the mount points and the unmounted anchors in a tree.
+void visit_possible_anchors(const volume_pool& pool, const std::string& path, int depth,
+                            const std::function<void(const std::string&)>& visit) {
+  struct stat about{};
+  if (::lstat(path.c_str(), &about) != 0 || !S_ISDIR(about.st_mode)) return;
+  if (is_mounted_on(path) || read_anchor(pool, path)) return visit(path);
+  if (depth == 0) return;
+  for (const auto& entry : entries_of(path)) visit_possible_anchors(pool, entry, depth - 1, visit);
+}
+
+/// Shared by the processes that use the pending directory. The maintenance takes the lock
+/// exclusively, but only to list the directory.
+struct pending_lock {
+  pending_lock(const volume_pool& pool, int mode)
+      : directory(::open(pending_directory(pool).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)),
+        is_held(::flock(directory.fd, mode) == 0) {}
+  descriptor directory;
+  bool is_held;
+};
+
+/// Deletes an entry of the pending directory with its volume. If this fails,
+/// `maintain_volume_pool` tries again and reports the error.
+status delete_pending(const volume_pool& pool, const std::string& path) {
+  const descriptor beneath(open_beneath_mount(path));
+  if (beneath.fd < 0) return anchor_failure("open", path);
+  const auto found = read_anchor(pool, path);
+  if (auto released = found ? pool.driver->release(pool, found->id) : ok(); !released)
+    return released;
+  if (found && ::unlink(proof_of(*found).c_str()) != 0)
+    return anchor_failure("remove", proof_of(*found));
+  for (const auto& entry : entries_of("/proc/self/fd/" + std::to_string(beneath.fd)))
+    if (::remove(entry.c_str()) != 0) return anchor_failure("empty", path);
+  if (remove_mount_point(path) != 0) return anchor_failure("remove", path);
+  return found ? pool.driver->reclaim(pool, found->id.family) : ok();
+}
+
+std::vector<std::string> abandoned_entries(const volume_pool& pool) {
+  const pending_lock alone(pool, LOCK_EX | LOCK_NB);
+  return alone.is_held ? entries_of(pending_directory(pool)) : std::vector<std::string>{};
+}
+
+}  // namespace
+
+std::string anchor::attribute(const std::string& name) const {
+  const descriptor directory(open_beneath_mount(path));
+  std::array<char, 128> value{};
+  const auto size = ::fgetxattr(directory.fd, (anchor_attribute_prefix + name).c_str(),
+                                value.data(), value.size() - 1);
+  return size < 0 ? "" : value.data();
+}
+
+status anchor::set_attribute(const std::string& name, const std::string& value) const {
+  const descriptor directory(open_beneath_mount(path));
+  if (::fsetxattr(directory.fd, (anchor_attribute_prefix + name).c_str(), value.data(),
+                  value.size(), 0) != 0 ||
+      ::fsync(directory.fd) != 0)
+    return anchor_failure("set an attribute of", path);
+  return ok();
+}
+
+status anchor::mount() const {
+  return mount_for_all(pool.driver->mount_source(pool, &id), pool.driver->mount_type(), path);
+}
+
+std::optional<volume_pool> pool_for_anchor(const std::string& path) {
+  const auto parent = std::filesystem::path(path).parent_path();
+  const auto pool = volume_pool_at(parent);
+  struct stat own{};
+  struct stat root{};
+  const bool is_outside_volumes = pool && ::stat(parent.c_str(), &own) == 0 &&
+                                  ::stat(pool->directory.c_str(), &root) == 0 &&
+                                  own.st_dev == root.st_dev;
+  return is_outside_volumes ? pool : std::nullopt;
+}
+
+std::optional<anchor> find_anchor(const std::string& path) {
+  const auto pool = pool_for_anchor(path);
+  return pool ? read_anchor(*pool, path) : std::nullopt;
+}
+
+status create_anchor(const std::string& path, const std::string& family, bool is_checkpoint,
+                     const std::function<status(const anchor&)>& fill) {
+  const auto pool = pool_for_anchor(path);
+  if (!pool)
+    return fail(errc::unavailable,
+                "Failed to create " + path + ": its storage pool is not mounted");
+  const pending_lock in_use(*pool, LOCK_SH);
+  if (!in_use.is_held) return anchor_failure("lock", pending_directory(*pool));
+  const auto name = random_volume_name();
+  // The family and the volume need different names: ZFS marks a dataset as released by its name,
+  // and children inherit the mark.
+  const anchor made{*pool,
+                    {family.empty() ? random_volume_name() : family, name, is_checkpoint},
+                    pending_directory(*pool) + "/" + name};
+  auto done = write_anchor(made);
+  if (done) done = fill(made);
+  if (done && rename_tree(made.path, path) != 0) done = anchor_failure("create", path);
+  if (done) return sync_directory(std::filesystem::path(path).parent_path());
+  (void)delete_pending(*pool, made.path).ok();
+  return done;
+}
+
+int rename_tree(const std::string& from, const std::string& to) {
+  if (::rename(from.c_str(), to.c_str()) == 0) return 0;
+  if (errno != EBUSY) return -1;
+  if (find_anchor(from) && !is_mounted_on(to)) return rename_mount_point(from, to);
+  errno = EBUSY;
+  return -1;
+}
+
+void rename_tree(const std::string& from, const std::string& to, std::error_code& failed) {
+  failed.assign(rename_tree(from, to) == 0 ? 0 : errno, std::generic_category());
+}
+
+void remove_tree(const std::string& path, std::error_code& failed) {
+  failed.clear();
+  if (const auto pool = pool_for_anchor(path))
+    visit_possible_anchors(*pool, path, anchor_depth_max, [&](const std::string& directory) {
+      const pending_lock in_use(*pool, LOCK_SH);
+      const auto pending = pending_directory(*pool) + "/" + random_volume_name();
+      if (in_use.is_held && rename_tree(directory, pending) == 0)
+        (void)delete_pending(*pool, pending).ok();
+      else
+        failed.assign(errno, std::generic_category());
+    });
+  if (!failed) std::filesystem::remove_all(path, failed);
+}
+
+status maintain_volume_pool(const volume_pool& pool) {
+  status first_error = ok();
+  const auto record = [&](const status& done) {
+    if (first_error) first_error = done;
+  };
+  for (const char* kind : {"/containers", "/custom", "/trash"})
+    visit_possible_anchors(
+        pool, pool.directory + kind, anchor_depth_max, [&](const std::string& directory) {
+          const auto found = is_mounted_on(directory) ? std::nullopt : read_anchor(pool, directory);
+          if (found && !found->id.is_checkpoint) record(found->mount());
+        });
+  for (const auto& entry : abandoned_entries(pool)) record(delete_pending(pool, entry));
+  record(pool.driver->maintain(pool));
+  const auto capacity = pool.driver->capacity(pool);
+  record(capacity ? store_capacity(pool, *capacity) : capacity.error());
+  return first_error;
+}
+
+}  // namespace muster::storage

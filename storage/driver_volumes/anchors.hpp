@@ -1,0 +1,42 @@
+#pragma once
+#include "storage/driver_pools/volume_pools.hpp"
+
+#include <functional>
+#include <system_error>
+
+/// An anchor is a directory that stands for a volume or a checkpoint of a volume driver. A volume
+/// is mounted on its anchor. Anchors are renamed and deleted like other directories, so the code
+/// that arranges instances, snapshots and the trash is the same for all drivers.
+namespace muster::storage {
+
+struct anchor {
+  volume_pool pool;
+  volume_id id;
+  std::string path;
+
+  /// Returns a value that is stored with the anchor, or an empty text.
+  [[nodiscard]] std::string attribute(const std::string& name) const;
+  [[nodiscard]] status set_attribute(const std::string& name, const std::string& value) const;
+  [[nodiscard]] status mount() const;
+};
+
+std::optional<anchor> find_anchor(const std::string& path);
+/// Returns the pool in which an anchor can be created as `path`.
+std::optional<volume_pool> pool_for_anchor(const std::string& path);
+/// Creates an anchor under a temporary name, lets `fill` create its volume or checkpoint, and
+/// renames the anchor to `path`. After a failure or a crash, the volume is deleted.
+/// @param family empty for a new family
+status create_anchor(const std::string& path, const std::string& family, bool is_checkpoint,
+                     const std::function<status(const anchor&)>& fill);
+
+/// Like rename(2), but also for an anchor.
+int rename_tree(const std::string& from, const std::string& to);
+void rename_tree(const std::string& from, const std::string& to, std::error_code& failed);
+/// Like `std::filesystem::remove_all`, but also deletes the volumes of the anchors in the tree.
+void remove_tree(const std::string& path, std::error_code& failed);
+
+/// Mounts the pool's volumes, completes interrupted deletions, and updates the stored capacity.
+/// Continues after an error, and returns the first error.
+status maintain_volume_pool(const volume_pool& pool);
+
+}  // namespace muster::storage

@@ -1,0 +1,28 @@
+#pragma once
+#include "storage/driver_volumes/anchors.hpp"
+
+/// Operations on the volumes and checkpoints of a volume driver, by the paths of their anchors.
+namespace muster::storage {
+
+status create_volume(const std::string& path);
+/// Returns the volume or checkpoint `from` if it can be cloned to `to`, which needs the same pool.
+std::optional<anchor> clone_source(const std::string& from, const std::string& to);
+/// @param prepare changes the clone in the given directory, before the clone appears as `to`
+status clone_volume(const anchor& from, const std::string& to,
+                    const std::function<status(const std::string&)>& prepare = {});
+
+/// The attribute with a checkpoint's state.
+inline constexpr const char* state_attribute = "state";
+/// The attribute that says whether a checkpoint was `captured` or `received`. It is missing while
+/// the checkpoint is being received.
+inline constexpr const char* source_attribute = "source";
+
+status capture_checkpoint(const anchor& of, const std::string& to);
+/// Returns whether the volume in `directory` is known to equal the checkpoint.
+bool is_unchanged_since(const anchor& checkpoint, const std::string& directory);
+/// Reads a stream from stdin into the checkpoint `to`, which exists only if the stream is resumed.
+/// @param family the family of the stream's base
+status receive_checkpoint(const std::string& to, const std::string& family,
+                          const checkpoint_stream& stream);
+
+}  // namespace muster::storage

@@ -1,0 +1,141 @@
+#include "storage/instances/device_record.hpp"
+
+#include "schemas/basic/units.hpp"
+#include "storage/identity.hpp"
+
+#include <cstring>
+
+namespace muster::instances {
+
+namespace {
+
+/// Writes words, each preceded by its length, so that a word may contain any byte.
+class word_writer {
+public:
+  void put(std::initializer_list<std::string_view> words) {
+    for (const auto& w : words) {
+      const auto size = static_cast<std::uint32_t>(w.size());
+      all_.append(reinterpret_cast<const char*>(&size), sizeof size).append(w);
+    }
+  }
+  std::string take() { return std::move(all_); }
+
+private:
+  std::string all_;
+};
+
+class word_reader {
+public:
+  explicit word_reader(std::string_view all) : left_(all) {}
+  [[nodiscard]] bool is_at_end() const { return left_.empty(); }
+  [[nodiscard]] bool is_cut() const { return is_cut_; }
+  std::string next() {
+    std::uint32_t size = 0;
+    if (left_.size() >= sizeof size) std::memcpy(&size, left_.data(), sizeof size);
+    is_cut_ = is_cut_ || left_.size() < sizeof size || left_.size() - sizeof size < size;
+    std::string word(is_cut_ ? std::string_view{} : left_.substr(sizeof size, size));
+    left_.remove_prefix(is_cut_ ? left_.size() : sizeof size + size);
+    return word;
+  }
+
+private:
+  std::string_view left_;
+  bool is_cut_ = false;
+};
+
+constexpr std::string nic::* nic_texts[]{&nic::device,  &nic::name,      &nic::type, &nic::link,
+                                         &nic::hwaddr,  &nic::host_name, &nic::mtu,  &nic::queue,
+                                         &nic::ingress, &nic::egress};
+/// Each of these is a separate entry, which is written only if the text is not empty.
+constexpr std::string nic::* later_nic_texts[]{
+    &nic::filter, &nic::filter_label, &nic::ipv4, &nic::ipv6,    &nic::gate,
+    &nic::routes, &nic::vlan,         &nic::own,  &nic::gateway, &nic::bridge_mtu};
+constexpr std::string disk::* disk_texts[]{&disk::device,    &disk::directory, &disk::path,
+                                           &disk::host_path, &disk::below,     &disk::node};
+constexpr bool disk::* disk_flags[]{&disk::is_read_only, &disk::is_recursive, &disk::is_shifted,
+                                    &disk::is_required};
+
+constexpr std::string proxy::* proxy_texts[]{
+    &proxy::device, &proxy::listen, &proxy::connect, &proxy::bind,  &proxy::uid, &proxy::gid,
+    &proxy::mode,   &proxy::as_uid, &proxy::as_gid,  &proxy::tells, &proxy::nat};
+
+proxy next_proxy(word_reader& from) {
+  proxy p;
+  for (const auto text : proxy_texts) p.*text = from.next();
+  return p;
+}
+
+nic next_nic(word_reader& from) {
+  nic n;
+  for (const auto text : nic_texts) n.*text = from.next();
+  return n;
+}
+
+disk next_disk(word_reader& from) {
+  disk d;
+  for (const auto text : disk_texts) d.*text = from.next();
+  for (const auto flag : disk_flags) d.*flag = !from.next().empty();
+  return d;
+}
+
+}  // namespace
+
+status store_device_record(const std::string& path, const device_record& record) {
+  word_writer to;
+  const auto& c = record.has;
+  to.put({"field", "data_dir", c.data_dir});
+  to.put({"field", "id", std::to_string(c.id.value)});
+  for (const auto& n : c.nics) {
+    to.put({"nic"});
+    for (const auto text : nic_texts) to.put({n.*text});
+    for (std::size_t i = 0; i < std::size(later_nic_texts); ++i)
+      if (const auto& text = n.*later_nic_texts[i]; !text.empty())
+        to.put({"of nic", std::to_string(i), text});
+  }
+  for (const auto& d : c.disks) {
+    to.put({"disk"});
+    for (const auto text : disk_texts) to.put({d.*text});
+    for (const auto flag : disk_flags) to.put({d.*flag ? "yes" : ""});
+    if (!d.owners.empty()) to.put({"owners", "", d.owners});
+    if (!d.propagation.empty()) to.put({"propagation", "", d.propagation});
+    if (!d.options.empty()) to.put({"mount", "", d.options});
+  }
+  for (const auto& p : c.proxies) {
+    to.put({"proxy"});
+    for (const auto text : proxy_texts) to.put({p.*text});
+  }
+  for (const auto& [key, value] : c.config) to.put({"config", key, value});
+  for (const auto& [key, value] : record.notes) to.put({"option", key, value});
+  return storage::write_passing_file(path, to.take());
+}
+
+result<device_record> load_device_record(const std::string& path) {
+  const auto text = storage::read_file(path);
+  if (!text) return text.error();
+  device_record record;
+  auto& c = record.has;
+  word_reader from(*text);
+  while (!from.is_at_end()) {
+    const auto kind = from.next();
+    if (kind == "nic") c.nics.push_back(next_nic(from));
+    if (kind == "disk") c.disks.push_back(next_disk(from));
+    if (kind == "proxy") c.proxies.push_back(next_proxy(from));
+    if (kind == "nic" || kind == "disk" || kind == "proxy") continue;
+    const auto key = from.next();
+    const auto value = from.next();
+    if (kind == "field" && key == "data_dir") c.data_dir = value;
+    if (kind == "field" && key == "id") c.id = {units::number(value).value_or(0)};
+    if (kind == "owners" && !c.disks.empty()) c.disks.back().owners = value;
+    if (kind == "propagation" && !c.disks.empty()) c.disks.back().propagation = value;
+    if (kind == "mount" && !c.disks.empty()) c.disks.back().options = value;
+    if (const auto i = units::number(key, std::size(later_nic_texts) - 1);
+        kind == "of nic" && i && !c.nics.empty())
+      c.nics.back().*later_nic_texts[*i] = value;
+    if (kind == "config") c.config[key] = value;
+    if (kind == "option") record.notes[key] = value;
+  }
+  if (from.is_cut()) return fail(errc::corrupt, "The file " + path + " is truncated");
+  return record;
+}
+
+}  // namespace muster::instances

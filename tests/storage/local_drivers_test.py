@@ -1,0 +1,49 @@
+"""Runs the conformance suite for the drivers that need no guest."""
+import os
+import re
+import unittest
+
+import conformance
+from loopback import upload_image
+from rigs import LocalRig
+
+
+class OnThisMachine(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.rig = LocalRig()
+        cls.addClassCleanup(cls.rig.cluster.close)
+        upload_image(cls.rig.api(), cls.rig.directory)
+        conformance.prepare_cluster(cls.rig)
+
+
+class Dir(conformance.Files, conformance.Replicas, OnThisMachine):
+    driver = "dir"
+
+
+class Tmpfs(conformance.Files, conformance.FullPool, OnThisMachine):
+    driver = "tmpfs"
+    config = {"size": "128MiB"}
+
+    def test_unmounted_pool_is_reported_as_unhealthy(self):
+        self.create_pool()
+        self.rig.run(f"umount --lazy {self.rig.directory}/n2/storage-pools/tested")
+        self.assertEqual(self.health_metric(), "0")
+
+
+class Btrfs(conformance.Files, conformance.Replicas, conformance.Quotas, conformance.FullPool, OnThisMachine):
+    driver = "btrfs"
+    config = {"size": "300MiB"}
+
+    def test_checksum_error_raises_a_warning_until_the_counters_are_reset(self):
+        self.create_pool()
+        self.launch()
+        self.shell("yes to-be-damaged | head -c 100000 | dd of=f conv=fsync")
+        self.assertEqual(self.health_metric(), "1")
+        image, pool = f"{self.rig.directory}/n2/disks/tested.img", f"{self.rig.directory}/n2/storage-pools/tested"
+        with open(image, "r+b") as disk:
+            for match in re.finditer(b"to-be-damaged\n" * 100, disk.read()):
+                os.pwrite(disk.fileno(), b"!", match.start())
+        read = f"cd {pool}/containers/i[0-9]*/upper/files/root; dd if=f iflag=nocache count=0; md5sum f 2>&1 || true"
+        self.assertIn("Input/output error", self.rig.run(read))
+        self.check_degraded("device 1 has checksum errors", f"btrfs device stats --reset {pool}")

@@ -1,0 +1,44 @@
+"""Builds Debian's OpenZFS for the kernel of a guest image. Installs that kernel's headers on the host."""
+import os
+import re
+import shutil
+from pathlib import Path
+
+import debian
+
+
+def download(directory: Path) -> None:
+    """Unpacks the packages from contrib. Debian 12 has a usable version only in its backports."""
+    suite = "bookworm-backports" if debian.release() == "bookworm" else debian.release()
+    mirror = next(line.split()[1] for line in debian.apt_sources() if line.split()[2] == debian.release())
+    (directory / "lists/partial").mkdir(parents=True)
+    (directory / "sources.list").write_text(f"deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] {mirror} {suite} contrib\n")
+    settings = {"Dir::Etc::SourceList": directory / "sources.list", "Dir::Etc::SourceParts": "-", "Dir::State::Lists": directory / "lists",
+                "Dir::Cache": directory, "APT::Sandbox::User": "root"}
+    options = [f"-o{key}={value}" for key, value in settings.items()]
+    debian.output("apt-get", *options, "update")
+    libraries = re.findall(r"Depends: (lib\w+linux)", debian.output("apt-cache", *options, "depends", "zfsutils-linux"))
+    debian.output("env", "-C", directory, "apt-get", *options, "download", "zfs-dkms", "zfsutils-linux", *libraries)
+    for package in directory.glob("*.deb"):
+        debian.output("dpkg-deb", "--extract", package, directory / "root")
+
+
+def files_for(image: Path, cache: Path) -> dict[str, Path]:
+    """Returns the modules, programs and libraries, by their paths in the guest."""
+    version = re.findall(r"version (\S+)", debian.output("file", "--brief", image / "kernel"))[0]
+
+    def build(directory: Path) -> None:
+        download(directory)
+        debian.output("apt-get", "install", "--yes", "--no-install-recommends", f"linux-headers-{version}")
+        (source,) = directory.glob("root/usr/src/zfs-*")
+        in_source = ("env", "-C", source, "KCFLAGS=-g0 -O1")
+        debian.output(*in_source, "./configure", "--with-config=kernel", "--disable-dependency-tracking",
+                      f"--with-linux=/lib/modules/{version}/source", f"--with-linux-obj=/lib/modules/{version}/build")
+        debian.output(*in_source, "make", "-C", "module", f"-j{os.cpu_count()}")
+        for module in source.glob("module/*.ko"):
+            shutil.move(module, directory)
+        shutil.rmtree(source)
+
+    built = debian.cached(cache, [version], build)
+    places = {"*.ko": "/root", "root/**/sbin/zfs": "/usr/sbin", "root/**/sbin/zpool": "/usr/sbin", "root/**/lib*.so.?": "/usr/lib"}
+    return {f"{place}/{file.name}": file for pattern, place in places.items() for file in built.glob(pattern)}

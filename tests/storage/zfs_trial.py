@@ -1,0 +1,201 @@
+"""Runs the conformance suite, and what is special to ZFS, in a guest with Debian's kernel and Debian's OpenZFS."""
+import base64
+import contextlib
+import shutil
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+import conformance
+import debian
+import images
+import zfs_build
+from conformance import C1, MIB
+from guest import TIMEOUT_S, Guest, isolate
+from loopback import ROOT, upload_image
+from member import build_package
+from rigs import GuestRig
+
+RARE_SYNCS = {"cluster.replicas": "1", "cluster.replicas.interval": "3600"}
+
+
+class ResettableGuest(Guest):
+    def command(self, port_descriptor):
+        words = [word.replace("thread=single", "thread=multi") for word in super().command(port_descriptor) if word != "-no-reboot"]
+        words[words.index("-append") + 1] += " apparmor=0 systemd.unit=command-server.service systemd.wants=dbus.service"
+        spare = self.archive.with_suffix(".spare")
+        debian.output("truncate", "--size=300M", spare)
+        return [*words, "-drive", f"file={spare},format=raw,if=none,id=spare", "-device", "virtio-blk-pci,drive=spare"]
+
+    def reset(self):
+        self.socket.sendall(base64.b64encode(b"echo b >/proc/sysrq-trigger") + b"\n")
+        self.read_line("reset", TIMEOUT_S)
+        self.run(f"ip address add {self.address}/24 dev eth0; ip link set eth0 up")
+
+
+@contextlib.contextmanager
+def zfs_rig():
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as name:
+        directory, cache = Path(name), Path(ROOT, "build/guest")
+        image = images.systemd_image(cache / debian.release(), debian.output("dpkg-deb", "--field", build_package(directory), "Depends").strip())
+        files = {**GuestRig.programs, **zfs_build.files_for(image, cache / "zfs"), "/usr/bin/restic": Path(shutil.which("restic"))}
+        isolate()
+        with ResettableGuest(image, directory, files) as guest:
+            try:
+                rig = GuestRig(guest, "insmod /root/spl.ko; insmod /root/zfs.ko")
+                upload_image(rig.api(), name)
+                conformance.prepare_cluster(rig)
+                # The pool under test is called "default", as `incus admin init` calls it.
+                rig.api().done("PUT", "/1.0/profiles/default", {"devices": {}})
+                rig.api().done("DELETE", "/1.0/storage-pools/default")
+                yield rig
+            finally:
+                print(guest.attempt("grep -h -e warning: -e error: /srv/n?.log | tail -n 40")[1], file=sys.stderr)
+
+
+class Zfs(conformance.Files, conformance.Replicas, conformance.Quotas, conformance.FullPool, unittest.TestCase):
+    driver = "zfs"
+    pool = "default"
+
+    @classmethod
+    def setUpClass(cls):
+        cls.rig = cls.enterClassContext(zfs_rig())
+
+    def config_on(self, member):
+        return {"size": "400MiB", "zfs.pool_name": f"of-{member}"}
+
+    def leftovers(self):
+        return super().leftovers() + self.rig.run("zfs list -H -t all -o name | grep -e /muster -e ^of- || true")
+
+    def create_tank(self, layout="/srv/a"):
+        self.rig.run(f"truncate -s 400M /srv/a /srv/b; zpool create -m none tank {layout}")
+        self.addCleanup(self.rig.run, "zpool destroy tank; rm /srv/a /srv/b")
+
+    def bytes_sent_by(self, work):
+        """Counts all traffic between the members, including Raft's."""
+        counter = "cat /sys/class/net/lo/statistics/tx_bytes"
+        before = int(self.rig.run(counter))
+        work()
+        return int(self.rig.run(counter)) - before
+
+    def promote_replica(self):
+        self.change("stop")
+        self.rig.kill("n2")
+        self.addCleanup(self.rig.start, "n2")
+        self.until(lambda: self.done("GET", "/1.0/cluster/members/n2")["status"] != "Online")
+        self.rig.muster("replica promote c1 --no-start")
+        self.change("start")
+
+    def test_sync_sends_only_the_changes_and_the_replica_takes_over(self):
+        self.create_pool()
+        self.launch(config=RARE_SYNCS)
+        self.sync()
+        self.shell("dd if=/dev/urandom of=f bs=1M count=100")
+        self.snapshot("s1")
+        self.assertLess(self.bytes_sent_by(self.sync), 105 * MIB)
+        expected = self.shell("dd if=/dev/urandom of=f bs=1M count=1 seek=50 conv=notrunc status=none; md5sum f")
+        sent = self.bytes_sent_by(self.sync)
+        print(f"{sent / MIB:.3f} MiB sent for 1 MiB changed ... ", end="", file=sys.stderr)
+        self.assertTrue(MIB < sent <= 1.2 * MIB, sent)
+        count = "zfs list -H -t all | wc -l"
+        before = self.rig.run(count)
+        self.sync()
+        self.until(lambda: self.rig.run(count) == before)
+        self.promote_replica()
+        self.assertEqual(self.shell("md5sum f"), expected)
+
+    def test_interrupted_sync_resumes_after_a_power_cut(self):
+        self.create_pool()
+        self.launch()
+        expected = self.shell("dd if=/dev/urandom of=f bs=1M count=60 status=none; md5sum f")
+        self.rig.run("tc qdisc add dev lo root tbf rate 16mbit burst 256k limit 400k")
+        self.done("PATCH", C1, {"config": RARE_SYNCS})
+        self.until(lambda: int(self.rig.run("zpool sync of-n1; zfs get -Hp -o value logicalused of-n1")) > 30 * MIB)
+        self.assertTrue(self.rig.run("zfs list -H -o receive_resume_token").strip("-\n"))
+        self.rig.recover_from_crash()
+        self.until(lambda: self.done("GET", f"{C1}/state")["status"] == "Running")
+        self.sync()
+        self.assertLess(int(self.rig.run("cat /sys/class/net/lo/statistics/tx_bytes")), 40 * MIB)
+        self.promote_replica()
+        self.assertEqual(self.shell("md5sum f"), expected)
+
+    def test_operators_encryption_compression_and_snapshots_are_left_alone(self):
+        self.create_tank()
+        self.rig.run("head -c 32 /dev/urandom >/srv/key; "
+                     "zfs create -o encryption=on -o keyformat=raw -o keylocation=file:///srv/key -o compression=gzip-1 tank/own")
+        self.create_pool(lambda member: {"source": f"tank/own/{member}"})
+        self.launch(config=RARE_SYNCS)
+        self.sync()
+        foreign = "zfs list -H -t snapshot -o guid,name | grep @daily | cut -f1 | sort"
+        before = self.rig.run(f"zfs snapshot -r tank/own@daily; {foreign}")
+        self.shell("echo moved >f")
+        self.change("stop")
+        self.done("POST", f"{C1}?target=n1", {"migration": True})
+        self.assertEqual(self.read("/root/f"), "moved")
+        self.assertEqual(self.rig.run("zfs list -H -r -o encryptionroot,compression tank/own | sort -u"), "tank/own\tgzip-1")
+        with self.assertRaisesRegex(AssertionError, "muster did not create its snapshot"):
+            self.delete_pool()
+        self.assertEqual(self.rig.run(foreign), before)
+        self.rig.run("zfs destroy -r tank/own@daily")
+        self.until(lambda: self.rig.run("zfs list -H -o name").split() == ["tank", "tank/own"])
+
+    def test_failed_mirror_disk_and_checksum_errors_raise_a_warning(self):
+        self.create_tank("mirror /srv/a /srv/b")
+        self.create_pool(lambda member: {"source": f"tank/{member}"})
+        self.rig.run("zpool offline -f tank /srv/b")
+        self.check_degraded("the zpool tank is DEGRADED", "zpool clear tank; zpool wait -t resilver tank")
+        self.rig.run("dd if=/dev/zero of=/srv/b bs=1M seek=4 count=300 conv=notrunc; zpool scrub -w tank")
+        self.check_degraded("/srv/b has read, write or checksum errors", "zpool clear tank")
+
+    def test_disk_with_data_is_wiped_only_on_request(self):
+        def on_disk(**keys):
+            return lambda member: self.config_on(member) if member == "n1" else {"source": "/dev/vdc", "zfs.pool_name": "of-n2", **keys}
+        self.rig.run("mkswap -L precious /dev/vdc")
+        with self.assertRaisesRegex(AssertionError, "/dev/vdc holds data"):
+            self.create_pool(on_disk())
+        self.delete_pool()
+        self.assertIn("precious", self.rig.run("blkid -p /dev/vdc"))
+        self.create_pool(on_disk(**{"source.wipe": "true"}))
+        self.launch()
+        self.shell("echo synced | dd of=f conv=fsync")
+        self.rig.recover_from_crash()
+        self.until(lambda: self.done("GET", f"{C1}/state")["status"] == "Running")
+        self.assertEqual(self.read("/root/f"), "synced")
+
+    def test_stopped_instance_and_idle_volume_survive_the_maintenance(self):
+        self.create_pool()
+        self.launch(volume={})
+        self.shell("echo kept | tee f /mnt/f")
+        self.change("stop")
+        self.done("PATCH", f"{self.url}?target=n2", {"config": {"size": "500MiB"}})  # each change of the pool runs the maintenance
+        self.change("start")
+        self.assertEqual(self.shell("cat f /mnt/f").split(), ["kept", "kept"])
+
+    def test_instance_without_a_record_is_recovered(self):
+        self.create_pool()
+        self.launch()
+        self.shell("echo found >f")
+        self.change("stop")
+        self.done("DELETE", C1)
+        self.rig.run("cd /srv/n2/storage-pools/default/trash; for name in i*; do mv $name ../containers/${name%.*}; done")
+        self.rig.api("n2").done("POST", "/internal/recover/import", {"pools": [{"name": self.pool}]})
+        self.assertEqual(self.read("/root/f"), "found")
+        self.assertIn("a zfs pool suits replicas", self.rig.run("muster doctor --json --data-dir /srv/n2 || true"))
+
+    def test_loop_file_grows(self):
+        self.create_pool()
+        self.done("PATCH", f"{self.url}?target=n1", {"config": {"size": "1GiB"}})
+        self.until(lambda: self.done("GET", f"{self.url}/resources?target=n1")["space"]["total"] > 700 * MIB)
+
+    def test_vault_restores_an_instance_with_its_volume(self):
+        self.create_pool()
+        self.launch(volume={})
+        self.shell("echo saved | tee f /mnt/f")
+        self.rig.run("mkdir /srv/vault")
+        self.rig.muster("vault create nas --to /srv/vault")
+        self.addCleanup(self.rig.muster, "vault delete nas")
+        self.rig.muster("vault run nas")
+        self.rig.muster("vault restore nas c1 --as c2")
+        self.change("start", "c2")
+        self.assertEqual(self.shell("cat f /mnt/f", "c2").split(), ["saved", "saved"])

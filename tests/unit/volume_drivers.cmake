@@ -1,0 +1,1 @@
+muster_test(volume_drivers_test SOURCES volume_drivers_test.cpp LINKS muster_volume_drivers muster_instance_files_core)

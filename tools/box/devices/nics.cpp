@@ -1,0 +1,218 @@
+#include "tools/box/devices/nics.hpp"
+
+#include "actors/host/instance_devices/device_rules.hpp"
+#include "actors/host/instance_devices/host_interface.hpp"
+#include "actors/host/instance_devices/vlans.hpp"
+#include "actors/host/net/qdiscs.hpp"
+#include "schemas/applications.hpp"
+#include "schemas/basic/units.hpp"
+#include "storage/data_layout.hpp"
+#include "tools/box/devices/borrowed_interface.hpp"
+#include "tools/box/devices/hooks.hpp"
+#include "tools/box/devices/routed_nics.hpp"
+
+#include <algorithm>
+#include <unistd.h>
+
+namespace muster::instances {
+
+namespace {
+
+/// One of the server is as it was there, others as the link that they are on.
+interface_settings usual_sizes(const container& c, const nic& n) {
+  if (n.type == "phys") return original_settings(c, n);
+  const auto above = read_interface_settings(n.link);
+  return {{}, above ? above->mtu : "1500", "1000"};
+}
+
+status make_veth(const container& c, const nic& n, pid_t init) {
+  const auto mtu = n.mtu.empty() ? usual_sizes(c, n).mtu : n.mtu;
+  return run_steps(
+      {[&] { return check_name_is_free(c.uuid, n); },
+       [&] {
+         return host_net::add_link({}, n.host_name,
+                                   {"mtu", mtu, "type", "veth", "peer", "name", n.name, "mtu", mtu,
+                                    "address", n.hwaddr, "netns", std::to_string(init)});
+       },
+       [&] { return mark_host_interface(c.uuid, n); },
+       [&] {
+         return n.link.empty() ? ok() : host_net::set_link({}, n.host_name, {"master", n.link});
+       },
+       [&] { return join_vlan(n); }, [&] { return host_net::set_link({}, n.host_name, {"up"}); }});
+}
+
+/// It gets its name inside: Linux 6.1 refuses one that the server has, too.
+status make_macvlan(const nic& n, pid_t init) {
+  const auto there = std::to_string(init);
+  const auto first = "mum" + there;
+  if (auto made = host_net::add_link({}, first,
+                                     {"link", n.link, "address", n.hwaddr, "netns", there, "type",
+                                      "macvlan", "mode", "bridge"});
+      !made)
+    return made;
+  auto named = host_net::set_link(netns::of_process(init), first, {"name", n.name});
+  if (!named) (void)delete_interface(netns::of_process(init), first).ok();
+  return named;
+}
+
+status give_address(const nic& n, pid_t init) {
+  if (n.own.empty()) return ok();
+  host_net::batch commands;
+  commands.add({"addr", "add", n.own, "dev", n.name});
+  if (!n.gateway.empty())
+    commands.add({"route", "append", "default", "via", n.gateway, "dev", n.name});
+  return commands.run(netns::of_process(init));
+}
+
+status make(const container& c, const nic& n, pid_t init) {
+  if (is_routed_nic(n))
+    return run_steps(
+        {[&] { return create_routed_nic(c, n, init); }, [&] { return update_hooked_nic(c, n); }});
+  if (n.type == "veth") return make_veth(c, n, init);
+  if (n.type == "macvlan") return make_macvlan(n, init);
+  return_interface_after_reboot(c, n);
+  record_borrowed_interface(c, n);
+  return run_steps(
+      {[&] { return host_net::set_link({}, n.link, {"down"}); },
+       [&] {
+         return host_net::set_link({}, n.link, {"name", n.name, "netns", std::to_string(init)});
+       },
+       [&] {
+         return record_container_ifindex(c, n, init), pin_network_namespace(c, n, init), ok();
+       }});
+}
+
+}  // namespace
+
+/// What it receives is held where the server sends it; what it sends, where the server takes it.
+status hold_to_rates(const container& c, const nic& n) {
+  // What may come at once: a hundredth of a second's worth, and never less than a large packet.
+  const auto burst = [](const std::string& rate) {
+    return std::to_string(std::max<std::uint64_t>(units::number(rate).value_or(0) / 800, 65536));
+  };
+  const auto where = host_side_of(c, n);
+  const auto& end = n.host_name;
+  const auto present = host_net::qdiscs_of(where, interface_index(where, end));
+  if (!present) return present.error();
+  auto commands = host_net::batch::for_traffic_control();
+  if (present->has_root) commands.add({"qdisc", "del", "dev", end, "root"});
+  if (present->has_ingress) commands.add({"qdisc", "del", "dev", end, "ingress"});
+  if (!n.ingress.empty())
+    commands.add({"qdisc", "add", "dev", end, "root", "tbf", "rate", n.ingress + "bit", "burst",
+                  burst(n.ingress), "latency", "100ms"});
+  if (!n.egress.empty()) {
+    commands.add({"qdisc", "add", "dev", end, "ingress"});
+    commands.add({"filter", "add", "dev", end, "parent", "ffff:", "matchall", "action", "police",
+                  "rate", n.egress + "bit", "burst", burst(n.egress), "conform-exceed", "drop"});
+  }
+  return commands.run(where);
+}
+
+result<lxc_lines> nic_lines(const container& c) {
+  const bool has_wires_only = std::all_of(c.nics.begin(), c.nics.end(), is_routed_nic);
+  if (!c.nics.empty() && ::geteuid() != 0)
+    return fail(errc::refused, "network devices need root: this server runs as an ordinary user");
+  for (const auto& n : c.nics)
+    if (auto there = prepare_vlan(n); !there) return there.error();
+  lxc_lines all;
+  if (has_wires_only) all.emplace_back("lxc.net.0.type", "empty");
+  if (has_wires_only && is_application(c.config)) all.emplace_back("lxc.net.0.flags", "up");  // lo
+  std::size_t i = 0;
+  for (const auto& n : c.nics) {
+    if (is_routed_nic(n)) continue;
+    if (auto free = check_name_is_free(c.uuid, n); !free) return free.error();
+    if (n.type == "veth")  // it is held from its first packet on
+      if (auto held = apply_filter(c, n); !held) return held.error();
+    const auto add = [&](const char* key, const std::string& value) {
+      if (!value.empty()) all.emplace_back("lxc.net." + std::to_string(i) + "." + key, value);
+    };
+    add("type", n.type);
+    add("link", n.link);
+    add("name", n.name);
+    add("flags", "up");
+    add("mtu", n.mtu);
+    if (n.type == "macvlan") add("macvlan.mode", "bridge");
+    if (n.type == "veth") add("veth.pair", initial_name(c.uuid, n));
+    add("hwaddr", n.hwaddr);
+    if (const auto own = net::prefix::parse(n.own))  // liblxc 5.0 miscounts the broadcast address
+      add("ipv4.address", own->text() + " " + own->addresses().last.text());
+    add("ipv4.gateway", n.gateway);
+    record_borrowed_interface(c, n);
+    ++i;
+  }
+  return all;
+}
+
+status plug(const container& c, const nic& n, pid_t init) {
+  const bool is_usual = (n.mtu + n.queue + n.ingress + n.egress + n.filter).empty() &&
+                        (n.type != "phys" || n.hwaddr.empty());
+  return run_steps({[&] { return prepare_vlan(n); },
+                    [&] { return n.type == "veth" ? apply_filter(c, n) : ok(); },
+                    [&] { return make(c, n, init); },
+                    [&] { return is_usual ? ok() : tune(c, n, n, init); },
+                    [&] { return host_net::set_link(netns::of_process(init), n.name, {"up"}); },
+                    [&] { return is_routed_nic(n) ? ok() : give_address(n, init); }});
+}
+
+status unplug(const container& c, const nic& n, pid_t init) {
+  if (is_routed_nic(n))
+    return run_steps({[&] { return disable_hooked_nic(c, n); },
+                      [&] { return remove_proxy_entries(proxy_entries_of(n)); },
+                      [&] { return delete_interface(host_side_of(c, n), n.host_name); }});
+  if (n.type == "veth") {  // one that has gone is nobody else's
+    if (auto gone = owns_host_interface(c.uuid, n) ? delete_interface({}, n.host_name) : ok();
+        !gone)
+      return gone;
+    return remove_device_rules(container_directory(c.data_dir, c.id), device_rules::kind::filter,
+                               n.device);
+  }
+  if (n.type == "macvlan") return delete_interface(netns::of_process(init), n.name);
+  return return_interface_to_host(c, n, init);
+}
+
+void cut_off(const container& c, const nic& n) {
+  if (is_named_by_address(n.host_name)) return;          // another instance may have both by now
+  (void)remove_proxy_entries(proxy_entries_of(n)).ok();  // no hook knows one that came later
+  const auto where = host_side_of(c, n);
+  if (interface_index(where, n.host_name) == 0) return;
+  if (is_routed_nic(n))
+    (void)host_net::set_link(where, n.host_name, {"down"}).ok();  // quicker than to go
+  else if (n.type == "veth" && provably_owns_host_interface(c.uuid, n))
+    (void)unplug(c, n, 0).ok();  // liblxc takes only those that it has made
+}
+
+nic as_begun(const container& c, nic n) {
+  if (n.type == "veth") n.host_name = initial_name(c.uuid, n);
+  n.queue = n.ingress = n.egress = {};  // filters are there from the beginning
+  return n;
+}
+
+status tune(const container& c, const nic& was, const nic& n, pid_t init) {
+  if (n.type == "veth" && !owns_host_interface(c.uuid, was))
+    return fail(errc::refused,
+                "the NIC's host-side interface no longer exists: restart the instance");
+  const bool is_renamed = was.host_name != n.host_name;
+  if (n.type == "veth" &&
+      (is_renamed || was.filter != n.filter || was.filter_label != n.filter_label))
+    if (auto held = apply_filter(c, n, was.host_name); !held) return held;
+  if (is_renamed) {
+    if (auto named = rename_host_interface(c.uuid, was, n); !named) return named;
+    if (auto held = apply_filter(c, n); !held) return held;
+  }
+  auto wanted = usual_sizes(c, n);
+  // The bridge itself may get its new MTU a moment later.
+  if (was.bridge_mtu != n.bridge_mtu) wanted.mtu = n.bridge_mtu.empty() ? "1500" : n.bridge_mtu;
+  if (!n.mtu.empty()) wanted.mtu = n.mtu;
+  if (!n.queue.empty()) wanted.queue = n.queue;
+  if (n.type == "phys" && !n.hwaddr.empty()) wanted.hwaddr = n.hwaddr;
+  if (auto set = apply_interface_settings(netns::of_process(init), n.name, wanted); !set)
+    return set;
+  if (n.type == wire_type)
+    if (auto updated = update_overlay_nic(c, was, n, init); !updated) return updated;
+  if (is_routed_nic(n)) return hold_to_rates(c, n);
+  if (n.type != "veth") return ok();
+  if (auto set = apply_interface_settings({}, n.host_name, wanted); !set) return set;
+  return hold_to_rates(c, n);
+}
+
+}  // namespace muster::instances

@@ -1,0 +1,28 @@
+#pragma once
+#include "actors/host/limits/lxc_lines.hpp"
+#include "schemas/box/container.hpp"
+
+#include <sys/types.h>
+
+/// Network interfaces of containers. For the helper process.
+namespace muster::instances {
+
+/// Lines by which liblxc makes them at the start. They have names. @errors errc::refused
+result<lxc_lines> nic_lines(const container& c);
+
+/// In a container that runs. @errors errc::refused
+status plug(const container& c, const nic& n, pid_t init);
+status unplug(const container& c, const nic& n, pid_t init);
+/// Of a container that has ended. Its network answers for as long as the kernel keeps it: for a
+/// moment, or until somebody lets go of it. Only an end that is surely its own is touched: a
+/// macvlan has none, and one that is named by its address may be another's.
+void cut_off(const container& c, const nic& n);
+/// Its sizes, its rates and its name on the server, after a start or a change. @param was what it
+/// is now. @errors errc::refused: the kernel has no such bound, or the name is taken
+status tune(const container& c, const nic& was, const nic& n, pid_t init);
+/// Its rates alone. @errors errc::refused
+status hold_to_rates(const container& c, const nic& n);
+/// As liblxc makes it, also when the container starts itself anew.
+nic as_begun(const container& c, nic n);
+
+}  // namespace muster::instances

@@ -1,0 +1,437 @@
+#include "tools/box/devices/proxies.hpp"
+
+#include "actors/host/instance_devices/device_rules.hpp"
+#include "actors/host/instance_devices/proxy_address.hpp"
+#include "actors/host/instance_devices/running_devices.hpp"
+#include "schemas/basic/units.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/container_files.hpp"
+
+#include <arpa/inet.h>
+#include <array>
+#include <cstddef>
+#include <cstring>
+#include <memory>
+#include <netdb.h>
+#include <poll.h>
+#include <sched.h>
+#include <signal.h>
+#include <sstream>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+namespace muster::instances {
+
+namespace {
+
+using kind = proxy_address::kind;
+constexpr int connections_max = 1000;  ///< of one device; more wait
+constexpr int idle_ms = 60'000;        ///< after which datagrams have come to an end
+constexpr int end_ms = 5000;
+
+/// While one lives, sockets and paths are those of the container.
+class inside {
+public:
+  explicit inside(pid_t init) {
+    for (std::size_t i = 0; i < names_.size(); ++i) {
+      own_[i] = ::open((std::string("/proc/self/ns/") + names_[i]).c_str(), O_RDONLY | O_CLOEXEC);
+      const storage::descriptor theirs(::open(
+          ("/proc/" + std::to_string(init) + "/ns/" + names_[i]).c_str(), O_RDONLY | O_CLOEXEC));
+      if (own_[i] < 0 || ::setns(theirs.fd, 0) != 0) is_there_ = false;
+    }
+  }
+  ~inside() {
+    for (const int fd : own_) {
+      if (::setns(fd, 0) != 0) ::_exit(1);  // nothing may be done on the wrong side
+      ::close(fd);
+    }
+  }
+  inside(const inside&) = delete;
+  inside& operator=(const inside&) = delete;
+  [[nodiscard]] bool is_there() const { return is_there_; }
+
+private:
+  static constexpr std::array names_{"net", "mnt"};
+  std::array<int, names_.size()> own_{-1, -1};
+  bool is_there_ = true;
+};
+
+struct socket_name {
+  sockaddr_storage what{};
+  socklen_t size = 0;
+};
+
+socket_name name_of(const proxy_address& a, std::size_t nth) {
+  socket_name n;
+  if (a.how == kind::unix) {
+    auto* to = reinterpret_cast<sockaddr_un*>(&n.what);
+    to->sun_family = AF_UNIX;
+    std::memcpy(to->sun_path, a.host.data(), a.host.size());
+    if (a.host[0] == '@') to->sun_path[0] = '\0';
+    n.size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + a.host.size() +
+                                    (a.host[0] == '@' ? 0 : 1));
+    return n;
+  }
+  const auto port = htons(a.ports[a.ports.size() == 1 ? 0 : nth]);
+  if (a.is_v6()) {
+    auto* to = reinterpret_cast<sockaddr_in6*>(&n.what);
+    to->sin6_family = AF_INET6;
+    to->sin6_port = port;
+    ::inet_pton(AF_INET6, a.host.c_str(), &to->sin6_addr);
+    n.size = sizeof *to;
+  } else {
+    auto* to = reinterpret_cast<sockaddr_in*>(&n.what);
+    to->sin_family = AF_INET;
+    to->sin_port = port;
+    ::inet_pton(AF_INET, a.host.c_str(), &to->sin_addr);
+    n.size = sizeof *to;
+  }
+  return n;
+}
+
+/// For datagrams, others with the same owner may have the port then: all of root's.
+void share_port(int fd) {
+  const int on = 1;
+  ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  ::setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
+}
+
+int make_socket(const proxy_address& a, const socket_name& n) {
+  const bool is_udp = a.how == kind::udp;
+  const int fd = ::socket(n.what.ss_family, (is_udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0);
+  const int on = 1;
+  if (!is_udp) ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  return fd;
+}
+
+/// A socket file that nobody listens at any more is in nobody's way.
+void remove_left(const proxy_address& a, const socket_name& n) {
+  struct stat there{};
+  if (a.how != kind::unix || a.host[0] == '@' || ::lstat(a.host.c_str(), &there) != 0 ||
+      !S_ISSOCK(there.st_mode))
+    return;
+  const storage::descriptor probe(make_socket(a, n));
+  if (::connect(probe.fd, reinterpret_cast<const sockaddr*>(&n.what), n.size) != 0 &&
+      errno == ECONNREFUSED)
+    ::unlink(a.host.c_str());
+}
+
+/// As the server has them. @param base of those that the side has
+uid_t id_of(const std::string& text, unsigned base) {
+  return base + static_cast<uid_t>(units::number(text, UINT16_MAX).value_or(0));
+}
+
+/// The file that binding makes will have this mode: set by path, it could be another file's by
+/// then.
+void set_mode(const proxy& p, int fd) {
+  const auto mode = p.mode.empty() ? "0644" : p.mode;
+  ::umask(0);
+  ::fchmod(fd, static_cast<mode_t>(std::strtoul(mode.c_str(), nullptr, 8)));
+}
+
+void give(const proxy& p, const std::string& path, unsigned base) {
+  if (p.uid.empty() && p.gid.empty() && base == 0) return;
+  const storage::descriptor file(::open(path.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+  struct stat about{};
+  if (::fstat(file.fd, &about) == 0 && S_ISSOCK(about.st_mode))
+    (void)!::fchownat(file.fd, "", id_of(p.uid, base), id_of(p.gid, base), AT_EMPTY_PATH);
+}
+
+/// The socket file that this process has made, on whichever side: it goes with the process.
+struct made_file {
+  int folder = -1;
+  char name[sizeof(sockaddr_un::sun_path)] = "";
+  ino_t number = 0;  ///< another one may have come into its place
+} made_socket;
+
+void note_made(const std::string& path) {
+  const auto slash = path.rfind('/');
+  struct stat about{};
+  std::strncpy(made_socket.name, path.c_str() + slash + 1, sizeof made_socket.name - 1);
+  made_socket.folder = ::open(path.substr(0, slash + 1).c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);
+  if (::fstatat(made_socket.folder, made_socket.name, &about, AT_SYMLINK_NOFOLLOW) == 0)
+    made_socket.number = about.st_ino;
+}
+
+/// Also for whoever handles a signal.
+void remove_made() {
+  struct stat about{};
+  if (made_socket.number != 0 &&
+      ::fstatat(made_socket.folder, made_socket.name, &about, AT_SYMLINK_NOFOLLOW) == 0 &&
+      S_ISSOCK(about.st_mode) && about.st_ino == made_socket.number)
+    ::unlinkat(made_socket.folder, made_socket.name, 0);
+}
+
+int listen_at(const proxy& p, const proxy_address& a, std::size_t nth, unsigned base) {
+  const auto n = name_of(a, nth);
+  remove_left(a, n);
+  const int fd = make_socket(a, n);
+  if (a.how == kind::unix) set_mode(p, fd);
+  if (::bind(fd, reinterpret_cast<const sockaddr*>(&n.what), n.size) != 0) return -1;
+  if (a.how == kind::udp) share_port(fd);  // with the sockets of its clients, which come later
+  if (a.how == kind::unix && a.host[0] != '@') {
+    give(p, a.host, base);
+    note_made(a.host);
+  }
+  constexpr int waiting = 128;
+  return a.how == kind::udp || ::listen(fd, waiting) == 0 ? fd : -1;
+}
+
+/// What has come from one side and has not gone to the other yet.
+struct flow {
+  int from;
+  int to;
+  bool is_over = false;
+  std::size_t size = 0;
+  std::size_t sent = 0;
+  std::array<char, 65536> bytes{};
+
+  [[nodiscard]] bool is_empty() const { return sent == size; }
+  void read_more() {
+    const auto n = ::recv(from, bytes.data(), bytes.size(), MSG_DONTWAIT);
+    if (n < 0 && (errno == EAGAIN || errno == EINTR)) return;
+    sent = 0;
+    size = static_cast<std::size_t>(std::max<ssize_t>(n, 0));
+    if (n <= 0) is_over = true;
+  }
+  void write_more() {
+    const auto n = ::send(to, bytes.data() + sent, size - sent, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (n >= 0) sent += static_cast<std::size_t>(n);
+    if (n < 0 && errno != EAGAIN && errno != EINTR) {
+      is_over = true;
+      sent = size;
+    }
+  }
+};
+
+/// Both ways, until both have ended. Datagrams have no end.
+void relay(int a, int b, bool has_datagrams) {
+  const auto there = std::make_unique<flow>(flow{a, b});
+  const auto back = std::make_unique<flow>(flow{b, a});
+  const std::array flows{there.get(), back.get()};
+  while (!there->is_over || !back->is_over) {
+    std::array<pollfd, 4> waits{};
+    for (std::size_t i = 0; i < flows.size(); ++i) {
+      const auto& f = *flows[i];
+      waits[2 * i] = {f.is_empty() && !f.is_over ? f.from : -1, POLLIN, 0};
+      waits[2 * i + 1] = {f.is_empty() ? -1 : f.to, POLLOUT, 0};
+    }
+    if (::poll(waits.data(), waits.size(), has_datagrams ? idle_ms : -1) == 0) return;
+    for (std::size_t i = 0; i < flows.size(); ++i) {
+      auto& f = *flows[i];
+      if (waits[2 * i].revents) f.read_more();
+      if (!f.is_empty()) f.write_more();
+      if (!f.is_over || !f.is_empty()) continue;
+      if (has_datagrams) return;
+      ::shutdown(f.to, SHUT_WR);
+    }
+  }
+}
+
+/// First line of the PROXY protocol, version 1.
+std::string introduction(int client) {
+  std::string ends[2];
+  std::string ports[2];
+  bool is_v6 = false;
+  for (int i = 0; i < 2; ++i) {
+    socket_name n;
+    n.size = sizeof n.what;
+    auto* to = reinterpret_cast<sockaddr*>(&n.what);
+    if ((i == 0 ? ::getpeername(client, to, &n.size) : ::getsockname(client, to, &n.size)) != 0)
+      return {};
+    char host[NI_MAXHOST] = "";
+    char port[NI_MAXSERV] = "";
+    ::getnameinfo(to, n.size, host, sizeof host, port, sizeof port,
+                  NI_NUMERICHOST | NI_NUMERICSERV);
+    ends[i] = host;
+    ports[i] = port;
+    is_v6 = n.what.ss_family == AF_INET6;
+  }
+  return std::string("PROXY ") + (is_v6 ? "TCP6 " : "TCP4 ") + ends[0] + " " + ends[1] + " " +
+         ports[0] + " " + ports[1] + "\r\n";
+}
+
+class server {
+public:
+  server(const proxy& p, pid_t init, const id_range& ids)
+      : what_(p), init_(init), base_(ids.base), listens_inside_(is_inside(p.bind)) {}
+
+  /// @errors errc::refused
+  status listen() {
+    auto from = parse_proxy_address(what_.listen);
+    auto to = parse_proxy_address(what_.connect);
+    if (!from || !to) return from ? to.error() : from.error();
+    from_ = *std::move(from);
+    to_ = *std::move(to);
+    const auto side = enter(listens_inside_);
+    for (std::size_t i = 0; i < std::max<std::size_t>(from_.ports.size(), 1); ++i) {
+      listeners_.push_back({listen_at(what_, from_, i, listens_inside_ ? base_ : 0), POLLIN, 0});
+      if (listeners_.back().fd < 0)
+        return fail(errc::refused,
+                    "cannot listen on " + what_.listen + ": " + std::strerror(errno));
+    }
+    return ok();
+  }
+
+  /// Until the container ends.
+  void run() {
+    const auto listeners = listeners_.size();
+    listeners_.push_back({static_cast<int>(::syscall(SYS_pidfd_open, init_, 0)), POLLIN, 0});
+    if (listeners_[listeners].fd < 0) return;  // the container has already exited
+    while (::poll(listeners_.data(), listeners_.size(), idle_ms) >= 0 || errno == EINTR) {
+      while (::waitpid(-1, nullptr, children_ >= connections_max ? 0 : WNOHANG) > 0) --children_;
+      if (listeners_[listeners].revents) return;
+      for (std::size_t i = 0; i < listeners; ++i)
+        if (listeners_[i].revents) take(i);
+    }
+  }
+
+private:
+  static bool is_inside(const std::string& bind) {
+    return bind == "instance" || bind == "guest" || bind == "container";
+  }
+  [[nodiscard]] std::unique_ptr<inside> enter(bool into) const {
+    auto side = into ? std::make_unique<inside>(init_) : nullptr;
+    if (side && !side->is_there()) ::_exit(1);
+    return side;
+  }
+
+  void take(std::size_t nth) {
+    const int client = from_.how == kind::udp
+                           ? begin_datagrams(listeners_[nth].fd, nth)
+                           : ::accept4(listeners_[nth].fd, nullptr, nullptr, SOCK_CLOEXEC);
+    if (client < 0) return;
+    const auto child = ::fork();
+    if (child == 0) {
+      serve(client, nth);
+      ::_exit(0);
+    }
+    if (child > 0) ++children_;
+    ::close(client);
+  }
+
+  /// A socket for this client alone; what follows from it comes there.
+  int begin_datagrams(int listener, std::size_t nth) {
+    socket_name client;
+    client.size = sizeof client.what;
+    const auto n = ::recvfrom(listener, first_.data(), first_.size(), MSG_DONTWAIT,
+                              reinterpret_cast<sockaddr*>(&client.what), &client.size);
+    if (n < 0) return -1;
+    first_size_ = static_cast<std::size_t>(n);
+    const auto side = enter(listens_inside_);
+    const auto own = name_of(from_, nth);
+    const int fd = make_socket(from_, own);
+    share_port(fd);
+    if (::bind(fd, reinterpret_cast<const sockaddr*>(&own.what), own.size) == 0 &&
+        ::connect(fd, reinterpret_cast<const sockaddr*>(&client.what), client.size) == 0)
+      return fd;
+    ::close(fd);
+    return -1;
+  }
+
+  /// @return -1: nobody is there
+  [[nodiscard]] int connect(std::size_t nth) const {
+    const auto side = enter(!listens_inside_);
+    const auto n = name_of(to_, nth);
+    const int fd = make_socket(to_, n);
+    const auto base = listens_inside_ ? 0 : base_;
+    const bool is_other = !what_.as_uid.empty() || !what_.as_gid.empty();
+    if (is_other &&
+        (::setegid(id_of(what_.as_gid, base)) != 0 || ::seteuid(id_of(what_.as_uid, base)) != 0))
+      return -1;
+    const bool is_there = ::connect(fd, reinterpret_cast<const sockaddr*>(&n.what), n.size) == 0;
+    if (is_other && (::seteuid(0) != 0 || ::setegid(0) != 0)) ::_exit(1);
+    return is_there ? fd : -1;
+  }
+
+  void serve(int client, std::size_t nth) {
+    for (const auto& l : listeners_) ::close(l.fd);
+    const int target = connect(nth);
+    if (target < 0) return;
+    auto first = std::string(first_.data(), first_size_);
+    if (!what_.tells.empty() && from_.how == kind::tcp) first = introduction(client);
+    if (!first.empty()) (void)!::send(target, first.data(), first.size(), MSG_NOSIGNAL);
+    relay(client, target, from_.how == kind::udp || to_.how == kind::udp);
+  }
+
+  const proxy& what_;
+  pid_t init_;
+  unsigned base_;
+  bool listens_inside_;
+  proxy_address from_{};
+  proxy_address to_{};
+  std::vector<pollfd> listeners_;  ///< then the container's init
+  int children_ = 0;
+  std::array<char, 65536> first_{};  ///< datagram of a new client
+  std::size_t first_size_ = 0;
+};
+
+void end_group(int) {
+  remove_made();
+  ::kill(0, SIGKILL);
+}
+
+/// @param told what went wrong goes there, or it is closed
+[[noreturn]] void serve(const proxy& p, pid_t init, const id_range& ids, int told) {
+  ::setsid();
+  ::dup2(told, 3);
+  ::syscall(SYS_close_range, 4U, ~0U, 0U);  // locks are not held any longer than their owner works
+  const int nothing = ::open("/dev/null", O_RDWR);
+  for (const int fd : {0, 1, 2}) ::dup2(nothing, fd);
+  ::close(nothing);
+  ::signal(SIGTERM, end_group);
+  ::signal(SIGCHLD, SIG_DFL);
+  const auto s = std::make_unique<server>(p, init, ids);
+  if (auto begun = s->listen(); !begun) {
+    (void)!::write(3, begun.error().detail.data(), begun.error().detail.size());
+    ::_exit(1);
+  }
+  ::close(3);
+  s->run();
+  end_group(0);
+  ::_exit(0);
+}
+
+}  // namespace
+
+status plug(const container& c, const proxy& p, pid_t init, const id_range& ids) {
+  if (!p.nat.empty()) return apply_forward(c, p);
+  int ends[2];
+  if (::pipe2(ends, O_CLOEXEC) != 0)
+    return fail(errc::unavailable, "failed to create a pipe for the proxy");
+  const auto child = ::fork();
+  if (child == 0) serve(p, init, ids, ends[1]);
+  ::close(ends[1]);
+  const storage::descriptor told(ends[0]);
+  std::array<char, 1000> text{};
+  const auto size = child < 0 ? -1 : ::read(told.fd, text.data(), text.size());
+  if (size != 0)
+    return fail(errc::refused, size < 0 ? "failed to start the proxy process"
+                                        : std::string(text.data(), static_cast<std::size_t>(size)));
+  const auto mark = mark_of(child);
+  if (!mark) return fail(errc::refused, "the proxy process exited immediately after starting");
+  return storage::write_passing_file(proxy_mark_path(c, p),
+                                     std::to_string(mark->pid) + " " + mark->since + "\n");
+}
+
+status unplug(const container& c, const proxy& p) {
+  if (!p.nat.empty())
+    return remove_device_rules(container_directory(c.data_dir, c.id), device_rules::kind::forward,
+                               p.device);
+  const auto mark = load_proxy_mark(c, p);
+  begin_kill(mark, SIGTERM);
+  ::unlink(proxy_mark_path(c, p).c_str());
+  return mark.pid == 0 || wait_until_ended(mark, end_ms)
+             ? ok()
+             : status(fail(errc::refused,
+                           "proxy process " + std::to_string(mark.pid) + " did not exit"));
+}
+
+}  // namespace muster::instances

@@ -1,0 +1,311 @@
+#include "tools/box/devices/routed_nics.hpp"
+
+#include "actors/host/instance_devices/interfaces.hpp"
+#include "actors/host/net/routes.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/net/names.hpp"
+#include "schemas/net/ports.hpp"
+#include "tools/box/devices/borrowed_interface.hpp"
+
+#include <algorithm>
+#include <sstream>
+
+namespace muster::instances {
+
+namespace {
+
+/// The metric of an overlay NIC's IPv6 default route. Router advertisements add a default route
+/// with the metric 1024; with another route at that metric, the kernel would log an error for each
+/// advertisement.
+constexpr unsigned overlay_ipv6_metric = 1025;
+
+/// The parsed values of a routed or overlay `nic`.
+struct routed_nic {
+  bool is_overlay = false;
+  netns host_side;
+  /// The interface's name in the container; empty for a VM. `name`, `host_name` and `parent` have
+  /// been validated as interface names.
+  std::string name;
+  std::string host_name;
+  std::string parent;  ///< the host's parent interface; empty if there is none
+  net::mac_address hwaddr;
+  net::mac_address gateway_hwaddr;  ///< the router's MAC address; set only for overlay NICs
+  unsigned mtu = 0;
+  std::vector<net::address> addresses;
+  std::vector<net::prefix> routes;
+  /// The address to configure in the container; set only for application containers.
+  std::optional<net::prefix> static_address;
+  std::optional<net::address> static_gateway;
+
+  [[nodiscard]] std::optional<net::address> address_of(int family) const {
+    const auto at = std::ranges::find(addresses, family, &net::address::family);
+    return at == addresses.end() ? std::nullopt : std::optional(*at);
+  }
+};
+
+std::string mtu_of_routed(const nic& n) {
+  if (!n.mtu.empty()) return n.mtu;
+  const auto parent = n.type == routed_type ? read_interface_settings(n.link) : std::nullopt;
+  return parent ? parent->mtu : "1500";
+}
+
+result<routed_nic> parse_routed_nic(const container& c, const nic& n) {
+  constexpr unsigned mtu_max = 65535;
+  std::optional<std::string> invalid;
+  const auto parsed = [&](const std::string& text, auto value) {
+    if (!value) invalid = text;
+    return value.value_or(typename decltype(value)::value_type{});
+  };
+  const auto interface = [&](const std::string& text) {
+    if (!text.empty() && !net::interface_name::parse(text)) invalid = text;
+    return text;
+  };
+  routed_nic r;
+  r.is_overlay = n.type == wire_type;
+  r.host_side = host_side_of(c, n);
+  r.name = interface(n.name);
+  r.host_name = interface(n.host_name);
+  r.hwaddr = parsed(n.hwaddr, net::mac_address::parse(n.hwaddr));
+  if (r.is_overlay)
+    r.gateway_hwaddr = parsed(n.gate, net::mac_address::parse(n.gate));
+  else
+    r.parent = interface(n.link);
+  r.mtu = parsed(n.mtu, net::parse_number(mtu_of_routed(n), mtu_max, net::number_syntax::lenient));
+  for (const auto* list : {&n.ipv4, &n.ipv6})
+    for (const auto& text : units::words(*list))
+      r.addresses.push_back(parsed(text, net::address::parse(text)));
+  for (const auto& text : units::words(n.routes))
+    r.routes.push_back(parsed(text, net::prefix::parse_route(text)));
+  if (!n.own.empty())
+    r.static_address = parsed(n.own, net::prefix::parse(net::without_leading_zeros(n.own)));
+  if (!n.gateway.empty())
+    r.static_gateway =
+        parsed(n.gateway, net::address::parse(net::without_leading_zeros(n.gateway)));
+  if (invalid)
+    return fail(errc::bad_request, "The NIC " + in_quotes(n.device) + " has the invalid value " +
+                                       in_quotes(*invalid) + ": correct the device or its network");
+  if (!r.host_side.exists())
+    return fail(errc::unavailable,
+                "the network " + in_quotes(n.link) + " has not been created on this member yet");
+  return r;
+}
+
+/// Returns the gateway address that the host has on the host side of every NIC of `nictype=routed`.
+const char* routed_gateway(int family) { return family == 4 ? "169.254.0.1" : "fe80::1"; }
+
+host_net::arguments add_address_command(const std::string& address, int family,
+                                        const std::string& interface) {
+  host_net::arguments command{"addr", "add", address, "dev", interface};
+  if (family == 6) command.emplace_back("nodad");
+  return command;
+}
+
+void add_overlay_routes(host_net::batch& to, const routed_nic& r) {
+  for (const auto& address : r.addresses) {
+    to.add({"neigh", "replace", address.text(), "lladdr", r.hwaddr.text(), "dev", r.host_name,
+            "nud", "permanent"});
+    to.add({"route", "replace", address.text(), "dev", r.host_name, "mtu", std::to_string(r.mtu)});
+  }
+  for (const auto& range : r.routes)
+    if (const auto via = r.address_of(range.host.family))
+      to.add({"route", "replace", range.text(), "via", via->text(), "dev", r.host_name, "onlink"});
+}
+
+void add_host_routes(host_net::batch& to, const routed_nic& r) {
+  for (const int family : {4, 6})
+    if (r.address_of(family))
+      to.add(add_address_command(routed_gateway(family), family, r.host_name));
+  for (const auto& address : r.addresses) {
+    to.add({"route", "add", address.text(), "dev", r.host_name});
+    if (!r.parent.empty()) to.add({"neigh", "replace", "proxy", address.text(), "dev", r.parent});
+  }
+  for (const auto& range : r.routes) to.add({"route", "add", range.text(), "dev", r.host_name});
+}
+
+std::vector<std::pair<std::string, const char*>> host_side_sysctls(const routed_nic& r) {
+  if (r.is_overlay)
+    return {{"ipv4/conf/" + r.host_name + "/proxy_arp", "1"},
+            {"ipv4/neigh/" + r.host_name + "/proxy_delay", "0"}};
+  std::vector<std::pair<std::string, const char*>> all{{"ipv4/ip_forward", "1"}};
+  if (!r.address_of(6)) return all;
+  all.emplace_back("ipv6/conf/" + r.host_name + "/forwarding", "1");
+  if (!r.parent.empty())
+    for (const char* name : {"/forwarding", "/proxy_ndp"})
+      all.emplace_back("ipv6/conf/" + r.parent + name, "1");
+  return all;
+}
+
+/// Configures the host-side interface and its routes.
+/// @param commands earlier commands that create or resize the interface
+status configure_host_side(host_net::batch commands, const routed_nic& r) {
+  commands.add({"link", "set", "dev", r.host_name, "up"});
+  if (r.is_overlay)
+    add_overlay_routes(commands, r);
+  else
+    add_host_routes(commands, r);
+  if (auto done = commands.run(r.host_side); !done) return done;
+  for (const auto& [name, value] : host_side_sysctls(r))
+    if (auto set = host_net::set_sysctl(r.host_side, name, value); !set) return set;
+  return ok();
+}
+
+/// Adds the commands that give an overlay NIC its IPv6 address and default route without waiting
+/// for a router advertisement. Adds none if the container has IPv6 disabled.
+status add_overlay_ipv6(host_net::batch& to, const routed_nic& r, const netns& inside) {
+  constexpr unsigned subnet_length = 64;
+  const auto address = r.address_of(6);
+  const auto settings = "ipv6/conf/" + r.name;
+  const auto disabled = host_net::sysctl(inside, settings + "/disable_ipv6");
+  if (!address || !disabled || *disabled != "0") return ok();
+  // IPv6 autoconfiguration (SLAAC) is disabled unless it would produce the address that the cluster
+  // assigned. The container would prefer any other autoconfigured address as its source address,
+  // but the router has no route to it.
+  const net::prefix own{*address, subnet_length};
+  const bool is_derived = net::eui64(own, r.hwaddr) == *address;
+  if (auto set = host_net::set_sysctl(inside, settings + "/autoconf", is_derived ? "1" : "0"); !set)
+    return set;
+  to.add({"addr", "replace", own.text(), "dev", r.name, "nodad", "noprefixroute"});
+  const auto routes = host_net::routes(inside);
+  if (!routes) return routes.error();
+  const bool has_default = std::ranges::any_of(*routes, [](const host_net::route& route) {
+    return route.destination == *net::prefix::parse("::/0") && route.metric == overlay_ipv6_metric;
+  });
+  const auto gateway = net::eui64(*net::prefix::parse("fe80::/64"), r.gateway_hwaddr);
+  if (!has_default)
+    to.add({"route", "add", "::/0", "via", gateway.text(), "dev", r.name, "metric",
+            std::to_string(overlay_ipv6_metric)});
+  return ok();
+}
+
+status configure_inside(const routed_nic& r, const netns& inside) {
+  host_net::batch commands;
+  commands.add({"link", "set", "dev", r.name, "up"});
+  if (r.is_overlay) {
+    if (r.static_address) commands.add({"addr", "add", r.static_address->text(), "dev", r.name});
+    if (r.static_gateway)
+      commands.add(
+          {"route", "append", "default", "via", r.static_gateway->text(), "dev", r.name, "onlink"});
+    if (auto added = add_overlay_ipv6(commands, r, inside); !added) return added;
+    return commands.run(inside);
+  }
+  for (const auto& address : r.addresses)
+    commands.add(add_address_command(address.text(), address.family, r.name));
+  for (const int family : {4, 6}) {
+    if (!r.address_of(family)) continue;
+    commands.add({"route", "add", routed_gateway(family), "dev", r.name});
+    commands.add(
+        {"route", "add", "default", "via", routed_gateway(family), "dev", r.name, "onlink"});
+  }
+  return commands.run(inside);
+}
+
+/// Removes the router's routes and neighbour entry for an address that the NIC no longer has.
+status unroute_address(const routed_nic& r, const net::address& old) {
+  const auto index = interface_index(r.host_side, r.host_name);
+  const auto routes = host_net::routes(r.host_side);
+  if (!routes) return routes.error();
+  host_net::batch commands;
+  for (const auto& route : *routes)
+    if (route.link_index == index &&
+        (route.gateway == old || route.destination == net::prefix::of(old)))
+      commands.add({"route", "del", route.destination.text(), "dev", r.host_name});
+  commands.add({"neigh", "flush", "to", old.text(), "dev", r.host_name, "nud", "permanent"});
+  return commands.run(r.host_side);
+}
+
+status replace_ipv6_inside(const routed_nic& r, const std::optional<net::address>& old,
+                           const netns& inside) {
+  const auto addresses = host_net::addresses(inside);
+  if (!addresses) return addresses.error();
+  const auto index = interface_index(inside, r.name);
+  host_net::batch commands;
+  for (const auto& present : *addresses)
+    if (present.link_index == index && present.value.host == old)
+      commands.add({"addr", "del", present.value.text(), "dev", r.name});
+  if (auto added = add_overlay_ipv6(commands, r, inside); !added) return added;
+  return commands.run(inside);
+}
+
+}  // namespace
+
+bool is_routed_nic(const nic& n) { return n.type == wire_type || n.type == routed_type; }
+
+status check_routed_nic(const container& c, const nic& n) {
+  const auto r = parse_routed_nic(c, n);
+  return r ? ok() : status(r.error());
+}
+
+status create_routed_nic(const container& c, const nic& n, pid_t init) {
+  const auto r = parse_routed_nic(c, n);
+  if (!r) return r.error();
+  if (auto deleted = delete_interface(r->host_side, r->host_name); !deleted) return deleted;
+  const auto mtu = std::to_string(r->mtu);
+  // On an overlay network, the router's end of the veth pair gets the maximum MTU, so that the
+  // router receives an oversized packet and can answer it with an ICMP error.
+  host_net::arguments pair{"link",       "add", "dev",
+                           r->host_name, "mtu", r->is_overlay ? "65535" : mtu};
+  if (r->is_overlay) pair.insert(pair.end(), {"address", r->gateway_hwaddr.text()});
+  pair.insert(pair.end(), {"type", "veth", "peer", "name", r->name, "address", r->hwaddr.text(),
+                           "mtu", mtu, "netns", std::to_string(init)});
+  host_net::batch commands;
+  commands.add(pair);
+  if (auto configured = configure_host_side(std::move(commands), *r); !configured)
+    return configured;
+  return configure_inside(*r, netns::of_process(init));
+}
+
+status route_to_tap(const container& c, const nic& n) {
+  const auto r = parse_routed_nic(c, n);
+  if (!r) return r.error();
+  host_net::batch commands;
+  if (r->is_overlay)
+    commands.add(
+        {"link", "set", "dev", r->host_name, "address", r->gateway_hwaddr.text(), "mtu", "65000"});
+  else
+    commands.add({"link", "set", "dev", r->host_name, "mtu", std::to_string(r->mtu)});
+  return configure_host_side(std::move(commands), *r);
+}
+
+status update_overlay_nic(const container& c, const nic& was, const nic& n, pid_t init) {
+  if (was.mtu == n.mtu && was.ipv6 == n.ipv6 && was.gate == n.gate) return ok();
+  const auto r = parse_routed_nic(c, n);
+  if (!r) return r.error();
+  const auto old = net::address::parse(was.ipv6);
+  const bool has_new_address = old != r->address_of(6);
+  if (old && has_new_address)
+    if (auto removed = unroute_address(*r, *old); !removed) return removed;
+  host_net::batch commands;
+  if (was.gate != n.gate)
+    commands.add({"link", "set", "dev", r->host_name, "address", r->gateway_hwaddr.text()});
+  add_overlay_routes(commands, *r);
+  if (auto routed = commands.run(r->host_side); !routed || !has_new_address) return routed;
+  return replace_ipv6_inside(*r, old, netns::of_process(init));
+}
+
+std::string proxy_entries_of(const nic& n) {
+  std::string lines;
+  if (n.type != routed_type || n.link.empty()) return lines;
+  for (const auto* list : {&n.ipv4, &n.ipv6})
+    for (const auto& address : units::words(*list))
+      lines += "proxy " + address + " dev " + n.link + "\n";
+  return lines;
+}
+
+status remove_proxy_entries(const std::string& lines) {
+  host_net::batch commands;
+  std::istringstream words(lines);
+  for (std::string word; words >> word;) {
+    std::string address_text;
+    std::string parent_text;
+    if (word != "proxy" || !(words >> address_text >> word >> parent_text)) continue;
+    const auto address = net::address::parse(address_text);
+    const auto parent = net::interface_name::parse(parent_text);
+    if (!address || !parent || interface_index({}, parent->text()) == 0) continue;
+    for (const char* action : {"replace", "del"})  // "del" alone fails if the entry is missing
+      commands.add({"neigh", action, "proxy", address->text(), "dev", parent->text()});
+  }
+  return commands.run({});
+}
+
+}  // namespace muster::instances

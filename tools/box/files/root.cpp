@@ -1,0 +1,109 @@
+#include "tools/box/files/root.hpp"
+
+#include "actors/host/limits/disk_size.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/folder_modes.hpp"
+#include "storage/driver_volumes/anchors.hpp"
+#include "storage/identity.hpp"
+#include "tools/box/files/copy_tree.hpp"
+
+#include <cstring>
+#include <sys/stat.h>
+#include <unistd.h>
+
+namespace muster::instances {
+
+namespace {
+
+/// Creates an empty upper layer, unless one exists.
+status begin_upper(const container& c, const std::string& tree) {
+  const auto ids = file_ids_of(c);
+  if (!ids) return ids.error();
+  const auto files = begin_files(tree);
+  if (!files) return files.error();
+  const bool is_new = ::mkdir(files->c_str(), 0755) == 0;
+  if ((is_new && ::chown(files->c_str(), ids->base, ids->base) == 0) ||
+      (!is_new && errno == EEXIST))
+    return ok();
+  return fail(errc::refused, "cannot create " + *files + ": " + std::strerror(errno));
+}
+
+/// Copies the image under a temporary name, and renames the complete copy.
+status copy_image(const container& c, const std::string& name, const std::function<void()>& tell) {
+  const auto directory = container_directory(c.data_dir, c.id);
+  const auto place = directory + "/" + name;
+  const auto unfinished = place + ".new";
+  if (::access(place.c_str(), F_OK) == 0) return ok();
+  std::error_code failed;
+  storage::remove_tree(unfinished, failed);
+  const auto files = begin_files(unfinished);
+  if (!files) return files.error();
+  if (auto copied = copy_tree(lower_of(c), *files, tell); !copied) return copied;
+  storage::rename_tree(unfinished, place, failed);
+  if (failed) return fail(errc::refused, "cannot create " + place + ": " + failed.message());
+  return storage::sync_directory(directory);
+}
+
+}  // namespace
+
+std::string lower_of(const container& c) {
+  return unpacked_directory(c.data_dir, pool_of(c.data_dir, c.id), c.image) + "/rootfs";
+}
+
+result<std::string> find_tree(const container& c, layout how) {
+  const auto place = container_directory(c.data_dir, c.id) + "/" + tree_name(c, how);
+  if (how == layout::overlay && c.tree.empty())
+    if (auto begun = begin_upper(c, place); !begun) return begun.error();
+  const auto files = files_in(place);
+  if (::access(files.c_str(), F_OK) == 0) return files;
+  return fail(errc::refused, "the instance's files are not on this member: missing " + files);
+}
+
+result<std::string> lay_out(const container& c, layout how, const id_range& ids) {
+  const auto directory = container_directory(c.data_dir, c.id);
+  auto tree = find_tree(c, how);
+  if (!tree) return tree;
+  storage::close_container(directory, 0);  // shuts out the user ids of the last run
+  if (how == layout::overlay) lift_disk_size(c);
+  const auto mounted =
+      how == layout::overlay ? mount_rootfs(lower_of(c), directory, *tree, ids) : ok();
+  (void)hold_to_disk_size(c).ok();
+  storage::close_container(directory, ids.base);
+  if (how == layout::copy) return tree;
+  return mounted ? result<std::string>(directory + "/rootfs") : mounted.error();
+}
+
+result<std::string> show_tree(const container& c, layout how, const id_range& ids) {
+  const auto directory = container_directory(c.data_dir, c.id);
+  auto tree = find_tree(c, how);
+  if (!tree) return tree;
+  auto shown = how == layout::overlay ? mount_view(lower_of(c), directory, *tree, ids)
+               : ids.count != 0       ? shift_owners(*tree, ids)
+                                      : ok();
+  if (!shown) return shown.error();
+  return how == layout::overlay ? directory + "/rootfs" : *tree;
+}
+
+result<layout> possible_layout(const std::string& directory) {
+  if (::geteuid() != 0) return layout::overlay;  // liblxc mounts it, in the user's namespace
+  std::error_code failed;
+  const auto real = std::filesystem::canonical(directory, failed);
+  if (failed) return fail(errc::refused, directory + ": " + failed.message());
+  const auto ids = granted_range("root");
+  auto can = try_overlay(real.parent_path().string() + "/.probe", ids ? *ids : id_range{});
+  if (!can) return can.error();
+  return *can ? layout::overlay : layout::copy;
+}
+
+status copy_files(const container& c, const std::function<void()>& tell) {
+  return copy_image(c, "rootfs", tell);
+}
+
+status begin_tree(const container& c, layout how, const std::function<void()>& tell) {
+  if (how == layout::copy) return copy_image(c, c.tree, tell);
+  const auto directory = container_directory(c.data_dir, c.id);
+  if (auto begun = begin_upper(c, directory + "/" + c.tree); !begun) return begun;
+  return storage::sync_directory(directory);
+}
+
+}  // namespace muster::instances

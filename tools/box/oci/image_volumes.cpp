@@ -1,0 +1,166 @@
+#include "tools/box/oci/image_volumes.hpp"
+
+#include "storage/data_layout.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/identity.hpp"
+#include "tools/box/files/copy_tree.hpp"
+#include "tools/box/files/pack.hpp"
+#include "tools/box/files/root.hpp"
+
+#include <cstring>
+#include <fcntl.h>
+#include <filesystem>
+#include <linux/openat2.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+namespace muster::instances {
+
+namespace {
+
+/// Opens a directory of a container's root. Symbolic links do not lead out of that root.
+int open_in_root(int root, const std::string& path) {
+  open_how how{O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0, RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
+  return static_cast<int>(::syscall(SYS_openat2, root, path.c_str(), &how, sizeof how));
+}
+
+int open_root(const std::string& path) {
+  return ::open(path.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);
+}
+
+/// Returns a path by which a child process finds the open directory.
+std::string path_to_descriptor(int directory) {
+  return "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(directory);
+}
+
+failure volume_failure(const std::string& what) {
+  return fail(errc::refused, what + ": " + std::strerror(errno));
+}
+
+/// Fills an empty volume with the files that the image has at the volume's mount path. Another
+/// container may change the volume meanwhile, so the files are first copied to a staging directory
+/// and then renamed into the volume. If a crash has left a complete staging directory, the renaming
+/// is resumed.
+status seed_volume(const disk& d, int image_root) {
+  namespace fs = std::filesystem;
+  const auto files = d.directory + "/files";
+  const auto staged = d.directory + "/seed";
+  std::error_code failed;
+  struct stat about{};
+  if (!fs::exists(staged, failed)) {
+    const storage::descriptor source(open_in_root(image_root, d.path));
+    if (source.fd < 0 || ::stat(files.c_str(), &about) != 0 || about.st_uid != 0 ||
+        about.st_gid != 0 || !fs::is_empty(files, failed) || failed)
+      return ok();
+    fs::remove_all(staged + ".new", failed);
+    if (auto copied = copy_tree(path_to_descriptor(source.fd) + "/.", staged + ".new", [] {});
+        !copied)
+      return copied;
+    if (::rename((staged + ".new").c_str(), staged.c_str()) != 0)
+      return volume_failure("Failed to rename " + staged + ".new");
+  }
+  if (::stat(staged.c_str(), &about) != 0) return volume_failure("Failed to read " + staged);
+  for (const auto& entry : fs::directory_iterator(staged, failed)) {
+    const auto to = files + "/" + entry.path().filename().string();
+    if (::renameat2(AT_FDCWD, entry.path().c_str(), AT_FDCWD, to.c_str(), RENAME_NOREPLACE) != 0 &&
+        errno != EEXIST)
+      return volume_failure("Failed to create " + to);
+  }
+  if (::chown(files.c_str(), about.st_uid, about.st_gid) != 0 ||
+      ::chmod(files.c_str(), about.st_mode & 07777) != 0)
+    return volume_failure("Failed to set the owner of " + files);
+  if (auto synced = storage::sync_directory(files); !synced) return synced;
+  fs::remove_all(staged, failed);
+  return ok();
+}
+
+/// Opens the directory `path` in the new root file system. Creates missing directories of the path
+/// with the owner and mode that they have in the old root.
+result<int> open_or_create(int new_root, int old_root, const std::filesystem::path& path) {
+  const int found = open_in_root(new_root, path);
+  if (found >= 0) return found;
+  if (errno != ENOENT || !path.has_relative_path()) return volume_failure(path);
+  const auto above = open_or_create(new_root, old_root, path.parent_path());
+  if (!above) return above.error();
+  const storage::descriptor parent(*above);
+  const storage::descriptor old(open_in_root(old_root, path));
+  const auto name = path.filename().string();
+  struct stat about{};
+  if (::fstat(old.fd, &about) != 0 ||
+      ::mkdirat(parent.fd, name.c_str(), about.st_mode & 07777) != 0 ||
+      ::fchownat(parent.fd, name.c_str(), about.st_uid, about.st_gid, AT_SYMLINK_NOFOLLOW) != 0)
+    return volume_failure(path);
+  const int created = open_in_root(new_root, path);
+  return created >= 0 ? result<int>(created) : volume_failure(path);
+}
+
+status copy_image_volume(int old_root, int new_root, const std::string& path,
+                         const std::function<void()>& report) {
+  const storage::descriptor source(open_in_root(old_root, path));
+  if (source.fd < 0) return errno == ENOENT ? ok() : volume_failure(path);
+  const auto opened = open_or_create(new_root, old_root, path);
+  if (!opened) return opened.error();
+  const storage::descriptor target(*opened);
+  std::error_code failed;
+  std::vector<std::filesystem::path> of_new_image;
+  for (const auto& entry :
+       std::filesystem::directory_iterator(path_to_descriptor(target.fd), failed))
+    of_new_image.push_back(entry.path());
+  for (const auto& entry : of_new_image)
+    if (!failed) std::filesystem::remove_all(entry, failed);
+  if (failed) return fail(errc::refused, path + ": " + failed.message());
+  return copy_tree(path_to_descriptor(source.fd) + "/.", path_to_descriptor(target.fd) + "/.",
+                   report);
+}
+
+}  // namespace
+
+status seed_volumes(const container& c, layout how) {
+  // The unpacked image, the container's root file system and a volume all store user and group ids
+  // without the container's id shift, so the ids need no translation.
+  const auto root =
+      how == layout::overlay
+          ? unpacked_directory(c.data_dir, pool_of(c.data_dir, c.id), c.image) + "/rootfs"
+          : find_tree(c, how);
+  if (!root) return root.error();
+  const storage::descriptor image_root(open_root(*root));
+  for (const auto& d : c.disks) {
+    if (d.directory.empty() || !d.host_path.empty() || d.is_read_only) continue;
+    if (const auto seeded = seed_volume(d, image_root.fd); !seeded)
+      return fail(seeded.error().code, "Failed to fill the volume of device \"" + d.device +
+                                           "\" from the image: " + seeded.error().detail);
+  }
+  return ok();
+}
+
+status copy_image_volumes(const box::renew_root& request, layout how,
+                          const std::function<void()>& report) {
+  auto before = request.target;
+  before.image = request.old_image;
+  before.tree = request.old_tree;
+  // Nothing is copied if the image declares no volumes, or if the instance's old files are lost.
+  if (request.image_volumes.empty() || !find_tree(before, how)) return ok();
+  const auto ids = begin_alone(request.target);
+  if (!ids) return ids.error();
+  const bool is_overlay = how == layout::overlay;
+  const auto old_path = is_overlay ? show_tree(before, how, *ids) : find_tree(before, how);
+  if (!old_path) return old_path.error();
+  const storage::descriptor old_root(open_root(*old_path));
+  const auto new_path =
+      is_overlay ? lay_out(request.target, how, *ids) : find_tree(request.target, how);
+  if (!new_path) return new_path.error();
+  const storage::descriptor new_root(open_root(*new_path));
+  for (const auto& declared : request.image_volumes) {
+    auto path = (std::filesystem::path("/") / declared).lexically_normal();
+    if (!path.has_filename()) path = path.parent_path();
+    if (!path.has_relative_path()) continue;  // skip "/", which a rebuild is meant to replace
+    if (const auto carried = copy_image_volume(old_root.fd, new_root.fd, path, report); !carried)
+      return fail(carried.error().code,
+                  "Failed to preserve the image's volume " + path.string() +
+                      ", so the instance was not rebuilt: " + carried.error().detail);
+  }
+  return ok();
+}
+
+}  // namespace muster::instances

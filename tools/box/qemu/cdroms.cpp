@@ -1,0 +1,91 @@
+#include "tools/box/qemu/cdroms.hpp"
+
+#include "actors/host/qemu/agent_messages.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/vm_files.hpp"
+#include "tools/box/files/template_files.hpp"
+
+#include <archive.h>
+#include <archive_entry.h>
+
+#include <algorithm>
+#include <filesystem>
+
+namespace muster::instances::vms {
+
+namespace {
+
+status write_cdrom(const std::string& path, const char* label, const string_map& files) {
+  const std::unique_ptr<archive, int (*)(archive*)> out(archive_write_new(), archive_write_free);
+  archive_write_set_format_iso9660(out.get());
+  archive_write_set_option(out.get(), "iso9660", "volume-id", label);
+  bool is_good = archive_write_open_filename(out.get(), path.c_str()) == ARCHIVE_OK;
+  for (const auto& [name, content] : files) {
+    const std::unique_ptr<archive_entry, void (*)(archive_entry*)> entry(archive_entry_new(),
+                                                                         archive_entry_free);
+    archive_entry_set_pathname(entry.get(), name.c_str());
+    archive_entry_set_mode(entry.get(), AE_IFREG | 0500);
+    archive_entry_set_nlink(entry.get(), 1);
+    archive_entry_set_size(entry.get(), static_cast<la_int64_t>(content.size()));
+    is_good = is_good && archive_write_header(out.get(), entry.get()) == ARCHIVE_OK &&
+              archive_write_data(out.get(), content.data(), content.size()) >= 0;
+  }
+  if (is_good && archive_write_close(out.get()) == ARCHIVE_OK) return ok();
+  const char* why = archive_error_string(out.get());
+  return fail(errc::refused, "cannot write " + path + ": " + (why ? why : "unknown error"));
+}
+
+status make_agent_cdrom(const container& c, const std::string& path) {
+  constexpr std::size_t program_bytes_max = 40U << 20;  // guests have 50 MB of space for the agent
+  auto program = storage::read_file(agent_program(), program_bytes_max);
+  if (!program) return program.error();
+  const auto files = render_templates(c);
+  if (!files) return files.error();
+  std::vector<std::string> words{c.uuid + " " + std::to_string(wall_ms())};
+  for (auto f : *files) {
+    std::erase(f.text, '\0');
+    words.insert(words.end(), {"/" + f.path, f.create_only ? "new" : "", std::to_string(f.uid),
+                               std::to_string(f.gid), std::to_string(f.mode), f.text});
+  }
+  return write_cdrom(
+      path, "incus-agent",
+      {{"incus-agent", *std::move(program)}, {first_files_name, encode_strings(words)}});
+}
+
+status make_cloud_init_cdrom(const container& c, const std::string& path) {
+  string_map files;
+  files["meta-data"] = "instance-id: " + value_in(c.config, "volatile.cloud-init.instance-id") +
+                       "\nlocal-hostname: " + c.host_name + "\n" +
+                       value_in(c.config, "user.meta-data") + "\n";
+  for (const std::string name : {"user-data", "vendor-data", "network-config"}) {
+    auto text = value_in(c.config, "cloud-init." + name);
+    if (text.empty()) text = value_in(c.config, "user." + name);
+    if (text.empty() && name != "network-config") text = "#cloud-config\n{}\n";
+    if (!text.empty()) files[name] = text;
+  }
+  return write_cdrom(path, "cidata", files);
+}
+
+}  // namespace
+
+std::string agent_program() {
+  std::error_code none;
+  const auto path =
+      std::filesystem::read_symlink("/proc/self/exe", none).parent_path() / "muster-agent";
+  return path_exists(path) ? path.string() : "";
+}
+
+std::string cdrom_path(const std::string& directory, const std::string& name) {
+  return directory + name + ".iso";
+}
+
+status make_cdroms(const container& c, const hardware& of, const std::string& directory) {
+  auto made = of.devices.contains(agent_part)
+                  ? make_agent_cdrom(c, cdrom_path(directory, agent_part))
+                  : ok();
+  if (!made || !of.devices.contains(cloud_init_part)) return made;
+  return make_cloud_init_cdrom(c, cdrom_path(directory, cloud_init_part));
+}
+
+}  // namespace muster::instances::vms

@@ -1,0 +1,241 @@
+#include "tools/box/qemu/disk_files.hpp"
+
+#include "actors/host/qemu/qemu.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/disk/disk_room.hpp"
+#include "storage/driver_volumes/anchors.hpp"
+#include "storage/identity.hpp"
+#include "storage/images/image_writer.hpp"
+#include "storage/images/tarball.hpp"
+#include "storage/instances/image_texts.hpp"
+#include "storage/instances/vm_files.hpp"
+#include "tools/box/files/copy_tree.hpp"
+
+#include <cstring>
+#include <fcntl.h>
+#include <filesystem>
+#include <sys/stat.h>
+
+namespace muster::instances::vms {
+
+namespace {
+
+namespace fs = std::filesystem;
+constexpr std::size_t small_bytes_max = 4U << 20;
+constexpr std::size_t small_files_max = 1000;
+
+bool is_auxiliary_file(const std::string& name) {
+  constexpr std::string_view templates = "templates/";
+  return name == "metadata.yaml" || name == "OVMF_VARS_4M.fd" || name == "OVMF_VARS_4M.ms.fd" ||
+         (name.starts_with(templates) && is_template_name(name.substr(templates.size())));
+}
+
+/// Returns the contents of a VM's files other than the disk, keyed by their names relative to
+/// `tree`.
+string_map auxiliary_files(const std::string& tree) {
+  string_map all;
+  std::error_code failed;
+  for (const std::string below : {"", "templates/"})
+    for (const auto& entry : fs::directory_iterator(tree + "/" + below, failed))
+      if (const auto name = below + entry.path().filename().string();
+          is_auxiliary_file(name) && fs::is_regular_file(entry.symlink_status(failed)))
+        if (auto content = storage::read_file(entry.path(), small_bytes_max))
+          all[name] = *std::move(content);
+  return all;
+}
+
+status write_auxiliary_file(const std::string& tree, const std::string& name,
+                            const std::string& content) {
+  if (name.find('/') != std::string::npos) ::mkdir((tree + "/templates").c_str(), 0700);
+  return storage::write_file_durably(tree + "/" + name, content);
+}
+
+/// Converts a disk with qemu-img. The input is untrusted, so qemu-img can access only the two
+/// files.
+status convert_disk(int from, const char* from_format, int to, const char* to_format,
+                    const std::string& directory) {
+  if (auto there = check_qemu(); !there) return there;
+  const auto user = user_of({});
+  if (::fchmod(from, 0644) != 0 || ::fchown(to, user, 0) != 0)
+    return errno_failure("give qemu-img access to a disk in " + directory);
+  const storage::write_error_watch disk(directory);
+  const pid_t child = ::fork();
+  if (child == 0)
+    exec_unprivileged({"/usr/bin/qemu-img", "convert", "-U", "-f", from_format, "-O", to_format,
+                       "/proc/self/fd/3", "/proc/self/fd/4"},
+                      user, {from, to});
+  auto done = follow_writer(disk, child, directory, [] {});
+  if (::fchown(to, 0, 0) != 0 || ::fchmod(from, 0600) != 0)
+    return errno_failure("restore the ownership of a disk in " + directory);
+  return done;
+}
+
+status add_vm_to_archive(storage::image_writer& out, const container& c, const std::string& tree,
+                         const std::string& name) {
+  const auto files = files_of(c, tree);
+  for (const auto& [file, content] : auxiliary_files(files))
+    if (auto added = out.add_file(name + "/" + file, content); !added) return added;
+  const storage::descriptor disk(
+      ::open((files + root_name).c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
+  return disk.fd < 0 ? errno_failure("open " + files + root_name)
+                     : out.add_disk(name + ".img", disk.fd);
+}
+
+/// Extracts a disk from the tarball as a sparse file.
+status extract_disk(storage::tarball& from, la_int64_t size, const std::string& tree,
+                    const progress_callback& report) {
+  constexpr std::size_t page = 4096;
+  constexpr std::uint64_t piece_bytes = 64U << 20;
+  const storage::descriptor to(
+      ::open((tree + root_name).c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+  if (to.fd < 0 || ::ftruncate(to.fd, size) != 0)
+    return errno_failure("create " + tree + root_name);
+  std::uint64_t since = piece_bytes;
+  auto taken = from.blocks([&](std::string_view block, la_int64_t at) -> status {
+    since += block.size();
+    if (since >= piece_bytes) {
+      since = 0;
+      report();
+      if (::fdatasync(to.fd) != 0) return errno_failure("write " + tree + root_name);
+      if (auto room = storage::check_room(tree, piece_bytes); !room) return room;
+    }
+    while (!block.empty()) {
+      const auto some = block.substr(0, page - static_cast<std::size_t>(at) % page);
+      const bool is_empty =
+          some[0] == 0 && std::memcmp(some.data(), some.data() + 1, some.size() - 1) == 0;
+      if (!is_empty &&
+          ::pwrite(to.fd, some.data(), some.size(), at) != static_cast<ssize_t>(some.size()))
+        return errno_failure("write " + tree + root_name);
+      at += static_cast<la_int64_t>(some.size());
+      block.remove_prefix(some.size());
+    }
+    return ok();
+  });
+  return taken && ::fsync(to.fd) != 0 ? errno_failure("write " + tree + root_name) : taken;
+}
+
+/// Extracts the disks and auxiliary files of a VM and its snapshots from a backup.
+/// @param trees the destination directories, keyed by disk name without ".img"
+status extract_trees(const std::string& file, const string_map& trees,
+                     const progress_callback& report) {
+  // The size and compression ratio limits are lifted, because disks are mostly zeros. Free space is
+  // checked separately.
+  constexpr std::uint64_t any_size = 1ULL << 50;
+  constexpr std::uint64_t any_ratio = 1U << 20;
+  std::error_code failed;
+  auto all = storage::tarball::open({file, 0, fs::file_size(file, failed)},
+                                    {any_size, small_files_max * small_files_max, any_ratio});
+  if (!all) return all.error();
+  for (std::size_t small = 0;;) {
+    const auto entry = all->next();
+    if (!entry || !*entry) return entry ? ok() : status(entry.error());
+    const auto name = storage::clean_name(archive_entry_pathname(*entry));
+    if (!name || archive_entry_filetype(*entry) != AE_IFREG) continue;
+    for (const auto& [from, to] : trees) {
+      auto taken = *name == from + ".img"
+                       ? extract_disk(*all, archive_entry_size(*entry), to, report)
+                       : ok();
+      if (name->starts_with(from + "/") && is_auxiliary_file(name->substr(from.size() + 1)) &&
+          ++small <= small_files_max * trees.size()) {
+        const auto content = all->content(*entry, small_bytes_max);
+        taken = content ? write_auxiliary_file(to, name->substr(from.size() + 1), *content)
+                        : content.error();
+      }
+      if (!taken) return taken;
+    }
+  }
+}
+
+}  // namespace
+
+status create_image_rootfs() {
+  const storage::descriptor from(::open(storage::disk_name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
+  if (from.fd < 0) return ok();
+  std::string head(512, '\0');
+  head.resize(storage::read_at(from.fd, 0, head.data(), head.size()).value_or(0));
+  if (auto good = storage::check_disk_head(head); !good) return good;
+  if (::mkdir("rootfs", 0700) != 0)
+    return errno_failure("create the rootfs directory for the image");
+  const auto path = std::string("rootfs") + root_name;
+  const storage::descriptor to(::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  if (auto made = convert_disk(from.fd, "qcow2", to.fd, "raw", "."); !made) return made;
+  ::unlink(storage::disk_name);
+  return copy_auxiliary_files(".", "rootfs");
+}
+
+status grow_root(const std::string& tree, std::uint64_t bytes) {
+  const storage::descriptor disk(
+      ::open((tree + root_name).c_str(), O_WRONLY | O_NOFOLLOW | O_CLOEXEC));
+  if (disk.fd < 0)
+    return fail(errc::refused,
+                "the instance's files are not on this member: missing " + tree + root_name);
+  if (static_cast<std::uint64_t>(::lseek(disk.fd, 0, SEEK_END)) >= bytes) return ok();
+  if (::ftruncate(disk.fd, static_cast<off_t>(bytes)) == 0 && ::fsync(disk.fd) == 0) return ok();
+  return errno_failure("resize " + tree + root_name);
+}
+
+status copy_auxiliary_files(const std::string& from, const std::string& to) {
+  for (const auto& [name, content] : auxiliary_files(from))
+    if (auto put = write_auxiliary_file(to, name, content); !put) return put;
+  return ok();
+}
+
+status pack_vm_image(const box::publish& request) {
+  const auto files = files_of(request.target);
+  const auto directory = container_directory(request.target.data_dir, request.target.id);
+  const storage::descriptor from(
+      ::open((files + root_name).c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
+  const storage::descriptor to(::open(directory.c_str(), O_RDWR | O_TMPFILE | O_CLOEXEC, 0600));
+  if (from.fd < 0 || to.fd < 0) return errno_failure("copy " + files + root_name);
+  if (auto made = convert_disk(from.fd, "raw", to.fd, "qcow2", directory); !made) return made;
+  auto out = storage::image_writer::begin(STDOUT_FILENO, request.compression);
+  if (!out) return out.error();
+  auto added = out->add_file("metadata.yaml", request.metadata);
+  for (const auto& [name, text] : templates_of(request.target))
+    if (added) added = out->add_file("templates/" + name, text);
+  if (added) added = out->add_disk(storage::disk_name, to.fd, false);
+  return added ? out->finish() : added;
+}
+
+status pack_vm_backup(const box::backup& request) {
+  auto out = storage::image_writer::begin(STDOUT_FILENO, request.compression);
+  if (!out) return out.error();
+  auto added = out->add_file("backup/index.yaml", request.index);
+  if (added) added = out->add_file("backup/virtual-machine/backup.yaml", request.config);
+  for (const auto& [name, tree] : request.snapshots)
+    if (added)
+      added =
+          add_vm_to_archive(*out, request.target, tree, "backup/virtual-machine-snapshots/" + name);
+  if (added)
+    added = add_vm_to_archive(*out, request.target, request.tree, "backup/virtual-machine");
+  return added ? out->finish() : added;
+}
+
+status extract_vm_backup(const box::unpack_backup& request, const progress_callback& report) {
+  const auto directory = container_directory(request.target.data_dir, request.target.id) + "/";
+  string_map trees;
+  std::error_code failed;
+  for (const auto& [name, tree] : request.trees) {
+    const auto unfinished = directory + tree + ".new";
+    storage::remove_tree(unfinished, failed);
+    fs::create_directories(fs::path(unfinished).parent_path(), failed);
+    const auto files = begin_files(unfinished);
+    if (!files) return files.error();
+    if (::mkdir(files->c_str(), 0700) != 0) return errno_failure("create " + *files);
+    trees[name] = *files;
+  }
+  const storage::write_error_watch disk(directory);
+  if (auto taken = extract_trees(request.file, trees, report); !taken) return taken;
+  // The instance's own directory is renamed last, after its snapshots.
+  for (const auto& [name, tree] : request.trees) {
+    const auto to = directory + tree;
+    if (!path_exists(trees[name] + root_name))
+      return fail(errc::bad_request,
+                  "the backup contains no " + name + ".img: export it without --optimized-storage");
+    if (storage::rename_tree(to + ".new", to) != 0) return errno_failure("create " + to);
+  }
+  return disk.sync();
+}
+
+}  // namespace muster::instances::vms

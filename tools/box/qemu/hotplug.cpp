@@ -1,0 +1,301 @@
+#include "tools/box/qemu/hotplug.hpp"
+
+#include "actors/host/instance_devices/device_rules.hpp"
+#include "actors/host/limits/rates.hpp"
+#include "actors/host/qemu/qemu_migration.hpp"
+#include "schemas/basic/units.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/sha256.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/vm_files.hpp"
+#include "tools/box/qemu/cdroms.hpp"
+#include "tools/box/qemu/taps.hpp"
+
+#include <fcntl.h>
+#include <linux/openat2.h>
+#include <numeric>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <thread>
+
+namespace muster::instances::vms {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+status with_device_name(const std::string& name, const status& how) {
+  return how ? how : fail(how.error().code, "device \"" + name + "\": " + how.error().detail);
+}
+
+/// Opens a disk's host path. Symbolic links cannot leave the directory that the project may access.
+int open_host_disk(const disk& d, int flags) {
+  if (d.below.empty() || d.below == "/") return ::open(d.host_path.c_str(), flags);
+  const storage::descriptor above(::open(d.below.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  open_how how{static_cast<std::uint64_t>(flags), 0, RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
+  const auto rest = "." + d.host_path.substr(d.below.size());
+  return static_cast<int>(::syscall(SYS_openat2, above.fd, rest.c_str(), &how, sizeof how));
+}
+
+status apply_disk_rate_limits(qmp& to, const std::string& name, const vm_device& one) {
+  const auto read = disk_rate_of(value_in(one.limits, "read")).value_or(disk_rate{});
+  const auto write = disk_rate_of(value_in(one.limits, "write")).value_or(disk_rate{});
+  const std::uint64_t none = 0;
+  const bool is_virtio = value_in(one.attributes, "bus") == "virtio-blk";
+  return to.execute("block_set_io_throttle", {{"id", "dev-" + backend_id_of(name, one) +
+                                                         (is_virtio ? "/virtio-backend" : "")},
+                                              {"bps", none},
+                                              {"iops", none},
+                                              {"bps_rd", read.bytes},
+                                              {"bps_wr", write.bytes},
+                                              {"iops_rd", read.operations},
+                                              {"iops_wr", write.operations}});
+}
+
+/// Returns the `device_add` arguments of a disk. Guests find it as /dev/disk/by-id/…incus_NAME.
+arguments disk_device(const std::string& name, const vm_device& one) {
+  constexpr std::size_t serial_max = 20;
+  const auto bus = value_in(one.attributes, "bus");
+  const auto known_as = "incus_" + name.substr(name.starts_with('/') ? 1 : 0);
+  if (bus != "virtio-scsi")
+    return {{"driver", bus == "nvme" ? "nvme" : "virtio-blk-pci"},
+            {"bus", "port" + std::to_string(one.slot)},
+            {"serial", known_as.substr(0, serial_max)}};
+  return {{"driver", one.kind() == "cdrom" ? "scsi-cd" : "scsi-hd"},
+          {"bus", "scsi.0"},
+          {"scsi-id", one.slot},
+          {"device_id", known_as}};
+}
+
+/// Adds the block node or tap that backs a device, and returns the `device_add` arguments.
+result<arguments> add_backing(const hotplug_context& w, const std::string& name,
+                              const vm_device& one) {
+  const auto id = backend_id_of(name, one);
+  const auto* n = find_device(w.c.nics, name);
+  const auto own_file = one.kind() == "root" ? w.tree + root_name : cdrom_path(w.directory, name);
+  const auto opened = n ? open_tap(w.c, *n) : open_disk(w.c, name, one, own_file);
+  if (!opened) return opened.error();
+  const storage::descriptor file(*opened);
+  auto added = n ? w.to.pass_descriptor(id, file.fd)
+                 : w.to.add_file(id, file.fd, value_in(one.attributes, "cache"));
+  if (added && n) added = w.to.execute("netdev_add", {{"type", "tap"}, {"id", id}, {"fd", id}});
+  if (!added) return added.error();
+  auto all = n ? nic_device(one) : disk_device(name, one);
+  all.emplace_back(n ? "netdev" : "drive", id);
+  return all;
+}
+
+status drop_backing(qmp& to, const std::string& name, const vm_device& one) {
+  if (one.kind() == "nic") return to.execute("netdev_del", {{"id", backend_id_of(name, one)}});
+  // QEMU releases the block node shortly after its device is gone.
+  return wait_until(
+      [&]() -> result<bool> {
+        return to.execute("blockdev-del", {{"node-name", backend_id_of(name, one)}}).ok();
+      },
+      5s, "timed out waiting for QEMU to release the disk");
+}
+
+result<bool> has_device(qmp& to, const std::string& id) {
+  const auto there =
+      to.query("qom-get", {{"path", "/machine/peripheral/" + id}, {"property", "realized"}});
+  if (!there && there.error().code == errc::unavailable) return there.error();
+  return there.ok();
+}
+
+/// Asks the guest to release a device, and waits until the device is gone.
+/// @errors errc::timed_out: the guest may still release the device later
+status request_unplug(qmp& to, const std::string& id, std::chrono::seconds timeout) {
+  const auto asked = to.execute("device_del", {{"id", id}});
+  if (!asked && asked.error().detail.find("already in the process") == std::string::npos)
+    return asked;
+  const auto is_gone = [&]() -> result<bool> {
+    const auto there = has_device(to, id);
+    return there ? result<bool>(!*there) : there;
+  };
+  return wait_until(is_gone, timeout,
+                    "the guest did not release the device: stop the instance first");
+}
+
+status add_memory(qmp& to, std::size_t number, std::uint64_t mib) {
+  const auto id = "memory" + std::to_string(number);
+  auto added = to.execute("object-add",
+                          {{"qom-type", "memory-backend-ram"}, {"id", id}, {"size", mib << 20}});
+  if (!added) return added;
+  added = to.execute("device_add", {{"driver", "pc-dimm"}, {"id", "dev-" + id}, {"memdev", id}});
+  if (!added) (void)to.execute("object-del", {{"id", id}}).ok();
+  return added;
+}
+
+}  // namespace
+
+arguments nic_device(const vm_device& one) {
+  arguments all{{"driver", "virtio-net-pci"},
+                {"bus", "port" + std::to_string(one.slot)},
+                {"mac", value_in(one.attributes, "hwaddr")}};
+  if (one.boot == 0) all.emplace_back("romfile", "");
+  if (const auto mtu = units::number(value_in(one.attributes, "mtu")))
+    all.emplace_back("host_mtu", *mtu);
+  return all;
+}
+
+nic with_running_mtu(nic n, const vm_device& running) {
+  if (n.type == "veth") n.mtu = value_in(running.attributes, "mtu");
+  return n;
+}
+
+result<int> open_disk(const container& c, const std::string& name, const vm_device& one,
+                      const std::string& own_file) {
+  const int flags = (one.attributes.contains("readonly") ? O_RDONLY : O_RDWR) | O_CLOEXEC |
+                    O_NONBLOCK | (value_in(one.attributes, "cache") == "none" ? O_DIRECT : 0);
+  const auto* d = find_device(c.disks, name);
+  const auto volume = value_in(one.attributes, "volume");
+  if (d && volume.empty() && d->host_path.empty())
+    return fail(errc::not_found, "the device's storage volume is not on this member");
+  const auto path = !d ? own_file : d->host_path.empty() ? volume + "/files/disk" : d->host_path;
+  storage::descriptor file(d && !d->host_path.empty() ? open_host_disk(*d, flags)
+                                                      : ::open(path.c_str(), flags | O_NOFOLLOW));
+  struct stat about{};
+  if (file.fd < 0 || ::fstat(file.fd, &about) != 0)
+    return fail(errno == ENOENT ? errc::not_found : errc::refused,
+                errno_failure("open " + path).detail);
+  if (!S_ISREG(about.st_mode) && !S_ISBLK(about.st_mode))
+    return fail(errc::refused, path + " is neither a file nor a block device");
+  ::fcntl(file.fd, F_SETFL, flags & ~O_NONBLOCK);
+  return std::exchange(file.fd, -1);
+}
+
+status plug_device(const hotplug_context& w, const std::string& name, vm_device& one) {
+  auto device = one.slot == absent_slot ? fail(errc::not_found, "") : add_backing(w, name, one);
+  const auto* d = find_device(w.c.disks, name);
+  if (!device && device.error().code == errc::not_found && d && !d->is_required)
+    return one.slot = absent_slot, ok();
+  if (!device) return fail(errc::refused, device.error().detail);
+  device->emplace_back("id", "dev-" + backend_id_of(name, one));
+  if (one.boot != 0) device->emplace_back("bootindex", one.boot);
+  if (auto added = w.to.execute("device_add", *device); !added) {
+    (void)drop_backing(w.to, name, one).ok();
+    return added;
+  }
+  const bool has_rates = !(value_in(one.limits, "read") + value_in(one.limits, "write")).empty();
+  return has_rates ? apply_disk_rate_limits(w.to, name, one) : ok();
+}
+
+status set_cpus(qmp& to, std::uint64_t& has, std::uint64_t wanted, std::chrono::seconds timeout) {
+  for (; has > wanted; --has)
+    if (auto out = request_unplug(to, "cpu" + std::to_string(has - 1), timeout); !out) return out;
+  const auto places = to.query("query-hotpluggable-cpus");
+  if (!places) return places.error();
+  const auto all = places->objects("return").value_or(std::vector<json_object>{});
+  if (wanted > all.size())
+    return fail(errc::refused, "the running VM supports at most " + std::to_string(all.size()) +
+                                   " vCPUs: stop it first");
+  const std::uint64_t first = 0;
+  for (; has < wanted; ++has)
+    if (auto added = to.execute("device_add", {{"driver", all.front().text("type")},
+                                               {"id", "cpu" + std::to_string(has)},
+                                               {"socket-id", first},
+                                               {"core-id", has},
+                                               {"thread-id", first}});
+        !added)
+      return added;
+  return ok();
+}
+
+status set_memory(qmp& to, base_hardware& has, std::uint64_t mib) {
+  constexpr std::uint64_t module_mib = 128;  // the unit in which Linux adds memory
+  const auto there = std::accumulate(has.added_mib.begin(), has.added_mib.end(), has.first_mib);
+  if (mib > there) {
+    const auto more = (mib - there + module_mib - 1) / module_mib * module_mib;
+    if (there + more > has.most_mib || has.added_mib.size() == memory_slots)
+      return fail(errc::refused, "the running VM has no free memory slot: stop it first");
+    if (auto added = add_memory(to, has.added_mib.size(), more); !added) return added;
+    has.added_mib.push_back(more);
+  }
+  // A new memory module may be larger than requested, and the balloon does not take the excess. If
+  // the guest had not brought the module online yet, the balloon would take that amount from the
+  // guest's other memory.
+  auto set = to.execute("balloon", {{"value", (mib > there ? has.most_mib : mib) << 20}});
+  if (set) has.mib = mib;
+  return set;
+}
+
+std::map<std::string, failure> apply_forwards(const container& c) {
+  const auto directory = container_directory(c.data_dir, c.id);
+  const auto applied = directory + run_name + forwards_name;
+  ::unlink(applied.c_str());
+  remove_all_device_rules(directory, device_rules::kind::forward);
+  std::map<std::string, failure> failed;
+  for (const auto& p : c.proxies)
+    if (const auto set = p.nat.empty() ? fail(errc::refused, "a proxy device of a VM needs \"nat\"")
+                                       : apply_forward(c, p);
+        !set)
+      failed.emplace(p.device, set.error());
+  // If this file is not written, the proxy devices' NAT rules are just applied again at the next
+  // change.
+  if (failed.empty()) (void)storage::write_passing_file(applied, forwards_of(c)).ok();
+  return failed;
+}
+
+result<bool> is_plugged(qmp& to, const std::string& name, const vm_device& one) {
+  return has_device(to, "dev-" + backend_id_of(name, one));
+}
+
+status unplug_device(const hotplug_context& w, const std::string& name, vm_device& one,
+                     std::chrono::seconds timeout) {
+  if (one.kind() == "root")
+    return fail(errc::refused, "the root disk can only be changed while the instance is stopped");
+  // Refuse while the guest is paused: an unplug request cannot be withdrawn, so the guest would
+  // still release the device when it resumes.
+  if (value_in(one.attributes, "bus") != "virtio-scsi" &&
+      is_halted(container_directory(w.c.data_dir, w.c.id)))
+    return fail(errc::refused,
+                "a paused guest cannot release the device: resume the instance first");
+  const auto out = request_unplug(w.to, "dev-" + backend_id_of(name, one), timeout);
+  if (!out && out.error().code == errc::timed_out) one.is_leaving = true;
+  return out ? release_backing(w, name, one) : out;
+}
+
+status release_backing(const hotplug_context& w, const std::string& name, const vm_device& one) {
+  auto done = drop_backing(w.to, name, one);
+  if (done && one.kind() == "nic") clean_up_taps(container_directory(w.c.data_dir, w.c.id), name);
+  return done;
+}
+
+status apply_disk_settings(const hotplug_context& w, const std::string& name,
+                           const vm_device& one) {
+  struct stat about{};
+  if (const auto size = root_bytes_of(w.c.drives);
+      one.kind() == "root" && ::stat((w.tree + root_name).c_str(), &about) == 0 &&
+      static_cast<std::uint64_t>(about.st_size) < size)
+    if (auto grown = w.to.execute("block_resize", {{"node-name", root_node}, {"size", size}});
+        !grown)
+      return grown;
+  return apply_disk_rate_limits(w.to, name, one);
+}
+
+status toggle_link(qmp& to, const std::string& name, const vm_device& one) {
+  const auto id = "dev-" + backend_id_of(name, one);
+  const auto down = to.execute("set_link", {{"name", id}, {"up", false}});
+  std::this_thread::sleep_for(200ms);  // give the guest time to notice that the link is down
+  return down ? to.execute("set_link", {{"name", id}, {"up", true}}) : down;
+}
+
+status assemble(const hotplug_context& w, hardware& all) {
+  std::uint64_t cpus = 1;
+  if (auto set = set_cpus(w.to, cpus, all.base.cpus, 0s); !set) return set;
+  for (std::size_t n = 0; n < all.base.added_mib.size(); ++n)
+    if (auto added = add_memory(w.to, n, all.base.added_mib[n]); !added) return added;
+  for (auto& [name, one] : all.devices)
+    if (auto in = plug_device(w, name, one); !in) return with_device_name(name, in);
+  return ok();
+}
+
+status connect_all(const container& c) {
+  for (const auto& n : c.nics)
+    if (auto connected = connect_tap(c, n); !connected)
+      return with_device_name(n.device, connected);
+  const auto failed = apply_forwards(c);
+  return failed.empty() ? ok() : with_device_name(failed.begin()->first, failed.begin()->second);
+}
+
+}  // namespace muster::instances::vms

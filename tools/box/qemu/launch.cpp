@@ -1,0 +1,156 @@
+#include "actors/host/limits/cgroups.hpp"
+#include "actors/host/qemu/qemu.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/vm_files.hpp"
+#include "tools/box/qemu/monitor.hpp"
+
+#include <deque>
+#include <fcntl.h>
+#include <filesystem>
+#include <fstream>
+#include <sys/socket.h>
+#include <sys/stat.h>
+
+namespace muster::instances::vms {
+
+namespace {
+
+/// The descriptors and arguments for QEMU and its monitor. The destructor closes the helper's
+/// copies.
+struct launch_resources {
+  std::deque<storage::descriptor> held;
+  std::vector<int> qemu;
+  /// The monitor's sockets: console, agent, events, console listener, agent listener.
+  std::vector<int> monitor;
+  std::vector<std::string> words;
+
+  /// Adds a descriptor for QEMU to inherit, and returns the number that it will have in QEMU.
+  std::string to_qemu(int fd) {
+    qemu.push_back(held.emplace_back(fd).fd);
+    return std::to_string(STDERR_FILENO + qemu.size());
+  }
+  void add(const char* option, const std::string& value) {
+    words.insert(words.end(), {option, value});
+  }
+};
+
+status add_sockets(launch_resources& to, const std::string& directory) {
+  for (const std::string name : {"console", "agent", "events"}) {
+    int ends[2];
+    if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+      return errno_failure("create a socket");
+    to.monitor.push_back(to.held.emplace_back(ends[0]).fd);
+    to.add("-chardev", "socket,id=" + name + ",fd=" + to.to_qemu(ends[1]));
+  }
+  for (const std::string name : {"console", "agent", "qmp", "screen"}) {
+    const auto fd = listen_on_unix_socket(directory, name);
+    if (!fd) return fd.error();
+    if (name == "console" || name == "agent")
+      to.monitor.push_back(to.held.emplace_back(*fd).fd);
+    else
+      to.add("-chardev", "socket,server=on,wait=off,id=" + name + ",fd=" + to.to_qemu(*fd));
+  }
+  to.add("-serial", "chardev:console");
+  for (const std::string name : {"events", "qmp", "screen"})
+    to.add("-mon", "mode=control,chardev=" + name);
+  return ok();
+}
+
+/// Adds the UEFI firmware. The VM's variables start as a copy of Debian's.
+status add_firmware(launch_resources& to, const base_hardware& of, const std::string& tree) {
+  constexpr std::size_t variables_bytes_max = 4U << 20;
+  if (firmware_code(of).empty()) return ok();
+  const auto own = tree + "/" + firmware_variables(of);
+  const auto first =
+      storage::read_file(firmware_directory + firmware_variables(of), variables_bytes_max);
+  if (!first)
+    return fail(errc::refused, "UEFI firmware is missing: install the Debian package ovmf");
+  if (std::error_code none; std::filesystem::file_size(own, none) != first->size())
+    if (auto made = storage::write_file_durably(own, *first); !made) return made;
+  const int fd = ::open(own.c_str(), O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+  if (fd < 0) return errno_failure("open " + own);
+  to.add("-add-fd", "set=0,fd=" + to.to_qemu(fd));
+  to.add("-blockdev", "driver=file,node-name=variables,filename=/dev/fdset/0");
+  to.add("-blockdev", "driver=file,node-name=code,read-only=on,filename=" +
+                          (firmware_directory + firmware_code(of)));
+  return ok();
+}
+
+/// Copies the parent's CPUs and memory nodes, because a new cpuset cgroup has none.
+void inherit_cpus(const std::filesystem::path& group) {
+  for (const char* file : {"cpuset.cpus", "cpuset.mems"}) {
+    const auto own = storage::read_file(group / file);
+    const auto above = storage::read_file(group.parent_path() / file);
+    if (own && above && own->size() <= 1) std::ofstream(group / file) << *above << std::flush;
+  }
+}
+
+/// Moves this process into the instance's own cgroups, which are laid out like those that liblxc
+/// creates. In musterd's cgroups, the process might be killed when the musterd service stops.
+/// @param which "monitor" or "container"
+void join_cgroups(const container& c, const char* which) {
+  namespace fs = std::filesystem;
+  std::vector<fs::path> tops{"/sys/fs/cgroup"};
+  std::error_code failed;
+  if (!path_exists(tops[0] / "cgroup.procs"))
+    for (const auto& entry : fs::directory_iterator(fs::path(tops[0]), failed))
+      if (!entry.is_symlink(failed)) tops.push_back(entry.path());
+  for (auto group : tops) {
+    if (!path_exists(group / "cgroup.procs")) continue;
+    for (const auto& name : fs::path(cgroup_tree(c.data_dir, c.id)) / which) {
+      if (path_exists(group / "cgroup.subtree_control"))
+        for (const char* wanted : {"+cpu", "+cpuset", "+io", "+memory", "+pids"})
+          std::ofstream(group / "cgroup.subtree_control") << wanted << std::flush;
+      ::mkdir((group /= name).c_str(), 0755);
+      if (!path_exists(group / "cgroup.subtree_control")) inherit_cpus(group);
+    }
+    std::ofstream(group / "cgroup.procs") << ::getpid() << std::flush;
+  }
+}
+
+[[noreturn]] void become_monitor(const container& c, const launch_resources& all, int log,
+                                 int reported, bool is_incoming) {
+  ::setsid();
+  const int nothing = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
+  ::dup2(nothing, STDIN_FILENO);
+  for (const int fd : {STDOUT_FILENO, STDERR_FILENO}) ::dup2(log, fd);
+  const pid_t qemu = ::fork();
+  if (qemu == 0) {
+    join_cgroups(c, "container");
+    exec_unprivileged(all.words, user_of(c.id), all.qemu);
+  }
+  join_cgroups(c, "monitor");
+  if (qemu < 0 || ::write(reported, &qemu, sizeof qemu) < 0) ::_exit(1);
+  close_other_descriptors(all.monitor);
+  ::execl("/proc/self/exe", "muster-box", monitor_word,
+          container_directory(c.data_dir, c.id).c_str(), std::to_string(qemu).c_str(),
+          is_incoming ? "incoming" : "here", nullptr);
+  ::_exit(1);
+}
+
+}  // namespace
+
+result<pid_t> launch(const container& c, const base_hardware& of, const std::string& directory,
+                     const std::string& tree, bool is_incoming) {
+  launch_resources all;
+  all.words = {qemu_program};
+  if (auto added = add_sockets(all, directory); !added) return added.error();
+  if (auto added = add_firmware(all, of, tree); !added) return added.error();
+  if (is_incoming) all.add("-incoming", "defer");
+  for (auto& word : arguments_for(of, c)) all.words.push_back(std::move(word));
+  const storage::descriptor log(
+      ::open((directory + "/qemu.log").c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600));
+  int ends[2];
+  if (log.fd < 0 || ::pipe2(ends, O_CLOEXEC) != 0) return errno_failure("write to " + directory);
+  const storage::descriptor received(ends[0]);
+  if (::fork() == 0) become_monitor(c, all, log.fd, ends[1], is_incoming);
+  ::close(ends[1]);
+  pid_t qemu = 0;
+  if (::read(received.fd, &qemu, sizeof qemu) != sizeof qemu)
+    return fail(errc::unavailable, "failed to start a process for the VM");
+  return qemu;
+}
+
+}  // namespace muster::instances::vms

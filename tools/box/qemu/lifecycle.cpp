@@ -1,0 +1,342 @@
+#include "tools/box/qemu/lifecycle.hpp"
+
+#include "actors/host/instance_devices/device_rules.hpp"
+#include "actors/host/limits/cgroups.hpp"
+#include "actors/host/qemu/changes.hpp"
+#include "actors/host/qemu/hardware_file.hpp"
+#include "actors/host/qemu/qemu.hpp"
+#include "actors/host/qemu/qemu_migration.hpp"
+#include "actors/host/qemu/running_vm.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/sha256.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/vm_files.hpp"
+#include "tools/box/qemu/cdroms.hpp"
+#include "tools/box/qemu/disk_files.hpp"
+#include "tools/box/qemu/kvm_probe.hpp"
+#include "tools/box/qemu/monitor.hpp"
+#include "tools/box/qemu/reconfiguration.hpp"
+#include "tools/box/qemu/taps.hpp"
+
+#include <algorithm>
+#include <csignal>
+#include <filesystem>
+#include <set>
+#include <sys/socket.h>
+#include <sys/stat.h>
+
+namespace muster::instances::vms {
+
+namespace {
+
+std::string directory_of(const container& c) { return container_directory(c.data_dir, c.id); }
+
+void remove_directory(const std::string& directory) {
+  std::error_code ignored;
+  std::filesystem::remove_all(directory, ignored);
+}
+
+/// Kills the processes that are left from the VM's last run.
+status kill_leftover_processes(const container& c) {
+  const auto directory = directory_of(c);
+  if (const auto run = load_run_mark(directory); run && run->init.pid != 0) {
+    thaw(c.data_dir, c.id);
+    if (auto ended = kill_process(run->init); !ended) return ended;
+    if (!wait_until_ended(run->monitor, 1000))
+      if (auto ended = kill_process(run->monitor); !ended) return ended;
+  }
+  remove_all_device_rules(directory, device_rules::kind::forward);
+  clean_up_taps(directory);
+  ::unlink((directory + halted_name).c_str());
+  if (!has_incoming(directory)) remove_cgroups(c.data_dir, c.id);
+  forget_run_mark(directory);
+  return ok();
+}
+
+/// Checks that the root disk is not larger than its configured size, because project limits count
+/// only the configured size. A backup or a changed profile may specify a smaller size than the disk
+/// has.
+status check_root_size(const container& c) {
+  constexpr std::uint64_t rounded_by = 16U << 20;  // pools of other servers round sizes up
+  std::error_code none;
+  const auto has = std::filesystem::file_size(files_of(c) + root_name, none);
+  const bool is_set = std::any_of(c.drives.begin(), c.drives.end(), [](const auto& drive) {
+    return !value_in(drive.second, "size").empty();
+  });
+  if (none || !is_set || has <= root_bytes_of(c.drives) + rounded_by) return ok();
+  return fail(errc::bad_request, "the VM's disk has " + std::to_string(has >> 20) +
+                                     " MiB: set the root disk to at least that size");
+}
+
+status boot(const container& c) {
+  const auto directory = directory_of(c);
+  const auto dir = directory + run_name;
+  const auto tree = files_of(c);
+  if (auto there = check_qemu(); !there) return there;
+  auto host = inspect_host();
+  const auto with_kvm = plan_hardware(c, host, false);
+  const auto has_kvm = with_kvm ? choose_kvm(with_kvm->base, c.data_dir) : with_kvm.error();
+  if (!has_kvm) return has_kvm.error();
+  host.has_kvm = *has_kvm;
+  auto all = plan_hardware(c, host, !agent_program().empty());
+  if (!all) return all.error();
+  if (auto fits = check_root_size(c); !fits) return fits;
+  if (auto grown = grow_root(tree, root_bytes_of(c.drives)); !grown) return grown;
+  remove_directory(dir);
+  if (::mkdir(dir.c_str(), 0700) != 0) return errno_failure("create " + dir);
+  for (const char* log : {"/console.log", "/console.log.1"}) ::unlink((directory + log).c_str());
+  auto done =
+      store_start_mark(directory, tree_name(c, layout::copy), shutdown_patience_s(c.config));
+  if (done) done = make_cdroms(c, *all, dir);
+  if (!done) return done;
+  const auto held = hold_volumes(c);
+  const auto qemu = launch(c, all->base, dir, tree, false);
+  if (!qemu) return qemu.error();
+  done = store_run_mark(directory, *qemu);
+  qmp to(dir);
+  // If QEMU does not answer, report that error in preference to an earlier one, because it contains
+  // QEMU's own message.
+  if (auto answers = to.execute("query-status"); !answers || !done) {
+    ::kill(*qemu, SIGKILL);
+    return answers ? done : answers;
+  }
+  done = assemble({c, dir, tree, to}, *all);
+  if (done) done = store_hardware(dir, *all);
+  if (done) done = connect_all(c);
+  if (done) done = to.execute("system_reset");  // lets the firmware see the added devices
+  return done ? to.execute("cont") : done;
+}
+
+std::string file_identity(const std::string& path) {
+  struct stat about{};
+  return ::stat(path.c_str(), &about) == 0
+             ? std::to_string(about.st_dev) + ":" + std::to_string(about.st_ino)
+             : "none";
+}
+
+/// Returns the QEMU process of a VM that has completely arrived by live migration, provided that
+/// the process still uses the VM's current disk file. Another transfer may have replaced the files
+/// in the meantime.
+std::optional<process_mark> completed_incoming_vm(const container& c) {
+  const auto directory = directory_of(c) + incoming_name;
+  const auto one = find_incoming_vm(directory);
+  if (!one || !path_exists(directory + whole_name) ||
+      one->disk != file_identity(files_of(c) + root_name))
+    return std::nullopt;
+  return one->qemu;
+}
+
+status take_over(const container& c, const process_mark& qemu) {
+  const auto directory = directory_of(c);
+  const auto dir = directory + run_name;
+  auto done =
+      store_start_mark(directory, tree_name(c, layout::copy), shutdown_patience_s(c.config));
+  if (done) done = store_run_mark(directory, qemu.pid);
+  if (!done) return done;
+  remove_directory(dir);
+  if (::rename((directory + incoming_name).c_str(), dir.c_str()) != 0)
+    return errno_failure("create " + dir);
+  if (auto runs = qmp(dir).execute("cont"); !runs) return runs;
+  // The guest now runs only here, so no failure below may stop it.
+  if (auto has = load_hardware(dir)) {
+    connect_after_move(c, *has);
+    (void)store_hardware(dir, *has).ok();  // a failed write is detected at the next reconfiguration
+  }
+  return ok();
+}
+
+/// Identifies the contents of a disk by its size and its first MiB, where an ISO image has its
+/// label and its time of creation.
+result<std::string> content_fingerprint(const container& c, const std::string& name,
+                                        const vm_device& one) {
+  auto cached = one;
+  cached.attributes.erase("cache");
+  const auto opened = open_disk(c, name, cached, "");
+  if (!opened)
+    return fail(errc::refused, "device " + in_quotes(name) + ": " + opened.error().detail);
+  const storage::descriptor file(*opened);
+  std::string head(1U << 20, '\0');
+  head.resize(storage::read_at(file.fd, 0, head.data(), head.size()).value_or(0));
+  return std::to_string(::lseek(file.fd, 0, SEEK_END)) + " " + sha256_hex(head);
+}
+
+/// Adapts a device of a VM that is arriving by live migration to this member's volumes and
+/// host-side settings. The attributes that the guest sees do not change.
+status localize(const container& c, const std::string& name, vm_device& one, const vm_device& here,
+                const string_map& moved) {
+  const auto mark = value_in(one.limits, "content");
+  const auto old = std::filesystem::path(value_in(one.attributes, "volume")).filename().string();
+  one = with_live_attributes(one, here);
+  if (here.attributes.contains("volume")) one.attributes["volume"] = here.attributes.at("volume");
+  if (one.slot == absent_slot) return ok();
+  if (moved.contains(old)) {
+    one.attributes["volume"] = c.data_dir + paths::pools + "/" +
+                               value_in(c.drives.at(name), "pool") + "/custom/" + moved.at(old);
+    return ok();
+  }
+  if (one.kind() == "disk" && !one.is_read_only())
+    return fail(errc::refused,
+                "the disk of the device " + in_quotes(name) + " was not transferred");
+  if (mark.empty()) return ok();
+  const auto own = content_fingerprint(c, name, one);
+  if (!own || *own == mark) return own ? ok() : status(own.error());
+  return fail(errc::refused, "the source of the device " + in_quotes(name) +
+                                 " has different contents on this member: rename or detach it");
+}
+
+/// Connects the NICs and proxy devices of an incoming VM as a test, so that a failure aborts the
+/// move while the source still runs. Disconnects them again, because they would attract the guest's
+/// traffic.
+status try_connections(const container& c) {
+  auto done = connect_all(c);
+  remove_all_device_rules(directory_of(c), device_rules::kind::forward);
+  for (const auto& n : c.nics)
+    if (auto undone = disconnect_tap(c, n); done && !undone) done = undone;
+  return done;
+}
+
+/// Returns the hardware that the source of a live move has sent, with this member's devices in the
+/// same slots.
+result<hardware> load_incoming_hardware(const container& c, const std::string& tree,
+                                        const std::string& directory) {
+  std::error_code failed;
+  std::filesystem::copy(tree + precopy_directory_name, directory, failed);
+  if (failed) return fail(errc::refused, "cannot create " + directory + ": " + failed.message());
+  remove_directory(tree + precopy_directory_name);
+  auto all = load_hardware(directory);
+  if (!all) return all;
+  if (const auto kvm = all->base.has_kvm ? probe_kvm(all->base, c.data_dir) : ok(); !kvm)
+    return fail(errc::refused, "the VM runs with KVM, but on this member " + kvm.error().detail);
+  const auto here = vm_devices_of(c);
+  const auto moved = moved_volumes_in(directory);
+  all->failed.clear();
+  for (auto& [name, one] : all->devices) {
+    const auto at = here.find(name);
+    if (name.starts_with('/')) continue;
+    if (at == here.end())
+      return fail(errc::refused, "device \"" + name + "\" is not available on this member");
+    if (auto found = localize(c, name, one, at->second, moved); !found) return found.error();
+  }
+  return all;
+}
+
+status start_migration_listeners(qmp& to, const std::string& directory, const hardware& all) {
+  const auto listens = listen_on_unix_socket(directory, "disk");
+  if (!listens) return listens.error();
+  const storage::descriptor listener(*listens);
+  if (auto passed = to.pass_descriptor("disk", listener.fd); !passed) return passed;
+  auto open = to.execute(
+      "nbd-server-start",
+      {argument::object("addr", {{"type", "fd"}, argument::object("data", {{"str", "disk"}})})});
+  for (const auto& node : writable_nodes(all))
+    if (open)
+      open = to.execute("block-export-add",
+                        {{"type", "nbd"}, {"id", node}, {"node-name", node}, {"writable", true}});
+  return open ? set_migration_options(to) : open;
+}
+
+}  // namespace
+
+status check_own_files(const container& c) {
+  const auto who = load_container_identity(directory_of(c));
+  return who ? check_container_identity(*who, c) : who.error();
+}
+
+status start_vm(const container& c) {
+  if (auto own = check_own_files(c); !own) return own;
+  const auto come = completed_incoming_vm(c);
+  if (!come && qemu_of(c)) return fail(errc::refused, "The instance is already running");
+  if (!come) kill_incoming(directory_of(c));
+  auto runs = come ? ok() : kill_leftover_processes(c);
+  if (runs) runs = come ? take_over(c, *come) : boot(c);
+  if (runs) return runs;
+  kill_incoming(directory_of(c));
+  (void)kill_leftover_processes(c).ok();
+  return fail(runs.error().code, "Failed to start the virtual machine: " + runs.error().detail);
+}
+
+status stop_vm(const box::stop& request) {
+  // The power button is pressed repeatedly, because a booting guest ignores it.
+  constexpr int press_every_ms = 3000;
+  const auto directory = directory_of(request.target);
+  const auto qemu = qemu_of(request.target);
+  const auto why = storage::read_file(directory + halted_name);
+  if (qemu && !request.force && !(why && *why == halted_to_hand_over)) {
+    if (auto runs = why ? cancel_copies_and_resume(directory) : ok(); !runs) return runs;
+    const auto timeout_s = static_cast<int>(request.timeout_s);
+    for (std::int64_t left_ms = 1000LL * timeout_s; is_alive(*qemu); left_ms -= press_every_ms) {
+      if (left_ms <= 0) return fail(errc::refused, not_stopped_within(timeout_s));
+      (void)qmp(directory + run_name).execute("system_powerdown").ok();  // QEMU may have exited
+      wait_until_ended(*qemu, static_cast<int>(std::min<std::int64_t>(left_ms, press_every_ms)));
+    }
+  }
+  kill_incoming(directory);
+  return kill_leftover_processes(request.target);
+}
+
+status clean_up_vm(const container& c) { return qemu_of(c) ? ok() : kill_leftover_processes(c); }
+
+status pause_vm(const container& c) {
+  const auto directory = directory_of(c);
+  if (const auto why = storage::read_file(directory + halted_name); why && *why != halted_by_pause)
+    return fail(errc::busy, "an interrupted move of the instance is being rolled back; try again");
+  const auto noted = storage::write_passing_file(directory + halted_name, halted_by_pause);
+  return noted ? qmp(directory + run_name).execute("stop") : noted;
+}
+
+status resume_vm(const container& c) {
+  thaw(c.data_dir, c.id);  // an interrupted replica sync may have left QEMU frozen
+  return cancel_copies_and_resume(directory_of(c));
+}
+
+status reconfigure_vm(const container& c) {
+  const auto directory = directory_of(c) + run_name;
+  if (!qemu_of(c)) return ok();
+  auto has = load_hardware(directory);
+  if (!has) return has.error();
+  const auto held = hold_volumes(c);
+  qmp to(directory);
+  const auto fitted = apply_configuration({c, directory, files_of(c), to}, *has);
+  const auto noted = store_hardware(directory, *has);
+  return fitted ? noted : fitted;
+}
+
+status mark_read_only_disks(const container& c, hardware& all) {
+  for (auto& [name, one] : all.devices) {
+    if (name.starts_with('/') || !one.is_read_only() || one.slot == absent_slot ||
+        one.kind() == "root")
+      continue;
+    const auto mark = content_fingerprint(c, name, one);
+    if (!mark) return mark.error();
+    one.limits["content"] = *mark;
+  }
+  return ok();
+}
+
+status begin_incoming(const container& c) {
+  const auto directory = directory_of(c);
+  const auto dir = directory + incoming_name;
+  const auto tree = files_of(c, arrived_name + ("/" + tree_name(c, layout::copy)));
+  if (auto there = check_qemu(); !there) return there;
+  kill_incoming(directory);
+  auto all = load_incoming_hardware(c, tree, dir);
+  const auto qemu = all ? launch(c, all->base, dir, tree, true) : all.error();
+  auto done = qemu ? ok() : status(qemu.error());
+  if (done)
+    done = storage::write_passing_file(
+        dir + waiting_name, std::to_string(*qemu) + " " +
+                                mark_of(*qemu).value_or(process_mark{0, "0"}).since + " " +
+                                file_identity(tree + root_name));
+  if (done) {
+    qmp to(dir);
+    done = assemble({c, dir, tree, to}, *all);
+    if (done) done = store_hardware(dir, *all);
+    if (done) done = try_connections(c);
+    if (done) done = start_migration_listeners(to, dir, *all);
+  }
+  if (!done) abandon_incoming(c.data_dir, c.id);
+  return done;
+}
+
+}  // namespace muster::instances::vms

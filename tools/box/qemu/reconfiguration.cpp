@@ -1,0 +1,188 @@
+#include "tools/box/qemu/reconfiguration.hpp"
+
+#include "actors/host/limits/cgroups.hpp"
+#include "actors/host/qemu/agent_calls.hpp"
+#include "actors/host/qemu/changes.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "storage/instances/vm_files.hpp"
+#include "tools/box/qemu/taps.hpp"
+
+namespace muster::instances::vms {
+
+namespace {
+
+/// Returns a `nic` with the type, the link and the host-side name of a running NIC's tap.
+nic tap_of(const std::string& name, const vm_device& one) {
+  const auto way = value_in(one.attributes, "way");
+  const auto first = way.find(' ');
+  nic n;
+  n.device = name;
+  n.type = way.substr(0, first);
+  n.link = way.substr(first + 1, way.find(' ', first + 1) - first - 1);
+  n.host_name = value_in(one.attributes, "end");
+  return n;
+}
+
+class reconfiguration {
+public:
+  reconfiguration(const hotplug_context& w, hardware& has)
+      : w_(w),
+        has_(has),
+        wanted_(vm_devices_of(w.c)),
+        failed_before_(std::exchange(has.failed, {})) {}
+
+  status run() {
+    ::unlink((w_.directory + unplugged_name).c_str());
+    follow_root_rename(has_.devices, wanted_);
+    forget_released_devices();
+    update_devices(true);
+    if (!has_forwards(w_.c))
+      for (const auto& [name, why] : apply_forwards(w_.c)) record_device(name, why);
+    update_devices(false);
+    for (const auto& [name, one] : vm_device_map(has_.devices))
+      if (!name.starts_with('/') && !wanted_.contains(name)) record_device(name, remove(name));
+    for (const auto& [name, one] : wanted_)
+      if (!has_.devices.contains(name)) record_device(name, add(name, one));
+    const auto before = has_.base;
+    record("limits.cpu", "", update_cpus());
+    if (const auto mib = mib_of(w_.c.config, memory_total_bytes()); mib != has_.base.mib)
+      record("limits.memory", "", set_memory(w_.to, has_.base, mib));
+    // Without an agent, the guest's own rules or its administrator bring new CPUs and memory
+    // online.
+    if (has_.base.cpus > before.cpus || has_.base.mib > before.mib)
+      (void)query_agent(w_.c, message_type::wake, 5);
+    return errors_.empty() ? ok() : status(fail(errc::refused, errors_));
+  }
+
+private:
+  void record(const std::string& subject, const std::string& prefix, const status& how) {
+    if (how) return;
+    has_.failed[subject] = how.error().detail;
+    errors_ += (errors_.empty() ? "" : "; ") + prefix + how.error().detail;
+  }
+  void record_device(const std::string& name, const status& how) {
+    record(device_subject(name), "device " + in_quotes(name) + ": ", how);
+  }
+
+  /// Returns how long to wait for the guest to release a device or vCPU. The timeout is short if
+  /// the last attempt failed, so that a guest that ignores the request does not delay every later
+  /// configuration change.
+  [[nodiscard]] std::chrono::seconds release_timeout(const std::string& subject) const {
+    return std::chrono::seconds(failed_before_.contains(subject) ? 1 : 20);
+  }
+
+  /// Removes the devices that QEMU no longer has from the recorded hardware. A guest may release a
+  /// device long after the request timed out, or by itself. Such a device is plugged in again if it
+  /// is still configured.
+  void forget_released_devices() {
+    for (const auto& [name, one] : vm_device_map(has_.devices)) {
+      if (name.starts_with('/')) continue;
+      if (one.slot == absent_slot) {
+        has_.devices.erase(name);
+        continue;
+      }
+      if (const auto there = is_plugged(w_.to, name, one); !there || *there) continue;
+      const auto released = release_backing(w_, name, one);
+      record_device(name, released);
+      if (released) released_.insert(has_.devices.extract(name));
+    }
+  }
+
+  void update_devices(bool nics) {
+    for (auto& [name, one] : has_.devices) {
+      const auto wanted = wanted_.find(name);
+      if (wanted == wanted_.end() || (one.kind() == "nic") != nics) continue;
+      const auto next = with_live_attributes(one, wanted->second);
+      if (next == one && one.is_connected) continue;
+      const auto done = nics ? update_nic(name, one, next) : apply_disk_settings(w_, name, next);
+      if (done) one.limits = next.limits;
+      record_device(name, done);
+    }
+  }
+
+  status update_nic(const std::string& name, vm_device& one, const vm_device& next) {
+    const auto* configured = find_device(w_.c.nics, name);
+    if (!configured) return ok();  // the device becomes a disk at the next start
+    const auto n = with_running_mtu(*configured, one);
+    if (one.attributes == next.attributes && one.is_connected) return apply_tap_settings(w_.c, n);
+    const auto was = tap_of(name, one);
+    one.is_connected = false;
+    if (auto moved = move_tap(w_.c, was, n); !moved) return moved;
+    one.attributes = next.attributes;
+    auto done = connect_tap(w_.c, n);
+    if (done) done = apply_tap_settings(w_.c, n);
+    one.is_connected = done.ok();
+    const bool is_other_network = was.link != n.link || was.type != n.type;
+    return done && is_other_network ? toggle_link(w_.to, name, one) : done;
+  }
+
+  status remove(const std::string& name) {
+    auto gone =
+        unplug_device(w_, name, has_.devices.at(name), release_timeout(device_subject(name)));
+    if (gone) has_.devices.erase(name);
+    return gone;
+  }
+
+  status add(const std::string& name, vm_device one) {
+    if (one.kind() == "root")
+      return fail(errc::refused, "the root disk can only be changed while the instance is stopped");
+    if (auto found = find_slot(has_, one); !found) return found;
+    const auto old = released_.find(name);
+    if (old != released_.end() && old->second.attributes == one.attributes &&
+        is_slot_free(has_, old->second))
+      one = old->second;  // reuse the slot, by which the guest identifies the device
+    else if (one.kind() == "nic" || !value_in(one.attributes, "priority").empty())
+      one.attributes["priority"] = "";  // the boot order changes only when the VM starts
+    one.is_leaving = false;
+    one.limits = wanted_.at(name).limits;
+    if (auto plugged = plug_device(w_, name, one); !plugged) return plugged;
+    if (one.slot == absent_slot) one.attributes = wanted_.at(name).attributes;
+    const auto* n = find_device(w_.c.nics, name);
+    auto connected = n ? connect_tap(w_.c, *n) : ok();
+    one.is_connected = connected.ok();
+    has_.devices[name] = one;
+    return connected;
+  }
+
+  status update_cpus() {
+    auto& base = has_.base;
+    const auto present = w_.to.query("query-cpus-fast");
+    if (!present) return present.error();
+    if (const auto all = present->objects("return")) base.cpus = all->size();
+    const auto cpus = cpus_of(w_.c.config);
+    if (cpus == base.cpus) return ok();
+    if (cpus < base.cpus && !base.has_kvm)  // QEMU 7.2 may hang if an emulated vCPU is removed
+      return fail(errc::refused,
+                  "vCPUs cannot be removed from a running emulated VM: stop it first");
+    // The firmware initializes a new vCPU in SMM, which hangs when QEMU 7.2 emulates it.
+    if (cpus > base.cpus && !base.has_kvm && base.firmware == "secure")
+      return fail(errc::refused,
+                  "vCPUs cannot be added to a running emulated VM with secure boot: stop it first");
+    return set_cpus(w_.to, base.cpus, cpus, release_timeout("limits.cpu"));
+  }
+
+  const hotplug_context& w_;
+  hardware& has_;
+  const vm_device_map wanted_;
+  const string_map failed_before_;
+  vm_device_map released_;
+  std::string errors_;
+};
+
+}  // namespace
+
+status apply_configuration(const hotplug_context& w, hardware& has) {
+  return reconfiguration(w, has).run();
+}
+
+void connect_after_move(const container& c, hardware& has) {
+  for (auto& [name, one] : has.devices) {
+    const auto* n = find_device(c.nics, name);
+    const auto connected = n ? connect_tap(c, with_running_mtu(*n, one)) : ok();
+    one.is_connected = connected.ok();
+    if (!connected) has.failed[device_subject(name)] = connected.error().detail;
+  }
+  for (const auto& [name, why] : apply_forwards(c)) has.failed[device_subject(name)] = why.detail;
+}
+
+}  // namespace muster::instances::vms

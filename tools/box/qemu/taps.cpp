@@ -1,0 +1,137 @@
+#include "tools/box/qemu/taps.hpp"
+
+#include "actors/host/instance_devices/device_rules.hpp"
+#include "actors/host/instance_devices/host_interface.hpp"
+#include "actors/host/instance_devices/interfaces.hpp"
+#include "actors/host/instance_devices/vlans.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/disk/sha256.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/vm_files.hpp"
+#include "tools/box/devices/borrowed_interface.hpp"
+#include "tools/box/devices/nics.hpp"
+#include "tools/box/devices/routed_nics.hpp"
+
+#include <fcntl.h>
+#include <filesystem>
+#include <linux/if_tun.h>
+#include <net/if.h>
+#include <sys/ioctl.h>
+
+namespace muster::instances::vms {
+
+namespace {
+
+constexpr std::string_view undo_start = "tap-undo.";
+
+std::string undo_name(const std::string& device) {
+  return std::string(undo_start) + sha256_hex(device).substr(0, 16);
+}
+
+status connect_by_routes(const container& c, const nic& n) {
+  if (const auto entries = proxy_entries_of(n); !entries.empty())
+    if (auto noted = storage::write_passing_file(
+            container_directory(c.data_dir, c.id) + "/" + undo_name(n.device), entries);
+        !noted)
+      return noted;
+  return route_to_tap(c, n);
+}
+
+/// Returns the MTU for a tap on a bridge. The configured values take precedence over the bridge's
+/// current MTU, because a new `bridge.mtu` may be applied to the bridge a moment later than to its
+/// ports.
+std::string mtu_of_port(const nic& n) {
+  if (!n.mtu.empty() || !n.bridge_mtu.empty()) return n.mtu.empty() ? n.bridge_mtu : n.mtu;
+  const auto bridge = read_interface_settings(n.link);
+  return bridge ? bridge->mtu : "1500";
+}
+
+status connect_to_bridge(const container& c, const nic& n) {
+  host_net::arguments settings{"mtu", mtu_of_port(n)};
+  if (!n.link.empty()) settings.insert(settings.end(), {"master", n.link});
+  return run_steps({[&] { return mark_host_interface(c.uuid, n); }, [&] { return prepare_vlan(n); },
+                    [&] { return host_net::set_link({}, n.host_name, settings); },
+                    [&] { return join_vlan(n); }, [&] { return apply_filter(c, n); },
+                    [&] { return host_net::set_link({}, n.host_name, {"up"}); }});
+}
+
+}  // namespace
+
+result<int> open_tap(const container& c, const nic& n) {
+  if (n.type != "veth" && !is_routed_nic(n))
+    return fail(errc::refused, "virtual machines do not support NICs of type " + n.type + " yet");
+  if (auto free = check_name_is_free(c.uuid, n); !free) return free.error();
+  if (auto valid = is_routed_nic(n) ? check_routed_nic(c, n) : ok(); !valid) return valid.error();
+  // A tap belongs to the namespace in which its descriptor was opened.
+  storage::descriptor tap(-1);
+  const auto made = host_side_of(c, n).enter([&]() -> status {
+    tap.fd = ::open("/dev/net/tun", O_RDWR | O_CLOEXEC);
+    ifreq request{};
+    n.host_name.copy(request.ifr_name, sizeof request.ifr_name - 1);
+    request.ifr_flags = static_cast<short>(IFF_TAP | IFF_NO_PI | IFF_VNET_HDR | IFF_TUN_EXCL);
+    if (tap.fd >= 0 && ::ioctl(tap.fd, TUNSETIFF, &request) == 0) return ok();
+    return errno_failure("create the interface " + n.host_name + " with /dev/net/tun");
+  });
+  return made ? result<int>(std::exchange(tap.fd, -1)) : made.error();
+}
+
+status connect_tap(const container& c, const nic& n) {
+  auto connected = is_routed_nic(n) ? connect_by_routes(c, n) : connect_to_bridge(c, n);
+  return connected && !(n.ingress + n.egress + n.queue).empty() ? apply_tap_settings(c, n)
+                                                                : connected;
+}
+
+status disconnect_tap(const container& c, const nic& n) {
+  const auto where = host_side_of(c, n);
+  // The kernel removes the routes and neighbours of an interface that goes down.
+  auto done = host_net::set_link(where, n.host_name, {"down", "nomaster"});
+  if (done) done = host_net::run_ip(where, {"addr", "flush", "dev", n.host_name});
+  if (done) clean_up_taps(container_directory(c.data_dir, c.id), n.device);
+  return done;
+}
+
+status move_tap(const container& c, const nic& was, const nic& n) {
+  const auto router = [&](const nic& of) {
+    return of.type == wire_type ? router_of(c.data_dir, of.link) : std::string{};
+  };
+  const bool is_moved = router(was) != router(n);
+  const bool is_renamed = was.host_name != n.host_name;
+  if (auto valid = is_routed_nic(n) ? check_routed_nic(c, n) : ok(); !valid) return valid;
+  if (auto free = is_renamed ? check_name_is_free(c.uuid, n) : ok(); !free) return free;
+  if (auto done = disconnect_tap(c, was); !done || (!is_moved && !is_renamed)) return done;
+  const storage::descriptor host(::open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC));
+  const auto host_path = "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(host.fd);
+  host_net::arguments settings{"name", n.host_name};
+  if (is_moved)
+    settings.insert(settings.end(), {"netns", router(n).empty() ? host_path : router(n)});
+  return host_net::set_link(host_side_of(c, was), was.host_name, settings);
+}
+
+status apply_tap_settings(const container& c, const nic& n) {
+  const bool is_port = n.type == "veth";
+  const interface_settings sizes{
+      {}, is_port ? mtu_of_port(n) : "", n.queue.empty() ? "1000" : n.queue};
+  return run_steps(
+      {[&] { return is_port ? apply_filter(c, n) : ok(); },
+       [&] { return apply_interface_settings(host_side_of(c, n), n.host_name, sizes); },
+       [&] { return hold_to_rates(c, n); }});
+}
+
+void clean_up_taps(const std::string& directory, const std::string& device) {
+  // Rules and entries that cannot be removed stay recorded, and are removed when the VM stops or
+  // starts.
+  if (device.empty())
+    remove_all_device_rules(directory, device_rules::kind::filter);
+  else
+    (void)remove_device_rules(directory, device_rules::kind::filter, device).ok();
+  const auto start = device.empty() ? std::string(undo_start) : undo_name(device);
+  std::error_code failed;
+  for (const auto& entry : std::filesystem::directory_iterator(directory, failed))
+    if (entry.path().filename().string().starts_with(start))
+      if (const auto lines = storage::read_file(entry.path());
+          lines && remove_proxy_entries(*lines))
+        ::unlink(entry.path().c_str());
+}
+
+}  // namespace muster::instances::vms

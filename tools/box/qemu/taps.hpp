@@ -1,0 +1,23 @@
+#pragma once
+#include "schemas/box/container.hpp"
+
+/// The tap interfaces of VMs. A tap takes the place of a container's host-side veth, and disappears
+/// when its last descriptor is closed. Runs in the helper process (muster-box).
+namespace muster::instances::vms {
+
+/// Creates an unconnected tap and returns its descriptor.
+result<int> open_tap(const container& c, const nic& n);
+/// Connects the tap to its network.
+status connect_tap(const container& c, const nic& n);
+/// Takes the tap out of its network. The guest keeps its NIC.
+status disconnect_tap(const container& c, const nic& n);
+/// Disconnects a NIC's tap interface, and gives the tap the network namespace and the name that the
+/// new configuration `n` needs. `was` is the NIC's previous configuration.
+status move_tap(const container& c, const nic& was, const nic& n);
+/// Applies the tap's filter, rate limits, queue length and MTU.
+status apply_tap_settings(const container& c, const nic& n);
+/// Removes the host's filter rules and proxy neighbour entries for taps that no longer exist.
+/// @param device empty: all devices
+void clean_up_taps(const std::string& directory, const std::string& device = {});
+
+}  // namespace muster::instances::vms

@@ -1,0 +1,89 @@
+#include "tools/box/qemu/vm_commands.hpp"
+
+#include "actors/host/qemu/hardware_file.hpp"
+#include "actors/host/qemu/running_vm.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/vm_files.hpp"
+#include "storage/sizes/counted_folder.hpp"
+#include "tools/box/files/copy_tree.hpp"
+#include "tools/box/files/root.hpp"
+#include "tools/box/qemu/cdroms.hpp"
+#include "tools/box/qemu/disk_copies.hpp"
+#include "tools/box/qemu/disk_files.hpp"
+#include "tools/box/qemu/lifecycle.hpp"
+
+#include <filesystem>
+#include <sys/stat.h>
+
+namespace muster::instances::vms {
+
+status make_first_tree(const container& c) {
+  const auto image = unpacked_directory(c.data_dir, pool_of(c.data_dir, c.id), c.image) + "/rootfs";
+  const auto bytes = root_bytes_of(c.drives);
+  std::error_code none;
+  const auto has = std::filesystem::file_size(image + root_name, none);
+  const bool is_set = std::any_of(c.drives.begin(), c.drives.end(),
+                                  [](const auto& d) { return d.second.contains("size"); });
+  if (!none && is_set && has > bytes)
+    return fail(errc::bad_request, "the disk of the image has " + std::to_string(has >> 20) +
+                                       " MiB: set the root disk to at least that size");
+  auto made = c.tree.empty() ? copy_files(c, report_progress)
+                             : begin_tree(c, layout::copy, report_progress);
+  if (made && c.image == no_image && !path_exists(files_of(c) + root_name))
+    made = storage::write_file_durably(files_of(c) + root_name, "");
+  return made ? grow_root(files_of(c), bytes) : made;
+}
+
+status copy_vm_tree(const box::copy_root& request) {
+  auto c = request.target;
+  const auto directory = container_directory(c.data_dir, c.id);
+  const auto above = request.into.empty() ? directory : request.into;
+  const auto to = request.to.empty() ? "" : above + "/" + request.to;
+  if (path_exists(to)) return fail(errc::refused, to + " already exists");
+  std::error_code failed;
+  std::filesystem::create_directory(std::filesystem::path(to).parent_path(), failed);
+  const auto& volumes = request.volumes;
+  if (request.from.empty() && qemu_of(c))
+    return copy_running_disks(c, to, volumes, report_progress);
+  if (auto copied = copy_idle_volumes(volumes, report_progress); !copied || to.empty())
+    return copied;
+  if (!request.from.empty()) c.tree = request.from;
+  if (storage::make_like(directory + "/" + tree_name(c, layout::copy), to)) return ok();
+  const auto files = begin_files(to);
+  return files ? copy_tree(files_of(c), *files, report_progress) : files.error();
+}
+
+status prepare_live_move_files(const box::prepare_live_move& request) {
+  const auto directory = container_directory(request.target.data_dir, request.target.id);
+  auto has = load_hardware(directory + run_name);
+  const auto files =
+      has ? create_vm_tree(directory + "/" + request.to, files_of(request.target)) : has.error();
+  if (!files) return files.error();
+  const auto ahead = *files + precopy_directory_name;
+  std::error_code failed;
+  if (::mkdir(ahead.c_str(), 0700) != 0) return errno_failure("create " + ahead);
+  for (const auto& [name, one] : has->devices)
+    if (name.starts_with('/') && !failed)
+      std::filesystem::copy_file(cdrom_path(directory + run_name, name), cdrom_path(ahead, name),
+                                 failed);
+  if (failed) return fail(errc::refused, "cannot populate " + ahead + ": " + failed.message());
+  auto done = mark_read_only_disks(request.target, *has);
+  if (done) done = storage::write_passing_file(ahead + moved_volumes_name, request.volumes);
+  return done ? store_hardware(ahead, *has) : done;
+}
+
+status publish_vm(const box::publish& request) {
+  if (!request.is_snapshot && qemu_of(request.target))
+    return fail(errc::refused, "Cannot export a running instance as an image");
+  return pack_vm_image(request);
+}
+
+status clean_up_before_removal(const container& c) {
+  if (is_of_another(c)) return ok();
+  if (qemu_of(c)) return fail(errc::refused, "The instance is running");
+  kill_incoming(container_directory(c.data_dir, c.id));
+  return clean_up_vm(c);
+}
+
+}  // namespace muster::instances::vms

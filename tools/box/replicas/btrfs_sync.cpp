@@ -1,0 +1,345 @@
+#include "tools/box/replicas/btrfs_sync.hpp"
+
+#include "actors/host/limits/pauses.hpp"
+#include "storage/disk/write_all.hpp"
+#include "storage/driver_volumes/anchors.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/arrivals.hpp"
+#include "storage/instances/container_files.hpp"
+#include "storage/instances/replica_store.hpp"
+#include "storage/sizes/counted_folder.hpp"
+#include "storage/subvolumes/readonly_snapshot.hpp"
+#include "storage/write_error_watch.hpp"
+#include "tools/box/files/copy_tree.hpp"
+#include "tools/box/replicas/checkpoint_streams.hpp"
+#include "tools/box/replicas/sync_steps.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <functional>
+#include <map>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+namespace muster::instances {
+
+namespace {
+
+namespace fs = std::filesystem;
+using names = std::vector<std::string>;
+
+/// Runs btrfs, which prints its own error messages.
+status run_btrfs(names words) {
+  const pid_t child = ::fork();
+  if (child < 0)
+    return fail(errc::unavailable,
+                std::string("failed to fork a process: ") + std::strerror(errno));
+  if (child == 0) {
+    std::vector<char*> argv;
+    for (auto& word : words) argv.push_back(word.data());
+    argv.push_back(nullptr);
+    ::execvp(argv[0], argv.data());
+    ::_exit(127);
+  }
+  int state = 0;
+  while (::waitpid(child, &state, 0) < 0 && errno == EINTR) {
+  }
+  if (WIFEXITED(state) && WEXITSTATUS(state) == 0) return ok();
+  return fail(errc::refused, WIFEXITED(state) && WEXITSTATUS(state) == 127
+                                 ? "the program btrfs is missing: install the Debian package "
+                                   "btrfs-progs"
+                                 : "btrfs failed to transfer the changes");
+}
+
+/// Returns the path of the newest read-only subvolume of the instance, or of `volume`, that both
+/// members have. `btrfs send` uses that subvolume as the parent of an incremental stream. Returns
+/// an empty string if there is no such subvolume.
+std::string common_base(const std::string& store, const std::map<std::string, std::string>& held,
+                        std::uint64_t volume) {
+  std::string base;
+  std::optional<sync_number> newest;
+  for (const auto& [name, origin] : held) {
+    const auto number = number_of_part(name, volume);
+    if (!number || (newest && *number < *newest)) continue;
+    const auto here = storage::inspect_subvolume(store + "/" + name);
+    if (!here || here->origin != origin) continue;
+    newest = number;
+    base = store + "/" + name;
+  }
+  return base;
+}
+
+/// Decides which btrfs subvolumes an update of a replica sends, and which parent `btrfs send` uses
+/// for each.
+struct send_plan {
+  std::string store;
+  std::map<std::string, std::string> held;
+  /// If true, a full copy is sent: no subvolume that the receiving member has is used as a parent,
+  /// and the instance's current files are sent without any parent.
+  bool is_full = false;
+  std::optional<storage::subvolume_facts> live{};  ///< the instance's writable subvolume
+  std::vector<names> commands{};
+
+  [[nodiscard]] bool is_common(const std::string& name) const {
+    const auto here = storage::inspect_subvolume(store + "/" + name);
+    const auto there = held.find(name);
+    return !is_full && here && there != held.end() && there->second == here->origin;
+  }
+
+  /// Returns whether the instance was restored from `snapshot` after the replica update that
+  /// created the subvolume `base`.
+  [[nodiscard]] bool was_restored_from(const std::string& snapshot, const std::string& base) const {
+    const auto synced = storage::inspect_subvolume(base);
+    const auto saved = storage::inspect_subvolume(snapshot);
+    return live && synced && saved && synced->parent != live->uuid && !live->parent.empty() &&
+           saved->parent == live->parent;
+  }
+
+  /// Adds a `btrfs send` command for each subvolume of `chain` that the receiving member lacks. The
+  /// parent is the subvolume of the last replica update that both members have, or else a more
+  /// similar instance snapshot that was taken or restored since that update. Snapshots of a custom
+  /// volume are copies with different inode numbers, so they serve as parents only if the members
+  /// have no update in common.
+  status add(const part_chain& chain) {
+    const auto last_sync = is_full ? std::string{} : common_base(store, held, chain.volume);
+    auto all = chain.snapshots;
+    all.push_back(chain.last);
+    auto base = last_sync;
+    for (const auto& name : all) {
+      const auto part = store + "/" + name;
+      if (!storage::inspect_subvolume(part))
+        return fail(errc::changed, part + " was deleted in the meantime");
+      // A snapshot never changes, so a copy that arrived by another transfer is equivalent.
+      const bool is_sent = !held.contains(name);
+      if (is_sent) {
+        names words{"btrfs", "-q", "send"};
+        if (!base.empty() && !(is_full && name == chain.last))
+          words.insert(words.end(), {"-p", base});
+        words.push_back(part);
+        commands.push_back(std::move(words));
+      }
+      if (!is_sent && !is_common(name)) continue;
+      if (last_sync.empty() ||
+          (chain.volume == 0 && (is_sent || was_restored_from(part, last_sync))))
+        base = part;
+    }
+    return ok();
+  }
+};
+
+/// Sets the btrfs "received" mark on the subvolumes that this member created while it owned the
+/// instance, so that an incremental stream from the new owner can use them as parents. If marking
+/// fails, receiving the stream fails too, and the owner sends a full copy.
+void offer_own_syncs_as_parents(const std::string& store) {
+  for (const auto& [name, origin] : complete_parts(store))
+    if (!name.starts_with(snapshot_part("")))
+      if (auto marked = storage::mark_as_received(store + "/" + name); !marked)
+        storage::write_all(STDERR_FILENO, marked.error().detail + "\n");
+}
+
+/// Deletes the subvolumes in the replica's directory `store` that `should_drop` selects. A failed
+/// deletion is tried again by the next update of the replica.
+void drop_if(const std::string& store, const std::function<bool(const std::string&)>& should_drop) {
+  for (const auto& name : parts_in(store))
+    if (should_drop(name)) (void)storage::drop_subvolume(store + "/" + name).ok();
+}
+
+/// Deletes the subvolumes that an interrupted update of the replica has left in the directory
+/// `store`.
+void drop_unfinished(const std::string& store) {
+  const auto whole = complete_parts(store);
+  drop_if(store, [&](const std::string& name) { return !whole.contains(name); });
+}
+
+status receive_subvolumes(const std::string& store, const sync_manifest& note) {
+  offer_own_syncs_as_parents(store);
+  drop_unfinished(store);
+  auto taken = note.incoming == 0 ? ok() : run_btrfs({"btrfs", "-q", "receive", "-C", store});
+  if (!taken) drop_unfinished(store);
+  return taken;
+}
+
+/// Checks that all subvolumes of a replica update have arrived, and flushes them to disk, which
+/// `btrfs receive` does not do.
+status commit_sync(const std::string& store, const sync_manifest& note,
+                   const storage::write_error_watch& disk) {
+  for (const auto& name : parts_of(note))
+    if (const auto part = storage::inspect_subvolume(store + "/" + name);
+        !part || !part->is_readonly)
+      return fail(errc::refused,
+                  "the received replica sync is incomplete: it lacks the subvolume " + name);
+  if (auto synced = disk.sync(); !synced) return synced;
+  if (auto noted = storage::write_file_durably(store + manifest_name, text_of(note)); !noted)
+    return noted;
+  const auto wanted = parts_of(note);
+  drop_if(store, [&](const std::string& name) {
+    return std::find(wanted.begin(), wanted.end(), name) == wanted.end();
+  });
+  return ok();
+}
+
+/// Pairs of a source directory and the path of the read-only snapshot to create from it.
+using snapshot_sources = std::vector<std::pair<std::string, std::string>>;
+
+status snapshot_all(const snapshot_sources& all) {
+  for (const auto& [directory, part] : all)
+    if (auto kept = storage::create_readonly_snapshot(directory, part); !kept) return kept;
+  return ok();
+}
+
+/// Creates a read-only subvolume for each snapshot directory. Snapshots that arrived in a tarball
+/// are plain directories, which btrfs cannot send, so they are first copied into a subvolume.
+status convert_snapshots_to_subvolumes(const std::string& store, const snapshot_sources& all) {
+  const auto converted = store + "/converted";
+  for (const auto& [directory, part] : all) {
+    if (storage::inspect_subvolume(directory)) {
+      if (auto kept = storage::create_readonly_snapshot(directory, part); !kept) return kept;
+      continue;
+    }
+    auto done = storage::inspect_subvolume(converted) ? storage::drop_subvolume(converted) : ok();
+    if (done) done = copy_into_subvolume(directory, converted);
+    if (done) done = storage::create_readonly_snapshot(converted, part);
+    if (done) done = storage::drop_subvolume(converted);
+    if (!done) return done;
+  }
+  return ok();
+}
+
+}  // namespace
+
+status begin_sync(const std::string& store, const std::string& directory, bool is_running,
+                  const std::string& manifest) {
+  auto note = parse_sync_manifest(manifest);
+  if (!note) return note.error();
+  const auto alone = container_lock::take(store);
+  if (!alone) return alone.error();
+  const auto volumes = volumes_directory_of(store) + "/";
+  const auto leave_out_lost = [&](std::vector<std::string>& all, const std::string& above) {
+    // Skip snapshots that exist in the cluster state but have no files on this member.
+    std::erase_if(all, [&](const std::string& uuid) {
+      return ::access((above + uuid).c_str(), F_OK) != 0 &&
+             ::access((store + "/" + snapshot_part(uuid)).c_str(), F_OK) != 0;
+    });
+  };
+  leave_out_lost(note->snapshots, directory + "/snapshots/");
+  for (auto& v : note->volumes) leave_out_lost(v.snapshots, volumes);
+  snapshot_sources snapshots;
+  const auto add_snapshot = [&](const std::string& dir, const std::string& uuid) {
+    if (const auto part = store + "/" + snapshot_part(uuid); ::access(part.c_str(), F_OK) != 0)
+      snapshots.emplace_back(dir, part);
+  };
+  snapshot_sources now{{directory + "/" + note->dir, store + "/" + instance_part(*note)}};
+  for (const auto& uuid : note->snapshots) add_snapshot(directory + "/snapshots/" + uuid, uuid);
+  for (const auto& v : note->volumes) {
+    now.emplace_back(volumes + v.uuid, store + "/" + volume_part(*note, v.id));
+    for (const auto& uuid : v.snapshots) add_snapshot(volumes + uuid, uuid);
+  }
+  auto kept = convert_snapshots_to_subvolumes(store, snapshots);
+  const auto keep_now = [&] { return snapshot_all(now); };
+  if (kept) kept = is_running && now.size() > 1 ? while_frozen(directory, keep_now) : keep_now();
+  return kept ? storage::write_passing_file(store + sent_name, text_of(*note)) : kept;
+}
+
+status receive_sync(const std::string& store, std::uint64_t received_ms) {
+  const auto alone = lock_store(store);
+  if (!alone) return alone.error();
+  const auto note = accept_sync(store, received_ms);
+  if (!note) return note.error();
+  const storage::write_error_watch disk(store);
+  const auto receive = storage::volume_pool_at(store) ? receive_checkpoints : receive_subvolumes;
+  if (auto taken = receive(store, *note); !taken) return taken;
+  record_waiting(store, false);
+  return commit_sync(store, *note, disk);
+}
+
+namespace {
+
+/// Creates a volume's directory from the replica's subvolume `part`. The directory counts as
+/// orphaned until a volume in the cluster state refers to it.
+status install_volume(const std::string& store, const std::string& part,
+                      const container_identity& who, const std::string& data_dir) {
+  const auto there = volumes_directory_of(store) + "/" + who.instance;
+  if (::access(there.c_str(), F_OK) == 0) return ok();  // an earlier attempt created it
+  std::error_code failed;
+  const auto incoming = store + "/coming-" + who.instance;
+  if (fs::exists(incoming, failed))
+    if (auto gone = storage::drop_subvolume(incoming); !gone) return gone;
+  if (!storage::make_like(store + "/" + part, incoming)) return creation_failure(incoming);
+  return install_volume_directory(incoming, there, who, data_dir);
+}
+
+/// Creates the directories of the custom volumes that the replica's manifest `note` lists.
+/// Snapshots that were taken after the replica's last update are not included.
+status install_volumes(const std::string& store, const sync_manifest& note,
+                       const std::string& data_dir) {
+  const auto names_there = uuids_after_failover(note);
+  const auto lay = [&](const std::string& part, const std::string& uuid) {
+    return install_volume(store, part, {note.cluster, names_there.at(uuid), 1, layout::overlay},
+                          data_dir);
+  };
+  for (const auto& v : note.volumes) {
+    for (const auto& uuid : v.snapshots)
+      if (auto laid = lay(snapshot_part(uuid), uuid); !laid) return laid;
+    if (auto laid = lay(volume_part(note, v.id), v.uuid); !laid) return laid;
+  }
+  return ok();
+}
+
+}  // namespace
+
+status open_sync(const std::string& store, const std::string& directory, std::uint64_t number) {
+  const auto alone = lock_store(store);
+  if (!alone) return alone.error();
+  const auto note = load_sync_manifest(store, manifest_name);
+  if (!note) return note.error();
+  if (note->number != number)
+    return fail(errc::changed, "the replica was updated by another sync in the meantime");
+  const auto data_dir = data_dir_above(directory);
+  if (auto laid = install_volumes(store, *note, data_dir); !laid) return laid;
+  const auto whole = directory + "/" + arrived_name;
+  const auto unfinished = whole + ".new";
+  std::error_code failed;
+  for (const auto& earlier : {whole, unfinished}) storage::remove_tree(earlier, failed);
+  fs::create_directories(unfinished + "/snapshots", failed);
+  const auto lay = [&](const std::string& part, const std::string& to) {
+    return storage::make_like(store + "/" + part, unfinished + "/" + to);
+  };
+  for (const auto& uuid : note->snapshots)
+    if (!lay(snapshot_part(uuid), "snapshots/" + uuid)) return creation_failure(uuid);
+  if (!lay(instance_part(*note), note->dir)) return creation_failure(note->dir);
+  if (::rename(unfinished.c_str(), whole.c_str()) != 0) return creation_failure(whole);
+  return storage::sync_directory(directory);
+}
+
+status drop_parts(const std::string& store, const names& all) {
+  const auto alone = container_lock::take(store);
+  if (!alone) return alone.error();
+  const auto here = parts_in(store);
+  for (const auto& name : all)
+    if (std::find(here.begin(), here.end(), name) != here.end())
+      if (auto gone = storage::drop_subvolume(store + "/" + name); !gone) return gone;
+  return ok();
+}
+
+status send_sync(const box::send_sync& request) {
+  const auto& store = request.store;
+  auto note = parse_sync_manifest(request.manifest);
+  if (!note) return note.error();
+  if (storage::volume_pool_at(store)) return send_checkpoints(request, *note);
+  send_plan plan{
+      store, request.remote_parts, request.is_full,
+      storage::inspect_subvolume((request.is_full ? store : request.directory) + "/" + note->dir)};
+  for (const auto& chain : chains_of(*note))
+    if (auto planned = plan.add(chain); !planned) return planned;
+  note->incoming = plan.commands.size();
+  if (!storage::write_all(STDOUT_FILENO, text_of(*note)))
+    return fail(errc::unavailable, "Failed to send replica data: the output stream was closed");
+  for (auto& words : plan.commands)
+    if (auto sent = run_btrfs(std::move(words)); !sent) return sent;
+  return ok();
+}
+
+}  // namespace muster::instances

@@ -1,0 +1,278 @@
+#include "schemas/basic/units.hpp"
+#include "storage/differences/difference.hpp"
+#include "storage/differences/file_systems.hpp"
+#include "storage/differences/replay.hpp"
+#include "storage/differences/target_checks.hpp"
+#include "storage/disk/disk_room.hpp"
+#include "storage/disk/write_all.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/arrivals.hpp"
+#include "storage/instances/replica_store.hpp"
+#include "storage/instances/trash.hpp"
+#include "storage/sizes/counted_folder.hpp"
+#include "tools/box/files/copy_tree.hpp"
+#include "tools/box/replicas/mirrors.hpp"
+#include "tools/box/replicas/sync_steps.hpp"
+
+#include <algorithm>
+#include <map>
+
+namespace muster::instances {
+
+namespace {
+
+bool is_in_store(const std::string& path) { return ::access(path.c_str(), F_OK) == 0; }
+
+/// Creates the subdirectory `name` of the replica, and returns the path for its files. The file
+/// system tracks the subdirectory's disk usage from the start, so that a size limit can be enforced
+/// if the instance later runs from it.
+result<std::string> begin_part(const std::string& store, const std::string& name) {
+  constexpr mode_t passage = 0711;
+  const auto part = store + "/" + name;
+  if (!is_in_store(part)) {
+    const auto counted = storage::make_counted(part);
+    if (!counted) return counted.error();
+    if (!*counted && ::mkdir(part.c_str(), passage) != 0) return creation_failure(part);
+    ::chmod(part.c_str(), passage);
+  }
+  return part + "/files";
+}
+
+/// Applies a received update to the replica. Directories that the update's manifest does not list
+/// are deleted first, to free their space.
+status replay_sync(const std::string& store, const sync_manifest& note, int from, bool is_again) {
+  const auto parts = mirror_parts(note);
+  const auto is_part = [&](const std::string& name) {
+    return std::any_of(parts.begin(), parts.end(), [&](const auto& p) { return p.name == name; });
+  };
+  const storage::write_error_watch disk(store);
+  ::unlink((store + mirror_mark_name).c_str());
+  if (auto synced = storage::sync_directory(store); !synced) return synced;
+  for (const auto& name : parts_in(store))
+    if (!is_part(name) && !storage::remove_below(AT_FDCWD, store + "/" + name))
+      return fail(errc::unavailable, "cannot remove " + store + "/" + name);
+  const auto directory_for = [&](const std::string& name) -> result<std::string> {
+    if (!is_part(name))
+      return fail(errc::corrupt,
+                  "the received replica sync contains a directory that its manifest does not list");
+    return begin_part(store, name);
+  };
+  // Free space is checked only if the update comes from stdin. For an update that is replayed from
+  // the journal file, the space was checked when that file was stored.
+  const auto keep_going = [&] {
+    auto room = from == STDIN_FILENO ? storage::check_room(store, 0) : ok();
+    return room ? disk.sync() : room;
+  };
+  storage::frame_reader steps(from);
+  if (auto done = storage::replay_difference(steps, {directory_for, keep_going, is_again}); !done)
+    return done;
+  record_waiting(store, false);
+  for (const auto& part : parts)
+    if (!is_in_store(store + "/" + part.name + "/files"))
+      return fail(errc::refused,
+                  "the received replica sync is incomplete: it lacks the directory " + part.name);
+  if (auto synced = disk.sync(); !synced) return synced;
+  if (!note.is_ahead)
+    if (auto noted = storage::write_file_durably(store + manifest_name, text_of(note)); !noted)
+      return noted;
+  return storage::write_passing_file(store + mirror_mark_name, note.mark);
+}
+
+/// Applies the stored journal to the replica. If the journal can never be applied, the replica is
+/// marked as incomplete.
+status replay_journal(const std::string& store, bool is_again) {
+  const auto path = store + journal_name;
+  const storage::descriptor journal(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (journal.fd < 0)
+    return errno == ENOENT ? ok() : fail(errc::unavailable, "cannot read " + path);
+  const auto note = read_manifest_from(journal.fd);
+  auto done = note ? replay_sync(store, *note, journal.fd, is_again) : note.error();
+  if (!done) {
+    if (done.error().code == errc::unavailable || !storage::check_room(store, 0)) return done;
+    for (const char* name : {manifest_name, mirror_mark_name}) ::unlink((store + name).c_str());
+    if (auto synced = storage::sync_directory(store); !synced) return synced;
+  }
+  ::unlink(path.c_str());
+  return done;
+}
+
+/// Stores the sync from stdin as the journal file. The file is linked into the store only when it
+/// is complete and on disk, and there is enough space to apply it.
+status store_journal(const std::string& store, const sync_manifest& note) {
+  constexpr std::uint64_t sync_each_bytes = 32U << 20;
+  const storage::descriptor file(::open(store.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
+  const auto path = store + journal_name;
+  if (file.fd < 0 || !storage::write_all(file.fd, text_of(note))) return creation_failure(path);
+  std::uint64_t bytes = 0;
+  status kept = ok();
+  const auto settle = [&] {
+    return ::fsync(file.fd) == 0 ? storage::check_room(store, bytes) : creation_failure(path);
+  };
+  const bool is_whole = storage::frame_reader(STDIN_FILENO).copy_to([&](std::string_view some) {
+    const auto before = std::exchange(bytes, bytes + some.size());
+    if (!storage::write_all(file.fd, some))
+      kept = creation_failure(path);
+    else if (before / sync_each_bytes != bytes / sync_each_bytes)
+      kept = settle();
+    return kept.ok();
+  });
+  record_waiting(store, false);
+  if (kept)
+    kept = is_whole ? settle() : fail(errc::corrupt, "the replica sync was received incompletely");
+  if (!kept) return kept;
+  ::lseek(file.fd, static_cast<off_t>(text_of(note).size()), SEEK_SET);
+  storage::frame_reader steps(file.fd);
+  if (auto can = storage::check_target_capacity(steps, store); !can) return can;
+  return ::linkat(AT_FDCWD, storage::path_of_descriptor(file.fd).c_str(), AT_FDCWD, path.c_str(),
+                  AT_SYMLINK_FOLLOW) == 0
+             ? ok()
+             : creation_failure(path);
+}
+
+/// Returns this member's former directory with that UUID, in its usual place or in the trash.
+std::string find_former_directory(const std::string& place, const std::string& uuid,
+                                  const std::string& data_dir) {
+  const auto is_it = [&](const std::string& directory) {
+    const auto who = load_container_identity(directory);
+    return who && who->instance == uuid;
+  };
+  if (is_it(place)) return place;
+  for (const auto& one : look_into_trash(data_dir))
+    if (is_it(one.path)) return one.path;
+  return {};
+}
+
+bool can_share_blocks(const std::string& store) {
+  struct statfs disk{};
+  return ::statfs(store.c_str(), &disk) == 0 && storage::shares_blocks(disk);
+}
+
+/// Fills the replica on the instance's former owner with a copy of the instance's old files, if the
+/// disk has space for the copy. The current owner then gets a list of the copied files, and its
+/// next update sends only the differences.
+void seed_mirror(const std::string& store, const std::string& directory) {
+  const auto had = load_sync_manifest(store, sent_name);
+  if (!had) return;
+  const auto data_dir = data_dir_above(directory);
+  const bool can_share = can_share_blocks(store);
+  // The source directory for each directory (part) of the replica.
+  std::map<std::string, std::string> sources;
+  std::uint64_t bytes = 0;
+  for (const auto& part : mirror_parts(*had)) {
+    // Volume snapshots are skipped, because their directories have been renamed since this member
+    // owned the instance.
+    if (part.is_volume && part.is_snapshot) continue;
+    const auto former = part.is_volume
+                            ? find_former_directory(volumes_directory_of(store) + "/" + part.dir,
+                                                    part.dir, data_dir)
+                            : find_former_directory(directory, had->instance, data_dir);
+    if (former.empty()) continue;
+    const auto from = part.is_volume ? former + "/files" : files_in(former + "/" + part.dir);
+    if (!is_in_store(from)) continue;
+    sources[part.name] = from;
+    if (!can_share) bytes += storage::allocated_bytes(from);
+  }
+  if (!storage::check_room(store, bytes)) return;
+  for (const auto& [name, from] : sources)
+    if (const auto to = begin_part(store, name)) (void)copy_tree(from, *to, [] {}).ok();
+}
+
+/// Copies the directory `source` of a complete replica to the new snapshot directory `name`.
+/// Returns false, without copying, if the disk lacks the space.
+result<bool> copy_part(const std::string& store, const std::string& source,
+                       const std::string& name) {
+  const auto held = complete_parts(store);
+  if (!held.contains(source) || !name.starts_with(snapshot_part("")) ||
+      name.find('/') != std::string::npos || is_in_store(store + "/" + name))
+    return fail(errc::bad_request,
+                "Cannot create the replica directory " + name + " from " + source);
+  const auto from = store + "/" + source + "/files";
+  if (!storage::check_room(store, can_share_blocks(store) ? 0 : storage::allocated_bytes(from)))
+    return false;
+  const auto to = begin_part(store, name);
+  if (!to) return to.error();
+  const auto copied = copy_tree(from, *to, [] {});
+  return copied ? result<bool>(true) : copied.error();
+}
+
+}  // namespace
+
+/// The file `mark`, which identifies the replica's version, is deleted first and rewritten last. So
+/// after any failure, the owner requests a new list of all the replica's files. The replica stays
+/// complete throughout, so a failover may kill this process at any time.
+status seed_snapshots(const std::string& store, const std::string& request) {
+  const auto alone = lock_store(store);
+  if (!alone) return alone.error();
+  if (auto finished = finish_journal(store); !finished) return finished;
+  const auto words = units::list(request);
+  const auto seed = words.size() < 2 ? std::nullopt : units::number(words[1]);
+  if (!seed || words[0] != mirror_mark(store))
+    return fail(errc::changed, "The replica has changed since the owner listed it");
+  ::unlink((store + mirror_mark_name).c_str());
+  if (auto synced = storage::sync_directory(store); !synced) return synced;
+  record_waiting(store, true);
+  auto list = storage::new_list();
+  list.seed = *seed;
+  storage::scan_options how{nullptr, list.seed};
+  how.skips_writeback = true;
+  for (std::size_t n = 2; n + 1 < words.size(); n += 2) {
+    const auto& name = words[n];
+    const auto copied = copy_part(store, words[n + 1], name);
+    if (!copied) return copied.error();
+    if (!*copied) continue;
+    const auto read =
+        storage::scan_tree({name, store + "/" + name + "/files"}, list.trees[name], how);
+    if (!read) return read.error();
+  }
+  record_waiting(store, false);
+  if (auto noted = storage::write_passing_file(store + mirror_mark_name, list.mark); !noted)
+    return noted;
+  if (storage::write_list(storage::sink_of(STDOUT_FILENO), list, storage::list_audience::another))
+    return ok();
+  return fail(errc::unavailable, "Failed to list new snapshots: the output stream was closed");
+}
+
+status finish_journal(const std::string& store) { return replay_journal(store, true); }
+
+status list_mirror(const std::string& store, const std::string& directory) {
+  const auto alone = lock_store(store);
+  if (!alone) return alone.error();
+  if (auto finished = finish_journal(store); !finished) return finished;
+  const storage::write_error_watch disk(store);
+  for (const char* name : {promoting_manifest_name, mirror_mark_name})
+    ::unlink((store + name).c_str());
+  if (parts_in(store).empty()) seed_mirror(store, directory);
+  drop_lists(store, {});
+  std::vector<storage::scan_root> trees;
+  for (const auto& name : parts_in(store))
+    if (auto files = store + "/" + name + "/files"; is_in_store(files))
+      trees.push_back({name, std::move(files)});
+  const auto list = storage::list_trees(trees);
+  if (!list) return list.error();
+  if (auto synced = trees.empty() ? ok() : disk.sync(); !synced) return synced;
+  if (auto noted = storage::write_passing_file(store + mirror_mark_name, list->mark); !noted)
+    return noted;
+  return storage::write_list(storage::sink_of(STDOUT_FILENO), *list,
+                             storage::list_audience::another)
+             ? ok()
+             : fail(errc::unavailable,
+                    "Failed to send the file list: the output stream was closed");
+}
+
+status receive_changes(const std::string& store, std::uint64_t received_ms) {
+  const auto alone = lock_store(store);
+  if (!alone) return alone.error();
+  if (auto finished = finish_journal(store); !finished) return finished;
+  const auto note = accept_sync(store, received_ms);
+  if (!note) return note.error();
+  const bool is_whole = is_in_store(store + manifest_name);
+  if (note->base.empty() || note->base != mirror_mark(store) || (is_whole && note->is_ahead))
+    return fail(errc::changed,
+                "the replica has changed since this sync was prepared, so the differences do not "
+                "apply to it");
+  if (!is_whole) return replay_sync(store, *note, STDIN_FILENO, false);
+  const auto kept = store_journal(store, *note);
+  return kept ? replay_journal(store, false) : kept;
+}
+
+}  // namespace muster::instances

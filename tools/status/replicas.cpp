@@ -1,0 +1,140 @@
+#include "tools/status/replicas.hpp"
+
+#include "http/message/message.hpp"
+#include "schemas/basic/limits.hpp"
+#include "schemas/json/json_writer.hpp"
+#include "tools/own_member.hpp"
+#include "tools/status/screen.hpp"
+
+#include <algorithm>
+#include <iostream>
+#include <unistd.h>
+
+namespace muster::tools {
+
+namespace {
+
+constexpr const char* replicas_route = "/internal/failover/replicas";
+
+std::vector<json_object> objects_in(const json_object& of, const char* field) {
+  return of.objects(field).value_or(std::vector<json_object>{});
+}
+
+result<std::string> fetch_verdicts(const replica_options& with) {
+  return ask_member(with.data_dir, "GET",
+                    std::string(replicas_route) + "?project=" + http::percent_encode(with.project) +
+                        "&name=" + http::percent_encode(with.name),
+                    "");
+}
+
+result<std::vector<json_object>> parse_verdicts(const result<std::string>& json) {
+  const auto answer = json ? json_object::parse(*json, limits::answer_bytes_max) : json.error();
+  if (!answer) return answer.error();
+  return objects_in(*answer, "instances");
+}
+
+std::string full_name(const json_object& verdict) {
+  return one_line(verdict.text("project") + "/" + verdict.text("name"));
+}
+
+std::string replica_table(const std::vector<json_object>& verdicts) {
+  std::vector<std::vector<std::string>> rows{
+      {"INSTANCE", "REPLICA ON", "DATA", "LOSS", "VOLUMES", "SNAPSHOTS", "IMAGE", "PROBLEM"}};
+  for (const auto& verdict : verdicts)
+    for (const auto& r : objects_in(verdict, "replicas")) {
+      const auto number = [&](const char* field, const char* unit) {
+        return r.has(field) ? std::to_string(r.number(field)) + unit : "-";
+      };
+      rows.push_back({full_name(verdict), one_line(r.text("member")), r.text("lineage"),
+                      number("loss_seconds", "s"), number("volumes", ""), number("snapshots", ""),
+                      r.text("image").empty() ? "-" : r.text("image").substr(0, 12),
+                      one_line(r.text("problem"))});
+    }
+  return rows.size() == 1 ? "" : "\n" + table_of(rows);
+}
+
+status request_action(const replica_options& with, const char* action, const std::string& member) {
+  json_writer w;
+  w.begin_object().field("action", action).field("name", with.name).field("project", with.project);
+  w.field("member", member).field("start", !with.stays_stopped).end_object();
+  return have_member_do(with.data_dir, "POST", replicas_route, w.take());
+}
+
+status confirm_promotion(const replica_options& with, const json_object& verdict,
+                         const json_object& replica) {
+  std::cout << "The replica of " << full_name(verdict) << " on " << one_line(replica.text("member"))
+            << " lacks up to " << replica.number("loss_seconds") << " s of writes"
+            << (replica.text("problem").empty() ? "" : "; " + one_line(replica.text("problem")))
+            << ".\n";
+  if (with.is_confirmed || verdict.text("member").empty()) return ok();
+  std::cerr << "Warning: " << one_line(verdict.text("member"))
+            << " must be powered off. If it is only cut off, the instance may run twice.\n";
+  if (::isatty(STDIN_FILENO) == 0) return ok();
+  std::cerr << "Promote the replica? (yes/no) [default=no]: ";
+  std::string answer;
+  std::getline(std::cin, answer);
+  return answer == "yes" || answer == "y" ? ok()
+                                          : status(fail(errc::refused, "Nothing was changed"));
+}
+
+}  // namespace
+
+std::string verdict_sentence(const json_object& verdict) {
+  if (!verdict.flag("possible")) return "no: " + one_line(verdict.text("why"));
+  return "yes: to " + one_line(verdict.text("to")) +
+         (verdict.flag("recreates")
+              ? ", recreated from its image"
+              : ", losing up to " + std::to_string(verdict.number("loss_seconds")) + " s");
+}
+
+std::string verdict_table(const std::vector<json_object>& verdicts) {
+  std::vector<std::vector<std::string>> rows{{"INSTANCE", "ON", "FAILS OVER"}};
+  for (const auto& verdict : verdicts)
+    rows.push_back({full_name(verdict),
+                    one_line(verdict.text("member").empty() ? "-" : verdict.text("member")),
+                    verdict_sentence(verdict)});
+  return table_of(rows);
+}
+
+status list_replicas(const replica_options& with) {
+  const auto json = fetch_verdicts(with);
+  const auto verdicts = parse_verdicts(json);
+  if (!verdicts) return verdicts.error();
+  if (with.as_json)
+    std::cout << *json << "\n";
+  else if (verdicts->empty())
+    std::cout << "No instance has cluster.replicas or cluster.healing set.\n";
+  else
+    std::cout << verdict_table(*verdicts) << replica_table(*verdicts);
+  return ok();
+}
+
+status sync_replicas(const replica_options& with) {
+  if (auto done = request_action(with, "sync", with.member); !done) return done;
+  std::cout << (with.member.empty() ? "All replicas of " + with.name + " are"
+                                    : "The replica of " + with.name + " on " + with.member + " is")
+            << " up to date.\n";
+  return ok();
+}
+
+status promote_replica(const replica_options& with) {
+  const auto verdicts = parse_verdicts(fetch_verdicts(with));
+  if (!verdicts) return verdicts.error();
+  auto member = with.member;
+  for (const auto& verdict : *verdicts) {
+    const auto replicas = objects_in(verdict, "replicas");  // sorted with the best replica first
+    const auto chosen = std::ranges::find_if(replicas, [&](const json_object& r) {
+      return member.empty() || r.text("member") == member;
+    });
+    // Without a usable replica, send the request anyway, so that the server's error says why.
+    if (chosen == replicas.end() || !chosen->flag("usable")) break;
+    if (auto agreed = confirm_promotion(with, verdict, *chosen); !agreed) return agreed;
+    member = chosen->text("member");
+  }
+  if (auto done = request_action(with, "promote", member); !done) return done;
+  std::cout << with.name << (with.stays_stopped ? " is on " : " runs on ") << one_line(member)
+            << (with.stays_stopped ? ", stopped.\n" : ".\n");
+  return ok();
+}
+
+}  // namespace muster::tools

@@ -10,6 +10,7 @@ from hosts_case import HostsTest
 from loopback import wait_for
 
 FILTERED = {"ipv4.address": "10.20.0.10", "security.ipv4_filtering": "true"}
+PEER = {"ipv4.address": "10.20.0.11"}  # a dynamic lease could be the address that a test spoofs
 EXPERIMENTAL_ETHER_TYPE = 0x88b5
 
 
@@ -35,7 +36,7 @@ class NicRules(HostsTest):
 
     def test_filters_and_proxy_rules_are_restored_after_tampering_and_removed_on_stop(self):
         self.bridge()
-        a, b = self.launch("a", self.n1, "br0", FILTERED, ports=[80]), self.launch("b", self.n1, "br0", ports=[80])
+        a, b = self.launch("a", self.n1, "br0", FILTERED, ports=[80]), self.launch("b", self.n1, "br0", PEER, ports=[80])
         a.set_devices(web={"type": "proxy", "nat": "true", "listen": f"tcp:{LINK}.1:8080", "connect": "tcp:10.20.0.10:80"})
         a.run("ip", "addr", "add", "10.20.0.99/24", "dev", "eth0")
         observe = lambda: (a.reaches(b.address, 80), a.reaches(b.address, 80, source=("10.20.0.99", 0)), self.outside.reaches(f"{LINK}.1", 8080))
@@ -113,7 +114,7 @@ class NicRules(HostsTest):
         self.bridge({"ipv6.address": "fd42:20::1/64"})
         a = self.launch("a", self.n1, "br0", {"ipv4.address": "10.20.0.10", "ipv6.address": "fd42:20::10", **{
             f"security.acls.default.{direction}.action": "allow" for direction in ("ingress", "egress")}}, ports=[80])
-        b = self.launch("b", self.n1, "br0", ports=[80])
+        b = self.launch("b", self.n1, "br0", PEER, ports=[80])
         for container, address in ((a, "fd42:20::10"), (b, "fd42:20::11")):
             container.run("ip", "addr", "add", f"{address}/64", "dev", "eth0", "nodad")
         a.run("ip", "addr", "add", "10.20.0.99/24", "dev", "eth0")

@@ -48,7 +48,8 @@ class Devices(unittest.TestCase):
         cls.cluster = VmCluster(1)
         cls.addClassCleanup(cls.cluster.__exit__, None)
         incus = cls.incus = cls.cluster.incus
-        incus("network", "create", "br0", f"ipv4.address={GATEWAY}/24", "ipv6.address=fd42:91::1/64", "ipv6.dhcp.stateful=true")
+        incus("network", "create", "br0", f"ipv4.address={GATEWAY}/24", "ipv6.address=fd42:91::1/64", "ipv6.dhcp.stateful=true",
+              "ipv4.dhcp.ranges=10.91.0.100-10.91.0.199")  # a lease must not be an address that the tests assign or spoof
         incus("network", "create", "br1", "ipv4.address=10.95.0.1/24", "ipv6.address=none")
         incus("network", "create", "lan", "--type=ovn", "ipv4.address=10.92.0.1/24", "ipv6.address=none")
         incus("network", "acl", "create", "open")

@@ -3,6 +3,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/shared_pools.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -58,7 +59,9 @@ std::vector<attached_volume> volumes_of(const state_view& s, const instance& i) 
   for (const auto& at : volume_references_in(expand(s, i).devices))
     for (auto& v : volumes_with_same_name(s, home, at.first, at.second)) {
       const auto kept = instance_with_only_copy(s, v);
-      if (v.owner == i.owner && (!kept || kept->head.id == i.head.id))
+      // A volume that all members can use does not follow any instance.
+      if (v.owner == i.owner && !is_concurrent_pool(s, at.first) &&
+          (!kept || kept->head.id == i.head.id))
         all.push_back({std::move(v), at.first, !kept && has_other_users(s, i, home, at)});
     }
   return all;

@@ -4,6 +4,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/shared_pools.hpp"
 
 namespace muster {
 
@@ -13,10 +14,17 @@ constexpr std::uint64_t second_ms = 1000;
 constexpr std::uint64_t interval_ms_least = 5 * second_ms;
 constexpr std::uint64_t interval_ms_most = second_ms * 24 * 3600;
 
+bool has_healing_threshold(const state_view& s) {
+  const auto config = s.only<server_config>().value_or(server_config{}).config;
+  return units::number(value_in(config, "cluster.healing_threshold")).value_or(0) != 0;
+}
+
 std::string device_sync_obstacle(const state_view& s, const instance& i,
                                  const device_map& devices) {
   const auto pool = root_pool_of(devices);
   if (auto why = pool_sync_obstacle(s, pool); !why.empty()) return why;
+  if (is_shared_pool(s, pool))
+    return "its storage pool " + in_quotes(pool) + " is shared, so it fails over without replicas";
   for (const auto& [name, device] : devices)
     if (value_in(device, "type") == "disk" && value_in(device, "path") != "/" &&
         value_in(device, "source").starts_with('/') && value_in(device, "pool").empty())
@@ -63,6 +71,10 @@ replica_policy replica_policy_of(const state_view& s, const instance& i) {
   w.oldest_ms = units::span_ms(wanted("cluster.replicas.oldest")).value_or(0);
   if (w.oldest_ms == 0) w.oldest_ms = 2 * interval_ms_most;
   w.healing = wanted("cluster.healing");
+  // As in Incus, cluster.healing_threshold alone protects the instances on shared storage.
+  if (w.healing != "recreate" && (!w.healing.empty() || has_healing_threshold(s)) &&
+      is_shared_pool(s, root_pool_of(all.devices)))
+    w.healing = shared_healing;
   if (w.count != 0) w.obstacle = device_sync_obstacle(s, i, all.devices);
   return w;
 }

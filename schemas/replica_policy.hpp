@@ -10,7 +10,7 @@ struct replica_policy {
   std::uint64_t count = 0;  ///< number of other members that hold a replica
   std::uint64_t interval_ms = 10'000;
   std::uint64_t oldest_ms = 0;  ///< automatic failover does not use replicas older than this
-  std::string healing{};        ///< the value of `cluster.healing`: "recreate", "replica" or empty
+  std::string healing{};        ///< "recreate", "replica", `shared_healing` or empty
   std::string obstacle{};       ///< why the instance cannot have replicas; empty if it can
 };
 replica_policy replica_policy_of(const state_view& s, const instance& i);
@@ -18,9 +18,9 @@ replica_policy replica_policy_of(const state_view& s, const instance& i);
 /// Returns why replicas cannot be synced from this pool, for example because changed files cannot
 /// be detected. Returns an empty string if they can be synced.
 std::string pool_sync_obstacle(const state_view& s, const std::string& pool);
-/// Returns whether replicas of this pool are synced with btrfs snapshots on every member, rather
-/// than by comparing files. Instances of the pool `default` are stored in the data directory,
-/// whatever the pool's driver, so that pool never qualifies.
+/// Returns whether replicas of this pool are synced with snapshots, rather than by comparing files.
+/// A btrfs pool named `default` does not qualify, because its instances are stored in the data
+/// directory.
 bool has_subvolume_syncs(const state_view& s, const std::string& pool);
 
 constexpr std::uint64_t replicas_max = 5;

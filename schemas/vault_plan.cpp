@@ -4,7 +4,9 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/shared_pools.hpp"
 
 #include <algorithm>
 #include <set>
@@ -228,15 +230,24 @@ bool is_scoped(const vault& v) {
 std::vector<vault_subject> subjects_of(const state_view& s, const vault_plan& plan) {
   std::vector<vault_subject> all;
   std::set<object_id> taken;
+  std::set<std::tuple<project_id, std::string, std::string>> concurrent;  // saved by themselves
   for (const auto& i : s.all<instance>()) {
     if (!is_chosen(s, plan, i)) continue;
     all.push_back({key_of(i), i.uuid, project_name(s, i.head.project) + "/" + i.name, i.owner});
     for (const auto& v : volumes_of(s, i)) taken.insert(v.row.head.id);
+    const auto devices = expand(s, i).devices;
+    for (const auto& [name, device] : devices)
+      if (const auto source = value_in(device, "source"), pool = value_in(device, "pool");
+          !source.empty() && is_concurrent_pool(s, pool))
+        concurrent.emplace(home_of(s, i.head.project, "storage.volumes"), pool, volume_in(source));
   }
-  if (!plan.instances.empty() || !plan.profiles.empty()) return all;
+  const bool has_all_volumes = plan.instances.empty() && plan.profiles.empty();
   for (const auto& v : s.all<volume>()) {
     const auto pool = s.row<storage_pool>({}, v.pool);
-    if (taken.contains(v.head.id) || !pool || !is_in_projects(s, plan, v.head.project)) continue;
+    if (taken.contains(v.head.id) || !pool) continue;
+    if (!(has_all_volumes && is_in_projects(s, plan, v.head.project)) &&
+        !concurrent.contains({v.head.project, pool->name, v.name}))
+      continue;
     all.push_back({key_of(v), volume_origin(v),
                    project_name(s, v.head.project) + "/" + pool->name + "/" + v.name, v.owner});
   }

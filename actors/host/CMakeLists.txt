@@ -9,7 +9,7 @@ muster_library(muster_host_net SOURCES ${sources} LINKS muster_process muster_fi
 muster_library(muster_sftp SOURCES sftp/packets.cpp sftp/server.cpp LINKS muster_files)
 
 muster_sources(sources volume_drivers)
-muster_library(muster_volume_drivers SOURCES ${sources} LINKS muster_process muster_files)
+muster_library(muster_volume_drivers SOURCES ${sources} LINKS muster_process muster_files muster_json)
 
 # The code for instances that both musterd and muster-box use.
 muster_core(muster_host_instances_core

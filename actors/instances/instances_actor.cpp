@@ -10,6 +10,7 @@
 #include "actors/instances/order_scheduling.hpp"
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/recovery/record_files.hpp"
+#include "actors/instances/shared/root_disks.hpp"
 #include "actors/instances/size_warning.hpp"
 #include "actors/instances/snapshots/shown_names.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
@@ -28,6 +29,7 @@
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
+#include "storage/driver_pools/volume_pools.hpp"
 #include "storage/instances/exit_causes.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/instances/vm_files.hpp"
@@ -413,6 +415,7 @@ void keep_only_copy(const instances_settings& with, const acting_member& me, con
   const auto folder = container_directory(with.data_dir, row.head.id);
   const auto who = load_container_identity(folder);
   if (!who || !storage::is_created_here(with.data_dir, folder, who->birth)) return;
+  if (storage::shared_pool_at(folder)) return;
   log_index noted;
   note_record(*me.view, row, folder, noted);
   storage::remove_provenance(with.data_dir, folder);
@@ -454,7 +457,8 @@ void tend(self_pointer self, const acting_member& me, const situation& seen) {
     if (auto trimmed = trim_lxc_log(container_directory(state.with->data_dir, id)); !trimmed)
       state.with->log("instance " + row.name + ": " + trimmed.error().detail);
     follow_schedule(self, me, row, is_running);
-    if (upkeep_of(*me.view, row, state.with->data_dir, settled).is_due())
+    if (upkeep_of(*me.view, row, state.with->data_dir, settled).is_due() ||
+        has_detached_disks(*me.view, state.with->data_dir, row))
       take_order(self, own_order(orders::maintain{}, key_of(row)));
   }
 }

@@ -51,6 +51,7 @@ struct volume_rounds {
   std::map<object_id, std::uint64_t> snapshot_minutes{};  ///< in which one was begun
   std::map<object_id, log_index> noted{};                 ///< as `memory::noted`
   std::map<std::string, std::uint64_t> left_since{};      ///< folders without a record
+  std::map<object_id, std::shared_ptr<struct shared_pool_rounds>> shared{};  ///< by pool
   /// New owners of volumes are being asked.
   std::shared_ptr<std::atomic<bool>> is_asking = std::make_shared<std::atomic<bool>>(false);
 };

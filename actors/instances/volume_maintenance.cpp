@@ -2,10 +2,12 @@
 
 #include "actors/instances/holding.hpp"
 #include "actors/instances/recovery/lost.hpp"
+#include "actors/instances/shared_maintenance.hpp"
 #include "actors/pools/volumes/volume_upkeep.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/shared_pools.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/provenance.hpp"
@@ -173,11 +175,11 @@ void note(const instances_settings& with, const acting_member& me, const char* t
 }
 
 void remove_orphaned_volumes(const instances_settings& with, const acting_member& before,
-                             volume_rounds& rounds) {
+                             volume_rounds& rounds, const std::string& shared_pool) {
   const auto now = steady_ms();
   std::map<std::string, std::uint64_t> since;
   bool is_any_old = false;
-  const auto seen = volumes::left_over(*before.view, with.data_dir);
+  const auto seen = volumes::left_over(*before.view, with.data_dir, shared_pool);
   const auto seen_behind = superseded_directories(*before.view, seen);
   for (const auto& place : seen) {
     const auto what = describe_orphan(place, seen_behind);
@@ -190,7 +192,7 @@ void remove_orphaned_volumes(const instances_settings& with, const acting_member
   if (!is_any_old || !with.readable()) return;
   const auto me = with.acting();
   if (!me) return;
-  const auto all = volumes::left_over(*me->view, with.data_dir);
+  const auto all = volumes::left_over(*me->view, with.data_dir, shared_pool);
   const auto behind = superseded_directories(*me->view, all);
   for (const auto& directory : behind)
     // With this marker file, the trash keeps the directory for longer than the usual hour.
@@ -215,11 +217,20 @@ void release_moved_volumes(const instances_settings& with) {
   if (!moved.empty()) discard_moved_files(with, moved, confirmation_timeout);
 }
 
+void record_volume(const state_view& s, const std::string& data_dir, const volume& v,
+                   log_index& noted) {
+  const volumes::place files{data_dir, state::pool_name(s, v), v.uuid};
+  const auto before = noted;
+  note_record(s, v, files.directory(), noted);
+  if (noted != before) claim_directories(s, v, files);
+}
+
 void maintain_volumes(
     const std::shared_ptr<const instances_settings>& with, const acting_member& me,
     volume_rounds& rounds,
     const std::function<void(const std::string& pool, const status&)>& report_size,
     const std::function<void(std::function<void()>)>& begin) {
+  maintain_shared_pools(with, me, rounds, begin);
   const auto now = wall_ms();
   const auto settled = storage::settled_now(with->data_dir);
   if (auto moved = volumes::moved_away(with->data_dir);
@@ -230,15 +241,13 @@ void maintain_volumes(
     });
   for (const auto& v : me.view->referring<volume>(by_id(table::member, me.self))) {
     const auto pool = state::pool_name(*me.view, v);
-    const volumes::place files{with->data_dir, pool, v.uuid};
-    auto& noted = rounds.noted[v.head.id];
-    const auto before = noted;
-    note_record(*me.view, v, files.directory(), noted);
-    if (noted != before) claim_directories(*me.view, v, files);
-    if (!value_in(v.config, "size").empty())
+    const bool is_local = !is_shared_pool(*me.view, pool);
+    if (is_local) record_volume(*me.view, with->data_dir, v, rounds.noted[v.head.id]);
+    if (is_local && !value_in(v.config, "size").empty())
       report_size(pool, volumes::hold_to_size(state_of(*with), with->data_dir, key_of(v)));
     for (const auto& over : volumes::expired_snapshots(*me.view, v, settled))
-      if (with->write(erase_object{key_of(over), over.head.modified}, {}, "schedule"))
+      if (with->write(erase_object{key_of(over), over.head.modified}, {}, "schedule") &&
+          is_local)  // else it goes as an orphan
         (void)volumes::move_to_trash({with->data_dir, pool, over.uuid}).ok();
     auto& last = rounds.snapshot_minutes[v.head.id];
     if (last == now / minute_ms || !should_take_snapshot(*with, me, v, rounds.began_ms, now))

@@ -6,12 +6,17 @@ namespace muster::instances {
 
 /// Removes volume directories that no volume in the cluster state has referred to for several
 /// consecutive calls.
+/// @param shared_pool the pool to search; empty: all local pools
 void remove_orphaned_volumes(const instances_settings& with, const acting_member& before,
-                             volume_rounds& rounds);
+                             volume_rounds& rounds, const std::string& shared_pool = {});
 
 /// Discards the former files of moved volumes whose new owners confirm that they have the files.
 /// Blocks for a few seconds at most for each member that does not answer.
 void release_moved_volumes(const instances_settings& with);
+
+/// Writes the volume's record beside its files, if the record has changed since `noted`.
+void record_volume(const state_view& s, const std::string& data_dir, const volume& v,
+                   log_index& noted);
 
 /// Deletes expired volume snapshots and takes scheduled ones.
 /// @param report_size receives the result of enforcing the size of a volume in that pool

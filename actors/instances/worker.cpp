@@ -4,6 +4,8 @@
 #include "actors/host/net/netns.hpp"
 #include "actors/instances/holding.hpp"
 #include "actors/instances/recovery/lost.hpp"
+#include "actors/instances/shared/root_disks.hpp"
+#include "actors/instances/shared_orders.hpp"
 #include "actors/instances/snapshots/keeping.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/instances/transfer/carrying.hpp"
@@ -42,6 +44,9 @@ public:
     if (box_.is_machine &&
         drivers().processes->pid_of(row_.head.id) != 0)  // it has come alive, and goes on
       return report(instance_status::running, "");
+    if (const auto me = row_.carried != 0 ? with_.acting() : std::nullopt)
+      if (auto taken = take_over_shared_disks(*drivers().store, *me->view, box_, row_); !taken)
+        return taken;
     if (row_.carried != 0)  // else an empty one would take its place
       if (auto there = check_arrived(subject_); !there) return there;
     if (row_.carried == 0 && !how.files)  // made anew: what a move has left is of another time
@@ -52,6 +57,8 @@ public:
     if (auto made = drivers().store->create(box_); !made) return made;
     if (how.files)
       if (auto there = take_copy(subject_, how); !there) return there;
+    if (auto attached = attach_current(with_, row_.head.id, row_.carried == 0); !attached)
+      return attached;
     return report(wake_arrived() ? instance_status::running : instance_status::stopped, "");
   }
   status operator()(const orders::start& how) {
@@ -227,7 +234,9 @@ public:
                                      container_directory(with_.data_dir, row_.head.id) +
                                      " belong to another instance");
     if (auto ended = end_orphaned_init(); !ended) return ended;
-    auto done = std::visit(*this, what_.what);
+    auto done = attach_before(with_, *me, what_, row_);
+    if (done) done = std::visit(*this, what_.what);
+    if (done) done = attach_after(with_, what_);
     if (box_.is_machine) vms::update_vm_warnings(with_, row_, box_);
     return done;
   }
@@ -298,6 +307,7 @@ private:
     const auto me = with_.acting();
     auto woken = me ? with_.admit(*me->view, row_)
                     : fail(errc::unavailable, "this server is not an active cluster member");
+    if (woken) woken = attach_for_start(with_, *me, row_);
     if (woken) woken = drivers().runtime_of(box_).start(box_);
     if (!woken)
       with_.log("instance " + row_.name + " could not be resumed: " + woken.error().detail);
@@ -328,6 +338,7 @@ private:
     const auto me = with_.acting();
     if (!me)
       return fail(errc::unavailable, "this server is not currently an active cluster member");
+    if (auto attached = attach_for_start(with_, *me, row_); !attached) return attached;
     if (auto may = with_.admit(*me->view, row_); !may) return may;
     hold_volumes();
     keep_before_start(*me);

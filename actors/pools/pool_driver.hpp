@@ -25,9 +25,6 @@ struct pool_driver : driver {
   std::function<status(const pool_request&)> maintain{};
 };
 
-/// Returns whether the pool is set up on the member, and has no open warning about its disks.
-bool is_pool_healthy(const state_view& s, member_id on, const storage_pool& pool);
-
 const std::vector<pool_driver>& pool_drivers();
 /// Returns the names of the drivers whose programs are installed on this server. Only these drivers
 /// are offered to clients.

@@ -2,6 +2,7 @@
 
 #include "actors/pools/mount_table.hpp"
 #include "actors/pools/pool_places.hpp"
+#include "actors/state/spreads/pool_health.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/box/container.hpp"
@@ -18,9 +19,8 @@ namespace muster::keeper {
 namespace {
 
 constexpr auto absent_least = std::chrono::minutes(1);
-constexpr auto pool_maintenance_interval = std::chrono::minutes(1);
-constexpr const char* pool_read_only = "Storage pool is read-only";
-constexpr const char* pool_degraded = "Storage pool is degraded";
+using state::pool_degraded;
+using state::pool_read_only;
 constexpr const char* pool_maintenance_failed = "Storage pool maintenance failed";
 
 /// @errors errc::refused: a newer build has made the row
@@ -48,7 +48,7 @@ public:
     const auto now = situation_now(is_first);
     for (const auto& t : plan(now)) carry_out(t, now);
     report_read_only_pools(now);
-    if (checks_disks) check_disks(now);
+    check_disks(now, checks_disks);
   }
 
 private:
@@ -98,22 +98,17 @@ private:
     write(raise_warning{type, self_, key, text, severity::high});
   }
 
-  void check_disks(const situation& now) {
-    const auto time = std::chrono::steady_clock::now();
-    const bool is_maintenance_due = time >= state_.next_maintenance;
-    if (is_maintenance_due) state_.next_maintenance = time + pool_maintenance_interval;
+  void check_disks(const situation& now, bool starts_checks) {
     for (const auto& row : now.wanted) {
       const auto* of = find_driver(with_.pools, kind_of(row));
       if (!of || !of->find_damage || !now.made.contains(key_of(row)) ||
           state_.failed.contains(key_of(row)))
         continue;
-      const auto request = wish_of(row);
-      const auto damage = of->find_damage(request);
-      update_warning(pool_degraded, row,
-                     damage ? *damage : "its disks cannot be checked: " + damage.error().detail);
-      if (!of->maintain || !is_maintenance_due) continue;
-      const auto maintained = of->maintain(request);
-      update_warning(pool_maintenance_failed, row, maintained ? "" : maintained.error().detail);
+      auto& check = state_.checks[key_of(row)];
+      if (starts_checks) check.start_if_due(*of, wish_of(row));
+      if (const auto damage = check.take_damage()) update_warning(pool_degraded, row, *damage);
+      if (const auto done = check.take_maintenance())
+        update_warning(pool_maintenance_failed, row, *done ? "" : done->error().detail);
     }
   }
 
@@ -149,6 +144,10 @@ private:
   }
 
   void carry_out(const task& t, const situation& now) {
+    if (const auto check = state_.checks.find(t.key); check != state_.checks.end()) {
+      if (!check->second.await_idle()) return;  // a later pass tries again
+      state_.checks.erase(check);
+    }
     if (t.what == step::remove) return remove(t.key, now);
     if (t.what == step::report_gone) return report(t.key, 0, part_state::created, {}, {});
     for (const auto& row : now.wanted)
@@ -245,6 +244,7 @@ private:
     const auto how = driver_of(with_, m.row);
     auto w = wish_of(m.row);
     const bool is_strange_pool = m.cluster != cluster_;
+    w.is_deleted = !is_strange_pool;
     // Containers that were put aside with their cluster lie over images in its pools.
     const bool stays = is_strange_pool && instances::has_containers_aside(with_.data_dir);
     const auto gone = how && !stays ? (*how)->remove(w) : ok();
@@ -303,13 +303,6 @@ void run_pool_pass(keeper_state& state, bool retries_failures) {
   look now(state, *me);
   now.run(is_first, retries_failures && !is_first);
   if (is_first) state.with->told_ready();
-}
-
-bool is_pool_healthy(const state_view& s, member_id on, const storage_pool& pool) {
-  const auto part = pool.across.parts.find(on);
-  return part != pool.across.parts.end() && part->second.state == part_state::created &&
-         !state::is_raised(s, pool_degraded, on, key_of(pool)) &&
-         !state::is_raised(s, pool_read_only, on, key_of(pool));
 }
 
 void report_unmounted_pools(const keeper_settings& with) {

@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/pools/pool_check.hpp"
 #include "actors/pools/pool_driver.hpp"
 #include "actors/reconcile/keeper_core.hpp"
 #include "schemas/acting_member.hpp"
@@ -33,7 +34,7 @@ struct keeper_state {
   std::unique_ptr<made_files> made;
   std::map<row_key, std::uint64_t> failed;
   std::map<row_key, std::chrono::steady_clock::time_point> absent_since;
-  std::chrono::steady_clock::time_point next_maintenance{};
+  std::map<row_key, pool_check> checks;
   std::string looked_in;  ///< cluster and member of the first look
 };
 

@@ -202,7 +202,7 @@ status empty_pool(const std::string& data_dir, const std::string& place) {
     return emptied;
   for (const auto& image : names_below(place + "/images"))
     if (instances::is_unpacked_name(image.filename().string())) fs::remove_all(image, failed);
-  instances::keep_trash(data_dir, place + "/trash");
+  if (!storage::volume_pool_at(place)) instances::keep_trash(data_dir, place + "/trash");
   instances::empty_trash(place + "/trash");
   for (const char* folder : {"/containers", "/custom", "/images", "/replicas", "/trash"})
     fs::remove(place + folder, failed);  // unless somebody has put something there

@@ -1,15 +1,20 @@
+#include "actors/host/process/process.hpp"
 #include "actors/pools/pool_driver.hpp"
 #include "actors/pools/pool_places.hpp"
+#include "actors/pools/volumes/shared_volumes.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/driver_pools/shared_storage.hpp"
 #include "storage/driver_volumes/anchors.hpp"
 #include "storage/driver_volumes/mount_points.hpp"
 #include "storage/owners/pool_mark.hpp"
+#include "storage/sizes/driver_limits.hpp"
 
 #include <cstring>
 #include <filesystem>
 #include <sys/mount.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 /// Sets up and removes the pools of all volume drivers.
@@ -21,7 +26,8 @@ storage::pool_source volume_source_of(const pool_request& request) {
   const auto file = request.data_dir + paths::disks + "/" + request.name + ".img";
   auto config = request.config;
   config["source"] = source_of(request, file);
-  return {request.name, config, file, !request.before && !request.was_made};
+  return {request.name,    config,        file, !request.before && !request.was_made,
+          request.cluster, request.server};
 }
 
 result<storage::opened_pool> mount_volume_pool(const storage::volume_driver& of,
@@ -29,6 +35,11 @@ result<storage::opened_pool> mount_volume_pool(const storage::volume_driver& of,
   if (::geteuid() != 0)
     return fail(errc::refused,
                 "a " + std::string(of.facts().name) + " pool needs a server that runs as root");
+  const auto& programs = of.facts().programs;
+  for (const auto& [program, package] : programs)
+    if (!host::has_program(program))
+      return fail(errc::refused,
+                  "the program " + program + " is missing: install the Debian package " + package);
   const auto opened = of.open_pool(volume_source_of(request));
   if (!opened) return opened;
   const auto place = pool_place(request.data_dir, request.name);
@@ -36,13 +47,11 @@ result<storage::opened_pool> mount_volume_pool(const storage::volume_driver& of,
   std::error_code failed;
   std::filesystem::create_directories(place, failed);
   if (failed) return fail(errc::refused, "Failed to create " + place + ": " + failed.message());
-  const auto mounted = storage::mount_for_all(
-      of.mount_source({&of, place, opened->location}, nullptr), of.mount_type(), place);
-  if (!mounted) return mounted.error();
-  struct statfs disk{};
-  const auto current = storage::volume_pool_at(place);
-  if (::statfs(place.c_str(), &disk) != 0 || disk.f_type != of.facts().file_system_type ||
-      (was_mounted && current && current->location != opened->location))
+  if (of.shared()) return opened;
+  const auto active = of.activate({&of, place, opened->location}, nullptr);
+  if (!active) return active.error();
+  if (auto mounted = storage::mount_for_all(*active, place); !mounted) return mounted.error();
+  if (was_mounted && storage::source_mounted_on(place) != active->source)
     return fail(errc::refused, "another file system is mounted on " + place + ": unmount it");
   return opened;
 }
@@ -50,11 +59,17 @@ result<storage::opened_pool> mount_volume_pool(const storage::volume_driver& of,
 result<string_map> make_volume_pool(const storage::volume_driver& of, const pool_request& request) {
   const auto place = pool_place(request.data_dir, request.name);
   const bool was_mounted = is_mount_point(place);
+  if (auto same =
+          of.shared() && request.before ? of.check_config(*request.before, request.config) : ok();
+      !same)
+    return same.error();
   const auto opened = mount_volume_pool(of, request);
   if (!opened) return opened.error();
+  auto claim = request;
+  claim.has_mark = request.has_mark && !of.shared();  // there is no disk that could be missing
   const bool is_in_data_dir =
-      value_in(opened->chosen, "source") == volume_source_of(request).default_file;
-  if (const auto claimed = claim_pool(request, place, is_in_data_dir); !claimed) {
+      of.shared() || value_in(opened->chosen, "source") == volume_source_of(request).default_file;
+  if (const auto claimed = claim_pool(claim, place, is_in_data_dir); !claimed) {
     if (!was_mounted) ::umount2(place.c_str(), UMOUNT_NOFOLLOW);
     return claimed.error();
   }
@@ -63,8 +78,37 @@ result<string_map> make_volume_pool(const storage::volume_driver& of, const pool
     return registered.error();
   // One damaged volume must not make the pool unavailable. The periodic maintenance reports the
   // error.
-  (void)storage::maintain_volume_pool(pool).ok();
+  if (!of.shared() || !request.before) (void)storage::maintain_volume_pool(pool).ok();
   return opened->chosen;
+}
+
+result<storage::volume_pool> mounted_volume_pool(const pool_request& request) {
+  const auto place = pool_place(request.data_dir, request.name);
+  if (const auto pool = storage::volume_pool_at(place)) return *pool;
+  return fail(errc::unavailable,
+              "nothing is mounted on " + place + ": restart musterd to mount the pool");
+}
+
+/// Also stores what other code needs to know without starting a program.
+result<std::string> inspect_volume_pool(const storage::volume_driver& of,
+                                        const pool_request& request) {
+  auto damage = of.find_damage(volume_source_of(request));
+  if (!damage || (!of.shared() && !of.facts().has_block_volumes)) return damage;
+  const auto pool = mounted_volume_pool(request);
+  if (!pool) return pool.error();
+  const auto stored =
+      of.shared() ? storage::store_outage(*pool, *damage) : storage::update_stored_space(*pool);
+  return stored || !damage->empty() ? damage : stored.error();
+}
+
+status remove_shared_files(const storage::volume_pool& pool) {
+  const auto names = pool.driver->shared()->list_files(pool);
+  if (!names) return names.error();
+  for (const auto& name : *names)
+    // The other members remove the same files at the same time.
+    if (auto removed = pool.driver->shared()->remove_file(pool, name); !removed)
+      return fail(errc::busy, removed.error().detail);
+  return ok();
 }
 
 status remove_volume_pool(const storage::volume_driver& of, const pool_request& request) {
@@ -76,22 +120,24 @@ status remove_volume_pool(const storage::volume_driver& of, const pool_request& 
   const bool is_own = pool && (storage::is_own_pool(request.data_dir, request.name) ||
                                (request.before && !storage::load_pool_mark(place)));
   if (is_own) {
+    if (!storage::outage_of(*pool).empty())
+      if (const auto damage = inspect_volume_pool(of, request); !damage || !damage->empty())
+        return damage ? fail(errc::unavailable, *damage) : damage.error();
     auto emptied = check_no_strangers(place);
+    if (emptied && is_concurrent_driver(of.facts().name))
+      emptied = volumes::unmount_foreign(request.data_dir, request.name, {});
     if (emptied) emptied = empty_pool(request.data_dir, place);
     if (emptied) emptied = storage::maintain_volume_pool(*pool);
+    if (emptied && of.shared() && request.is_deleted) emptied = remove_shared_files(*pool);
     if (!emptied) return emptied;
+    std::error_code failed;
+    if (of.shared()) std::filesystem::remove_all(place + "/" + storage::volume_pool_files, failed);
+    if (failed) return fail(errc::refused, "Failed to empty " + place + ": " + failed.message());
   }
-  if (pool && ::umount2(place.c_str(), UMOUNT_NOFOLLOW) != 0)
+  if (pool && !of.shared() && ::umount2(place.c_str(), UMOUNT_NOFOLLOW) != 0)
     return fail(errc::refused, "Failed to unmount " + place + ": " + std::strerror(errno));
   ::rmdir(place.c_str());
   return is_own ? of.destroy_pool(volume_source_of(request)) : ok();
-}
-
-result<storage::volume_pool> mounted_volume_pool(const pool_request& request) {
-  const auto place = pool_place(request.data_dir, request.name);
-  if (const auto pool = storage::volume_pool_at(place)) return *pool;
-  return fail(errc::unavailable,
-              "nothing is mounted on " + place + ": restart musterd to mount the pool");
 }
 
 }  // namespace
@@ -100,21 +146,27 @@ pool_driver volume_pool_driver(const storage::volume_driver& of) {
   pool_driver d;
   d.name = of.facts().name;
   d.keys = of.facts().keys;
-  d.programs = of.facts().programs;
+  const auto& programs = of.facts().programs;
+  for (const auto& [program, package] : programs) d.programs.push_back(program);
   d.chosen = of.facts().chosen_keys;
   d.since_level = levels::sixth;
-  d.check = [&of](const string_map& before, const string_map& config) {
+  d.check = [&of](const string_map& before, const string_map& config) -> status {
+    if (const auto size = units::bytes(value_in(config, "size"));
+        size && *size != 0 && size < units::bytes(value_in(before, "size")))
+      return fail(errc::bad_request, "Pool cannot be shrunk");
     return of.check_config(before, config);
   };
   d.make = [&of](const pool_request& request) { return make_volume_pool(of, request); };
   d.remove = [&of](const pool_request& request) { return remove_volume_pool(of, request); };
-  d.find_damage = [&of](const pool_request& request) {
-    return of.find_damage(volume_source_of(request));
-  };
-  d.maintain = [&of](const pool_request& request) {
+  d.find_damage = [&of](const pool_request& request) { return inspect_volume_pool(of, request); };
+  d.maintain = [&of](const pool_request& request) -> status {
     if (of.is_stalled(volume_source_of(request))) return ok();  // `find_damage` reports this
     const auto pool = mounted_volume_pool(request);
-    return pool ? storage::maintain_volume_pool(*pool) : pool.error();
+    if (!pool) return pool.error();
+    if (!storage::outage_of(*pool).empty()) return ok();
+    const auto maintained = storage::maintain_volume_pool(*pool);
+    const auto grown = storage::grow_block_volumes(*pool);
+    return maintained ? grown : maintained;
   };
   return d;
 }

@@ -27,6 +27,8 @@ struct pool_request {
   bool has_mark = false;
   bool is_in_use = false;             ///< the cluster state has objects in this pool on this member
   std::vector<std::string> others{};  ///< names of all other pools
+  bool is_deleted =
+      false;  ///< the pool is removed from the whole cluster, not only from this server
   [[nodiscard]] std::string value(const std::string& key, const std::string& otherwise = {}) const {
     const auto at = config.find(key);
     return at == config.end() || at->second.empty() ? otherwise : at->second;

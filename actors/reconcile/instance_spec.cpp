@@ -19,6 +19,7 @@
 #include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
+#include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/images/image_files.hpp"
@@ -470,6 +471,7 @@ container container_of(const state_view& state, const instance& row, const std::
   c.config[cloud_init_key] = cloud_init_id(row, c.config, devices);
   if (has_own_ids(state, row)) c.config["security.idmap.isolated"] = "true";
   if (const auto pool = root_pool_of(devices); !pool.empty()) c.pool = pool;
+  if (is_shared_pool(state, c.pool)) c.config.try_emplace("cluster.healing", shared_healing);
   for (const auto& [name, device] : devices)
     if (value_in(device, "type") == "disk" && value_in(device, "path") == "/")
       c.disk_size = units::bytes(value_in(device, "size")).value_or(0);

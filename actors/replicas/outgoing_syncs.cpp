@@ -11,6 +11,7 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/replica_policy.hpp"
+#include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/differences/file_systems.hpp"
 #include "storage/disk/resource_lock.hpp"
@@ -328,6 +329,7 @@ status check_can_sync(const context& ctx, const instance& i) {
   if (!me || me->view->only<cluster>().value_or(cluster{}).level < levels::fourth)
     return fail(errc::unavailable, "not all members support replicas: upgrade them first");
   const auto pool = instances::pool_of(ctx.server().data_dir(), i.head.id);
+  if (is_shared_pool(*me->view, pool)) return fail(errc::refused, "its storage pool is shared");
   if (const auto why = pool_sync_obstacle(*me->view, pool); !why.empty())
     return fail(errc::refused, why);
   const auto seen = inspect_files(ctx, *me, i);

@@ -1,11 +1,13 @@
 #include "actors/state/healing_conditions.hpp"
 
 #include "schemas/replica_policy.hpp"
+#include "schemas/shared_pools.hpp"
 
 namespace muster::fence {
 
 bool wants_healing(const state_view& s, const instance& i) {
   const auto how = replica_policy_of(s, i).healing;
+  if (how == shared_healing) return true;
   if (how == "replica") return !i.holders.empty();
   return how == "recreate" && s.all<instance_snapshot>(project_id{i.head.id.value}).empty();
 }

@@ -4,6 +4,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/shared_pools.hpp"
 
 #include <algorithm>
 
@@ -34,7 +35,7 @@ std::vector<volume> volumes_named(const state_view& s, project_id home, std::str
 std::optional<volume> find_volume(const state_view& s, project_id home, std::string_view pool,
                                   member_id owner, std::string_view name) {
   for (auto& v : volumes_named(s, home, pool, name))
-    if (v.owner == owner) return std::move(v);
+    if (is_usable_on(s, v, owner)) return std::move(v);
   return std::nullopt;
 }
 
@@ -49,7 +50,8 @@ std::vector<object> users_of_volume(const state_view& s, const volume& v) {
   const auto home = [&](project_id of) { return home_of(s, of, "storage.volumes"); };
   const auto place = by_place(pool, v.name);
   for (auto& i : s.referring<instance>(place))
-    if (i.owner == v.owner && names(i.devices, pool, v) && home(i.head.project) == v.head.project)
+    if (is_usable_on(s, v, i.owner) && names(i.devices, pool, v) &&
+        home(i.head.project) == v.head.project)
       all.emplace_back(std::move(i));
   for (auto& p : s.referring<profile>(place))
     if (names(p.devices, pool, v) && home(p.head.project) == v.head.project)
@@ -68,7 +70,7 @@ std::vector<row_key> users_that_run(const state_view& s, const volume& v, const 
            (runs && runs(i.head.id));
   };
   const auto look = [&](const instance& i) {
-    if (i.owner == v.owner && is_up(i) &&
+    if (is_usable_on(s, v, i.owner) && is_up(i) &&
         home_of(s, i.head.project, "storage.volumes") == v.head.project &&
         names(expand(s, i).devices, pool, v) &&
         std::find(all.begin(), all.end(), key_of(i)) == all.end())
@@ -99,6 +101,10 @@ status check_disks(const state_view& s, const object* before, const object& next
   const auto* had = devices_of(before);
   if (!devices || (had && *had == *devices)) return ok();
   const auto* i = std::get_if<instance>(&next);
+  if (const auto root = root_pool_of(*devices); !root.empty() && is_concurrent_pool(s, root))
+    return fail(errc::bad_request,
+                "Storage pool " + in_quotes(root) +
+                    " holds only custom volumes: choose another pool for the root disk");
   const auto home = home_of(s, head_of(next).project, "storage.volumes");
   for (const auto& [name, device] : *devices) {
     if (value_in(device, "type") != "disk" || value_in(device, "source").empty()) continue;
@@ -134,6 +140,10 @@ result<volume> volume_for_server(const state_view& s, member_id owner, std::stri
   if (!s.find(table::storage_pool, {}, pool))
     return fail(errc::not_found,
                 "Unable to load storage pool " + in_quotes(pool) + ": Storage pool not found");
+  if (is_shared_pool(s, std::string(pool)))
+    return fail(errc::bad_request,
+                "Storage pool " + in_quotes(pool) +
+                    " is shared, and its outage would block the server: choose a local pool");
   const auto home = s.find(table::project, {}, default_project);
   auto v = find_volume(s, home ? project_id{home->value} : project_id{}, pool, owner, name);
   if (!v)

@@ -123,7 +123,8 @@ private:
     const auto copy = *to + "/volume";
     shown.sources[v.folder()] = copy + "/files";
     const auto writer = vm_writing_to(ctx_, from, still);
-    if (!writer && storage::make_like(from.directory(), copy)) return ok();
+    if (auto cloned = writer ? std::nullopt : storage::try_clone(from.directory(), copy))
+      return *cloned;
     ::mkdir(copy.c_str(), 0711);
     if (!writer) return volumes::copy_folder(from.files(), copy + "/files");
     if (!record.it || record.it->head.id != writer->id)

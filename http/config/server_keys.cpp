@@ -232,8 +232,8 @@ constexpr server_key server_table[] = {
      "Whether instances that have failed over move back when their member returns to service",
      "false"},
     {"cluster.healing_threshold", healing, "integer", acts, harmless, denied,
-     "Seconds without a heartbeat from a member after which its instances with cluster.healing "
-     "fail over to other members: 0 (never), or at least 3",
+     "Seconds without a heartbeat from a member after which its instances with cluster.healing or "
+     "in a ceph pool fail over to other members: 0 (never), or at least 3",
      "0"},
     {"cluster.images_minimal_replica", replicas, "integer", acts, harmless, denied,
      "Number of members that store each image, -1 for all", "3"},

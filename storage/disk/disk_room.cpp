@@ -18,7 +18,17 @@ bool measure_disk(const std::string& path, struct statvfs& disk) {
   const auto pool = volume_pool_at(path);
   if (::statvfs((pool ? pool->directory : path).c_str(), &disk) != 0) return false;
   if (!pool) return true;
-  const auto capacity = capacity_of(*pool);
+  const auto [capacity, free] = stored_space(*pool);
+  std::error_code failed;
+  // A shared pool's unpacked images are on the member's own disk.
+  if (pool->driver->shared() &&
+      std::filesystem::canonical(path, failed).string().starts_with(pool->directory + "/images"))
+    return true;
+  if (free) {
+    disk.f_blocks = capacity / disk.f_frsize;
+    disk.f_bfree = disk.f_bavail = *free / disk.f_frsize;
+    return true;
+  }
   disk.f_blocks = std::max<std::uint64_t>(disk.f_blocks, capacity / disk.f_frsize);
   disk.f_bavail -=
       std::min<std::uint64_t>(disk.f_bavail, reserved_for_metadata(capacity) / disk.f_frsize);

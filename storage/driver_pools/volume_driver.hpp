@@ -3,10 +3,12 @@
 #include "schemas/config_key.hpp"
 #include "schemas/records.hpp"
 
+#include <optional>
 #include <span>
 
 namespace muster::storage {
 
+class shared_storage;
 class volume_driver;
 
 /// A mounted pool of a volume driver.
@@ -30,6 +32,22 @@ struct pool_source {
   string_map config;
   std::string default_file;  ///< the loop file to use if `source` is not set
   bool is_new = false;       ///< only a new pool may be created or wiped
+  std::string cluster{};     ///< the cluster's UUID
+  std::string server{};      ///< this member's name
+};
+
+/// The arguments of mount(2).
+struct mount_arguments {
+  std::string source;
+  std::string type;
+  std::string options{};
+  unsigned long flags = 0;
+};
+
+struct pool_space {
+  std::uint64_t total = 0;
+  /// Unset if the pool's own file system reports the free space of the whole pool.
+  std::optional<std::uint64_t> free{};
 };
 
 struct opened_pool {
@@ -46,10 +64,12 @@ struct checkpoint_stream {
 
 struct volume_driver_facts {
   std::string_view name;
-  long file_system_type = 0;  ///< as `statfs` reports it
-  std::vector<std::string> programs;
+  string_map programs;  ///< the Debian package of each program that the driver needs
   std::vector<config_key> keys;
   std::vector<std::string_view> chosen_keys;
+  /// Whether volumes are thin block devices with ext4. Their limits are project quotas, so the
+  /// driver implements `grow` instead of `set_limit`.
+  bool has_block_volumes = false;
 };
 
 /// A storage driver that gives each root disk, custom volume and snapshot a file system of its own.
@@ -69,16 +89,16 @@ public:
   /// Returns what is wrong with the pool's disks, or an empty text.
   [[nodiscard]] virtual result<std::string> find_damage(const pool_source& source) const = 0;
   /// Returns whether any access to the pool would block. Does not block itself.
-  [[nodiscard]] virtual bool is_stalled(const pool_source& source) const = 0;
+  [[nodiscard]] virtual bool is_stalled(const pool_source& /*source*/) const { return false; }
   /// Frees the space of all released volumes. The error names what prevents that.
   [[nodiscard]] virtual status maintain(const volume_pool& pool) const = 0;
-  /// Returns the pool's size in bytes, and keeps some space reserved for the pool's own file
-  /// system.
-  [[nodiscard]] virtual result<std::uint64_t> capacity(const volume_pool& pool) const = 0;
-  /// Returns the source for mount(2) of a volume, or of the pool's own file system if `id` is null.
-  [[nodiscard]] virtual std::string mount_source(const volume_pool& pool,
-                                                 const volume_id* id) const = 0;
-  [[nodiscard]] virtual const char* mount_type() const = 0;
+  [[nodiscard]] virtual result<pool_space> measure(const volume_pool& pool) const = 0;
+  /// Prepares a volume for mounting, or the pool's own file system if `id` is null. Idempotent.
+  [[nodiscard]] virtual result<mount_arguments> activate(const volume_pool& pool,
+                                                         const volume_id* id) const = 0;
+  /// Returns null unless all members use the same storage. A shared pool has no file system of its
+  /// own: each member keeps the pool's directory in its data directory.
+  [[nodiscard]] virtual const shared_storage* shared() const { return nullptr; }
 
   [[nodiscard]] virtual status create(const volume_pool& pool, const volume_id& id) const = 0;
   /// Creates the volume `id` with the contents of a volume or checkpoint.
@@ -86,34 +106,42 @@ public:
                                      const volume_id& id) const = 0;
   /// @param bytes 0 removes the limit
   [[nodiscard]] virtual status set_limit(const volume_pool& pool, const volume_id& id,
-                                         std::uint64_t bytes) const = 0;
+                                         std::uint64_t bytes) const;
+  /// Returns the bytes that the volume on `path` holds, if statvfs does not report them.
+  [[nodiscard]] virtual std::optional<std::uint64_t> used_bytes(const std::string& /*path*/) const {
+    return std::nullopt;
+  }
+  /// Doubles the size of a mounted block volume.
+  [[nodiscard]] virtual status grow(const volume_pool& pool, const volume_id& id) const;
   /// Durably marks a volume or checkpoint for deletion. Succeeds if the object does not exist.
   [[nodiscard]] virtual status release(const volume_pool& pool, const volume_id& id) const = 0;
   /// Frees the space of a family's released objects, as far as no other object needs their data.
   [[nodiscard]] virtual status reclaim(const volume_pool& pool,
                                        const std::string& family) const = 0;
 
+  // The remaining methods serve replicas, which a shared pool does not have.
+
   /// Creates the checkpoint `id` of a volume, and returns its state.
   [[nodiscard]] virtual result<std::string> capture(const volume_pool& pool, const volume_id& of,
-                                                    const volume_id& id) const = 0;
+                                                    const volume_id& id) const;
   /// Makes all earlier writes visible to `has_changed`.
-  [[nodiscard]] virtual status flush(const volume_pool& pool) const = 0;
+  [[nodiscard]] virtual status flush(const volume_pool& pool) const;
   [[nodiscard]] virtual result<bool> has_changed(const volume_pool& pool, const volume_id& of,
-                                                 const volume_id& since) const = 0;
+                                                 const volume_id& since) const;
   [[nodiscard]] virtual result<std::uint64_t> size_of(const volume_pool& pool,
-                                                      const volume_id& checkpoint) const = 0;
+                                                      const volume_id& checkpoint) const;
   /// Returns the checkpoint's state, followed by the states that can be its base, the newest first.
-  [[nodiscard]] virtual result<std::vector<std::string>> history(
-      const volume_pool& pool, const volume_id& checkpoint) const = 0;
+  [[nodiscard]] virtual result<std::vector<std::string>> history(const volume_pool& pool,
+                                                                 const volume_id& checkpoint) const;
   /// Writes a stream to stdout.
   [[nodiscard]] virtual status send(const volume_pool& pool, const std::string& family,
-                                    const checkpoint_stream& stream) const = 0;
+                                    const checkpoint_stream& stream) const;
   /// Reads exactly one stream from stdin, and stores it durably as the checkpoint `id`.
   [[nodiscard]] virtual status receive(const volume_pool& pool, const volume_id& id,
-                                       const checkpoint_stream& stream) const = 0;
+                                       const checkpoint_stream& stream) const;
   /// Returns the token with which an interrupted `receive` can continue.
   [[nodiscard]] virtual result<std::string> resume_token(const volume_pool& pool,
-                                                         const volume_id& id) const = 0;
+                                                         const volume_id& id) const;
 };
 
 /// The drivers of this program. Drivers run programs and therefore live in a higher layer; `main`

@@ -1,12 +1,11 @@
 #include "storage/driver_pools/volume_pools.hpp"
 
-#include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/disk/resource_lock.hpp"
 #include "storage/identity.hpp"
 
-#include <algorithm>
 #include <filesystem>
-#include <sys/vfs.h>
+#include <sstream>
 
 namespace muster::storage {
 
@@ -24,12 +23,6 @@ status write_if_changed(const std::string& path, const std::string& text) {
 }  // namespace
 
 std::optional<volume_pool> volume_pool_at(const std::string& path) {
-  struct statfs disk{};
-  if (::statfs(path.c_str(), &disk) != 0 ||
-      std::ranges::none_of(registered_volume_drivers, [&](const auto* driver) {
-        return driver->facts().file_system_type == disk.f_type;
-      }))
-    return std::nullopt;
   std::error_code failed;
   const auto real = std::filesystem::canonical(path, failed).string();
   const auto pools = std::string(paths::pools) + "/";
@@ -59,15 +52,45 @@ std::string pending_directory(const volume_pool& pool) {
   return bookkeeping_file(pool.directory, "pending");
 }
 
-status store_capacity(const volume_pool& pool, std::uint64_t bytes) {
-  constexpr std::uint64_t mib = 1 << 20;  // rounding keeps an idle pool from being written to
-  return write_if_changed(bookkeeping_file(pool.directory, "capacity"),
-                          std::to_string(bytes / mib * mib));
+std::optional<volume_pool> shared_pool_at(const std::string& path) {
+  const auto pool = volume_pool_at(path);
+  return pool && pool->driver->shared() ? pool : std::nullopt;
 }
 
-std::uint64_t capacity_of(const volume_pool& pool) {
-  const auto text = read_file(bookkeeping_file(pool.directory, "capacity"));
-  return text ? units::number(*text).value_or(0) : 0;
+/// The target of a symbolic link needs no data block, so it can be written in a full thin pool.
+status update_stored_space(const volume_pool& pool) {
+  const auto space = pool.driver->measure(pool);
+  if (!space) return space.error();
+  constexpr std::uint64_t mib = 1 << 20;  // rounding keeps an idle pool from being written to
+  auto text = std::to_string(space->total / mib * mib);
+  if (space->free) text += " " + std::to_string(*space->free / mib * mib);
+  const auto link = bookkeeping_file(pool.directory, "space");
+  const auto alone = resource_lock::if_free(link);
+  if (!alone) return ok();  // another thread is storing its result
+  std::error_code failed;
+  if (std::filesystem::read_symlink(link, failed) == text) return ok();
+  std::filesystem::remove(link + ".new", failed);
+  std::filesystem::create_symlink(text, link + ".new", failed);
+  if (!failed) std::filesystem::rename(link + ".new", link, failed);
+  return failed ? fail(errc::refused, "Failed to write " + link + ": " + failed.message()) : ok();
+}
+
+pool_space stored_space(const volume_pool& pool) {
+  std::error_code missing;
+  std::istringstream numbers(
+      std::filesystem::read_symlink(bookkeeping_file(pool.directory, "space"), missing));
+  pool_space space;
+  if (std::uint64_t free = 0; numbers >> space.total >> free) space.free = free;
+  return space;
+}
+
+status store_outage(const volume_pool& pool, const std::string& reason) {
+  return write_if_changed(bookkeeping_file(pool.directory, "outage"), reason);
+}
+
+std::string outage_of(const volume_pool& pool) {
+  const auto reason = read_file(bookkeeping_file(pool.directory, "outage"));
+  return reason ? *reason : "";
 }
 
 }  // namespace muster::storage

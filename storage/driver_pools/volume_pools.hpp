@@ -15,9 +15,16 @@ status register_volume_pool(const volume_pool& pool);
 /// Returns the directory of the volumes that are being created or deleted.
 std::string pending_directory(const volume_pool& pool);
 
-/// The pool's own file system does not count the space of the volumes, so the pool's size is
-/// stored.
-status store_capacity(const volume_pool& pool, std::uint64_t bytes);
-std::uint64_t capacity_of(const volume_pool& pool);
+/// Like `volume_pool_at`, but only for a pool on shared storage.
+std::optional<volume_pool> shared_pool_at(const std::string& path);
+
+/// Measures the pool, and stores the result so that `stored_space` needs to start no program.
+status update_stored_space(const volume_pool& pool);
+pool_space stored_space(const volume_pool& pool);
+
+/// Stores why a shared pool does not respond, or an empty text if it does.
+status store_outage(const volume_pool& pool, const std::string& reason);
+/// Returns that reason, so that callers fail at once instead of waiting for the storage.
+std::string outage_of(const volume_pool& pool);
 
 }  // namespace muster::storage

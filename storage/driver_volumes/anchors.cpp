@@ -2,6 +2,7 @@
 
 #include "storage/disk/descriptor.hpp"
 #include "storage/driver_volumes/mount_points.hpp"
+#include "storage/driver_volumes/shared_disks.hpp"
 #include "storage/identity.hpp"
 
 #include <array>
@@ -57,10 +58,13 @@ std::optional<anchor> read_anchor(const volume_pool& pool, const std::string& pa
   return is_valid ? std::optional(found) : std::nullopt;
 }
 
-status write_anchor(const anchor& what) {
+status write_anchor(const anchor& what, bool is_borrowed) {
   const auto text = what.id.family + " " + what.id.name + (what.id.is_checkpoint ? " 1" : " 0");
   const auto link = what.path + "/" + anchor_link;
-  if (::mkdir(what.path.c_str(), S_IRWXU) != 0 || ::symlink(text.c_str(), link.c_str()) != 0 ||
+  if (::mkdir(what.path.c_str(), S_IRWXU) != 0) return anchor_failure("create", what.path);
+  if (auto marked = is_borrowed ? what.set_attribute(borrowed_attribute, "true") : ok(); !marked)
+    return marked;
+  if (::symlink(text.c_str(), link.c_str()) != 0 ||
       ::link(link.c_str(), proof_of(what).c_str()) != 0)
     return anchor_failure("create", what.path);
   return sync_directory(what.path);
@@ -78,9 +82,10 @@ std::vector<std::string> entries_of(const std::string& directory) {
 /// Calls `visit` for the mount points and the unmounted anchors in a tree.
 void visit_possible_anchors(const volume_pool& pool, const std::string& path, int depth,
                             const std::function<void(const std::string&)>& visit) {
+  if (is_mounted_on(path)) return visit(path);
   struct stat about{};
   if (::lstat(path.c_str(), &about) != 0 || !S_ISDIR(about.st_mode)) return;
-  if (is_mounted_on(path) || read_anchor(pool, path)) return visit(path);
+  if (read_anchor(pool, path)) return visit(path);
   if (depth == 0) return;
   for (const auto& entry : entries_of(path)) visit_possible_anchors(pool, entry, depth - 1, visit);
 }
@@ -95,14 +100,17 @@ struct pending_lock {
   bool is_held;
 };
 
+status release_volume(const anchor& of) {
+  return of.pool.driver->shared() ? release_shared(of) : of.pool.driver->release(of.pool, of.id);
+}
+
 /// Deletes an entry of the pending directory with its volume. If this fails,
 /// `maintain_volume_pool` tries again and reports the error.
 status delete_pending(const volume_pool& pool, const std::string& path) {
   const descriptor beneath(open_beneath_mount(path));
   if (beneath.fd < 0) return anchor_failure("open", path);
   const auto found = read_anchor(pool, path);
-  if (auto released = found ? pool.driver->release(pool, found->id) : ok(); !released)
-    return released;
+  if (auto released = found ? release_volume(*found) : ok(); !released) return released;
   if (found && ::unlink(proof_of(*found).c_str()) != 0)
     return anchor_failure("remove", proof_of(*found));
   for (const auto& entry : entries_of("/proc/self/fd/" + std::to_string(beneath.fd)))
@@ -120,7 +128,7 @@ std::vector<std::string> abandoned_entries(const volume_pool& pool) {
 
 std::string anchor::attribute(const std::string& name) const {
   const descriptor directory(open_beneath_mount(path));
-  std::array<char, 128> value{};
+  std::array<char, 512> value{};
   const auto size = ::fgetxattr(directory.fd, (anchor_attribute_prefix + name).c_str(),
                                 value.data(), value.size() - 1);
   return size < 0 ? "" : value.data();
@@ -136,7 +144,8 @@ status anchor::set_attribute(const std::string& name, const std::string& value) 
 }
 
 status anchor::mount() const {
-  return mount_for_all(pool.driver->mount_source(pool, &id), pool.driver->mount_type(), path);
+  const auto active = pool.driver->activate(pool, &id);
+  return active ? mount_for_all(*active, path) : active.error();
 }
 
 std::optional<volume_pool> pool_for_anchor(const std::string& path) {
@@ -155,7 +164,15 @@ std::optional<anchor> find_anchor(const std::string& path) {
   return pool ? read_anchor(*pool, path) : std::nullopt;
 }
 
-status create_anchor(const std::string& path, const std::string& family, bool is_checkpoint,
+std::vector<anchor> anchors_below(const volume_pool& pool, const std::string& directory) {
+  std::vector<anchor> all;
+  visit_possible_anchors(pool, directory, anchor_depth_max, [&](const std::string& path) {
+    if (auto found = read_anchor(pool, path)) all.push_back(*std::move(found));
+  });
+  return all;
+}
+
+status create_anchor(const std::string& path, volume_id id,
                      const std::function<status(const anchor&)>& fill) {
   const auto pool = pool_for_anchor(path);
   if (!pool)
@@ -166,10 +183,11 @@ status create_anchor(const std::string& path, const std::string& family, bool is
   const auto name = random_volume_name();
   // The family and the volume need different names: ZFS marks a dataset as released by its name,
   // and children inherit the mark.
-  const anchor made{*pool,
-                    {family.empty() ? random_volume_name() : family, name, is_checkpoint},
-                    pending_directory(*pool) + "/" + name};
-  auto done = write_anchor(made);
+  if (id.family.empty()) id.family = random_volume_name();
+  const bool is_borrowed = !id.name.empty();
+  if (!is_borrowed) id.name = name;
+  const anchor made{*pool, id, pending_directory(*pool) + "/" + name};
+  auto done = write_anchor(made, is_borrowed);
   if (done) done = fill(made);
   if (done && rename_tree(made.path, path) != 0) done = anchor_failure("create", path);
   if (done) return sync_directory(std::filesystem::path(path).parent_path());
@@ -212,12 +230,11 @@ status maintain_volume_pool(const volume_pool& pool) {
     visit_possible_anchors(
         pool, pool.directory + kind, anchor_depth_max, [&](const std::string& directory) {
           const auto found = is_mounted_on(directory) ? std::nullopt : read_anchor(pool, directory);
-          if (found && !found->id.is_checkpoint) record(found->mount());
+          if (found && !found->id.is_checkpoint && !pool.driver->shared()) record(found->mount());
         });
   for (const auto& entry : abandoned_entries(pool)) record(delete_pending(pool, entry));
   record(pool.driver->maintain(pool));
-  const auto capacity = pool.driver->capacity(pool);
-  record(capacity ? store_capacity(pool, *capacity) : capacity.error());
+  record(update_stored_space(pool));
   return first_error;
 }
 

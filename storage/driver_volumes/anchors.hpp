@@ -20,13 +20,18 @@ struct anchor {
   [[nodiscard]] status mount() const;
 };
 
+/// If an anchor in a shared pool has this attribute, removing the anchor keeps the volume.
+inline constexpr const char* borrowed_attribute = "borrowed";
+
 std::optional<anchor> find_anchor(const std::string& path);
+std::vector<anchor> anchors_below(const volume_pool& pool, const std::string& directory);
 /// Returns the pool in which an anchor can be created as `path`.
 std::optional<volume_pool> pool_for_anchor(const std::string& path);
 /// Creates an anchor under a temporary name, lets `fill` create its volume or checkpoint, and
 /// renames the anchor to `path`. After a failure or a crash, the volume is deleted.
-/// @param family empty for a new family
-status create_anchor(const std::string& path, const std::string& family, bool is_checkpoint,
+/// @param id an empty family or name stands for a new one. If the name is given, the volume exists
+/// already, and the anchor gets `borrowed_attribute`
+status create_anchor(const std::string& path, volume_id id,
                      const std::function<status(const anchor&)>& fill);
 
 /// Like rename(2), but also for an anchor.
@@ -35,7 +40,7 @@ void rename_tree(const std::string& from, const std::string& to, std::error_code
 /// Like `std::filesystem::remove_all`, but also deletes the volumes of the anchors in the tree.
 void remove_tree(const std::string& path, std::error_code& failed);
 
-/// Mounts the pool's volumes, completes interrupted deletions, and updates the stored capacity.
+/// Mounts the volumes of a local pool, completes interrupted deletions, and measures the pool.
 /// Continues after an error, and returns the first error.
 status maintain_volume_pool(const volume_pool& pool);
 

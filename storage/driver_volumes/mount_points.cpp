@@ -10,6 +10,7 @@
 #include <sstream>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/wait.h>
 
 namespace muster::storage {
@@ -80,12 +81,25 @@ std::vector<std::string> mount_points_below(const std::string& directory) {
   return all;
 }
 
+std::string source_mounted_on(const std::string& directory) {
+  std::error_code failed;
+  const auto real = std::filesystem::canonical(directory, failed).string();
+  std::string found;
+  std::ifstream mounts("/proc/self/mounts");
+  for (std::string source, point, rest; std::getline(mounts >> source >> point, rest);)
+    if (unescape_mount_point(point) == real) found = unescape_mount_point(source);
+  return found;
+}
+
 bool is_mounted_on(const std::string& directory) {
-  struct stat own{};
+  // AT_STATX_DONT_SYNC keeps a network file system from contacting its server.
+  struct statx own{};
   struct stat parent{};
-  return ::lstat(directory.c_str(), &own) == 0 && S_ISDIR(own.st_mode) &&
+  return ::statx(AT_FDCWD, directory.c_str(), AT_SYMLINK_NOFOLLOW | AT_STATX_DONT_SYNC, STATX_TYPE,
+                 &own) == 0 &&
+         S_ISDIR(own.stx_mode) &&
          ::stat(std::filesystem::path(directory).parent_path().c_str(), &parent) == 0 &&
-         own.st_dev != parent.st_dev;
+         makedev(own.stx_dev_major, own.stx_dev_minor) != parent.st_dev;
 }
 
 int open_beneath_mount(const std::string& directory) {
@@ -104,9 +118,10 @@ bool unshare_mounts(unsigned long propagation) {
          ::mount("", "/", nullptr, MS_REC | propagation, nullptr) == 0;
 }
 
-status mount_for_all(const std::string& source, const char* type, const std::string& directory) {
+status mount_for_all(const mount_arguments& what, const std::string& directory) {
   const auto attach = [&] {
-    return ::mount(source.c_str(), directory.c_str(), type, 0, nullptr) == 0;
+    return ::mount(what.source.c_str(), directory.c_str(), what.type.c_str(), what.flags,
+                   what.options.empty() ? nullptr : what.options.c_str()) == 0;
   };
   const auto attach_outside = [&] {
     return ::setns(original_mount_namespace, CLONE_NEWNS) == 0 && attach();
@@ -115,7 +130,7 @@ status mount_for_all(const std::string& source, const char* type, const std::str
       (is_mounted_on(directory) || attach()))
     return ok();
   return fail(errc::refused,
-              "Failed to mount " + source + " on " + directory + ": " + std::strerror(errno));
+              "Failed to mount " + what.source + " on " + directory + ": " + std::strerror(errno));
 }
 
 int rename_mount_point(const std::string& from, const std::string& to) {

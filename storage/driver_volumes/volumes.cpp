@@ -16,13 +16,14 @@ status flush_volume(const anchor& of) {
 
 }  // namespace
 
-status create_volume(const std::string& path) {
-  return create_anchor(path, {}, false, [](const anchor& made) {
+status create_volume(const std::string& path, const std::function<status(const anchor&)>& prepare) {
+  return create_anchor(path, {}, [&](const anchor& made) {
     auto done = made.pool.driver->create(made.pool, made.id);
     if (done) done = made.mount();
     if (done && ::chmod(made.path.c_str(), S_IRWXU) != 0)
       done = fail(errc::refused,
                   "Failed to set the mode of " + made.path + ": " + std::strerror(errno));
+    if (done) done = prepare(made);
     return done ? flush_volume(made) : done;
   });
 }
@@ -35,7 +36,7 @@ std::optional<anchor> clone_source(const std::string& from, const std::string& t
 
 status clone_volume(const anchor& from, const std::string& to,
                     const std::function<status(const std::string&)>& prepare) {
-  return create_anchor(to, from.id.family, false, [&](const anchor& made) {
+  return create_anchor(to, {from.id.family, {}}, [&](const anchor& made) {
     auto done = flush_volume(from);
     if (done) done = made.pool.driver->clone(made.pool, from.id, made.id);
     if (done) done = made.mount();
@@ -45,7 +46,7 @@ status clone_volume(const anchor& from, const std::string& to,
 
 status capture_checkpoint(const anchor& of, const std::string& to) {
   if (auto flushed = flush_volume(of); !flushed) return flushed;
-  return create_anchor(to, of.id.family, true, [&](const anchor& made) {
+  return create_anchor(to, {of.id.family, {}, true}, [&](const anchor& made) {
     const auto state = made.pool.driver->capture(made.pool, of.id, made.id);
     const auto stored = state ? made.set_attribute(state_attribute, *state) : state.error();
     return stored ? made.set_attribute(source_attribute, "captured") : stored;
@@ -65,7 +66,7 @@ status receive_checkpoint(const std::string& to, const std::string& family,
     return made.set_attribute(state_attribute, stream.state);
   };
   if (stream.resume_token.empty())
-    if (auto made = create_anchor(to, family, true, name_state); !made) return made;
+    if (auto made = create_anchor(to, {family, {}, true}, name_state); !made) return made;
   const auto target = find_anchor(to);
   if (!target || target->attribute(state_attribute) != stream.state)
     return fail(errc::changed,

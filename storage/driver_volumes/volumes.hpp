@@ -4,7 +4,8 @@
 /// Operations on the volumes and checkpoints of a volume driver, by the paths of their anchors.
 namespace muster::storage {
 
-status create_volume(const std::string& path);
+/// @param prepare changes the mounted volume before it appears as `path`
+status create_volume(const std::string& path, const std::function<status(const anchor&)>& prepare);
 /// Returns the volume or checkpoint `from` if it can be cloned to `to`, which needs the same pool.
 std::optional<anchor> clone_source(const std::string& from, const std::string& to);
 /// @param prepare changes the clone in the given directory, before the clone appears as `to`

@@ -3,8 +3,10 @@
 #include "storage/disk/descriptor.hpp"
 
 #include <csignal>
+#include <linux/magic.h>
 #include <poll.h>
 #include <sys/syscall.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 namespace muster::instances {
@@ -30,6 +32,11 @@ status end_lock_holders(int lock_file) {
       return fail(errc::refused, "process " + std::to_string(pid) +
                                      ", which serves the instance's files, did not exit");
   }
+  // CephFS does not name the holder of a lock.
+  if (struct statfs disk{}; lock_holder_of(lock_file, whole) < 0 &&
+                            ::fstatfs(lock_file, &disk) == 0 && disk.f_type == CEPH_SUPER_MAGIC)
+    return fail(errc::busy,
+                "a file transfer session is using the volume: close that session first");
   return ok();
 }
 

@@ -289,6 +289,7 @@ bool is_trash_in_the_way(const std::string& data_dir) {
   return std::any_of(all.begin(), all.end(), [](const fs::path& trash) {
     if (!is_short_of_room(trash)) return false;
     const auto thrown = thrown_into(trash);
+    if (storage::shared_pool_at(trash)) return !thrown.empty();  // a look inside could block
     return std::any_of(thrown.begin(), thrown.end(),
                        [](const auto& one) { return !is_kept_after_failover(one.second); });
   });

@@ -1,7 +1,6 @@
 #include "storage/sizes/counted_folder.hpp"
 
 #include "storage/disk/descriptor.hpp"
-#include "storage/disk/write_all.hpp"
 #include "storage/driver_volumes/volumes.hpp"
 #include "storage/sizes/counts.hpp"
 #include "storage/sizes/driver_limits.hpp"
@@ -41,7 +40,7 @@ result<bool> make_counted(const std::string& folder) {
   if (above.fd < 0) return system_refuses("cannot open " + path.parent_path().string());
   if (::geteuid() != 0) return false;
   if (pool_for_anchor(folder)) {
-    const auto made = create_volume(folder);
+    const auto made = create_volume(folder, prepare_limits);
     return made ? result<bool>(true) : made.error();
   }
   const auto* way = find_way(&way_to_count::is_possible, above.fd);
@@ -50,23 +49,24 @@ result<bool> make_counted(const std::string& folder) {
   return made ? result<bool>(true) : made.error();
 }
 
-bool make_like(const std::string& counted, const std::string& folder) {
-  if (const auto source = clone_source(counted, folder)) {
-    const auto cloned = clone_volume(*source, folder);
-    // In muster-box, this text becomes a part of the command's error.
-    if (!cloned) write_all(STDERR_FILENO, cloned.error().detail + "\n");
-    return cloned.ok();
-  }
+std::optional<status> try_clone(const std::string& counted, const std::string& folder) {
+  if (const auto source = clone_source(counted, folder)) return clone_volume(*source, folder);
   const std::filesystem::path path = folder;
   const auto from = open_folder(counted);
   const descriptor above(::open(path.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   const auto* way = way_of(from.fd);
-  return above.fd >= 0 && way && way->make_like &&
-         way->make_like(from.fd, above.fd, path.filename()).ok();
+  if (above.fd >= 0 && way && way->make_like && way->make_like(from.fd, above.fd, path.filename()))
+    return ok();
+  return std::nullopt;
+}
+
+status clone_directory(const std::string& counted, const std::string& folder) {
+  const auto cloned = try_clone(counted, folder);
+  return cloned ? *cloned : system_refuses("cannot create " + folder);
 }
 
 bool is_counted(const std::string& folder) {
-  return way_of(open_folder(folder).fd) != nullptr || find_anchor(folder);
+  return find_anchor(folder) || way_of(open_folder(folder).fd) != nullptr;
 }
 
 std::vector<std::string> forget_words(const std::string& folder) {

@@ -18,8 +18,10 @@ inline constexpr const char* not_counted =
 /// @return false: the file system counts no folders, and none was made. @errors errc::refused
 result<bool> make_counted(const std::string& folder);
 /// The new `folder` begins with what another one holds at this moment, and shares that with it; it
-/// is on the disk. @return false: the file system cannot do that, and nothing was made
-bool make_like(const std::string& counted, const std::string& folder);
+/// is on the disk. Returns nothing if the file system cannot do that, and nothing was made.
+std::optional<status> try_clone(const std::string& counted, const std::string& folder);
+/// Like `try_clone`, but fails if the file system cannot clone.
+status clone_directory(const std::string& counted, const std::string& folder);
 /// Whether it was made so; folders in it are not.
 bool is_counted(const std::string& folder);
 /// The command that ends the counting of folders that were in it and have gone; empty: none has to.

@@ -28,7 +28,9 @@ extern const way_to_count way;
 }
 namespace projects {
 extern const way_to_count way;
-}
+/// Gives an empty directory a project of its own.
+status assign_project(int directory, const std::string& name);
+}  // namespace projects
 
 inline failure system_refuses(const std::string& what) {
   return fail(errc::refused, what + ": " + std::strerror(errno));

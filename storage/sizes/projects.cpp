@@ -63,13 +63,7 @@ bool is_possible(int above) {
 status make(int above, const std::string& name) {
   if (::mkdirat(above, name.c_str(), 0755) != 0) return system_refuses("cannot create " + name);
   const descriptor it(::openat(above, name.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  const auto id = free_id(above);
-  if (!id) return id.error();
-  auto a = about(it.fd).value_or(fsxattr{});
-  a.fsx_projid = *id;
-  a.fsx_xflags |= FS_XFLAG_PROJINHERIT;
-  if (::ioctl(it.fd, FS_IOC_FSSETXATTR, &a) == 0) return ok();
-  return system_refuses(name + " could not be assigned a project quota ID");
+  return assign_project(it.fd, name);
 }
 
 bool is_one(int folder) {
@@ -99,6 +93,16 @@ std::optional<counted_bytes> bytes_in(int folder) {
 }
 
 }  // namespace
+
+status assign_project(int directory, const std::string& name) {
+  const auto id = free_id(directory);
+  if (!id) return id.error();
+  auto a = about(directory).value_or(fsxattr{});
+  a.fsx_projid = *id;
+  a.fsx_xflags |= FS_XFLAG_PROJINHERIT;
+  if (::ioctl(directory, FS_IOC_FSSETXATTR, &a) == 0) return ok();
+  return system_refuses(name + " could not be assigned a project quota ID");
+}
 
 const way_to_count way{is_possible, make, is_one, hold, bytes_in};
 

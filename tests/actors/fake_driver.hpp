@@ -17,6 +17,7 @@ public:
     return {"fake", "1"};
   }
   void restore_pool_link(const container&) const override {}
+  status prepare_takeover(const container&) override { return ok(); }
   status create(const container& c) override { return note("create", c.id); }
   status start(const container& c) override { return begin(c); }
   status stop(const container& c, bool force, int) override { return end(c.id, force); }

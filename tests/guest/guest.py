@@ -50,11 +50,13 @@ class Guest:
         self.tap = f"guest{number}"
         self.console_file = directory / f"{self.tap}.console"
         self.archive = directory / f"{self.tap}.tar"
+        self.spare_disk = directory / f"{self.tap}.spare"  # the empty disk /dev/vdc
 
     def __enter__(self) -> "Guest":
         with tarfile.open(self.archive, "w", dereference=True) as archive:
             for destination, source in self.files.items():
                 archive.add(source, destination)
+        debian.output("truncate", "--size=400M", self.spare_disk)
         debian.output("ip", "tuntap", "add", self.tap, "mode", "tap")
         debian.output("ip", "link", "set", self.tap, "master", "guests", "up")
         self.socket, other_end = socket.socketpair()
@@ -84,6 +86,7 @@ class Guest:
                 "-kernel", str(self.image / "kernel"), "-initrd", str(self.image / "initrd"), "-append", f"{options} {KERNEL_OPTIONS}",
                 "-drive", f"file={self.image / 'disk'},format=raw,if=none,id=root,snapshot=on", "-device", "virtio-blk-pci,drive=root",
                 "-drive", f"file={self.archive},format=raw,if=none,id=files,readonly=on", "-device", "virtio-blk-pci,drive=files",
+                "-drive", f"file={self.spare_disk},format=raw,if=none,id=spare", "-device", "virtio-blk-pci,drive=spare",
                 "-netdev", f"tap,id=net,ifname={self.tap},script=no,downscript=no",
                 "-device", f"virtio-net-pci,netdev=net,romfile=,mac=52:54:00:77:01:{self.number:02x}", "-device", "virtio-rng-pci",
                 "-chardev", f"socket,id=commands,fd={port_descriptor}",

@@ -1,6 +1,7 @@
 """Tests the Debian package in a VM that is set up like a user's server: Debian's kernel, systemd, cgroup v2 and AppArmor.
 
 All tests share one boot and one container. They run in the order of their names; the shutdown is last."""
+import base64
 import contextlib
 import ipaddress
 import json
@@ -14,6 +15,7 @@ from pathlib import Path
 
 import debian
 import images
+from ceph_cluster import POOL_CONFIG, CephCluster
 from guest import TIMEOUT_S, Guest, isolate
 from loopback import BIN, ROOT, wait_for
 from member import API_PORT, PACKAGE, PackagedMember, build_package, execute
@@ -147,6 +149,28 @@ class PackageInGuest(unittest.TestCase):
         self.assertIn(ipaddress.ip_address(own), SUBNET)
         # The container connects to a port of its host, which shows that packets leave the overlay and replies return.
         wait_for(lambda: execute(self.member.client(), "web", f"bash -c ': </dev/tcp/{self.guest.address}/{API_PORT}'")[0] == 0, TIMEOUT_S, 1)
+
+    def check_pool(self, driver: str, config: dict[str, str], device: str) -> None:
+        """Checks a volume of a new pool in the container. The pool stays for the test of the shutdown; tests/storage has the other cases."""
+        self.guest.run("echo 0 >/proc/sys/kernel/randomize_va_space")  # lets QEMU reuse its translations of large programs
+        url = f"/1.0/storage-pools/{driver}"
+        self.member.request("POST", "/1.0/storage-pools", {"name": driver, "driver": driver, "config": config})
+        wait_for(lambda: f'muster_storage_pool_healthy{{pool="{driver}"}} 1' in self.member.client().get("/1.0/metrics").body.decode(), TIMEOUT_S, 1)
+        self.member.request("POST", f"{url}/volumes/custom", {"name": "data", "config": {"size": "2MiB"}})
+        self.member.request("PATCH", "/1.0/instances/web", {"devices": {driver: {"type": "disk", "pool": driver, "source": "data", "path": f"/{driver}"}}})
+        self.assertIn(device, self.inside(f"findmnt -no source /{driver}"))
+        self.assertIn("Disk quota exceeded", self.inside(f"cd /{driver}; echo old >f; head -c 3M /dev/zero >large; rm large"))
+        self.member.request("POST", f"{url}/volumes/custom/data/snapshots", {"name": "s1"})
+        self.inside(f"echo new >/{driver}/f")
+        self.assertEqual(self.guest.run(f"sort /var/lib/muster/storage-pools/{driver}/custom/*/files/f").split(), ["new", "old"])
+
+    def test_serving_an_lvm_volume_with_a_quota_and_a_snapshot(self) -> None:
+        self.check_pool("lvm", {"source": "/dev/vdc"}, "/dev/mapper/lvm-muster_")
+
+    def test_serving_an_rbd_volume_with_a_quota_and_a_snapshot(self) -> None:
+        for path, file in self.enterClassContext(CephCluster()).client_files().items():
+            self.guest.run(f"echo {base64.b64encode(file.read_bytes()).decode()} | base64 -d >{path}")
+        self.check_pool("ceph", POOL_CONFIG, "/dev/rbd")
 
     def test_restart_of_the_daemon_keeps_the_container_running(self) -> None:
         daemon = "systemctl show -P MainPID muster"

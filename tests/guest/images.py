@@ -94,7 +94,7 @@ def systemd_image(directory: Path, dependencies: str) -> Path:
     The first stage of the bootstrap is also saved as a container image, in the additional file container.tar."""
     def create(image: Path) -> None:
         root = image / "root"
-        wanted = shlex.quote(f"apparmor, busybox-static, fuse3, kmod, lxcfs, {dependencies}")
+        wanted = shlex.quote(f"apparmor, busybox-static, ceph-common, e2fsprogs, fuse3, kmod, lvm2, lxcfs, thin-provisioning-tools, {dependencies}")
         install = f'--customize-hook=APT_CONFIG="$MMDEBSTRAP_APT_CONFIG" apt-get -y -o DPkg::Chroot-Directory="$1" satisfy {wanted}'
         # As in the published images, udev is installed: without it systemd-networkd waits forever for eth0.
         debian.bootstrap(root, ["apt", "dbus", "systemd-sysv", "udev"], "--variant=essential", "--dpkgopt=force-unsafe-io",

@@ -7,6 +7,7 @@ from rigs import TIMEOUT_S
 
 MIB = 1 << 20
 C1 = "/1.0/instances/c1"
+RARE_SYNCS = {"cluster.replicas": "1", "cluster.replicas.interval": "3600"}
 POPULATE = """mkdir d; cd d; head -c 300000 /dev/urandom >data; ln data hard; ln -s data soft; mkfifo fifo; truncate -s 8M sparse
 echo x >'a b'; chown 1234:5678 'a b'; chmod 4751 'a b'; touch -t 200102030405 data"""
 DESCRIBE = "cd d; stat -c '%N %F %a %u %g %h %s' *; stat -c %Y data; md5sum data sparse"
@@ -15,6 +16,7 @@ DESCRIBE = "cd d; stat -c '%N %F %a %u %g %h %s' *; stat -c %Y data; md5sum data
 class PoolCase:
     driver = ""
     config = {}
+    cluster_config = {}
     pool = "tested"
 
     def done(self, method, path, body=None, **more):
@@ -33,7 +35,7 @@ class PoolCase:
         for member in ("n1", "n2"):
             config = (config_on or self.config_on)(member)
             self.done("POST", f"/1.0/storage-pools?target={member}", {"name": self.pool, "driver": self.driver, "config": config})
-        self.done("POST", "/1.0/storage-pools", {"name": self.pool, "driver": self.driver})
+        self.done("POST", "/1.0/storage-pools", {"name": self.pool, "driver": self.driver, "config": self.cluster_config})
         self.until(lambda: self.health_metric("n1") == self.health_metric("n2") == "1")  # a slow member finishes after the response
 
     def delete_pool(self):
@@ -84,6 +86,21 @@ class PoolCase:
     def sync(self):
         self.until(lambda: '"n1"' in self.rig.muster("replica list --json"))
         self.rig.muster("replica sync c1")
+
+    def bytes_sent_by(self, work):
+        """Counts all traffic between the members, including Raft's."""
+        counter = "cat /sys/class/net/lo/statistics/tx_bytes"
+        before = int(self.rig.run(counter))
+        work()
+        return int(self.rig.run(counter)) - before
+
+    def promote_replica(self):
+        self.change("stop")
+        self.rig.kill("n2")
+        self.addCleanup(self.rig.start, "n2")
+        self.until(lambda: self.done("GET", "/1.0/cluster/members/n2")["status"] != "Online")
+        self.rig.muster("replica promote c1 --no-start")
+        self.change("start")
 
     def open_warnings(self, kind):
         return [w["last_message"] for w in self.done("GET", "/1.0/warnings?recursion=1") if w["type"] == kind and w["status"] != "resolved"]
@@ -210,6 +227,31 @@ class FullPool(PoolCase):
         self.change("stop")
         self.done("DELETE", C1)
         self.until(lambda: create_volume().status < 300)
+
+
+class VolumeDriver(PoolCase):
+    def test_instance_without_a_record_is_recovered(self):
+        self.create_pool()
+        self.launch()
+        self.shell("echo found >f")
+        self.change("stop")
+        self.done("DELETE", C1)
+        self.rig.run("cd /srv/n2/storage-pools/default/trash; for name in i*; do mv $name ../containers/${name%.*}; done")
+        self.rig.api("n2").done("POST", "/internal/recover/import", {"pools": [{"name": self.pool}]})
+        self.assertEqual(self.read("/root/f"), "found")
+        self.assertIn(f"the {self.driver} pool ", self.rig.run("muster doctor --json --data-dir /srv/n2 || true"))
+
+    def test_vault_restores_an_instance_with_its_volume(self):
+        self.create_pool()
+        self.launch(volume={})
+        self.shell("echo saved | tee f /mnt/f")
+        self.rig.run("mkdir /srv/vault")
+        self.rig.muster("vault create nas --to /srv/vault")
+        self.addCleanup(self.rig.muster, "vault delete nas")
+        self.rig.muster("vault run nas")
+        self.rig.muster("vault restore nas c1 --as c2")
+        self.change("start", "c2")
+        self.assertEqual(self.shell("cat f /mnt/f", "c2").split(), ["saved", "saved"])
 
 
 def prepare_cluster(rig):

@@ -6,6 +6,7 @@ from pathlib import Path
 from loopback import BIN, Client, Cluster, wait_for
 
 TIMEOUT_S = 300
+RARE_HEARTBEATS = {"config": {"cluster.election_timeout": "2000"}}  # heartbeats take much of an emulated processor
 
 
 class LocalRig:
@@ -42,13 +43,14 @@ class LocalRig:
 
 class GuestRig:
     directory = "/srv"
-    programs = {f"/usr/sbin/{name}": Path(BIN, name) for name in ("musterd", "muster", "muster-box")}
+    programs = {f"/usr/sbin/{name}": Path(BIN, name) for name in ("musterd", "muster", "muster-box", "muster-agent")}
 
     def __init__(self, guest, boot_script):
         self.guest, self.run, self.boot_script = guest, guest.run, boot_script
         self.run("echo root:1000000:1000000000 | tee /etc/subuid >/etc/subgid")
         self.prepare_boot()
         self.start("n1", arguments="--bootstrap")
+        self.api().done("PATCH", "/1.0", RARE_HEARTBEATS)
         self.start("n2", arguments="--join " + self.muster("token n2 2>/dev/null"))
         self.run("sync")
 
@@ -86,7 +88,8 @@ class GuestRig:
 
     def recover_from_crash(self):
         """Resets the guest, which loses everything that was not written to its disks."""
-        self.guest.reset()
+        self.guest.cut_power()
+        self.guest.await_boot()
         self.prepare_boot()
         self.start("n1")
         self.start("n2")

@@ -5,18 +5,12 @@ import shutil
 from pathlib import Path
 
 import debian
+from storage_guests import newest_packages
 
 
 def download(directory: Path) -> None:
     """Unpacks the packages from contrib. Debian 12 has a usable version only in its backports."""
-    suite = "bookworm-backports" if debian.release() == "bookworm" else debian.release()
-    mirror = next(line.split()[1] for line in debian.apt_sources() if line.split()[2] == debian.release())
-    (directory / "lists/partial").mkdir(parents=True)
-    (directory / "sources.list").write_text(f"deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] {mirror} {suite} contrib\n")
-    settings = {"Dir::Etc::SourceList": directory / "sources.list", "Dir::Etc::SourceParts": "-", "Dir::State::Lists": directory / "lists",
-                "Dir::Cache": directory, "APT::Sandbox::User": "root"}
-    options = [f"-o{key}={value}" for key, value in settings.items()]
-    debian.output("apt-get", *options, "update")
+    options = newest_packages(directory, "contrib")
     libraries = re.findall(r"Depends: (lib\w+linux)", debian.output("apt-cache", *options, "depends", "zfsutils-linux"))
     debian.output("env", "-C", directory, "apt-get", *options, "download", "zfs-dkms", "zfsutils-linux", *libraries)
     for package in directory.glob("*.deb"):

@@ -1,66 +1,20 @@
 """Runs the conformance suite, and what is special to ZFS, in a guest with Debian's kernel and Debian's OpenZFS."""
-import base64
-import contextlib
-import shutil
 import sys
-import tempfile
 import unittest
-from pathlib import Path
 
 import conformance
-import debian
-import images
 import zfs_build
-from conformance import C1, MIB
-from guest import TIMEOUT_S, Guest, isolate
-from loopback import ROOT, upload_image
-from member import build_package
-from rigs import GuestRig
-
-RARE_SYNCS = {"cluster.replicas": "1", "cluster.replicas.interval": "3600"}
+from conformance import C1, MIB, RARE_SYNCS
+from storage_guests import CACHE, guest_image, guest_rig
 
 
-class ResettableGuest(Guest):
-    def command(self, port_descriptor):
-        words = [word.replace("thread=single", "thread=multi") for word in super().command(port_descriptor) if word != "-no-reboot"]
-        words[words.index("-append") + 1] += " apparmor=0 systemd.unit=command-server.service systemd.wants=dbus.service"
-        spare = self.archive.with_suffix(".spare")
-        debian.output("truncate", "--size=300M", spare)
-        return [*words, "-drive", f"file={spare},format=raw,if=none,id=spare", "-device", "virtio-blk-pci,drive=spare"]
-
-    def reset(self):
-        self.socket.sendall(base64.b64encode(b"echo b >/proc/sysrq-trigger") + b"\n")
-        self.read_line("reset", TIMEOUT_S)
-        self.run(f"ip address add {self.address}/24 dev eth0; ip link set eth0 up")
-
-
-@contextlib.contextmanager
-def zfs_rig():
-    with tempfile.TemporaryDirectory(dir="/var/tmp") as name:
-        directory, cache = Path(name), Path(ROOT, "build/guest")
-        image = images.systemd_image(cache / debian.release(), debian.output("dpkg-deb", "--field", build_package(directory), "Depends").strip())
-        files = {**GuestRig.programs, **zfs_build.files_for(image, cache / "zfs"), "/usr/bin/restic": Path(shutil.which("restic"))}
-        isolate()
-        with ResettableGuest(image, directory, files) as guest:
-            try:
-                rig = GuestRig(guest, "insmod /root/spl.ko; insmod /root/zfs.ko")
-                upload_image(rig.api(), name)
-                conformance.prepare_cluster(rig)
-                # The pool under test is called "default", as `incus admin init` calls it.
-                rig.api().done("PUT", "/1.0/profiles/default", {"devices": {}})
-                rig.api().done("DELETE", "/1.0/storage-pools/default")
-                yield rig
-            finally:
-                print(guest.attempt("grep -h -e warning: -e error: /srv/n?.log | tail -n 40")[1], file=sys.stderr)
-
-
-class Zfs(conformance.Files, conformance.Replicas, conformance.Quotas, conformance.FullPool, unittest.TestCase):
+class Zfs(conformance.Files, conformance.Replicas, conformance.Quotas, conformance.FullPool, conformance.VolumeDriver, unittest.TestCase):
     driver = "zfs"
     pool = "default"
 
     @classmethod
     def setUpClass(cls):
-        cls.rig = cls.enterClassContext(zfs_rig())
+        cls.rig = cls.enterClassContext(guest_rig("insmod /root/spl.ko; insmod /root/zfs.ko", zfs_build.files_for(guest_image(), CACHE / "zfs")))
 
     def config_on(self, member):
         return {"size": "400MiB", "zfs.pool_name": f"of-{member}"}
@@ -71,21 +25,6 @@ class Zfs(conformance.Files, conformance.Replicas, conformance.Quotas, conforman
     def create_tank(self, layout="/srv/a"):
         self.rig.run(f"truncate -s 400M /srv/a /srv/b; zpool create -m none tank {layout}")
         self.addCleanup(self.rig.run, "zpool destroy tank; rm /srv/a /srv/b")
-
-    def bytes_sent_by(self, work):
-        """Counts all traffic between the members, including Raft's."""
-        counter = "cat /sys/class/net/lo/statistics/tx_bytes"
-        before = int(self.rig.run(counter))
-        work()
-        return int(self.rig.run(counter)) - before
-
-    def promote_replica(self):
-        self.change("stop")
-        self.rig.kill("n2")
-        self.addCleanup(self.rig.start, "n2")
-        self.until(lambda: self.done("GET", "/1.0/cluster/members/n2")["status"] != "Online")
-        self.rig.muster("replica promote c1 --no-start")
-        self.change("start")
 
     def test_sync_sends_only_the_changes_and_the_replica_takes_over(self):
         self.create_pool()
@@ -172,30 +111,7 @@ class Zfs(conformance.Files, conformance.Replicas, conformance.Quotas, conforman
         self.change("start")
         self.assertEqual(self.shell("cat f /mnt/f").split(), ["kept", "kept"])
 
-    def test_instance_without_a_record_is_recovered(self):
-        self.create_pool()
-        self.launch()
-        self.shell("echo found >f")
-        self.change("stop")
-        self.done("DELETE", C1)
-        self.rig.run("cd /srv/n2/storage-pools/default/trash; for name in i*; do mv $name ../containers/${name%.*}; done")
-        self.rig.api("n2").done("POST", "/internal/recover/import", {"pools": [{"name": self.pool}]})
-        self.assertEqual(self.read("/root/f"), "found")
-        self.assertIn("a zfs pool suits replicas", self.rig.run("muster doctor --json --data-dir /srv/n2 || true"))
-
     def test_loop_file_grows(self):
         self.create_pool()
         self.done("PATCH", f"{self.url}?target=n1", {"config": {"size": "1GiB"}})
         self.until(lambda: self.done("GET", f"{self.url}/resources?target=n1")["space"]["total"] > 700 * MIB)
-
-    def test_vault_restores_an_instance_with_its_volume(self):
-        self.create_pool()
-        self.launch(volume={})
-        self.shell("echo saved | tee f /mnt/f")
-        self.rig.run("mkdir /srv/vault")
-        self.rig.muster("vault create nas --to /srv/vault")
-        self.addCleanup(self.rig.muster, "vault delete nas")
-        self.rig.muster("vault run nas")
-        self.rig.muster("vault restore nas c1 --as c2")
-        self.change("start", "c2")
-        self.assertEqual(self.shell("cat f /mnt/f", "c2").split(), ["saved", "saved"])

@@ -2,6 +2,7 @@
 
 #include "actors/state/healing_conditions.hpp"
 #include "actors/scheduler/wishes.hpp"
+#include "actors/state/spreads/pool_health.hpp"
 #include "tests/unit/state_world.hpp"
 
 using namespace muster;
@@ -57,6 +58,36 @@ struct protected_world : world {
   }
   [[nodiscard]] failover::verdict judged(const failover::outage& assumed = {}) const {
     return failover::judge(state, row, known, assumed);
+  }
+};
+
+/// The instance has no failover keys, and is in a ceph pool with its volume.
+struct shared_world : protected_world {
+  storage_pool pool = state.row<storage_pool>({}, {900}).value();
+
+  shared_world() {
+    pool.driver = "ceph";
+    for (const auto id : known.online) pool.across.parts[id] = {{{"source", "disks"}}, part_state::created, {}, 1};
+    put(pool, {900});
+    volume data;
+    data.head.project = row.head.project;
+    data.name = data.uuid = "data";
+    data.pool = {900};
+    data.owner = row.owner;
+    put(data, {902});
+    row.config = {{fence::guarded_key, "1"}};
+    row.devices = {{"root", {{"type", "disk"}, {"path", "/"}, {"pool", "default"}}},
+                   {"data", {{"type", "disk"}, {"path", "/mnt"}, {"pool", "default"}, {"source", "data"}}}};
+    row.holders.clear();
+    row.status = instance_status::running;
+    put(row, row.head.id);
+    known.fleet.set_hosts(scheduler::hosts_of(state, known.online, {}));
+  }
+  void check_owner(member_id owner, power wanted) const {
+    const auto now = state.row<instance>(row.head.project, row.head.id).value();
+    const auto data = state.row<volume>(row.head.project, {902}).value();
+    BOOST_CHECK(now.owner == owner && now.generation == 2 && now.carried == 1 && now.wanted == wanted && now.holders.empty());
+    BOOST_CHECK(data.owner == owner && data.uuid == "data");
   }
 };
 
@@ -304,6 +335,29 @@ BOOST_AUTO_TEST_CASE(instance_without_a_base_image_is_not_recreated) {
   known.fleet.set_hosts(scheduler::hosts_of(state, known.online, {}));
   BOOST_TEST(!judged().is_possible());
   BOOST_TEST(judged().reason.starts_with("it has no base image"));
+}
+
+BOOST_FIXTURE_TEST_CASE(shared_disks_fail_over_only_to_a_member_that_reaches_the_same_storage, shared_world) {
+  BOOST_CHECK(judged().is_protected && !judged().recreates && judged().target == second_member && judged().loss_ms == 0);
+  BOOST_REQUIRE(apply(raise_warning{state::pool_degraded, second_member, key_of(pool), "no answer", severity::high}).done);
+  BOOST_CHECK(judged().target == third_member);
+  pool.across.parts[third_member].config["source"] = "other";
+  put(pool, {900});
+  BOOST_TEST(judged().reason.find("has another source there") != std::string::npos);
+  set({{"cluster.healing_threshold", ""}});
+  BOOST_TEST(!judged().is_protected);
+}
+
+BOOST_FIXTURE_TEST_CASE(shared_disks_change_their_owner_only_after_the_member_is_lost, shared_world) {
+  BOOST_TEST(!apply(heal_instance{key_of(row), third_member, 1}).done);
+  BOOST_REQUIRE(apply(turn_member{row.owner, member_state::created, member_state::evacuated}).done);
+  BOOST_REQUIRE(apply(heal_instance{key_of(row), third_member, 1}).done);
+  check_owner(third_member, power::running);
+}
+
+BOOST_FIXTURE_TEST_CASE(shared_disks_survive_the_forced_removal_of_their_member, shared_world) {
+  BOOST_REQUIRE(apply(remove_member{row.owner, true}).done);
+  check_owner(second_member, power::stopped);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,3 +1,6 @@
+#include "actors/host/volume_drivers/ceph/rbd_storage.hpp"
+#include "actors/host/volume_drivers/lvm/changed_blocks.hpp"
+#include "actors/host/volume_drivers/lvm/volume_group.hpp"
 #include "actors/host/volume_drivers/zfs/family.hpp"
 #include "actors/host/volume_drivers/zfs/zpool.hpp"
 #include "storage/instances/stream_plan.hpp"
@@ -73,4 +76,35 @@ BOOST_AUTO_TEST_CASE(interrupted_stream_is_resumed_if_the_owner_still_has_its_st
   const string_map remote{{"uncommitted:first", "1 +token"}};
   BOOST_TEST(streams_for({{"second", "f", {"2", "1"}}}, remote) == "first:>1+token second:1>2 ");
   BOOST_TEST(streams_for({{"second", "f", {"2"}}}, remote) == "second:>2 ");
+}
+
+BOOST_AUTO_TEST_CASE(thin_pool_reports_a_shortage_of_data_or_metadata_space_in_any_locale) {
+  const auto shortage = [](const std::string& percents) {
+    const auto all = lvm::parse_listing("  pool|twi-aotz--||||4096|65536|" + percents).value();
+    return lvm::shortage_of(lvm::thin_pool("vg/pool"), all.at(0), lvm::warning_percent);
+  };
+  BOOST_TEST(shortage("79.99|10.00") == "");
+  BOOST_TEST(shortage("80,00|10,00").ends_with("lvextend --size +SIZE vg/pool"));
+  BOOST_TEST(shortage("1.00|80.50").ends_with("lvextend --poolmetadatasize +SIZE vg/pool"));
+  BOOST_TEST(!lvm::parse_listing("pool|twi-aotz--").ok());
+}
+
+BOOST_AUTO_TEST_CASE(changed_blocks_are_taken_only_from_a_complete_report) {
+  const std::string start = R"(<superblock uuid="">
+    <same begin="0" length="1"/>
+    <different begin="1" length="2"/>
+    <left_only begin="5" length="1"/>
+    <range_mapping origin_begin="7" data_begin="3" length="2" time="0"/>
+    <single_mapping origin_block="9" data_block="4" time="0"/>
+)";
+  BOOST_CHECK(lvm::parse_ranges(start + "</superblock>", 10).value() == (lvm::block_ranges{{10, 20}, {50, 10, true}, {70, 20}, {90, 10}}));
+  BOOST_TEST(!lvm::parse_ranges(start, 10).ok());
+  BOOST_TEST(!lvm::parse_ranges(start + "<unknown/>\n</superblock>", 10).ok());
+}
+
+BOOST_AUTO_TEST_CASE(catalog_entries_are_read_from_a_hex_dump_unless_it_is_truncated) {
+  const std::string first = "1.2\nvalue (19 bytes) :\n00000000  61 62  |ab,10.0.0.1:0/12|\n";
+  const auto all = ceph::parse_entries(first + "00000010  33 34 35  |345|\n00000013\n\n1.3\nvalue (3 bytes) :\n00000000  61 62 2c  |ab,|\n00000003");
+  BOOST_CHECK(all.value() == (storage::catalog_entries{{"1.2", {"ab", "10.0.0.1:0/12345"}}, {"1.3", {"ab"}}}));
+  BOOST_TEST(!ceph::parse_entries(first).ok());
 }

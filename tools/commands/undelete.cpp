@@ -88,7 +88,8 @@ status undelete(const undelete_options& with) {
   json_writer w;
   w.begin_object().field("name", with.name).field("project", with.project);
   w.field("type", newest->text("type")).field("member", newest->text("member")).end_object();
-  const auto done = ask_member(with.data_dir, "POST", "/internal/deleted", w.take());
+  const auto done = ask_member_text(with.data_dir, "POST", "/internal/deleted", w.take(),
+                                    std::chrono::minutes(3));
   if (!done) return done.error();
   std::cout << newest->text("type") << " " << with.name << " was restored on "
             << newest->text("member")

@@ -1,5 +1,6 @@
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/shared_pools.hpp"
 #include "tools/doctor/findings.hpp"
 
 #include <algorithm>
@@ -207,7 +208,10 @@ finding replica_suitability(const facts& seen, const pool_facts& pool, const std
     return {level::note, check, "instances in a tmpfs pool cannot have replicas",
             use_btrfs_pool(seen)};
   if (pool.has_volume_driver)
-    return {level::ok, check, "a " + pool.driver + " pool suits replicas"};
+    return {level::ok, check,
+            "the " + pool.driver +
+                (is_shared_driver(pool.driver) ? " pool is shared, and needs no replicas"
+                                               : " pool suits replicas")};
   if (pool.shares_blocks)
     return {level::ok, check, pool.path + " is on btrfs or XFS, which suits replicas"};
   const auto slow =
@@ -223,6 +227,18 @@ finding replica_suitability(const facts& seen, const pool_facts& pool, const std
 }
 
 finding idmapped_mounts(const facts& seen, const pool_facts& pool, const std::string& check) {
+  if (pool.driver == "cephfs") {
+    std::pair<int, int> version;
+    char dot = 0;
+    std::istringstream(seen.kernel.release) >> version.first >> dot >> version.second;
+    const auto text =
+        "unprivileged containers need Linux 6.7 for cephfs volumes, and this server runs " +
+        seen.kernel.release;
+    if (version >= std::pair(6, 7)) return {level::ok, check, text};
+    return {level::error, check, text,
+            "apt install -t bookworm-backports linux-image-$(dpkg --print-architecture)  # then "
+            "reboot"};
+  }
   const auto& tried = pool.idmapped_mount;
   if (tried.how == attempt::outcome::worked)
     return {level::ok, check, pool.path + " supports idmapped mounts"};

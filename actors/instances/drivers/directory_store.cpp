@@ -9,6 +9,7 @@
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/folder_modes.hpp"
 #include "storage/disk/resource_lock.hpp"
+#include "storage/driver_volumes/shared_disks.hpp"
 #include "storage/identity.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/instances/arrivals.hpp"
@@ -161,7 +162,8 @@ result<container_identity> directory_store::identify(const container& c) {
 /// @param directory of a container there
 result<layout> directory_store::layout_on(const container& c, const std::string& pool,
                                           const std::string& directory) {
-  if (c.is_machine) return layout::copy;  // a disk is one file
+  if (c.is_machine) return layout::copy;                           // a disk is one file
+  if (storage::shared_pool_at(directory)) return layout::overlay;  // all members must agree
   const storage::resource_lock one_at_a_time("layout of " +
                                              pool);  // the first caller probes for all
   if (const auto known = layouts_.find(pool)) return *known;
@@ -191,6 +193,18 @@ result<container_identity> directory_store::take_place(const container& c) {
   return who;
 }
 
+status directory_store::prepare_takeover(const container& c) {
+  auto done = check_pool(c.pool);
+  if (done) done = settle_in_pool(c);
+  const auto who = load_container_identity(container_directory(data_dir_, c.id));
+  if (done && who && who->generation < c.generation) done = discard_outdated_files(c);
+  // What an aborted transfer has left must not take the place of the shared disks.
+  if (const auto left = container_directory(data_dir_, c.id); done && holds_nothing_own(left))
+    done = move_to_trash(data_dir_, c.id);
+  const auto own = done ? take_place(c) : done.error();
+  return own ? ok() : own.error();
+}
+
 status directory_store::create(const container& c) {
   prepare_cgroup_migration();  // mostly it is started at once
   const auto directory = container_directory(data_dir_, c.id);
@@ -205,7 +219,10 @@ status directory_store::create(const container& c) {
   if (auto unpacked = unpack(pool_of(data_dir_, c.id), c); !unpacked) return unpacked;
   if (who->how == layout::copy) return run_long(c, box::create_root{c});
   std::filesystem::create_directory(directory + "/rootfs", ignored);  // what is mounted there later
-  return ok();
+  if (!c.tree.empty() || !storage::shared_pool_at(directory)) return ok();
+  auto first = c;  // other pools create the upper layer at its first use
+  first.tree = tree_name(c, who->how);
+  return run_long(c, box::renew_root{first, {}, {}});
 }
 
 status directory_store::publish(const container& c, const publish_request& what) {
@@ -368,6 +385,12 @@ status directory_store::take_parcel(const container& c, layout how, const part_s
 }
 
 status directory_store::discard_outdated_files(const container& c) {
+  const auto directory = container_directory(data_dir_, c.id);
+  const auto who = load_container_identity(directory);
+  if (who && who->instance == c.uuid && who->generation < c.generation &&
+      storage::shared_pool_at(directory))
+    for (const auto& tree : trees_in(directory))
+      if (auto ceded = storage::cede_disk(directory + "/" + tree); !ceded) return ceded;
   release(c);
   return run(c, box::discard_outdated{c});
 }

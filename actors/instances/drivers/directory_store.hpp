@@ -15,6 +15,7 @@ public:
   result<int> serve_files(const container& c) override;
   void restore_pool_link(const container& c) const override;
   status create(const container& c) override;
+  status prepare_takeover(const container& c) override;
   status create_fresh_root(const container& c, const container& before) override;
   status copy_files(const container& c, const std::string& to, const std::string& from,
                     const std::string& into) override;

@@ -58,13 +58,16 @@ public:
   /// Creates the files of a new container, and unpacks the image if necessary. Idempotent.
   /// @errors errc::refused: the directory contains the files of another instance
   virtual status create(const container& c) = 0;
+  /// Gives an instance in a shared pool a current directory, in place of any that this member has
+  /// from an earlier time. The directory has no root disk yet.
+  virtual status prepare_takeover(const container& c) = 0;
   /// Creates the directory `c.tree` with a fresh root file system. The volumes that the image of an
   /// application container declares are copied from `before`.
   virtual status create_fresh_root(const container& c, const container& before) = 0;
   /// Copies a root file system of the instance to the subdirectory `to` of the instance's
   /// directory. The source is the subdirectory `from`, or the current files if `from` is empty. A
   /// running instance is frozen during the copy, unless the file system needs to copy no data: see
-  /// `make_like`.
+  /// `try_clone`.
   /// @errors errc::unavailable: not enough free space
   /// @param into if not empty, `to` is created in this directory instead
   virtual status copy_files(const container& c, const std::string& to, const std::string& from = {},

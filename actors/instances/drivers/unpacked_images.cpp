@@ -4,6 +4,7 @@
 #include "storage/data_layout.hpp"
 #include "storage/disk/folder_modes.hpp"
 #include "storage/disk/resource_lock.hpp"
+#include "storage/driver_pools/volume_pools.hpp"
 #include "storage/identity.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/instances/trash.hpp"
@@ -128,6 +129,7 @@ status directory_store::check_pool(const std::string& pool) {
     why = "nothing is mounted on " + above + "/" + pool;
   if (why.empty() && known->has_mark && !storage::load_pool_mark(above + "/" + pool))
     why = "the pool's disk is not mounted any more";
+  if (why.empty()) why = storage::outage_of({nullptr, above + "/" + pool, {}});
   if (why.empty()) return ok();
   return fail(errc::unavailable,
               "the storage pool \"" + pool + "\" is unavailable on this member: " + why);

@@ -223,7 +223,9 @@ std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir
       const auto who = load_container_identity(entry.path());
       if (entry.is_symlink(none) || !who || who->cluster.empty()) continue;
       const auto name = entry.path().filename().string();
-      const bool is_own = storage::is_created_here(data_dir, entry.path(), who->birth);
+      // In a shared pool, the files have gone with the record.
+      const bool is_own = storage::is_created_here(data_dir, entry.path(), who->birth) ||
+                          storage::shared_pool_at(above);
       if (what == table::volume ? volumes.contains(name)
                                 : has_record(s, container_of_name(name), *who, is_own))
         continue;
@@ -350,7 +352,8 @@ void note_old_folders(const std::string& data_dir) {
   std::vector<std::string> places{containers_directory(data_dir)};
   for (const auto& pool : storage::own_pools(data_dir))
     for (const char* kind : {"/containers", "/custom"})
-      places.push_back(paths::pool(data_dir, pool) + kind);
+      if (!storage::shared_pool_at(paths::pool(data_dir, pool)))
+        places.push_back(paths::pool(data_dir, pool) + kind);
   std::vector<std::string> old;
   for (const auto& place : places) {
     std::error_code none;

@@ -3,6 +3,7 @@
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/pools/volumes/volume_files.hpp"
 #include "actors/state/volumes.hpp"
+#include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
 
 namespace muster::instances {
@@ -37,6 +38,7 @@ void write_changed_records(instances_state& state, const acting_member& me,
   for (const auto& v : me.view->referring<volume>(by_id(table::member, me.self))) {
     if (v.head.modified <= since) continue;
     const volumes::place files{data_dir, state::pool_name(*me.view, v), v.uuid};
+    if (is_shared_pool(*me.view, files.pool)) continue;  // see `maintain_shared_pools`
     note_record(*me.view, v, files.directory(), state.volumes.noted[v.head.id]);
   }
 }

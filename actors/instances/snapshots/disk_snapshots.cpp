@@ -5,6 +5,7 @@
 #include "actors/instances/vms/open_volumes.hpp"
 #include "actors/instances/vms/vm_disks.hpp"
 #include "actors/instances/vms/vm_warnings.hpp"
+#include "actors/pools/volumes/shared_volumes.hpp"
 #include "actors/pools/volumes/volume_upkeep.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
@@ -53,6 +54,8 @@ public:
     const auto copy = load_copy_outcome(container_directory(of_.box.data_dir, of_.box.id));
     if (copy && me->view->only<cluster>().value_or(cluster{}).level >= levels::sixth)
       made_.was.config[snapshot_frozen_key] = copy->is_frozen ? "true" : "false";
+    if (done) done = share_tree(of_, snapshot_tree(made_));
+    if (done) done = volumes::attach_new(*me->view, places_);
     fault_point("snapshot.before_record");
     for (const auto& one : rows_)
       if (done) done = write(one);

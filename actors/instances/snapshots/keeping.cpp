@@ -1,5 +1,6 @@
 #include "actors/instances/snapshots/keeping.hpp"
 
+#include "actors/instances/shared/root_disks.hpp"
 #include "actors/instances/snapshots/disk_snapshots.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "schemas/basic/fault_point.hpp"
@@ -99,6 +100,12 @@ result<instance> source_now(const subject& of, const instance& asked, bool takes
               "\"" + asked.name + "\" was changed while it was being copied: try again");
 }
 
+status share_tree(const subject& of, const std::string& tree) {
+  const auto me = of.with.acting();
+  return me ? attach_shared_tree(*me->view, of.with.data_dir, of.row, tree)
+            : fail(errc::unavailable, not_acting);
+}
+
 status take_snapshot(const subject& of, instance_snapshot made) {
   made.was = of.row;
   made.was.head = {};
@@ -108,6 +115,7 @@ status take_snapshot(const subject& of, instance_snapshot made) {
     (void)of.with.drivers.store->drop(of.box, {tree}).ok();
     return copied;
   }
+  if (auto shared = share_tree(of, tree); !shared) return shared;
   fault_point("snapshot.before_record");
   const auto done = of.with.write(create_object{made}, of.what.who, of.what.trace);
   if (is_refused(done)) (void)of.with.drivers.store->drop(of.box, {tree}).ok();
@@ -127,6 +135,7 @@ status restore_snapshot(const subject& of, const instance_snapshot& from) {
     (void)drivers.store->drop(of.box, {tree}).ok();
     return copied;
   }
+  if (auto shared = share_tree(of, tree); !shared) return shared;
   const bool runs = drivers.processes->pid_of(of.row.head.id) != 0;
   if (runs)
     if (auto stopped = drivers.runtime_of(of.box).stop(of.box, true, 0); !stopped) return stopped;

@@ -35,4 +35,7 @@ status drop_kept(const subject& of, const object& gone);
 /// What is due: of the actor's own.
 status tend(const subject& of);
 
+/// In a shared pool, enters a new tree in the catalog before a record refers to the tree.
+status share_tree(const subject& of, const std::string& tree);
+
 }  // namespace muster::instances

@@ -1,6 +1,7 @@
 #include "actors/instances/transfer/remaking.hpp"
 
 #include "actors/instances/drivers/settling.hpp"
+#include "actors/instances/shared/root_disks.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/projects.hpp"
@@ -8,6 +9,7 @@
 #include "storage/driver_volumes/anchors.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/file_server_locks.hpp"
+#include "storage/instances/trash.hpp"
 
 #include <filesystem>
 
@@ -127,6 +129,9 @@ status remake(const subject& of, const remake_request& wish) {
           std::filesystem::symlink_status(container_directory(of.with.data_dir, next.id), none)))
     next.pool = pool_of(of.with.data_dir, next.id);
   auto ready = prepare(of, wish, next, *me->view);
+  const auto prepared = pool_directory(next.data_dir, next.pool, next.id) +
+                        (wish.how == files_from::in_another_pool ? ".coming" : "");
+  if (ready) ready = attach_new_trees(*me->view, next, prepared, trees_in(prepared));
   if (ready && wish.how == files_from::in_another_pool)
     ready = check_same_pool(of.with, *me->view, next.pool);
   if (!ready) {

@@ -4,6 +4,7 @@
 #include "actors/host/process/process.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/disk_room.hpp"
@@ -345,13 +346,15 @@ status remove_unrecorded(const place& what) {
   return removed;
 }
 
-std::vector<place> left_over(const state_view& s, const std::string& data_dir) {
+std::vector<place> left_over(const state_view& s, const std::string& data_dir,
+                             const std::string& shared_pool) {
   std::vector<place> all;
   std::optional<std::set<std::string>> known;  // most servers have none
   const auto cluster_uuid = s.only<cluster>().value_or(cluster{}).uuid;
   each_folder(data_dir, [&](const place& one) {
     if (!known) known = named(s);
     if (known->contains(one.uuid)) return;
+    if (shared_pool.empty() ? is_shared_pool(s, one.pool) : one.pool != shared_pool) return;
     const auto was = storage::load_provenance(data_dir, one.directory());
     if (!was || !was->moved_to.empty()) return;
     const auto who = instances::load_container_identity(one.directory());

@@ -82,6 +82,8 @@ status throw_replaced(const place& what);
 /// What never had a record: it takes no room any more.
 status remove_unrecorded(const place& what);
 /// Those that this server has begun and no record names now, but for what has moved away.
-std::vector<place> left_over(const state_view& s, const std::string& data_dir);
+/// @param shared_pool the pool to search; empty: all local pools
+std::vector<place> left_over(const state_view& s, const std::string& data_dir,
+                             const std::string& shared_pool = {});
 
 }  // namespace muster::volumes

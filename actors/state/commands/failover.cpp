@@ -10,6 +10,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/shared_pools.hpp"
 
 /// Commands that take instances away from a member: the promotion of a replica, and the plan of an
 /// evacuation.
@@ -44,6 +45,21 @@ std::vector<volume> detach_missing_volumes(const state_view& s, instance& row,
   return detached;
 }
 
+/// The new owner revokes the lost owner's access to the disks before it uses them.
+outcome take_over_shared(transaction& tx, const requestor& who, instance row, member_id to) {
+  if (auto moved = move_volumes_with_instance(tx, who, row, to, unchanged_uuids(tx, row), true);
+      !moved)
+    return refuse(moved.error());
+  const auto from = tx.row<member>({}, {row.owner.value}).value_or(member{}).name;
+  if (row.carried == 0) row.carried = row.generation;
+  change_owner(tx, row, to);
+  resume_intent(tx, row);
+  row.status = instance_status::creating;
+  tx.put(row);
+  emit_for(tx, who, row, "migrated", {{"from", from}, {"lost_seconds", "0"}});
+  return done(row.head.id);
+}
+
 }  // namespace
 
 /// Makes a member that holds a replica the owner of an instance. The lost owner is assigned a
@@ -60,6 +76,7 @@ outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
       !lost)
     return refuse(lost.error());
   if (!may_receive(*target)) return refuse(errc::unavailable, "Cluster member is evacuated");
+  if (has_shared_root(tx, *row)) return take_over_shared(tx, who, *row, b.owner);
   if (std::ranges::count(row->holders, b.owner) == 0)
     return refuse(errc::changed, "the member no longer has a replica of the instance");
   const auto detached =

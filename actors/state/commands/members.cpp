@@ -1,4 +1,5 @@
 #include "actors/state/commands/removal.hpp"
+#include "actors/state/commands/shared_owners.hpp"
 #include "actors/state/groups.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/lifecycle.hpp"
@@ -95,6 +96,7 @@ void take_the_place_of(transaction& tx, member_id old, const member& successor) 
   const auto fresh = successor.id();
   const auto lost = by_id(table::member, old);
   const auto gone = tx.row<member>({}, {old.value});
+  reassign_shared_objects(tx, old, fresh);
   if (gone) keep_replicated_instances(tx, *gone);
   for (auto i : tx.referring<instance>(lost)) {
     erase_dependents(tx, i);  // their files are lost, too

@@ -1,6 +1,7 @@
 #include "actors/state/commands/removal.hpp"
 
 #include "actors/state/cluster/event_shares.hpp"
+#include "actors/state/commands/shared_owners.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/log_rules.hpp"
@@ -170,6 +171,7 @@ outcome handle(transaction& tx, const requestor& who, const remove_member& b) {
   if (!b.force)
     if (auto empty = check_holds_nothing(tx, b.who); !empty) return refuse(empty.error());
   if (auto may = check_instances_can_be_kept(tx, b.who); !may) return refuse(may.error());
+  reassign_shared_objects(tx, m->id());
   const auto kept = keep_replicated_instances(tx, *m);
   erase_what_it_held(tx, who, b.who);
   release_member(tx, *m, nullptr);

@@ -3,6 +3,7 @@
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/shared_pools.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -69,17 +70,23 @@ void keep_volume(const object& old, object& next) {
 
 status taken_volume() { return fail(errc::conflict, "Volume by that name already exists"); }
 
-status check_free(const state_view& s, const volume& v, std::string_view name) {
-  const auto there = find_volume(s, v.head.project, pool_name(s, v), v.owner, name);
-  if (!there || there->head.id == v.head.id) return ok();
-  return taken_volume();
+status check_place(const state_view& s, const volume& v, std::string_view name) {
+  const auto pool = pool_name(s, v);
+  if (!v.content.empty() && is_concurrent_pool(s, pool))
+    return fail(errc::bad_request, "Storage pool \"" + pool + "\" holds only file system volumes");
+  for (const auto& other : volumes_named(s, v.head.project, pool, name))
+    if (other.head.id != v.head.id && (other.owner == v.owner || is_shared_pool(s, pool)))
+      return taken_volume();
+  return ok();
 }
 
 status may_create_volume(const state_view& s, const object& row) {
   const auto& v = std::get<volume>(row);
   if (!s.row<storage_pool>({}, v.pool)) return fail(errc::not_found, "Storage pool not found");
   if (!s.row<member>({}, {v.owner.value})) return fail(errc::not_found, "Cluster member not found");
-  return find_volume(s, v.head.project, pool_name(s, v), v.owner, v.name) ? taken_volume() : ok();
+  return find_volume(s, v.head.project, pool_name(s, v), v.owner, v.name)
+             ? taken_volume()
+             : check_place(s, v, v.name);
 }
 
 /// Its files change with a restore.
@@ -106,7 +113,7 @@ status may_rename_volume(const state_view& s, const object& row, std::string_vie
   if (auto unused = check_unused(s, v, "Volume is used by Incus itself and cannot be renamed");
       !unused)
     return unused;
-  return check_free(s, v, name);
+  return check_place(s, v, name);
 }
 
 /// With other files it rests; elsewhere nobody may name it.
@@ -122,7 +129,7 @@ status may_remake_volume(const state_view& s, const object& old, const object& n
   if (!s.row<storage_pool>({}, now.pool)) return fail(errc::not_found, "Storage pool not found");
   if (!s.row<member>({}, {now.owner.value}))
     return fail(errc::not_found, "Cluster member not found");
-  return check_free(s, now, now.name);
+  return check_place(s, now, now.name);
 }
 
 status may_snapshot_volume(const state_view& s, const object& row) {

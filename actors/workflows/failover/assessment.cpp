@@ -2,6 +2,7 @@
 
 #include "actors/workflows/failover/gathering.hpp"
 #include "schemas/replica_policy.hpp"
+#include "schemas/shared_pools.hpp"
 
 #include <algorithm>
 
@@ -18,7 +19,7 @@ inquiry inquiry_about(const state_view& s, const std::vector<instance>& all,
   inquiry about{.lost = lost};
   for (const auto& i : all) {
     if (!i.holders.empty()) about.replicated.push_back(i);
-    if (is_recreated(s, i)) about.placed.push_back(i);
+    if (is_recreated(s, i) || has_shared_root(s, i)) about.placed.push_back(i);
   }
   return about;
 }
@@ -41,10 +42,12 @@ std::vector<instance> instances_with_protection(const state_view& s, member_id o
     if (asks_for_protection(p.config)) projects.insert(p.head.id.value);
   for (const auto& p : s.all<profile>())
     if (asks_for_protection(p.config)) profiles.insert(p.name);
+  const bool has_shared_pool =
+      std::ranges::any_of(s.all<storage_pool>(), is_shared_driver, &storage_pool::driver);
   std::vector<instance> all;
   const auto collect = [&](const instance& i) {
     const auto may_ask = [&](const std::string& name) { return profiles.contains(name); };
-    const bool is_candidate = asks_for_protection(i.config) ||
+    const bool is_candidate = has_shared_pool || asks_for_protection(i.config) ||
                               projects.contains(i.head.project.value) ||
                               std::ranges::any_of(i.profiles, may_ask);
     const auto request = is_candidate ? replica_policy_of(s, i) : replica_policy{};

@@ -1,13 +1,16 @@
 #include "actors/workflows/failover/verdict.hpp"
 
 #include "actors/state/healing_conditions.hpp"
+#include "actors/state/spreads/pool_health.hpp"
 #include "actors/workflows/failover/start_obstacles.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
+#include "schemas/shared_pools.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -127,7 +130,8 @@ std::string offline_voters(const state_view& s, const instance& i, const facts& 
 std::string why_not_automatic(const state_view& s, const instance& i, const facts& known,
                               const outage& assumed) {
   const auto config = s.only<server_config>().value_or(server_config{}).config;
-  if (replica_policy_of(s, i).healing.empty()) return "cluster.healing is not set";
+  if (replica_policy_of(s, i).healing.empty() && !has_shared_root(s, i))
+    return "cluster.healing is not set";
   if (intent_of(i) == power::stopped) return "it is stopped";
   if (units::number(value_in(config, "cluster.healing_threshold")).value_or(0) == 0)
     return "cluster.healing_threshold is not set";
@@ -204,7 +208,27 @@ void choose_recreation(const state_view& s, const instance& i, const facts& know
   if (!v.target) v.reason = "no member can take it (" + describe_ranking(ranked) + ")";
 }
 
+void choose_shared_target(const state_view& s, const instance& i, const facts& known,
+                          const outage& assumed, verdict& v) {
+  if (i.status == instance_status::creating && i.carried == 0) {
+    v.reason = "its creation has not finished";
+    return;
+  }
+  const auto ranked = rank_targets(s, i, known, [&](const member& m) {
+    return assumed.lost.contains(m.id()) ? "it is lost, too" : shared_target_obstacle(s, i, m);
+  });
+  v.target = ranked.chosen;
+  if (!v.target) v.reason = "no member can take it (" + describe_ranking(ranked) + ")";
+}
+
 }  // namespace
+
+std::string shared_target_obstacle(const state_view& s, const instance& i, const member& on) {
+  const auto pool = s.by_name<storage_pool>({}, root_pool_of(expand(s, i).devices));
+  if (pool && !state::is_pool_healthy(s, on.id(), *pool))
+    return "the storage pool " + in_quotes(pool->name) + " is unavailable there";
+  return takeover_obstacle(s, i, on.id());
+}
 
 bool is_recreated(const state_view& s, const instance& i) {
   return !awaits_promotion(i) && intent_of(i) != power::stopped &&
@@ -223,6 +247,8 @@ verdict judge(const state_view& s, const instance& i, const facts& known, const 
   if (!v.reason.empty()) return v;
   if (v.recreates)
     choose_recreation(s, i, known, assumed, v);
+  else if (has_shared_root(s, i))
+    choose_shared_target(s, i, known, assumed, v);
   else
     choose_replica(s, i, assumed, v);
   if (v.target && !assumed.is_requested) v.reason = why_not_fenced(s, i);

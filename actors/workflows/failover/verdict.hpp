@@ -65,6 +65,8 @@ bool has_enough_replicas(const state_view& s, instance i, const facts& known,
 /// Returns whether a failover recreates the instance from its image, so that its verdict needs a
 /// placement instead of replicas.
 bool is_recreated(const state_view& s, const instance& i);
+/// Returns why the member cannot use the shared disks of the instance now; empty if it can.
+std::string shared_target_obstacle(const state_view& s, const instance& i, const member& on);
 
 /// Converts a loss from milliseconds to seconds. Rounds up, so that a stated loss is never too
 /// small.

@@ -1,3 +1,4 @@
+#include "actors/pools/volumes/shared_volumes.hpp"
 #include "actors/workflows/calls.hpp"
 #include "actors/workflows/handlers/handlers.hpp"
 #include "actors/workflows/projects/emptying.hpp"
@@ -30,6 +31,7 @@ status serve(const context& ctx, const rpc::incoming& from, const calls::receive
   if (!all) return all.error();
   const auto unpack = [&](const part_source& read) {
     auto taken = volumes::take(*all, cluster_of(*ctx.server().local_view()), read);
+    if (taken) taken = volumes::attach_new(*ctx.server().local_view(), *all);
     if (!taken) remove(*all);
     return taken;
   };

@@ -4,6 +4,7 @@
 #include "actors/instances/current_devices.hpp"
 #include "actors/instances/holding.hpp"
 #include "actors/instances/recovery/lost.hpp"
+#include "actors/instances/shared/root_disks.hpp"
 #include "actors/instances/vms/vm_disks.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/instances/moves.hpp"
@@ -17,6 +18,7 @@
 #include "schemas/json/json_writer.hpp"
 #include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
 
 #include <algorithm>
@@ -108,9 +110,28 @@ status check_deletion(const context& ctx, const state_view& s, const instance& i
   return check_protection(s, i);
 }
 
+namespace {
+
+/// A shared disk goes to the trash only if it is attached.
+status attach_for_deletion(const context& ctx, const caller& by, instance i) {
+  if (i.status == instance_status::creating && i.carried != 0 &&
+      has_shared_root(*ctx.server().local_view(), i)) {
+    if (auto arrived = ctx.order(by, key_of(i), orders::create{}); !arrived) return arrived;
+    i.status = instance_status::stopped;
+  }
+  const bool is_due =
+      instances::has_detached_disks(*ctx.server().local_view(), ctx.server().data_dir(), i);
+  return is_due ? ctx.order(by, key_of(i), orders::maintain{}) : ok();
+}
+
+}  // namespace
+
 status delete_instance(const context& ctx, const caller& by, const instance& i) {
   if (i.wanted != power::stopped)  // the instance is down, but was about to be restarted
     if (auto given_up = ctx.order(by, key_of(i), orders::stop{true, 0}); !given_up) return given_up;
+  if (auto attached = attach_for_deletion(ctx, by, i);
+      !attached && attached.error().code != errc::not_found)
+    return attached;
   // Write the instance's and its snapshots' records beside the files, for `muster undelete`.
   log_index noted;
   const auto directory = instances::container_directory(ctx.server().data_dir(), i.head.id);

@@ -9,8 +9,10 @@
 #include "actors/workflows/calls.hpp"
 #include "actors/workflows/failover/gathering.hpp"
 #include "actors/workflows/failover/start_obstacles.hpp"
+#include "actors/workflows/failover/verdict.hpp"
 #include "actors/workflows/instances/live_moves.hpp"
 #include "actors/workflows/instances/log_handover.hpp"
+#include "actors/workflows/instances/shared_moves.hpp"
 #include "actors/workflows/instances/sync_moves.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "actors/workflows/revisions/exclusive_resources.hpp"
@@ -22,6 +24,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/replica_policy.hpp"
+#include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
 
 #include <unistd.h>
@@ -49,7 +52,7 @@ status check_volumes_on(const state_view& s, const instance& i, const member& to
   for (const auto& [name, device] : devices) {
     const auto source = value_in(device, "source");
     const auto pool = value_in(device, "pool");
-    if (source.empty() || pool.empty()) continue;
+    if (source.empty() || pool.empty() || is_concurrent_pool(s, pool)) continue;
     const auto in = [&](const std::vector<attached_volume>& some) {
       return std::find_if(some.begin(), some.end(), [&](const attached_volume& v) {
         return v.row.name == volume_in(source) && v.pool == pool;
@@ -169,6 +172,10 @@ status check_move(const state_view& s, const instance& i, const member& to, bool
       !s.all<backup>(within(i)).empty())
     return fail(errc::bad_request, "Instances with backups cannot be moved");
   if (auto there = check_pool_on(s, i, to.id()); !there) return there;
+  if (with_volumes && has_shared_root(s, i))
+    if (const auto why = failover::shared_target_obstacle(s, i, *now); !why.empty())
+      return fail(errc::bad_request,
+                  "Cannot move \"" + i.name + "\" to \"" + to.name + "\": " + why);
   return check_volumes_on(s, i, to, with_volumes);
 }
 
@@ -215,6 +222,16 @@ status send_instance_directories(const context& ctx, const caller& by, const out
 
 namespace {
 
+status send_files(const context& ctx, const caller& by, const instance& i, const member& to) {
+  const bool by_sync = moves_by_sync(ctx, i, to);
+  auto sent = by_sync ? send_final_sync(ctx, by, i, to, arrival_check(ctx, by, i, to)) : ok();
+  // Send the files as a tarball if the move does not use replica syncs, or if the final sync was
+  // refused. A tarball can carry files that a sync cannot, such as very deep directories.
+  if (!by_sync || (!sent && sent.error().code == errc::refused && !moves_volumes(ctx, i, to)))
+    sent = send_instance_directories(ctx, by, {i, i, to, {}, "", true, to.id()});
+  return sent;
+}
+
 /// Removes the local files of an instance that has moved. If the removal fails, a later
 /// reconciliation retries it.
 void remove_moved_files(const context& ctx, const caller& by, const instance& i) {
@@ -238,13 +255,8 @@ status move_stopped_instance(const context& ctx, const caller& by, const instanc
     if (auto may = check_volumes_movable(ctx, *now, to); !may) return may;
 
     offer_log(ctx, by, *now, to);
-    const bool by_sync = moves_by_sync(ctx, *now, to);
-    auto sent =
-        by_sync ? send_final_sync(ctx, by, *now, to, arrival_check(ctx, by, *now, to)) : ok();
-    // Send the files as a tarball if the move does not use replica syncs, or if the final sync was
-    // refused. A tarball can carry files that a sync cannot, such as very deep directories.
-    if (!by_sync || (!sent && sent.error().code == errc::refused && !moves_volumes(ctx, *now, to)))
-      sent = send_instance_directories(ctx, by, {*now, *now, to, {}, "", true, to.id()});
+    auto sent = has_shared_root(*s, *now) ? hand_over_shared(ctx, by, *now, to)
+                                          : send_files(ctx, by, *now, to);
     if (!sent && sent.error().code == errc::changed && attempt < attempts_max) continue;
     if (!sent) return sent;
     // If a user stops the instance during the transfer, that stop removes `was_running_key`.

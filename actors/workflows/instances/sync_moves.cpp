@@ -7,6 +7,7 @@
 #include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/replica_policy.hpp"
+#include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
 
 #include <filesystem>
@@ -73,7 +74,7 @@ void finish_interrupted_moves(const context& ctx) {
 
 status check_volumes_movable(const context& ctx, const instance& i, const member& to) {
   const auto all = volumes_moving_to(ctx, i, to);
-  if (all.empty()) return ok();
+  if (all.empty() || has_shared_root(*ctx.server().local_view(), i)) return ok();
   if (auto may = replicas::check_can_sync(ctx, i); !may)
     return fail(errc::bad_request, "The storage volumes of the instance cannot be moved with it: " +
                                        may.error().detail);

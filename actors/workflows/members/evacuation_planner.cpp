@@ -7,6 +7,7 @@
 #include "schemas/attached_volumes.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/replica_policy.hpp"
+#include "schemas/shared_pools.hpp"
 
 #include <algorithm>
 
@@ -19,11 +20,13 @@ namespace {
 constexpr std::string_view moving_modes[]{"auto", "migrate", "live-migrate", "refresh-migrate"};
 constexpr std::string_view stopping_modes[]{"stop", "stateful-stop", "force-stop"};
 
-/// Returns whether the instance is an application's replica, and all its volumes can move with it.
+/// Returns whether the instance is an application's replica or has shared disks, and all its
+/// volumes can move with it.
 bool has_movable_data(const state_view& s, const instance& i) {
   const auto devices = expand(s, i).devices;
   const auto pool = root_pool_of(devices);
-  return holds_application_data(s, i) && pool_sync_obstacle(s, pool).empty() &&
+  return (holds_application_data(s, i) || is_shared_pool(s, pool)) &&
+         pool_sync_obstacle(s, pool).empty() &&
          std::ranges::none_of(
              devices,
              [](const auto& named) { return value_in(named.second, "source").starts_with('/'); }) &&
@@ -41,8 +44,9 @@ std::string local_device(const state_view& s, const instance& i) {
   for (const auto& [name, device] : devices) {
     const auto type = value_in(device, "type");
     const auto source = value_in(device, "source");
-    const bool is_disk_here =
-        type == "disk" && !takes_volumes && !source.empty() && !source.ends_with(":config");
+    const bool is_disk_here = type == "disk" && !takes_volumes && !source.empty() &&
+                              !source.ends_with(":config") &&
+                              !is_concurrent_pool(s, value_in(device, "pool"));
     if (is_disk_here || type.starts_with("unix-")) return name;
   }
   return {};

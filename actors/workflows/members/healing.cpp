@@ -10,6 +10,7 @@
 #include "actors/workflows/members/promotion.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/shared_pools.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -45,6 +46,22 @@ status recreate_elsewhere(const context& ctx, const caller& by, const state_view
   return moved ? ok() : status(moved.error());
 }
 
+/// Gives an instance with shared disks to another member, which starts the instance by itself.
+status reassign_shared(const context& ctx, const caller& by, const state_view& s, const instance& i,
+                       const member& lost, failover::start_planner& planner, bool is_requested) {
+  const auto to =
+      planner.choose(i, [&](const member& m) { return failover::shared_target_obstacle(s, i, m); });
+  if (!to) return to.error();
+  if (auto noted =
+          edit_config(ctx, by, key_of(i),
+                      {{origin_key, origin_on_leaving(s, i, lost)}, {choice_key, to->reason}});
+      !noted)
+    return noted;
+  const auto moved =
+      ctx.submit(by, heal_instance{key_of(i), to->target.id(), i.generation, 0, {}, is_requested});
+  return moved ? ok() : status(moved.error());
+}
+
 std::vector<instance> healable_on(const state_view& s, const member& lost) {
   auto all = s.referring<instance>(by_id(table::member, lost.id()));
   std::erase_if(all, [&](const instance& i) {
@@ -66,7 +83,7 @@ status mark_lost(const context& ctx, const caller& by, const member& lost) {
 }
 
 /// Fails over the instances of one lost member, each in the way that its assessment has chosen: by
-/// promoting a replica, or by recreating the instance from its image.
+/// promoting a replica, by taking over shared disks, or by recreating the instance from its image.
 class member_failover {
 public:
   member_failover(const context& ctx, caller by, member lost, failover::promotion how)
@@ -75,12 +92,12 @@ public:
   status run(const std::vector<assessed>& all) {
     const auto s = ctx_.server().local_view();
     std::vector<const assessed*> promoted;
-    std::vector<instance> recreated;
+    std::vector<instance> placed;
     for (const auto& one : all)
       if (!one.outcome.is_possible())
         failures_.add(*s, one.row, one.outcome.reason);
-      else if (one.outcome.recreates)
-        recreated.push_back(one.row);
+      else if (one.outcome.recreates || has_shared_root(*s, one.row))
+        placed.push_back(one.row);
       else
         promoted.push_back(&one);
     if (auto marked = mark_lost(ctx_, by_, lost_); !marked) return marked;
@@ -91,7 +108,7 @@ public:
                 [&] { return failover::promote_replica(ctx_, by_, *promoted[n], how_); });
       };
     });
-    if (auto begun = recreate_all(*s, recreated); !begun) return begun;
+    if (auto begun = place_all(*s, placed); !begun) return begun;
     if (has_come_back_) return cancel_failover();
     if (failures_.empty()) return ok();
     return fail(errc::unavailable,
@@ -117,12 +134,16 @@ private:
     if (!raised) ctx_.log("warning", "Instance " + i.name + ": " + text);
   }
 
-  status recreate_all(const state_view& s, const std::vector<instance>& all) {
+  status place_all(const state_view& s, const std::vector<instance>& all) {
     if (all.empty()) return ok();
     auto planner = failover::start_planner::gather(ctx_, s, all, {lost_.id()});
     if (!planner) return planner.error();
     for (const auto& i : all)
-      attempt(s, i, [&] { return recreate_elsewhere(ctx_, by_, s, i, lost_, *planner); });
+      attempt(s, i, [&] {
+        return failover::is_recreated(s, i)
+                   ? recreate_elsewhere(ctx_, by_, s, i, lost_, *planner)
+                   : reassign_shared(ctx_, by_, s, i, lost_, *planner, how_.assumed.is_requested);
+      });
     return ok();
   }
 

@@ -9,6 +9,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/shared_pools.hpp"
 
 namespace muster::workflows {
 
@@ -85,6 +86,8 @@ status check_live_move(const context& ctx, const instance& i) {
   const auto directory = instances::container_directory(box.data_dir, box.id);
   if (instances::vms::is_halted(directory)) return no("its previous move has not finished yet");
   const auto s = ctx.server().local_view();
+  if (has_shared_root(*s, i))
+    return no("its root disk is in a shared pool, which only one member can mount");
   if (s->only<cluster>().value_or(cluster{}).level < levels::sixth)
     for (const auto& [name, drive] : box.drives)
       if (const auto source = value_in(drive, "source");

@@ -4,6 +4,7 @@
 #include "actors/instances/vms/vm_disks.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/volumes.hpp"
+#include "schemas/shared_pools.hpp"
 
 #include <algorithm>
 
@@ -12,6 +13,13 @@ namespace muster::workflows {
 namespace {
 
 constexpr int attempts_max = 5;
+
+/// The users of such a volume may be on any member and are not paused: a copy within the pool is
+/// made from an atomic snapshot.
+bool is_concurrent(const context& ctx, const volume& v) {
+  const auto s = ctx.server().local_view();
+  return is_concurrent_pool(*s, state::pool_name(*s, v));
+}
 
 failure never_idle_failure() {
   return fail(errc::busy,
@@ -42,6 +50,7 @@ status copy_in_pool(const context& ctx, const volume& v, const volumes::place& t
 }  // namespace
 
 std::vector<row_key> running_users(const context& ctx, const volume& v) {
+  if (is_concurrent(ctx, v)) return {};
   const auto s = ctx.server().local_view();
   auto all = state::users_that_run(
       *s, v, [&ctx](object_id id) { return ctx.drivers().processes->pid_of(id) != 0; });
@@ -63,6 +72,7 @@ std::optional<instances::container> vm_writing_to(const context& ctx, const volu
 
 status copy_consistently(const context& ctx, const caller& by, const volume& v,
                          const volumes::place& to, std::optional<volumes::volume_lock>* kept_lock) {
+  if (is_concurrent(ctx, v)) return copy_in_pool(ctx, v, to, {});
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     const auto users = running_users(ctx, v);
     if (users.empty()) {
@@ -90,7 +100,7 @@ status copy_consistently(const context& ctx, const caller& by, const volume& v,
 result<std::unique_ptr<stable_copy>> stable_copy::take(const context& ctx, const caller& by,
                                                        const volume& v) {
   const auto own = place_of(ctx, *ctx.server().local_view(), v);
-  if (running_users(ctx, v).empty()) {
+  if (!is_concurrent(ctx, v) && running_users(ctx, v).empty()) {
     auto rests = lock_unused_volume(ctx, v);
     if (rests) return std::make_unique<stable_copy>(own, *std::move(rests), false);
     if (running_users(ctx, v).empty()) return rests.error();

@@ -1,6 +1,7 @@
 #include "actors/workflows/volumes/volume_transfers.hpp"
 
 #include "actors/instances/volume_maintenance.hpp"
+#include "actors/pools/volumes/shared_volumes.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/workflows/calls.hpp"
 #include "actors/workflows/volumes/stable_copy.hpp"
@@ -77,6 +78,7 @@ status transfer_and_commit(const context& ctx, const caller& by, const volume_tr
   if (copied)
     copied = stays ? volumes::copy(from, to, cluster_of(*ctx.server().local_view()))
                    : send_files(ctx, by, j, from);
+  if (copied && stays) copied = volumes::attach_new(*ctx.server().local_view(), to);
   fault_point("volume.before_remake");
   if (copied && !stays) copied = confirm_files(ctx, by, arriving(j), true);
   if (copied && !stays && j.is_move) mark_as_moving(ctx, j, from);

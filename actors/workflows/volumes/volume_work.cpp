@@ -3,6 +3,7 @@
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/vms/open_volumes.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/pools/volumes/shared_volumes.hpp"
 #include "actors/pools/volumes/volume_upkeep.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/volumes/stable_copy.hpp"
@@ -10,6 +11,7 @@
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/shared_pools.hpp"
 #include "storage/instances/file_server_locks.hpp"
 #include "storage/instances/trash.hpp"
 
@@ -47,10 +49,19 @@ status check_closed(const context& ctx, const volume& v) {
 
 namespace {
 
+status attach_if_shared(const context& ctx, const row_key& key) {
+  const auto s = ctx.server().local_view();
+  const auto v = s->row<volume>(key.project, key.id);
+  return v && is_usable_on(*s, *v, ctx.server().self())
+             ? volumes::attach_shared(*s, ctx.server().data_dir(), *v, true)
+             : ok();
+}
+
 /// Fails if the volume exists only inside replicas. The error does not name their instance, which
 /// may be in a project that the client is not allowed to see.
 status check_has_files(const context& ctx, const volume& v) {
-  if (!instance_with_only_copy(*ctx.server().local_view(), v)) return ok();
+  if (!instance_with_only_copy(*ctx.server().local_view(), v))
+    return attach_if_shared(ctx, key_of(v));
   return fail(errc::bad_request,
               "Storage volume \"" + v.name +
                   "\" exists only in the replicas of an instance whose cluster member was removed. "
@@ -175,6 +186,7 @@ status make_volume(const context& ctx, const caller& by, const volume& v) {
   if (v.content.empty() && is_owned) filled = set_initial_owner(place, v.config);
   if (v.content == "block")
     filled = volumes::grow_disk(place, units::bytes(value_in(v.config, "size")).value_or(0));
+  if (filled) filled = volumes::attach_new(*now, {place});
   fault_point("volume.before_record");
   const auto done = filled ? ctx.submit(by, create_object{v}) : result<outcome>(filled.error());
   if (done) enforce_size(ctx, new_key(v, done));
@@ -194,6 +206,7 @@ status create_volume_from_files(const context& ctx, const caller& by, const volu
   }
   auto filled = ctx.drivers().store->check_pool(to[0].pool);
   if (filled) filled = fill(to, cluster_of(*now));
+  if (filled) filled = volumes::attach_new(*now, to);
   fault_point("volume.before_filled");
   std::optional<volumes::volume_lock> held;
   if (filled && old) {
@@ -220,7 +233,8 @@ status snapshot_volume(const context& ctx, const caller& by, const volume& v,
   if (auto there = ctx.drivers().store->check_pool(from.pool); !there) return there;
   std::optional<volumes::volume_lock>
       held;  // kept until the commit, so that a waiting move follows it
-  const auto copied = copy_consistently(ctx, by, v, to, &held);
+  auto copied = copy_consistently(ctx, by, v, to, &held);
+  if (copied) copied = volumes::attach_new(*now, {to});
   fault_point("volume.before_snapshot");
   return handle_commit_result(
       ctx,
@@ -240,7 +254,8 @@ status restore_volume(const context& ctx, const caller& by, const volume& v,
   if (auto there = ctx.drivers().store->check_pool(old.pool); !there) return there;
   const auto rests = lock_for_replacement(ctx, v);
   if (!rests) return rests.error();
-  const auto copied = volumes::copy({old.data_dir, old.pool, from.uuid}, place, cluster_of(*now));
+  auto copied = volumes::copy({old.data_dir, old.pool, from.uuid}, place, cluster_of(*now));
+  if (copied) copied = volumes::attach_new(*now, {place});
   fault_point("volume.before_restore");
   auto done = handle_commit_result(ctx,
                                    copied ? ctx.submit(by, replace_object{next, v.head.modified})
@@ -257,6 +272,9 @@ status delete_volume(const context& ctx, const caller& by, const volume& v) {
   // deletion with the usual message.
   if (auto closed = state::users_of_volume(*s, v).empty() ? check_closed(ctx, v) : ok(); !closed)
     return closed;
+  if (auto attached = attach_if_shared(ctx, key_of(v));
+      !attached && attached.error().code != errc::not_found)
+    return attached;
   write_volume_record(ctx, key_of(v));
   const auto done = ctx.submit(by, erase_object{key_of(v), {}});
   if (!done) return done.error();

@@ -1,6 +1,6 @@
 #include "actors/node/node.hpp"
-#include "actors/pools/pool_driver.hpp"
 #include "actors/pools/pool_places.hpp"
+#include "actors/state/spreads/pool_health.hpp"
 #include "http/resources/metrics/cluster_metrics.hpp"
 #include "http/resources/metrics/instance_metrics.hpp"
 #include "http/resources/resources.hpp"
@@ -41,7 +41,7 @@ void write_pools(metric_page& page, api& a, const state_view& s) {
   for (const auto& pool : s.all<storage_pool>())
     if (!pool.across.is_pending)
       page.line({{"pool", pool.name}},
-                std::uint64_t{keeper::is_pool_healthy(s, a.server().self(), pool) &&
+                std::uint64_t{state::is_pool_healthy(s, a.server().self(), pool) &&
                               a.work().drivers().store->check_pool(pool.name).ok()});
 }
 

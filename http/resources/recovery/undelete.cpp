@@ -231,7 +231,7 @@ response undelete(api& a, const request& r) {
   if (auto good = body->good(); !good) return error(good.error());
   const auto m = a.server().local_view()->by_name<member>({}, at);
   if (!m) return error(404, "Cluster member not found");
-  if (m->id() != a.server().self()) return a.forward(r, *m);
+  if (m->id() != a.server().self()) return a.forward(r, *m, std::chrono::minutes(2));
   const auto alone = workflows::begin_recovery();
   if (!alone) return error(alone.error());
   const auto now = a.server().read(node::freshness::strict);

@@ -10,6 +10,7 @@
 #include "http/resources/resources.hpp"
 #include "http/resources/scriptlet/placement_scripts.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/shared_pools.hpp"
 
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -285,7 +286,11 @@ void write_environment(json_writer& w, api& a, const state_view& s) {
   w.field("storage", "dir").field("storage_version", "1");
   w.key("storage_supported_drivers").begin_array();
   for (const auto& name : keeper::available_pool_drivers())
-    w.begin_object().field("Name", name).field("Version", "1").field("Remote", false).end_object();
+    w.begin_object()
+        .field("Name", name)
+        .field("Version", "1")
+        .field("Remote", is_shared_driver(name))
+        .end_object();
   w.end_array().end_object();
 }
 

@@ -41,7 +41,8 @@ failure cannot_shift(const std::string& place) {
       errc::refused,
       "the file system of " + place +
           " does not support idmapped mounts with this kernel (tmpfs supports them from Linux "
-          "6.3), and unprivileged containers need them: use ext4, XFS or btrfs, or set "
+          "6.3, CephFS from 6.7), and unprivileged containers need them: use ext4, XFS or btrfs, "
+          "or set "
           "security.privileged=true");
 }
 

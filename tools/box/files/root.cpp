@@ -52,7 +52,9 @@ std::string lower_of(const container& c) {
 
 result<std::string> find_tree(const container& c, layout how) {
   const auto place = container_directory(c.data_dir, c.id) + "/" + tree_name(c, how);
-  if (how == layout::overlay && c.tree.empty())
+  // In a shared pool, a missing upper layer is one that is not attached.
+  if (how == layout::overlay && c.tree.empty() &&
+      !storage::shared_pool_at(container_directory(c.data_dir, c.id)))
     if (auto begun = begin_upper(c, place); !begun) return begun.error();
   const auto files = files_in(place);
   if (::access(files.c_str(), F_OK) == 0) return files;

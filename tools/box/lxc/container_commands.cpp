@@ -317,7 +317,8 @@ status copy_container_root(const box::copy_root& request) {
   if (::access(to.c_str(), F_OK) == 0) return fail(errc::refused, to + " already exists");
   std::error_code failed;
   std::filesystem::create_directory(std::filesystem::path(to).parent_path(), failed);
-  if (storage::make_like(directory + "/" + tree_name(c, who->how), to)) return ok();
+  if (auto cloned = storage::try_clone(directory + "/" + tree_name(c, who->how), to))
+    return *cloned;
   auto* lxc = o->lxc.get();
   const bool freezes = c.tree == request.target.tree && o->is.is_reachable &&
                        std::strcmp(lxc->state(lxc), "FROZEN") != 0;

@@ -105,8 +105,9 @@ private:
   }
 
   status finish_copies() {
-    if (!subvolume_.empty() && !storage::make_like(own_tree(), subvolume_))
-      return fail(errc::conflict, "no snapshot can be created as " + subvolume_);
+    if (const auto cloned = subvolume_.empty() ? ok() : storage::try_clone(own_tree(), subvolume_);
+        !cloned || !*cloned)
+      return cloned ? *cloned : fail(errc::conflict, "no snapshot can be created as " + subvolume_);
     for (const auto& one : disks_)
       if (one.is_cloned && ::ioctl(one.to.fd, FICLONE, one.from.fd) != 0)
         return errno_failure("write " + one.path);

@@ -49,7 +49,8 @@ status copy_vm_tree(const box::copy_root& request) {
   if (auto copied = copy_idle_volumes(volumes, report_progress); !copied || to.empty())
     return copied;
   if (!request.from.empty()) c.tree = request.from;
-  if (storage::make_like(directory + "/" + tree_name(c, layout::copy), to)) return ok();
+  if (auto cloned = storage::try_clone(directory + "/" + tree_name(c, layout::copy), to))
+    return *cloned;
   const auto files = begin_files(to);
   return files ? copy_tree(files_of(c), *files, report_progress) : files.error();
 }

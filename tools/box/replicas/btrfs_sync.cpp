@@ -267,7 +267,7 @@ status install_volume(const std::string& store, const std::string& part,
   const auto incoming = store + "/coming-" + who.instance;
   if (fs::exists(incoming, failed))
     if (auto gone = storage::drop_subvolume(incoming); !gone) return gone;
-  if (!storage::make_like(store + "/" + part, incoming)) return creation_failure(incoming);
+  if (auto cloned = storage::clone_directory(store + "/" + part, incoming); !cloned) return cloned;
   return install_volume_directory(incoming, there, who, data_dir);
 }
 
@@ -305,11 +305,11 @@ status open_sync(const std::string& store, const std::string& directory, std::ui
   for (const auto& earlier : {whole, unfinished}) storage::remove_tree(earlier, failed);
   fs::create_directories(unfinished + "/snapshots", failed);
   const auto lay = [&](const std::string& part, const std::string& to) {
-    return storage::make_like(store + "/" + part, unfinished + "/" + to);
+    return storage::clone_directory(store + "/" + part, unfinished + "/" + to);
   };
   for (const auto& uuid : note->snapshots)
-    if (!lay(snapshot_part(uuid), "snapshots/" + uuid)) return creation_failure(uuid);
-  if (!lay(instance_part(*note), note->dir)) return creation_failure(note->dir);
+    if (auto cloned = lay(snapshot_part(uuid), "snapshots/" + uuid); !cloned) return cloned;
+  if (auto cloned = lay(instance_part(*note), note->dir); !cloned) return cloned;
   if (::rename(unfinished.c_str(), whole.c_str()) != 0) return creation_failure(whole);
   return storage::sync_directory(directory);
 }

@@ -30,7 +30,7 @@ std::string offered_trees_path(const std::string& directory) {
 /// Creates `to` as a copy of the directory `tree`. An instance that has never run has no files of
 /// its own, so its copy is empty.
 status copy_base_tree(const std::string& tree, const std::string& to) {
-  if (storage::make_like(tree, to)) return ok();
+  if (auto cloned = storage::try_clone(tree, to)) return *cloned;
   const auto files = begin_files(to);
   if (!files) return files.error();
   if (::access(files_in(tree).c_str(), F_OK) == 0) return copy_tree(files_in(tree), *files, [] {});

@@ -27,7 +27,10 @@ status copy_replica(const std::string& store, const std::string& to,
   for (std::size_t n = 0; n < parts.size(); ++n) {
     const auto from = store + "/" + parts[n];
     const auto copy = to + "/" + std::to_string(n == 0 ? 0 : note->volumes[n - 1].id);
-    if (storage::make_like(from, copy)) continue;
+    if (auto cloned = storage::try_clone(from, copy)) {
+      if (!*cloned) return *cloned;
+      continue;
+    }
     ::mkdir(copy.c_str(), 0711);
     if (auto copied = copy_tree(from + "/files", copy + "/files", report); !copied) return copied;
   }

@@ -110,13 +110,11 @@ status release_checkpoint(const listing& all, const volume_id& id) {
 
 storage::volume_driver_facts describe_driver() {
   using namespace key_columns;
-  constexpr long zfs_super_magic = 0x2fc12fc1;
   constexpr value_kind source{
       "string", [](std::string_view v) { return v.starts_with('/') || is_dataset_name(v); }};
   return {
       "zfs",
-      zfs_super_magic,
-      {"zfs", "zpool"},
+      {{"zfs", package}, {"zpool", package}},
       {{"source", source, acts, harmless, denied,
         "Block device, or existing zpool or dataset, that holds the pool"},
        {"source.wipe", values::flag, acts, harmless, denied,
@@ -166,8 +164,10 @@ public:
     return is_suspended(source);
   }
 
-  result<std::uint64_t> capacity(const volume_pool& pool) const override {
-    return reserve_metadata_space(pool.location);
+  result<storage::pool_space> measure(const volume_pool& pool) const override {
+    const auto total = reserve_metadata_space(pool.location);
+    if (!total) return total.error();
+    return storage::pool_space{*total};
   }
 
   status maintain(const volume_pool& pool) const override {
@@ -192,10 +192,10 @@ public:
     return reclaimed;
   }
 
-  std::string mount_source(const volume_pool& pool, const volume_id* id) const override {
-    return id ? dataset_of(pool, *id) : metadata_of(pool.location);
+  result<storage::mount_arguments> activate(const volume_pool& pool,
+                                            const volume_id* id) const override {
+    return storage::mount_arguments{id ? dataset_of(pool, *id) : metadata_of(pool.location), "zfs"};
   }
-  const char* mount_type() const override { return "zfs"; }
 
   status create(const volume_pool& pool, const volume_id& id) const override {
     return without_cleanup(pool, id.family, [&] {

@@ -1,25 +1,21 @@
 #include "actors/host/volume_drivers/zfs/zpool.hpp"
 
+#include "actors/host/volume_drivers/common/backing_files.hpp"
 #include "actors/host/volume_drivers/zfs/commands.hpp"
 #include "schemas/basic/units.hpp"
-#include "storage/disk/descriptor.hpp"
-#include "storage/disk/disk_room.hpp"
 #include "storage/driver_pools/metadata_space.hpp"
-#include "storage/identity.hpp"
 
 #include <algorithm>
 #include <array>
 #include <cstring>
-#include <filesystem>
 #include <fstream>
 #include <sstream>
-#include <sys/stat.h>
+#include <unistd.h>
 
 namespace muster::zfs {
 
 namespace {
 
-namespace fs = std::filesystem;
 constexpr std::uint64_t mib = 1 << 20;
 /// The name of the storage pool that uses the dataset.
 constexpr const char* pool_property = "muster:pool";
@@ -55,9 +51,6 @@ result<parsed_source> parse_source(const storage::pool_source& source) {
 
 status load_module() {
   constexpr const char* version_file = "/sys/module/zfs/version";
-  if (!host::has_program("zfs"))
-    return fail(errc::refused,
-                std::string("the program zfs is missing: install the Debian package ") + package);
   if (::access(version_file, F_OK) != 0)
     if (const auto loaded = host::run_program({"modprobe", "zfs"}, command_timeout); !loaded)
       return fail(errc::refused, loaded.error().detail +
@@ -85,26 +78,6 @@ result<std::string> own_property(const std::string& dataset, const char* name) {
   return output_of({"zfs", "get", "-H", "-s", "local,received", "-o", "value", name, dataset});
 }
 
-status resize_loop_file(const std::string& path, std::uint64_t bytes) {
-  const storage::descriptor file(
-      ::open(path.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
-  if (file.fd < 0 || ::ftruncate(file.fd, static_cast<off_t>(bytes)) != 0 || ::fsync(file.fd) != 0)
-    return fail(errc::refused, "Failed to resize " + path + ": " + std::strerror(errno));
-  return storage::sync_directory(fs::path(path).parent_path());
-}
-
-/// Returns the configured size, or else that of the existing file, or else a fifth of the free
-/// space within bounds.
-std::string loop_file_size(const storage::pool_source& source) {
-  if (auto size = value_in(source.config, "size"); !size.empty()) return size;
-  std::error_code missing;
-  if (const auto bytes = fs::file_size(source.default_file, missing); !missing && bytes != 0)
-    return std::to_string(bytes);
-  const auto disk = storage::space_of(fs::path(source.default_file).parent_path().parent_path());
-  return std::to_string(std::clamp<std::uint64_t>(disk ? (disk->free / 5) >> 30 : 0, 5, 30)) +
-         "GiB";
-}
-
 status import_zpool(const parsed_source& from) {
   std::vector<std::string> command{"zpool", "import", "-N"};
   if (from.is == parsed_source::kind::file)
@@ -113,23 +86,11 @@ status import_zpool(const parsed_source& from) {
   return run(command);
 }
 
-/// Returns whether a file has any data, or a device has a partition table or a known signature.
-result<bool> holds_data(const parsed_source& from) {
-  struct stat about{};
-  const bool exists = ::stat(from.text.c_str(), &about) == 0;
-  if (from.is == parsed_source::kind::file) return exists && about.st_blocks != 0;
-  if (!exists || !S_ISBLK(about.st_mode))
-    return fail(errc::refused, "Invalid \"source\" property: \"" + from.text +
-                                   "\" is neither a block device nor the name of a dataset");
-  const auto signatures = host::run_program({"wipefs", "--no-act", from.text}, command_timeout);
-  return signatures ? result<bool>(!signatures->empty()) : signatures.error();
-}
-
 status create_zpool(const storage::pool_source& source, const parsed_source& from,
                     std::uint64_t bytes) {
   const bool is_file = from.is == parsed_source::kind::file;
   const bool may_wipe = units::is_true(value_in(source.config, "source.wipe"));
-  const auto is_used = holds_data(from);
+  const auto is_used = host::holds_data(from.text, is_file);
   if (!is_used) return is_used.error();
   if (*is_used && is_file) {
     const auto imported = import_zpool(from);
@@ -150,14 +111,14 @@ status create_zpool(const storage::pool_source& source, const parsed_source& fro
   if (is_file) {
     if (bytes < 400 * mib)
       return fail(errc::refused, "The size is too small for a zfs pool: it needs 400MiB");
-    ::mkdir(fs::path(from.text).parent_path().c_str(), S_IRWXU);
-    if (auto made = resize_loop_file(from.text, bytes); !made) return made;
+    if (auto made = host::resize_loop_file(from.text, bytes); !made) return made;
     command.insert(command.end(), {"-o", "cachefile=none"});
   }
   if (may_wipe) command.emplace_back("-f");
   command.insert(command.end(), {from.dataset, from.text});
   const auto created = run(command);
-  if (const auto written = holds_data(from); !created && is_file && written && !*written)
+  if (const auto written = host::holds_data(from.text, is_file);
+      !created && is_file && written && !*written)
     ::unlink(from.text.c_str());
   return created;
 }
@@ -212,16 +173,9 @@ status open_datasets(const storage::pool_source& source, const parsed_source& fr
 }
 
 status grow_loop_file(const parsed_source& from, std::uint64_t bytes) {
-  std::error_code failed;
-  const auto current = fs::file_size(from.text, failed);
-  if (failed)
-    return fail(errc::refused, "Failed to read the size of " + from.text + ": " + failed.message());
-  if (bytes < current)
-    return fail(errc::refused,
-                "Pool cannot be shrunk: it has " + std::to_string(current) + " bytes");
   // Expand the zpool even if the file already has this size: an earlier attempt may have been
   // interrupted.
-  const auto resized = resize_loop_file(from.text, bytes);
+  const auto resized = host::resize_loop_file(from.text, bytes);
   return resized ? run({"zpool", "online", "-e", from.dataset, from.text}) : resized;
 }
 
@@ -253,7 +207,7 @@ result<storage::opened_pool> open_pool(const storage::pool_source& source) {
   const bool is_file = from->is == parsed_source::kind::file;
   storage::opened_pool opened{from->location(),
                               {{"source", from->text}, {"zfs.pool_name", from->dataset}}};
-  if (is_file) opened.chosen["size"] = loop_file_size(source);
+  if (is_file) opened.chosen["size"] = host::loop_file_size(source);
   const auto bytes = units::bytes(value_in(opened.chosen, "size")).value_or(0);
   auto done = load_module();
   if (done) done = open_zpool(source, *from, bytes);

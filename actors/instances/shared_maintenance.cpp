@@ -1,0 +1,101 @@
+#include "actors/instances/shared_maintenance.hpp"
+
+#include "actors/instances/holding.hpp"
+#include "actors/instances/shared/base_images.hpp"
+#include "actors/instances/volume_maintenance.hpp"
+#include "actors/pools/volumes/shared_volumes.hpp"
+#include "schemas/expanded.hpp"
+#include "schemas/shared_pools.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/driver_pools/shared_storage.hpp"
+
+namespace muster::instances {
+
+/// Only the worker uses the fields after `is_running`.
+struct shared_pool_rounds {
+  std::atomic<bool> is_running = false;
+  volume_rounds volumes;
+  std::chrono::steady_clock::time_point next_image_check;
+};
+
+namespace {
+
+constexpr const char* shared_maintenance_failed = "Shared storage is not up to date";
+
+/// The list is read before the records, so an archive for a new instance is never taken for unused.
+/// If a new instance relies on an archive just as it is removed, its owner's next check stores the
+/// archive again.
+status reconcile_base_images(const instances_settings& with, const storage::volume_pool& pool,
+                             const std::string& name) {
+  const auto stored = pool.driver->shared()->list_files(pool);
+  if (!stored) return stored.error();
+  auto done = with.readable();
+  const auto me = with.acting();
+  if (!done || !me) return done;
+  std::set<std::string> used;
+  for (const auto& i : me->view->all<instance>()) {
+    used.insert(i.image_fingerprint);
+    if (done && i.owner == me->self && i.status != instance_status::creating &&
+        !stored->contains(i.image_fingerprint) &&
+        root_pool_of(expand(*me->view, i).devices) == name)
+      done = store_base_image(*with.drivers.store, pool, container_of(*me->view, i, with.data_dir));
+  }
+  for (const auto& file : *stored)
+    if (done && !used.contains(file.substr(0, file.find('.'))))
+      done = pool.driver->shared()->remove_file(pool, file);
+  return done;
+}
+
+status maintain_own_volume(const instances_settings& with, const row_key& key,
+                           shared_pool_rounds& rounds) {
+  const auto me = with.acting();
+  const auto v = me ? me->view->row<volume>(key.project, key.id) : std::nullopt;
+  if (!v || v->owner != me->self) return ok();
+  if (auto attached = volumes::attach_shared(*me->view, with.data_dir, *v, true); !attached)
+    return attached.error().code == errc::busy ? ok() : attached;
+  record_volume(*me->view, with.data_dir, *v, rounds.volumes.noted[key.id]);
+  return volumes::hold_to_size(state_of(with), with.data_dir, key);
+}
+
+void maintain_shared_pool(const instances_settings& with, const storage_pool& row,
+                          shared_pool_rounds& rounds) {
+  const auto pool = storage::shared_pool_at(paths::pool(with.data_dir, row.name));
+  // An unavailable pool has a warning of its own.
+  if (!pool || !with.drivers.store->check_pool(row.name) || !with.readable()) return;
+  const auto me = with.acting();
+  if (!me) return;
+  auto done = volumes::cede_shared(*me->view, with.data_dir, row, me->self);
+  if (done) remove_orphaned_volumes(with, *me, rounds.volumes, row.name);
+  for (const auto& v : me->view->referring<volume>(by_id(table::member, me->self)))
+    if (auto kept = v.pool == row.head.id ? maintain_own_volume(with, key_of(v), rounds) : ok();
+        !kept)
+      done = kept;
+  if (const auto now = std::chrono::steady_clock::now(); now >= rounds.next_image_check) {
+    if (const auto images = reconcile_base_images(with, *pool, row.name))
+      rounds.next_image_check = now + std::chrono::minutes(10);
+    else
+      done = images;
+  }
+  // Volumes that were still open when they were released. The pool's maintenance reports errors.
+  (void)pool->driver->maintain(*pool).ok();
+  note(with, *me, shared_maintenance_failed, key_of(row), done);
+}
+
+}  // namespace
+
+void maintain_shared_pools(const std::shared_ptr<const instances_settings>& with,
+                           const acting_member& me, volume_rounds& rounds,
+                           const std::function<void(std::function<void()>)>& begin) {
+  for (const auto& pool : me.view->all<storage_pool>()) {
+    if (!is_shared_driver(pool.driver)) continue;
+    auto& own = rounds.shared[pool.head.id];
+    if (!own) own = std::make_shared<shared_pool_rounds>();
+    if (own->is_running.exchange(true)) continue;
+    begin([with, pool, own] {
+      maintain_shared_pool(*with, pool, *own);
+      own->is_running = false;
+    });
+  }
+}
+
+}  // namespace muster::instances

@@ -1,0 +1,33 @@
+#include "actors/workflows/instances/shared_moves.hpp"
+
+#include "actors/instances/shared/root_disks.hpp"
+#include "actors/pools/volumes/shared_volumes.hpp"
+#include "actors/workflows/volumes/volume_work.hpp"
+#include "schemas/attached_volumes.hpp"
+#include "schemas/shared_pools.hpp"
+
+namespace muster::workflows {
+
+/// If the move fails, the next use of each disk attaches the disk again.
+status hand_over_shared(const context& ctx, const caller& by, const instance& i, const member& to) {
+  const auto held = std::make_shared<std::vector<storage::resource_lock>>();
+  instances::transfer_request transfer{i, "", true, to.id(), {}, [] { return ok(); }};
+  transfer.bring = [&ctx, i, held]() -> result<string_map> {
+    const auto s = ctx.server().local_view();
+    for (const auto& v : volumes_of(*s, i)) {
+      // The lock is an open file in the volume, so it cannot be held while the volume is detached.
+      if (const auto unused = lock_for_replacement(ctx, v.row); !unused) return unused.error();
+      auto detached = volumes::detach_shared(*s, ctx.server().data_dir(), v.row);
+      if (!detached) return detached.error();
+      held->push_back(*std::move(detached));
+    }
+    if (auto detached = instances::detach_shared_disks(*s, ctx.server().data_dir(), i); !detached)
+      return detached.error();
+    return unchanged_uuids(*s, i);
+  };
+  return ctx.order(by, key_of(i),
+                   instances::orders::send{
+                       std::make_shared<const instances::transfer_request>(std::move(transfer))});
+}
+
+}  // namespace muster::workflows

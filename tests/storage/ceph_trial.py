@@ -1,0 +1,73 @@
+"""Runs the conformance suite, and what is special to RBD, in a guest with Debian's kernel."""
+import signal
+import unittest
+
+import conformance
+import counter_vm
+from ceph_cluster import POOL_CONFIG, CephCluster
+from conformance import C1
+from loopback import upload_image
+from storage_guests import enter_guest_network, guest_rig
+
+
+class Ceph(conformance.Files, conformance.Quotas, conformance.VolumeDriver, counter_vm.Vms, unittest.TestCase):
+    driver = "ceph"
+    pool = "default"
+    cluster_config = POOL_CONFIG
+
+    @classmethod
+    def setUpClass(cls):
+        enter_guest_network()
+        cls.ceph = cls.enterClassContext(CephCluster())
+        cls.rig = cls.enterClassContext(guest_rig(files=cls.ceph.client_files()))
+
+    def leftovers(self):
+        return super().leftovers() + self.rig.run("ls /sys/bus/rbd/devices") or " ".join(self.ceph.contents())
+
+    def test_move_keeps_the_same_images_and_needs_no_image_file(self):
+        self.create_pool()
+        self.launch(volume={})
+        self.shell("echo old | tee f /mnt/f")
+        self.snapshot("old")
+        self.snapshot("old", self.v1)
+        self.shell("echo new | tee f /mnt/f")
+        before = self.ceph.run("rbd ls disks"), self.ceph.run("ceph osd blocklist ls")
+        (image,) = self.done("GET", "/1.0/images")
+        self.done("DELETE", image)
+        self.addCleanup(upload_image, self.rig.api(), str(self.ceph.directory))
+        for member in ("n1", "n2"):
+            self.change("stop")
+            self.done("POST", f"{C1}?target={member}", {"migration": True})
+            self.change("start")
+            self.assertEqual(self.shell("cat f /mnt/f").split(), ["new", "new"])
+        self.assertEqual((self.ceph.run("rbd ls disks"), self.ceph.run("ceph osd blocklist ls")), before)
+        self.change("stop")
+        for url in (C1, self.v1):
+            self.done("PUT", url, {"restore": "old"})
+        self.change("start")
+        self.assertEqual(self.shell("cat f /mnt/f").split(), ["old", "old"])
+
+    def check_outage(self, text, end):
+        """During the outage, c1 has a write pending."""
+        self.addCleanup(end)
+        self.until(lambda: sum(text in one for one in self.open_warnings("Storage pool is degraded")) == 2)
+        self.rig.api().ask("POST", f"{C1}/exec", {"command": ["sh", "-c", "echo late | dd of=/root/f conv=fsync; echo late | dd of=/mnt/f conv=fsync"]})
+        self.assertIn("Storage pool is degraded", self.rig.run("muster status --data-dir /srv/n1 || true"))
+        self.assertIn(text, self.rig.api().ask("POST", f"{self.url}/volumes/custom?target=n2", {"name": "v2"}).json["error"])
+        self.done("POST", "/1.0/instances?target=n2",
+                  {"name": "c2", "start": True, "devices": self.root_disk(pool="plain"), "source": {"type": "image", "alias": "tiny"}})
+        self.assertEqual([one["status"] for one in self.done("GET", "/1.0/instances?recursion=2")], ["Running"] * 2)
+        self.change("stop", "c2")
+        self.done("DELETE", "/1.0/instances/c2")
+        end()
+        self.until(lambda: not self.open_warnings("Storage pool is degraded"))
+        self.until(lambda: self.read("/mnt/f") == "late")
+        self.shell("rm /mnt/f")
+
+    def test_hanging_or_full_ceph_blocks_only_its_own_instances(self):
+        self.create_pool()
+        self.launch(volume={})
+        self.ceph.osd.send_signal(signal.SIGSTOP)
+        self.check_outage("did not answer", lambda: self.ceph.osd.send_signal(signal.SIGCONT))
+        self.ceph.run("ceph osd pool set-quota disks max_objects 1")
+        self.check_outage("it is full", lambda: self.ceph.run("ceph osd pool set-quota disks max_objects 0"))

@@ -15,6 +15,7 @@
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
+#include "schemas/shared_pools.hpp"
 
 #include <algorithm>
 
@@ -62,8 +63,8 @@ status check_volume(const state_view& s, const instance_change& i, const std::st
   const auto level = s.only<cluster>().value_or(cluster{}).level;
   if (all.empty() || (is_part && level < levels::fourth))
     return bad_device(name, "Storage volume " + in_quotes(source) + " not found");
-  const bool is_here =
-      std::any_of(all.begin(), all.end(), [&](const volume& v) { return v.owner == i.row.owner; });
+  const bool is_here = std::any_of(
+      all.begin(), all.end(), [&](const volume& v) { return is_usable_on(s, v, i.row.owner); });
   if (!i.row.owner || is_here || !units::flag(value_in(device, "required")).value_or(true))
     return ok();
   const auto name_of_member = [&](member_id id) {
@@ -207,7 +208,7 @@ std::string vm_device_obstacle(const state_view& s, const instance& i, const str
   const auto all = volumes_named(s, home_of(s, i.head.project, "storage.volumes"),
                                  value_in(device, "pool"), source);
   const bool is_directory = std::any_of(all.begin(), all.end(), [&](const volume& v) {
-    return v.content.empty() && (!i.owner || v.owner == i.owner);
+    return v.content.empty() && (!i.owner || is_usable_on(s, v, i.owner));
   });
   if (!is_directory && value_in(device, "path").empty()) return {};
   return "Directories cannot be shared with virtual machines yet: attach a volume of type block or "

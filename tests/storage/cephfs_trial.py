@@ -18,6 +18,8 @@ class CephFs(conformance.PoolCase, unittest.TestCase):
         cls.ceph = cls.enterClassContext(CephCluster())
         cls.ceph.create_file_system()
         cls.rig = cls.enterClassContext(GuestCluster({**cls.ceph.client_files(), **modules}, image))
+        for guest in cls.rig.guests.values():
+            guest.run("modprobe ceph enable_unsafe_idmap=1")  # for the metadata server of Ceph 16
 
     def check_sharing(self):
         expected = self.shell(f"cd /mnt; ({POPULATE}); {DESCRIBE}")

@@ -42,7 +42,7 @@ class GuestCluster(contextlib.ExitStack):
     @staticmethod
     def print_log(guest):
         with contextlib.suppress(OSError, AssertionError, ValueError):  # the guest may be off or frozen
-            print(guest.run("grep -e warning: -e error: /srv/log | tail -n 25", 20), file=sys.stderr)
+            print(guest.run("grep -a -e warning: -e error: /srv/log | tail -n 25", 20), file=sys.stderr)
 
     def api(self):
         return self.n1.unix(TIMEOUT_S)

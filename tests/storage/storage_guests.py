@@ -99,4 +99,4 @@ def guest_rig(boot_script=":", files=None):
             rig.api().done("DELETE", "/1.0/storage-pools/default")
             yield rig
         finally:
-            print(guest.attempt("grep -h -e warning: -e error: /srv/n?.log | tail -n 40")[1], file=sys.stderr)
+            print(guest.attempt("grep -ah -e warning: -e error: /srv/n?.log | tail -n 40")[1], file=sys.stderr)

@@ -30,9 +30,10 @@ public:
   [[nodiscard]] virtual status write_entry(const volume_pool& pool, const std::string& disk,
                                            const std::string& token,
                                            const catalog_entry& entry) const = 0;
-  /// @param token empty removes all entries of the disk
+  /// Removes the entry only if it still names the volume.
   [[nodiscard]] virtual status remove_entry(const volume_pool& pool, const std::string& disk,
-                                            const std::string& token) const = 0;
+                                            const std::string& token,
+                                            const volume_id& id) const = 0;
 
   /// Returns this member's connection to an active volume. No other volume uses that connection.
   [[nodiscard]] virtual result<std::string> client_of(const volume_pool& pool,

@@ -1,11 +1,11 @@
 #include "storage/driver_pools/volume_pools.hpp"
 
 #include "storage/data_layout.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/identity.hpp"
 
 #include <filesystem>
 #include <sstream>
+#include <unistd.h>
 
 namespace muster::storage {
 
@@ -65,13 +65,12 @@ status update_stored_space(const volume_pool& pool) {
   auto text = std::to_string(space->total / mib * mib);
   if (space->free) text += " " + std::to_string(*space->free / mib * mib);
   const auto link = bookkeeping_file(pool.directory, "space");
-  const auto alone = resource_lock::if_free(link);
-  if (!alone) return ok();  // another thread is storing its result
+  const auto unfinished = link + "." + std::to_string(::gettid());
   std::error_code failed;
   if (std::filesystem::read_symlink(link, failed) == text) return ok();
-  std::filesystem::remove(link + ".new", failed);
-  std::filesystem::create_symlink(text, link + ".new", failed);
-  if (!failed) std::filesystem::rename(link + ".new", link, failed);
+  std::filesystem::remove(unfinished, failed);
+  std::filesystem::create_symlink(text, unfinished, failed);
+  if (!failed) std::filesystem::rename(unfinished, link, failed);
   return failed ? fail(errc::refused, "Failed to write " + link + ": " + failed.message()) : ok();
 }
 

@@ -41,6 +41,10 @@ bool lists_volume(const catalog_entries& all, const anchor& of) {
                              [&](const auto& entry) { return entry.second.volume == of.id.name; });
 }
 
+bool has_later_user(const catalog_entries& all, const std::string& token, const anchor& of) {
+  return lists_volume({all.upper_bound(token), all.end()}, of);
+}
+
 failure taken_over(const std::string& disk) {
   return fail(errc::changed, "another cluster member has taken over the disk " + disk);
 }
@@ -76,7 +80,7 @@ status enter_in_catalog(const anchor& of, const disk_claim& claim, catalog_entri
   if (*after != before) return taken_over(claim.disk);
   for (const auto& [token, entry] : before)
     if (done && token != claim.token && entry.volume == own.volume)
-      done = shared.remove_entry(of.pool, claim.disk, token);
+      done = shared.remove_entry(of.pool, claim.disk, token, of.id);
   return done ? of.set_attribute(confirmed_attribute, claim.disk + " " + claim.token) : done;
 }
 
@@ -121,6 +125,7 @@ result<bool> is_outdated(const anchor& of, const disk_claim& claim, const catalo
   if (!all) return all.error();
   if (!confirmed.disk.empty() && !lists_volume(*all, of)) return true;
   return std::any_of(all->upper_bound(last.token), all->end(), [&](const auto& entry) {
+    if (last.disk != claim.disk && entry.second.volume != of.id.name) return false;
     return last.disk != announced.disk || entry.first != announced.token;
   });
 }
@@ -130,11 +135,10 @@ status withdraw_old_name(const anchor& of, const disk_claim& claim) {
   const auto old = claim_in(of, announced_attribute);
   if (old.disk.empty() || old.disk == claim.disk) return ok();
   auto done = of.set_attribute(confirmed_attribute, "");
-  if (done) done = storage_of(of.pool).remove_entry(of.pool, old.disk, old.token);
+  if (done) done = storage_of(of.pool).remove_entry(of.pool, old.disk, old.token, of.id);
   const auto left = done ? read_catalog(of.pool, old.disk) : done.error();
   if (!left) return left.error();
-  if (has_later_owner(*left, old.token)) return taken_over(old.disk);
-  return left->empty() ? storage_of(of.pool).remove_entry(of.pool, old.disk, "") : ok();
+  return has_later_user(*left, old.token, of) ? taken_over(old.disk) : ok();
 }
 
 status attach_locked(const std::string& path, const disk_claim& claim) {
@@ -219,15 +223,14 @@ status release_shared(const anchor& of) {
   const auto own = claim_in(of, announced_attribute);
   const auto all = read_catalog(of.pool, own.disk);
   if (!all) return all.error();
-  const auto is_same_volume = [&](const auto& entry) { return entry.second.volume == of.id.name; };
   const bool was_withdrawn = !of.attribute(confirmed_attribute).empty() &&
                              !all->contains(own.token) && !lists_volume(*all, of);
-  if (was_withdrawn || std::any_of(all->upper_bound(own.token), all->end(), is_same_volume))
-    return shared.disown(of.pool, of.id);
-  const auto released = of.pool.driver->release(of.pool, of.id);
-  if (!released || !lists_volume(*all, of)) return released;
-  return shared.remove_entry(of.pool, own.disk,
-                             std::ranges::all_of(*all, is_same_volume) ? "" : own.token);
+  if (was_withdrawn || has_later_user(*all, own.token, of)) return shared.disown(of.pool, of.id);
+  auto done = of.pool.driver->release(of.pool, of.id);
+  for (const auto& [token, entry] : *all)
+    if (done && entry.volume == of.id.name)
+      done = shared.remove_entry(of.pool, own.disk, token, of.id);
+  return done;
 }
 
 }  // namespace muster::storage

@@ -234,7 +234,12 @@ finding idmapped_mounts(const facts& seen, const pool_facts& pool, const std::st
     const auto text =
         "unprivileged containers need Linux 6.7 for cephfs volumes, and this server runs " +
         seen.kernel.release;
-    if (version >= std::pair(6, 7)) return {level::note, check, text + ". They also need the Ceph feature has_owner_uidgid, or else the module option ceph.enable_unsafe_idmap=1", "ceph fs feature ls"};
+    if (version >= std::pair(6, 7))
+      return {level::note, check,
+              text +
+                  ". They also need the Ceph feature has_owner_uidgid, or else the module option "
+                  "ceph.enable_unsafe_idmap=1",
+              "ceph fs feature ls"};
     return {level::error, check, text,
             "apt install -t bookworm-backports linux-image-$(dpkg --print-architecture)  # then "
             "reboot"};

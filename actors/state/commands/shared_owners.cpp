@@ -13,10 +13,11 @@ namespace {
 member_id successor_for(const state_view& s, const storage_pool& pool, member_id gone) {
   member_id best;
   int best_rank = -1;
+  auto parts = pool.across.parts;
   for (const auto& m : s.all<member>()) {
-    const auto part = pool.across.parts.find(m.id());
     const bool has_pool =
-        part != pool.across.parts.end() && part->second.state == part_state::created;
+        parts[m.id()].state == part_state::created &&
+        value_in(parts[m.id()].config, "source") == value_in(parts[gone].config, "source");
     const bool is_offline =
         s.row<member_standing>({}, m.head.id).value_or(member_standing{}).is_offline;
     const int rank = (has_pool ? 4 : 0) + (is_offline ? 0 : 2) + (may_receive(m) ? 1 : 0);
@@ -42,7 +43,7 @@ void reassign_shared_objects(transaction& tx, member_id gone, member_id successo
     }
     for (auto& i : tx.referring<instance>(by_id(table::member, gone))) {
       if (root_pool_of(expand(tx, i).devices) != pool.name ||
-          (i.status == instance_status::creating && i.carried == 0))
+          (i.status == instance_status::creating && i.generation == 1))
         continue;
       if (i.carried == 0) i.carried = i.generation;
       change_owner(tx, i, to);

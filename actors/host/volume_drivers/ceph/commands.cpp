@@ -55,6 +55,37 @@ sys.exit(f"Ceph refused {sys.argv[3]} with error {-code}: {message}" if code els
                             command_timeout);
 }
 
+/// The program `rados` has no conditional operations.
+status connection::remove_key_if(const std::string& object, const std::string& key,
+                                 const std::string& prefix) const {
+  constexpr const char* script = R"(
+import rados, sys
+name, user, pool, target, key, prefix = sys.argv[1:]
+try:
+    with rados.Rados(clustername=name, rados_id=user, conffile="") as cluster, cluster.open_ioctx(pool) as io:
+        with rados.ReadOpCtx() as read, rados.WriteOpCtx() as write:
+            found, _ = io.get_omap_vals(read, "", "", 1000)
+            try:
+                io.operate_read_op(read, target)
+            except rados.ObjectNotFound:
+                sys.exit()
+            entries = dict(found)
+            if entries.get(key, b"").startswith(prefix.encode()):
+                write.assert_version(io.get_last_version())
+                if len(entries) == 1:
+                    write.remove()
+                else:
+                    io.remove_omap_keys(write, (key,))
+                io.operate_write_op(write, target)
+except rados.Error as error:
+    sys.exit(str(error))
+)";
+  const auto output = output_with_advice(
+      *this, {"python3", "-I", "-c", script, cluster, user, pool, object, key, prefix},
+      command_timeout);
+  return output ? ok() : output.error();
+}
+
 status connection::run(std::vector<std::string> command, std::chrono::seconds timeout) const {
   const auto output = output_of(std::move(command), timeout);
   return output ? ok() : output.error();

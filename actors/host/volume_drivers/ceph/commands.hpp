@@ -33,6 +33,9 @@ struct connection {
   [[nodiscard]] status remove(std::vector<std::string> command) const;
   /// Sends a command to the monitors, and returns its output.
   [[nodiscard]] result<std::string> ask_monitor(const std::string& json) const;
+  /// Atomically removes an omap key if its value has the prefix, and the object with its last key.
+  [[nodiscard]] status remove_key_if(const std::string& object, const std::string& key,
+                                     const std::string& prefix) const;
   /// Runs a command that creates an image.
   [[nodiscard]] status create(std::vector<std::string> command) const;
   [[nodiscard]] std::string path(const std::string& image) const { return pool + "/" + image; }

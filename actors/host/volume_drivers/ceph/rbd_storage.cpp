@@ -35,11 +35,9 @@ public:
         .run({"rados", "setomapval", object_of(disk), token, entry.volume + "," + entry.client});
   }
 
-  status remove_entry(const volume_pool& pool, const std::string& disk,
-                      const std::string& token) const override {
-    const connection ceph(pool.location);
-    return token.empty() ? ceph.remove({"rados", "rm", object_of(disk)})
-                         : ceph.remove({"rados", "rmomapkey", object_of(disk), token});
+  status remove_entry(const volume_pool& pool, const std::string& disk, const std::string& token,
+                      const volume_id& id) const override {
+    return connection(pool.location).remove_key_if(object_of(disk), token, id.name + ",");
   }
 
   result<std::string> client_of(const volume_pool&, const volume_id& id) const override {

@@ -135,9 +135,10 @@ public:
     return change(pool, {"ln", "--symbolic", "--force", "--no-target-directory", entry.volume,
                          link_of(pool, disk)});
   }
-  status remove_entry(const volume_pool& pool, const std::string& disk,
-                      const std::string&) const override {
-    return change(pool, {"rm", "--force", link_of(pool, disk)});
+  status remove_entry(const volume_pool& pool, const std::string& disk, const std::string&,
+                      const volume_id& id) const override {
+    return change(pool, {"find", pool.location + "/muster", "-maxdepth", "1", "-name",
+                         sha256_hex(disk), "-lname", id.name, "-delete"});
   }
 
   result<std::string> client_of(const volume_pool&, const volume_id&) const override {

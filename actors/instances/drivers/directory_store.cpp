@@ -9,6 +9,7 @@
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/folder_modes.hpp"
 #include "storage/disk/resource_lock.hpp"
+#include "storage/driver_volumes/mount_points.hpp"
 #include "storage/driver_volumes/shared_disks.hpp"
 #include "storage/identity.hpp"
 #include "storage/images/image_files.hpp"
@@ -441,6 +442,11 @@ result<int> directory_store::serve_files(const container& c) {
   const auto who = load_container_identity(container_directory(data_dir_, c.id));
   if (!who)  // they are to come, or have just gone
     return fail(errc::unavailable, "the instance's files are not on this member; try again");
+  if (const auto directory = container_directory(data_dir_, c.id);
+      storage::shared_pool_at(directory) &&
+      !storage::is_mounted_on(directory + "/" + tree_name(c, who->how)))
+    return fail(errc::unavailable,
+                "the instance's disk is not attached on this member yet; try again");
   if (who->how == layout::overlay)
     if (auto unpacked = unpack(pool, c); !unpacked) return unpacked.error();
   auto begun = begin_file_server(box::serve_files{c});

@@ -94,7 +94,7 @@ status undelete(const undelete_options& with) {
   std::cout << newest->text("type") << " " << with.name << " was restored on "
             << newest->text("member")
             << (newest->text("type") == "instance" ? ", stopped\n" : "\n");
-  const auto outcome = json_object::parse(*done);
+  const auto outcome = json_object::parse(json_at(*done, "metadata").value_or(""));
   const auto silent = outcome ? outcome->list("silent_members") : std::nullopt;
   for (const auto& member : silent.value_or(std::vector<std::string>{}))
     std::cerr << "Warning: the cluster member " << member

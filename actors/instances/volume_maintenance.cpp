@@ -60,7 +60,7 @@ struct orphaned_directory {
 /// Describes a volume directory that no volume in the cluster state refers to, and how long the
 /// directory must be kept.
 /// @param behind the local directories of volumes that still exist but are now on another member
-orphaned_directory describe_orphan(const volumes::place& place,
+orphaned_directory describe_orphan(const state_view& s, const volumes::place& place,
                                    const std::set<std::string>& behind) {
   const auto directory = place.directory();
   const auto was = storage::load_provenance(place.data_dir, directory);
@@ -74,7 +74,8 @@ orphaned_directory describe_orphan(const volumes::place& place,
   const auto arrival =
       was && !(used && used->uuid == place.uuid) ? was->arrival_token : std::string{};
   const auto least_ms = behind.contains(directory) ? 0 : orphan_min_age_ms;
-  return {directory + " " + arrival, arrival.empty() ? least_ms : arrived_least_ms};
+  const bool may_get_record = !arrival.empty() && s.find(table::storage_pool, {}, place.pool);
+  return {directory + " " + arrival, may_get_record ? arrived_least_ms : least_ms};
 }
 
 std::set<std::string> superseded_directories(const state_view& s, const volumes::places& all) {
@@ -182,7 +183,7 @@ void remove_orphaned_volumes(const instances_settings& with, const acting_member
   const auto seen = volumes::left_over(*before.view, with.data_dir, shared_pool);
   const auto seen_behind = superseded_directories(*before.view, seen);
   for (const auto& place : seen) {
-    const auto what = describe_orphan(place, seen_behind);
+    const auto what = describe_orphan(*before.view, place, seen_behind);
     const auto at = rounds.left_since.find(what.seen_as);
     const bool is_known = at != rounds.left_since.end() && try_lock_volume(place);
     since[what.seen_as] = is_known ? at->second : now;
@@ -200,7 +201,7 @@ void remove_orphaned_volumes(const instances_settings& with, const acting_member
   for (const auto& place : all) {
     const auto alone = try_lock_volume(place);
     if (!alone) continue;
-    const auto what = describe_orphan(place, behind);
+    const auto what = describe_orphan(*me->view, place, behind);
     const auto at = rounds.left_since.find(what.seen_as);
     if (at == rounds.left_since.end() || now - at->second < what.least_ms) continue;
     if (auto moved = volumes::move_to_trash(place); !moved) with.log(moved.error().detail);

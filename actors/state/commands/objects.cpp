@@ -15,6 +15,7 @@
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/expanded.hpp"
 
 namespace muster::state {
 
@@ -37,10 +38,13 @@ outcome missing(table where) {
   return refuse(errc::not_found, noun + " not found");
 }
 
-string_map context_of(const state_view& state, const object& row) {
+string_map context_of(transaction& state, const object& row) {
   if (const auto* i = std::get_if<instance>(&row)) {
     const auto owner = state.row<member>({}, {i->owner.value});
-    return {{"location", owner ? owner->name : ""}, {"storage-pool", "default"}, {"type", i->type}};
+    const auto pool = state.level() >= levels::sixth ? root_pool_of(expand(state, *i).devices) : "";
+    return {{"location", owner ? owner->name : ""},
+            {"storage-pool", pool.empty() ? "default" : pool},
+            {"type", i->type}};
   }
   if (const auto* i = std::get_if<image>(&row)) return {{"type", i->type}};
   if (const auto* a = std::get_if<image_alias>(&row)) {

@@ -1,5 +1,6 @@
 #pragma once
 #include "schemas/basic/result.hpp"
+#include "schemas/records.hpp"
 
 #include <cstdint>
 #include <map>
@@ -94,6 +95,7 @@ struct pool_facts {
   std::int64_t slow_interval_s = 0;
   attempt idmapped_mount{};
   bool has_volume_driver = false;
+  string_map missing_programs{};  ///< the Debian package of each missing program of the driver
 };
 
 enum class daemon_state { absent, stopped, inaccessible, silent, running };

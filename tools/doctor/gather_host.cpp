@@ -274,7 +274,12 @@ pool_facts inspect_pool(const pool_facts& pool) {
     seen.idmapped_mount = try_idmapped_mount(seen.path);
     return seen;
   };
-  return with_deadline(host_probe_timeout, probe, failed("the file system does not answer"));
+  auto seen = with_deadline(host_probe_timeout, probe, failed("the file system does not answer"));
+  for (const auto* driver : storage::registered_volume_drivers)
+    if (driver->facts().name == pool.driver) seen.missing_programs = driver->facts().programs;
+  std::erase_if(seen.missing_programs,
+                [](const auto& one) { return host::has_program(one.first); });
+  return seen;
 }
 
 }  // namespace muster::doctor

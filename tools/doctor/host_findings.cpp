@@ -268,6 +268,11 @@ findings evaluate_host(const facts& seen) {
   for (const auto& one : seen.programs) all.push_back(installed_program(one));
   for (const auto& pool : seen.pools) {
     const auto prefix = pool.name.empty() ? "data-dir" : "pool." + pool.name;
+    for (const auto& [program, package] : pool.missing_programs)
+      all.push_back(
+          {level::error, prefix + "." + program,
+           program + " is missing: the " + pool.driver + " driver needs the package " + package,
+           "apt-get install " + package.substr(0, package.find(','))});
     all.push_back(idmapped_mounts(seen, pool, prefix + ".idmap"));
     all.push_back(replica_suitability(seen, pool, prefix + ".replicas"));
   }

@@ -21,6 +21,11 @@ bool is_usable_on(const state_view& s, const volume& v, member_id on) {
          is_concurrent_driver(s.row<storage_pool>({}, v.pool).value_or(storage_pool{}).driver);
 }
 
+bool can_be_handed_over(const state_view& s, const volume& v) {
+  const auto driver = s.row<storage_pool>({}, v.pool).value_or(storage_pool{}).driver;
+  return is_shared_driver(driver) && !is_concurrent_driver(driver);
+}
+
 bool has_shared_root(const state_view& s, const instance& i) {
   return is_shared_pool(s, root_pool_of(expand(s, i).devices));
 }

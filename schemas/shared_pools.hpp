@@ -19,6 +19,9 @@ bool is_shared_pool(const state_view& s, const std::string& pool);
 bool is_concurrent_pool(const state_view& s, const std::string& pool);
 /// Returns whether the instances of a member can use the volume.
 bool is_usable_on(const state_view& s, const volume& v, member_id on);
+/// Returns whether the volume is usable on one member at a time, and changes that member without a
+/// copy.
+bool can_be_handed_over(const state_view& s, const volume& v);
 bool has_shared_root(const state_view& s, const instance& i);
 /// Returns why the member `to` cannot take over the shared disks of the instance; empty if it can.
 std::string takeover_obstacle(const state_view& s, const instance& i, member_id to);

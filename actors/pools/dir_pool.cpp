@@ -1,4 +1,3 @@
-#include "actors/host/limits/rates.hpp"
 #include "actors/pools/pool_driver.hpp"
 #include "actors/pools/pool_places.hpp"
 #include "storage/owners/pool_mark.hpp"
@@ -10,8 +9,6 @@ namespace muster::keeper {
 namespace fs = std::filesystem;
 
 namespace {
-
-bool is_copy_rate(std::string_view v) { return instances::copy_rate(v).has_value(); }
 
 status check_dir_source(const pool_request& w) {
   const auto place = pool_place(w.data_dir, w.name);
@@ -63,16 +60,7 @@ pool_driver dir_driver() {
   pool_driver d;
   d.name = "dir";
   d.keys = {{"source", absolute_path, effect::acts, secrecy::harmless, tenant_access::denied,
-             "Host directory that holds the pool"},
-            {"rsync.bwlimit",
-             {"string", is_copy_rate},
-             effect::acts,
-             secrecy::harmless,
-             tenant_access::denied,
-             "Bandwidth limit per second for copies to other servers, such as 500 (KiB) or 20M",
-             "0"},
-            {"rsync.compression", values::flag, effect::none, secrecy::harmless,
-             tenant_access::denied, "Whether copies to other servers are compressed", "true"}};
+             "Host directory that holds the pool"}};
   d.chosen = {"source"};
   d.check_source = check_dir_source;
   d.make = make_dir_pool;

@@ -23,6 +23,8 @@ struct pool_driver : driver {
   std::function<result<std::string>(const pool_request&)> find_damage{};
   /// Periodic work, if the driver has any.
   std::function<status(const pool_request&)> maintain{};
+  /// The keys of custom volumes that only this driver has.
+  std::span<const config_key> volume_keys{};
 };
 
 const std::vector<pool_driver>& pool_drivers();

@@ -1,3 +1,4 @@
+#include "actors/host/limits/rates.hpp"
 #include "actors/host/process/process.hpp"
 #include "actors/host/volume_drivers/driver_table.hpp"
 #include "actors/pools/pool_driver.hpp"
@@ -9,10 +10,28 @@ pool_driver btrfs_driver();
 pool_driver tmpfs_driver();
 pool_driver volume_pool_driver(const storage::volume_driver& of);
 
+namespace {
+
+pool_driver with_copy_keys(pool_driver d) {
+  using namespace key_columns;
+  constexpr value_kind rate{"string",
+                            [](std::string_view v) { return instances::copy_rate(v).has_value(); }};
+  d.keys.insert(
+      d.keys.end(),
+      {{"rsync.bwlimit", rate, acts, harmless, denied,
+        "Bandwidth limit per second for copies to other servers, such as 500 (KiB) or 20M", "0"},
+       {"rsync.compression", values::flag, none, harmless, denied,
+        "Whether copies to other servers are compressed", "true"}});
+  return d;
+}
+
+}  // namespace
+
 const std::vector<pool_driver>& pool_drivers() {
   static const auto all = [] {
-    std::vector<pool_driver> drivers{dir_driver(), btrfs_driver(), tmpfs_driver()};
-    for (const auto* one : host::volume_drivers()) drivers.push_back(volume_pool_driver(*one));
+    std::vector<pool_driver> drivers{with_copy_keys(dir_driver()), btrfs_driver(), tmpfs_driver()};
+    for (const auto* one : host::volume_drivers())
+      drivers.push_back(with_copy_keys(volume_pool_driver(*one)));
     return drivers;
   }();
   return all;

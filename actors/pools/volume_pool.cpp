@@ -146,6 +146,7 @@ pool_driver volume_pool_driver(const storage::volume_driver& of) {
   pool_driver d;
   d.name = of.facts().name;
   d.keys = of.facts().keys;
+  d.volume_keys = of.facts().volume_keys;
   const auto& programs = of.facts().programs;
   for (const auto& [program, package] : programs) d.programs.push_back(program);
   d.chosen = of.facts().chosen_keys;

@@ -54,4 +54,5 @@ MUSTER_MESSAGE(workflows::calls::receive_volume_backup, ReceiveVolumeBackup, (of
                (expires_ms, ExpiresMs), (volume_only, VolumeOnly))
 MUSTER_MESSAGE(workflows::calls::force_delete_instance, ForceDeleteInstance, (of, Of))
 MUSTER_MESSAGE(workflows::calls::force_delete_volume, ForceDeleteVolume, (of, Of))
+MUSTER_MESSAGE(workflows::calls::hand_over_volume, HandOverVolume, (of, Of), (to, To))
 MUSTER_MESSAGE(workflows::calls::reconcile_application, ReconcileApplication, (replica, Replica))

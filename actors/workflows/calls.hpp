@@ -187,6 +187,11 @@ struct force_delete_instance {
 struct force_delete_volume {
   rpc::object_ref of{};
 };
+/// For the owner: gives an unused volume in a shared pool to another member.
+struct hand_over_volume {
+  rpc::object_ref of{};
+  member_id to{};
+};
 /// For the owner of an application's replica: applies the application's definition to the replica.
 struct reconcile_application {
   rpc::object_ref replica{};

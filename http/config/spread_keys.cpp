@@ -97,8 +97,11 @@ status check_keys(const spread_noun& n, const std::string& kind, const std::stri
     if (value.size() > most) return fail(errc::bad_request, "The value of " + key + " is too long");
     if (key.starts_with("user.") || key.starts_with("volatile.")) continue;
     const auto* at = of ? find_key(of->keys, key) : nullptr;
-    if (!at && is_volume_default(n, key))
-      at = find_key(volume_keys().keys, key.substr(of_volumes.size()));
+    if (!at && is_volume_default(n, key)) {
+      const auto volume_key = key.substr(of_volumes.size());
+      if (auto good = check_driver_keys(kind, {{volume_key, value}}); !good) return good;
+      at = find_key(volume_keys().keys, volume_key);
+    }
     if (!at)
       return fail(errc::bad_request, "Invalid option for " + std::string(n.noun) + " \"" + name +
                                          "\" option \"" + key + "\"");

@@ -1,5 +1,6 @@
 #include "http/config/volume_keys.hpp"
 
+#include "actors/pools/pool_driver.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "storage/instances/schedule.hpp"
@@ -13,40 +14,55 @@ bool is_volume_schedule(std::string_view v) {
   return instances::is_schedule(v) && !instances::names_start(v);
 }
 
+key_table with_driver_keys(key_table all) {
+  for (const auto& driver : keeper::pool_drivers())
+    for (const auto& key : driver.volume_keys)
+      if (!find_key(all.keys, key.name)) all.keys.push_back(key);
+  return all;
+}
+
+/// Returns whether the key belongs to a storage driver of muster or Incus.
+bool is_driver_key(std::string_view key) {
+  return std::ranges::any_of(keeper::pool_drivers(), [&](const keeper::pool_driver& d) {
+    return find_key(d.volume_keys, key) != nullptr || key.starts_with(std::string(d.name) + ".");
+  });
+}
+
 }  // namespace
 
 const key_table& volume_keys() {
   using namespace key_columns;
-  static const key_table all{
-      "storage-volume",
-      "common",
-      {{"initial.gid", values::count, acts, harmless, allowed,
-        "Group of the volume's directory at creation", "0"},
-       {"initial.mode", values::mode, acts, harmless, allowed,
-        "Mode of the volume's directory at creation", "0711"},
-       {"initial.uid", values::count, acts, harmless, allowed,
-        "Owner of the volume's directory at creation", "0"},
-       {"size", values::size, acts, harmless, allowed, "Size limit of the volume"},
-       snapshots_expiry,
-       snapshots_expiry_manual,
-       snapshots_pattern_key({"string", values::is_snapshot_pattern}),
-       {"snapshots.schedule",
-        {"string", is_volume_schedule},
-        acts,
-        harmless,
-        allowed,
-        "When snapshots are taken: as in crontab(5), @daily and the like"},
-       {"security.shifted", values::flag, none, harmless, allowed,
-        "Whether instances with different ID maps can use the volume: they always can", "true"},
-       {"user.", values::any, acts, secret, allowed, "Free-form user keys"},
-       {"volatile.", values::any, acts, secret, allowed, "Internal state recorded by the server"}}};
+  static const auto all = with_driver_keys(
+      {"storage-volume",
+       "common",
+       {{"initial.gid", values::count, acts, harmless, allowed,
+         "Group of the volume's directory at creation", "0"},
+        {"initial.mode", values::mode, acts, harmless, allowed,
+         "Mode of the volume's directory at creation", "0711"},
+        {"initial.uid", values::count, acts, harmless, allowed,
+         "Owner of the volume's directory at creation", "0"},
+        {"size", values::size, acts, harmless, allowed, "Size limit of the volume"},
+        snapshots_expiry,
+        snapshots_expiry_manual,
+        snapshots_pattern_key({"string", values::is_snapshot_pattern}),
+        {"snapshots.schedule",
+         {"string", is_volume_schedule},
+         acts,
+         harmless,
+         allowed,
+         "When snapshots are taken: as in crontab(5), @daily and the like"},
+        {"security.shifted", values::flag, none, harmless, allowed,
+         "Whether instances with different ID maps can use the volume: they always can", "true"},
+        {"user.", values::any, acts, secret, allowed, "Free-form user keys"},
+        {"volatile.", values::any, acts, secret, allowed,
+         "Internal state recorded by the server"}}});
   return all;
 }
 
 status check_volume_config(const string_map& config, const string_map& before) {
   if (auto good = text_rules::check_config(config); !good) return good;
   for (const auto& [key, value] : config) {
-    if (value_in(before, key) == value) continue;
+    if (value_in(before, key) == value || is_driver_key(key)) continue;
     if (key == kept_for_key)
       return fail(errc::bad_request, "The volume key \"" + key + "\" is set by the server only");
     const auto* known = find_key(volume_keys().keys, key);
@@ -54,6 +70,27 @@ status check_volume_config(const string_map& config, const string_map& before) {
     if (!value.empty() && !known->takes.is_valid(value)) return bad_value(key, value);
   }
   return ok();
+}
+
+status check_driver_keys(std::string_view driver, const string_map& config,
+                         const string_map& before) {
+  const auto* of = keeper::find_driver(keeper::pool_drivers(), driver);
+  for (const auto& [key, value] : config) {
+    if (value_in(before, key) == value || !is_driver_key(key)) continue;
+    const auto* known = of ? find_key(of->volume_keys, key) : nullptr;
+    if (!known)
+      return fail(errc::bad_request, "Invalid option for volume: \"" + key +
+                                         "\" is not supported in " + std::string(driver) +
+                                         " pools");
+    if (!value.empty() && !known->takes.is_valid(value))
+      return fail(errc::bad_request, "Invalid value \"" + value + "\" for " + key + " (" +
+                                         std::string(known->about) + ")");
+  }
+  return ok();
+}
+
+void drop_foreign_keys(std::string_view driver, string_map& config) {
+  std::erase_if(config, [&](const auto& item) { return !check_driver_keys(driver, {item}); });
 }
 
 }  // namespace muster::http

@@ -42,3 +42,4 @@ struct ReceiveVolumeBackup { of @0 :Rpc.ObjectRef; name @1 :Text; expiresMs @2 :
 struct ForceDeleteInstance { of @0 :Rpc.ObjectRef; }
 struct ForceDeleteVolume { of @0 :Rpc.ObjectRef; }
 struct ReconcileApplication { replica @0 :Rpc.ObjectRef; }
+struct HandOverVolume { of @0 :Rpc.ObjectRef; to @1 :UInt64; }

@@ -14,6 +14,9 @@ failure unsupported_by(const volume_driver& driver, const char* what) {
 status volume_driver::set_limit(const volume_pool&, const volume_id&, std::uint64_t) const {
   return unsupported_by(*this, "size limits");
 }
+status volume_driver::configure(const volume_pool&, const volume_id&, const string_map&) const {
+  return ok();
+}
 status volume_driver::grow(const volume_pool&, const volume_id&) const {
   return unsupported_by(*this, "growing volumes");
 }

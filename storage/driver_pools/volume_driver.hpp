@@ -70,6 +70,8 @@ struct volume_driver_facts {
   /// Whether volumes are thin block devices with ext4. Their limits are project quotas, so the
   /// driver implements `grow` instead of `set_limit`.
   bool has_block_volumes = false;
+  /// The keys of custom volumes that only this driver has.
+  std::vector<config_key> volume_keys{};
 };
 
 /// A storage driver that gives each root disk, custom volume and snapshot a file system of its own.
@@ -107,6 +109,9 @@ public:
   /// @param bytes 0 removes the limit
   [[nodiscard]] virtual status set_limit(const volume_pool& pool, const volume_id& id,
                                          std::uint64_t bytes) const;
+  /// Applies the values of `volume_keys`. A missing key returns to its default.
+  [[nodiscard]] virtual status configure(const volume_pool& pool, const volume_id& id,
+                                         const string_map& config) const;
   /// Returns the bytes that the volume on `path` holds, if statvfs does not report them.
   [[nodiscard]] virtual std::optional<std::uint64_t> used_bytes(const std::string& /*path*/) const {
     return std::nullopt;

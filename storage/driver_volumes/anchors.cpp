@@ -1,5 +1,6 @@
 #include "storage/driver_volumes/anchors.hpp"
 
+#include "schemas/basic/fault_point.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/driver_volumes/mount_points.hpp"
 #include "storage/driver_volumes/shared_disks.hpp"
@@ -111,6 +112,7 @@ status delete_pending(const volume_pool& pool, const std::string& path) {
   if (beneath.fd < 0) return anchor_failure("open", path);
   const auto found = read_anchor(pool, path);
   if (auto released = found ? release_volume(*found) : ok(); !released) return released;
+  fault_point("anchor.after_release");
   if (found && ::unlink(proof_of(*found).c_str()) != 0)
     return anchor_failure("remove", proof_of(*found));
   for (const auto& entry : entries_of("/proc/self/fd/" + std::to_string(beneath.fd)))
@@ -189,6 +191,7 @@ status create_anchor(const std::string& path, volume_id id,
   const anchor made{*pool, id, pending_directory(*pool) + "/" + name};
   auto done = write_anchor(made, is_borrowed);
   if (done) done = fill(made);
+  fault_point("anchor.before_rename");
   if (done && rename_tree(made.path, path) != 0) done = anchor_failure("create", path);
   if (done) return sync_directory(std::filesystem::path(path).parent_path());
   (void)delete_pending(*pool, made.path).ok();

@@ -44,6 +44,19 @@ status clone_volume(const anchor& from, const std::string& to,
   });
 }
 
+status configure_volume(const std::string& path, const string_map& config) {
+  constexpr const char* applied = "config";
+  const auto found = find_anchor(path);
+  if (!found) return ok();
+  std::string wanted;
+  for (const auto& [key, value] : config)
+    if (find_key(found->pool.driver->facts().volume_keys, key)) wanted += key + "=" + value + " ";
+  if (found->attribute(applied) == wanted) return ok();
+  auto done = found->set_attribute(applied, "unknown");
+  if (done) done = found->pool.driver->configure(found->pool, found->id, config);
+  return done ? found->set_attribute(applied, wanted) : done;
+}
+
 status capture_checkpoint(const anchor& of, const std::string& to) {
   if (auto flushed = flush_volume(of); !flushed) return flushed;
   return create_anchor(to, {of.id.family, {}, true}, [&](const anchor& made) {

@@ -12,6 +12,10 @@ std::optional<anchor> clone_source(const std::string& from, const std::string& t
 status clone_volume(const anchor& from, const std::string& to,
                     const std::function<status(const std::string&)>& prepare = {});
 
+/// Applies the driver's keys to the volume on `path`, unless they are unchanged. Does nothing in a
+/// pool without a volume driver.
+status configure_volume(const std::string& path, const string_map& config);
+
 /// The attribute with a checkpoint's state.
 inline constexpr const char* state_attribute = "state";
 /// The attribute that says whether a checkpoint was `captured` or `received`. It is missing while

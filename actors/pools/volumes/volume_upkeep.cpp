@@ -5,6 +5,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 #include "storage/disk/resource_lock.hpp"
+#include "storage/driver_volumes/volumes.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/schedule.hpp"
 #include "storage/instances/snapshot_names.hpp"
@@ -85,19 +86,30 @@ result<storage::resource_lock> take_turn(object_id of) {
   return turn;
 }
 
+namespace {
+
+status apply_volume_size(const volume& v, const place& files) {
+  const auto size = units::bytes(value_in(v.config, "size")).value_or(0);
+  if (v.content == "block") return grow_disk(files, size);
+  if (!v.content.empty()) return ok();  // an ISO volume keeps the size of its file
+  const auto directory = files.directory();
+  if (storage::is_counted(directory)) return storage::hold_to_size(directory, size);
+  return size == 0 ? ok() : status(fail(errc::refused, storage::not_counted));
+}
+
+}  // namespace
+
 status hold_to_size(const state_now& now, const std::string& data_dir, const row_key& of) {
   const auto turn = take_turn(of.id);
   if (!turn) return turn.error();
   const auto state = now();
   const auto v = state ? state->row<volume>(of.project, of.id) : std::nullopt;
   if (!v) return ok();
-  const auto size = units::bytes(value_in(v->config, "size")).value_or(0);
+
   const place files{data_dir, state::pool_name(*state, *v), v->uuid};
-  if (v->content == "block") return grow_disk(files, size);
-  if (!v->content.empty()) return ok();  // it has the size that it came with
-  const auto folder = files.directory();
-  if (storage::is_counted(folder)) return storage::hold_to_size(folder, size);
-  return size == 0 ? ok() : status(fail(errc::refused, storage::not_counted));
+  const auto configured = storage::configure_volume(files.directory(), v->config);
+  const auto limited = apply_volume_size(*v, files);
+  return limited ? configured : limited;
 }
 
 void hold_volumes_of(const state_now& now, const std::string& data_dir, const row_key& of) {

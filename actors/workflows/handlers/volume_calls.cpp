@@ -2,6 +2,7 @@
 #include "actors/workflows/calls.hpp"
 #include "actors/workflows/handlers/handlers.hpp"
 #include "actors/workflows/projects/emptying.hpp"
+#include "actors/workflows/volumes/shared_handover.hpp"
 #include "actors/workflows/volumes/volume_arrivals.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
@@ -87,11 +88,16 @@ status serve(const context& ctx, const rpc::incoming& from, const calls::force_d
   return force_delete_volume(ctx, from.by, {table::volume, r.of.project, r.of.id});
 }
 
+status serve(const context& ctx, const rpc::incoming& from, const calls::hand_over_volume& r) {
+  return hand_over_volume(ctx, from.by, {table::volume, r.of.project, r.of.id}, r.to);
+}
+
 }  // namespace
 
 void add_volume_call_handlers(rpc::handlers& calls, const context& ctx) {
   calls.on_each<calls::receive_volumes, calls::check_volumes, calls::keep_volumes,
-                calls::drop_volumes, calls::receive_volume_backup, calls::force_delete_volume>(
+                calls::drop_volumes, calls::receive_volume_backup, calls::force_delete_volume,
+                calls::hand_over_volume>(
       [&ctx](const rpc::incoming& from, const auto& request) { return serve(ctx, from, request); });
 }
 

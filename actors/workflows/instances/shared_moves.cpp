@@ -2,6 +2,7 @@
 
 #include "actors/instances/shared/root_disks.hpp"
 #include "actors/pools/volumes/shared_volumes.hpp"
+#include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/shared_pools.hpp"
@@ -28,6 +29,24 @@ status hand_over_shared(const context& ctx, const caller& by, const instance& i,
   return ctx.order(by, key_of(i),
                    instances::orders::send{
                        std::make_shared<const instances::transfer_request>(std::move(transfer))});
+}
+
+status take_from_offline_member(const context& ctx, const caller& by, const instance& i,
+                                const member& to) {
+  // The owner has reported the stop, and cannot start the instance without changing its record.
+  if (i.wanted != power::stopped || i.status != instance_status::stopped)
+    return fail(errc::bad_request, "Instance \"" + i.name +
+                                       "\" may still run on its offline cluster member: wait for "
+                                       "the failover, or run \"muster replica promote\"");
+  const auto s = ctx.server().local_view();
+  if (auto may = check_move(*s, i, to, true); !may) return may;
+  const auto moved =
+      ctx.submit(by, carry_instance{key_of(i), to.id(), i.head.modified, unchanged_uuids(*s, i)});
+  const auto read = moved ? ctx.server().read(node::freshness::strict) : moved.error();
+  if (!read) return read.error();
+  const auto now = read->state->row<instance>(i.head.project, i.head.id);
+  return now ? request_arrival_completion(ctx, by, *now, to, false)
+             : fail(errc::not_found, "Instance not found");
 }
 
 }  // namespace muster::workflows

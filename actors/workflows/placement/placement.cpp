@@ -83,15 +83,6 @@ result<scheduler::placement> choose(const context& ctx, const scheduler::placeme
   }
 }
 
-/// Checks that the client may name a target member or cluster group in this project.
-status check_may_target(const state_view& s, const caller& by, project_id in) {
-  const auto restrictions = s.row<project>({}, {in.value}).value_or(project{}).config;
-  if (by.is_restricted() && units::is_true(value_in(restrictions, "restricted")) &&
-      value_in(restrictions, "restricted.cluster.target") != "allow")
-    return fail(errc::forbidden, "This project doesn't allow cluster member targeting");
-  return ok();
-}
-
 status check_group(const state_view& s, const scheduler::wish& w) {
   if (w.group.empty()) return ok();
   if (!w.allowed_groups.empty() && !contains_any(w.allowed_groups, {w.group}))
@@ -184,6 +175,14 @@ status filter_by_volumes(const context& ctx, const state_view& s, instance& what
 }
 
 }  // namespace
+
+status check_may_target(const state_view& s, const caller& by, project_id in) {
+  const auto restrictions = s.row<project>({}, {in.value}).value_or(project{}).config;
+  if (by.is_restricted() && units::is_true(value_in(restrictions, "restricted")) &&
+      value_in(restrictions, "restricted.cluster.target") != "allow")
+    return fail(errc::forbidden, "This project doesn't allow cluster member targeting");
+  return ok();
+}
 
 result<scheduler::placement> rank_members(const context& ctx, scheduler::placement_wish what) {
   what.only_look = true;

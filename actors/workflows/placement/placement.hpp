@@ -60,6 +60,8 @@ void release_reservation(const context& ctx, const instance& what);
 /// @errors errc::unavailable
 result<scheduler::placement> rank_members(const context& ctx, scheduler::placement_wish what);
 
+/// Checks that the client may name a target member or cluster group in this project.
+status check_may_target(const state_view& s, const caller& by, project_id in);
 /// Returns whether the instance's project may have instances on the member.
 bool may_use(const state_view& s, const instance& i, const member& m);
 /// Checks that the member has created the pool of the instance's root disk.

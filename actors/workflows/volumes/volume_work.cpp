@@ -12,6 +12,7 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/shared_pools.hpp"
+#include "storage/driver_volumes/volumes.hpp"
 #include "storage/instances/file_server_locks.hpp"
 #include "storage/instances/trash.hpp"
 
@@ -182,9 +183,9 @@ status make_volume(const context& ctx, const caller& by, const volume& v) {
   const bool is_owned = std::any_of(v.config.begin(), v.config.end(), [](const auto& item) {
     return item.first.starts_with("initial.");
   });
-  status filled = ok();
-  if (v.content.empty() && is_owned) filled = set_initial_owner(place, v.config);
-  if (v.content == "block")
+  auto filled = storage::configure_volume(place.directory(), v.config);
+  if (filled && v.content.empty() && is_owned) filled = set_initial_owner(place, v.config);
+  if (filled && v.content == "block")
     filled = volumes::grow_disk(place, units::bytes(value_in(v.config, "size")).value_or(0));
   if (filled) filled = volumes::attach_new(*now, {place});
   fault_point("volume.before_record");

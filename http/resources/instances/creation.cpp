@@ -12,6 +12,7 @@
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/placement/image_architectures.hpp"
+#include "actors/workflows/volumes/shared_handover.hpp"
 #include "http/config/instance_keys.hpp"
 #include "http/resources/image_lookup.hpp"
 #include "http/resources/instances/applications.hpp"
@@ -304,10 +305,15 @@ response create_instance(api& a, const request& r) {
     return receive_instance(a, r, *std::move(planned), *body, std::move(o));
   const auto bring_image = image_source_of(a, r, body->object("source"), *planned);
   if (!bring_image) return error(bring_image.error());
-  return a.start_operation(std::move(o), [&a, by, i = *planned, start = body->flag("start"),
-                                          bring = *bring_image](node::operations::handle& h) {
-    return workflows::create_instance(a.work(), by, i, start, bring, h);
-  });
+  const auto volumes =
+      workflows::volumes_to_gather(s, planned->head.project, planned->devices, planned->owner);
+  return a.start_operation(
+      std::move(o), [&a, by, i = *planned, start = body->flag("start"), bring = *bring_image,
+                     volumes](node::operations::handle& h) {
+        if (auto gathered = workflows::gather_volumes(a.work(), by, volumes); !gathered)
+          return gathered;
+        return workflows::create_instance(a.work(), by, i, start, bring, h);
+      });
 }
 
 }  // namespace

@@ -5,7 +5,9 @@
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
+#include "actors/state/volumes.hpp"
 #include "actors/workflows/instances/creation.hpp"
+#include "actors/workflows/volumes/shared_handover.hpp"
 #include "http/config/instance_keys.hpp"
 #include "http/message/when_answered.hpp"
 #include "http/reports/calls.hpp"
@@ -25,6 +27,7 @@
 #include "schemas/basic/architectures.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/shared_pools.hpp"
 
 #include <future>
 
@@ -266,6 +269,30 @@ response change_running(api& a, const request& r, const json_object& body) {
   }
 }
 
+/// Takes over the unused shared volumes that a change attaches. Returns the cluster state after
+/// that, or null if no volume has moved.
+result<std::unique_ptr<state_view>> gather_attached_volumes(api& a, const request& r,
+                                                            const state_view& s, const instance& i,
+                                                            const json_object& body) {
+  const auto all = workflows::volumes_to_gather(
+      s, i.head.project, body.devices("devices").value_or(device_map{}), i.owner);
+  if (all.empty()) return std::unique_ptr<state_view>{};
+  // Validate the change first. Without an owner, the locations of volumes are not checked.
+  auto unplaced = i;
+  unplaced.owner = {};
+  auto next = merged(s, r, unplaced, body);
+  if (!next) return next.error();
+  next->owner = i.owner;
+  const object before = i;
+  if (auto may = state::check_restrictions(s, &before, *next); !may) return may.error();
+  if (auto good = state::check_disks(s, &before, *next); !good) return good.error();
+  if (auto moved = workflows::gather_volumes(a.work(), a.for_whom(r), all); !moved)
+    return moved.error();
+  auto read = a.server().read(node::freshness::strict);
+  if (!read) return read.error();
+  return std::move(read->state);
+}
+
 response update_instance(api& a, const request& r, const state_view& s, const instance& i) {
   const auto body = std::make_shared<result<json_object>>(json_object::parse(r.body));
   if (!*body) return error(body->error());
@@ -275,6 +302,8 @@ response update_instance(api& a, const request& r, const state_view& s, const in
                  "the keys again afterwards");
   if (auto from = (*body)->text("restore"); !from.empty())
     return restore_instance_from(a, r, s, i, std::move(from));
+  const auto gathered = gather_attached_volumes(a, r, s, i, **body);
+  if (!gathered) return error(gathered.error());
   const bool is_running = a.drivers().processes->pid_of(i.head.id) != 0;
   if (r.method == "PATCH" && is_running) return change_running(a, r, **body);
   if (r.method == "PATCH")
@@ -285,7 +314,7 @@ response update_instance(api& a, const request& r, const state_view& s, const in
       if (!next) return error(next.error());
       return {replace_object{*std::move(next), there->head.modified}, empty_sync()};
     });
-  auto next = merged(s, r, i, **body);
+  auto next = merged(*gathered ? **gathered : s, r, i, **body);
   if (!next) return error(next.error());
   const auto expected = r.header("if-match").empty() ? log_index{} : i.head.modified;
   auto o = a.new_operation("Updating instance", project_name(s, i.head.project));
@@ -342,6 +371,9 @@ response change_instance(api& a, const request& r, const std::string& name) {
   const auto& s = *state->state;
   auto i = find_instance(s, r, name);
   if (!i) return no_instance();
+  if (r.method == "POST" && !r.parameter("target").empty() && has_shared_root(s, *i) &&
+      workflows::is_known_offline(a.work(), s, i->owner))
+    return move_from_offline_member(a, r, s, *i);
   if (auto there = a.passed_to_owner(r, s, *i)) return *std::move(there);
   if (r.method == "DELETE") return delete_instance(a, r, s, *i);
   if (r.method == "POST") return rename_instance(a, r, s, *i);

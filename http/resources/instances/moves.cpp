@@ -5,6 +5,7 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/workflows/instances/live_moves.hpp"
 #include "actors/workflows/instances/remakes.hpp"
+#include "actors/workflows/instances/shared_moves.hpp"
 #include "http/resources/instances/creation.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/moves.hpp"
@@ -12,6 +13,7 @@
 #include "http/resources/migration/migration.hpp"
 #include "http/resources/validation/instance_validation.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "storage/data_layout.hpp"
 
@@ -121,6 +123,32 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
                                              workflows::start_after_move::at_once,
                                              {.is_live_only = true, .is_aimed_by_user = true});
         return workflows::remake_and_move(a.work(), by, i, wish, to, notes);
+      });
+}
+
+response move_from_offline_member(api& a, const request& r, const state_view& s,
+                                  const instance& i) {
+  const auto body = json_object::parse(r.body);
+  auto next = body ? read_moved(a, r, s, i, *body) : body.error();
+  if (!next) return error(next.error());
+  if (body->flag("instance_only") ||
+      std::tie(next->name, next->head.project, next->config, next->devices, next->profiles) !=
+          std::tie(i.name, i.head.project, i.config, i.devices, i.profiles))
+    return error(
+        400,
+        "The instance's cluster member is offline: first move the instance without other changes");
+  auto asked = requested_placement(a, r);
+  asked.reason = "relocation";
+  const auto by = a.for_whom(r);
+  const auto to = workflows::choose_member(a.work(), by, s, *next, asked);
+  if (!to) return error(to.error());
+  if (!a.online().contains(to->id())) return error(400, "Target cluster member is offline");
+  auto notes = choice_in(*next);
+  notes[was_running_key] = "";
+  return begin_instance_operation(
+      a, s, i, "Migrating instance", "", "", [&a, by, i, to = *to, notes] {
+        const auto moved = workflows::take_from_offline_member(a.work(), by, i, to);
+        return moved ? workflows::edit_config(a.work(), by, key_of(i), notes) : moved;
       });
 }
 

@@ -7,5 +7,7 @@ namespace muster::http {
 /// sends it to another server.
 response move_instance_from(api& a, const request& r, const state_view& s, const instance& i,
                             const json_object& body);
+/// Moves a stopped instance with shared disks, without the help of its member.
+response move_from_offline_member(api& a, const request& r, const state_view& s, const instance& i);
 
 }  // namespace muster::http

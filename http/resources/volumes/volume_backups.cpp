@@ -214,6 +214,7 @@ status settle_place(api& a, const request& r, const state_view& s, volume& v) {
   if (v.name.empty()) return fail(errc::bad_request, "Missing volume name");
   v.head.project = api::project_of(s, r, "storage.volumes");
   v.pool = pool->head.id;
+  drop_foreign_keys(pool->driver, v.config);
   v.owner = a.server().self();
   v.uuid = node::make_uuid({0});
   if (const auto to = r.parameter("target"); !to.empty() && to != a.server().name())

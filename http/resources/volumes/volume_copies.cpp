@@ -3,8 +3,11 @@
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/volumes.hpp"
+#include "actors/workflows/placement/placement.hpp"
+#include "actors/workflows/volumes/shared_handover.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "actors/workflows/volumes/volume_transfers.hpp"
+#include "http/config/volume_keys.hpp"
 #include "http/resources/instances/backups.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/instances/snapshots_json.hpp"
@@ -14,6 +17,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
+#include "schemas/shared_pools.hpp"
 
 /// Custom volumes that are copied, refreshed or moved: to other names, projects, pools and members.
 /// Their files are there first; then one entry says whose they are.
@@ -140,6 +144,9 @@ result<workflows::volume_transfer> plan_copying(api& a, const request& r, const 
   next.head.project = api::project_of(s, r, "storage.volumes");
   next.pool = pool->head.id;
   next.owner = to->id();
+  if (auto good = check_driver_keys(pool->driver, next.config, from->config);
+      !good && source.text("name") == from->name)
+    return good.error();
   const auto there = state::find_volume(s, next.head.project, j.to_pool, to->id(), next.name);
   if (there && !source.flag("refresh"))
     return fail(errc::conflict, "Volume by that name already exists");
@@ -148,6 +155,7 @@ result<workflows::volume_transfer> plan_copying(api& a, const request& r, const 
   const auto path = source.text("name");
   const auto snapshot = path.substr(std::min(path.find('/'), path.size() - 1) + 1);
   if (auto planned = plan_copy(s, body, snapshot, next, there, j); !planned) return planned.error();
+  drop_foreign_keys(pool->driver, std::get<volume>(j.what.value).config);
   return j;
 }
 
@@ -158,6 +166,13 @@ result<volume> source_of_move(const request& r, const state_view& s, const json_
   return only_one(state::volumes_named(s, api::project_of(s, r, "storage.volumes"),
                                        r.found.at("pool"), r.found.at("name")),
                   s, location);
+}
+
+/// Returns whether a move changes only the member of a volume whose storage all members share.
+bool is_handover(const state_view& s, const workflows::volume_transfer& j) {
+  const auto& next = std::get<volume>(j.what.value);
+  return can_be_handed_over(s, j.of) && next.owner != j.of.owner && next.pool == j.of.pool &&
+         next.name == j.of.name && next.head.project == j.of.head.project;
 }
 
 result<workflows::volume_transfer> plan_moving(api& a, const request& r, const state_view& s,
@@ -181,15 +196,29 @@ result<workflows::volume_transfer> plan_moving(api& a, const request& r, const s
   next.pool = pool->head.id;
   next.owner = to->id();
   next.head.project = *home;
+  drop_foreign_keys(pool->driver, next.config);
   if (auto good = body.good(); !good) return good.error();
   const bool files_stay = next.pool == v->pool && next.owner == v->owner;
-  if (!files_stay && !workflows::backups_in(workflows::backups_of(a.work(), s, *v)).empty())
-    return fail(errc::bad_request, "Storage volumes with backups cannot be moved");
   j.is_move = true;
   if (!files_stay) next.uuid = renewed(j, v->uuid);
   j.what = {key_of(*v), v->head.modified, next};
+  if (!files_stay && !is_handover(s, j) &&
+      !workflows::backups_in(workflows::backups_of(a.work(), s, *v)).empty())
+    return fail(errc::bad_request, "Storage volumes with backups cannot be moved");
   if (!files_stay) add_snapshots(s, j, *home, false);
   return j;
+}
+
+response begin_handover(api& a, const request& r, const state_view& s, const volume& v,
+                        member_id to) {
+  if (auto may = workflows::check_may_target(s, a.for_whom(r), api::project_of(s, r, "")); !may)
+    return error(may.error());
+  auto o = a.new_operation("Moving storage volume", project_name(s, v.head.project));
+  o.resources["storage_volumes"] = {state::path_of(s, v)};
+  return a.start_operation(std::move(o),
+                           [&a, by = a.for_whom(r), v, to](node::operations::handle&) {
+                             return workflows::hand_over_volume(a.work(), by, key_of(v), to);
+                           });
 }
 
 }  // namespace
@@ -218,10 +247,11 @@ response move_volume(api& a, const request& r) {
   const auto& s = *state->state;
   const auto v = source_of_move(r, s, *body);
   if (!v) return error(v.error());
+  const auto j = plan_moving(a, r, s, *body);
+  if (j && is_handover(s, *j)) return begin_handover(a, r, s, *v, j->to.id());
   if (auto there = passed_on(a, r, s, *v)) return *std::move(there);
   if (body->flag("migration") && body->object("source").text("location").empty())
     return send_volume(a, r, s, *v, *body);
-  const auto j = plan_moving(a, r, s, *body);
   if (!j) return error(j.error());
   const auto& next = std::get<volume>(j->what.value);
   if (next.pool == v->pool && next.owner == v->owner && next.head.project == v->head.project) {

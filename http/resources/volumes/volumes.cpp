@@ -13,6 +13,7 @@
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "storage/driver_volumes/volumes.hpp"
 #include "storage/sizes/counted_folder.hpp"
 
 #include <array>
@@ -86,7 +87,11 @@ response create_volume(api& a, const request& r, const std::string& in_path) {
   if (is_new && v->content == "iso")
     return error(400, "An ISO volume is created from a file: use incus storage volume import");
   if (auto known = check_content(s, *v); !known) return error(known.error());
-  if (is_new) take_defaults(*pool, *v);
+  if (is_new)
+    take_defaults(*pool, *v);
+  else
+    drop_foreign_keys(pool->driver, v->config);
+  if (auto good = check_driver_keys(pool->driver, v->config); !good) return error(good.error());
   v->uuid = node::make_uuid({0});
   const bool is_refresh = !is_new && body->object("source").flag("refresh");
   if (auto there = state::find_volume(s, v->head.project, pool->name, v->owner, v->name)) {
@@ -188,9 +193,14 @@ response update_volume(api& a, const request& r, const state_view& s, const volu
   if (v.content == "iso" && next.config != v.config)
     return error(400, "ISO volume configuration cannot be changed");
   if (auto good = check_volume_config(next.config, v.config); !good) return error(good.error());
+  const auto driver = s.row<storage_pool>({}, v.pool).value_or(storage_pool{}).driver;
+  if (auto good = check_driver_keys(driver, next.config, v.config); !good)
+    return error(good.error());
   if (auto good = check_size(a, s, v, next); !good) return error(good.error());
-  const auto done = a.submit(r, replace_object{next, v.head.modified});
-  if (done) workflows::enforce_size(a.work(), key_of(v));
+  const auto applied =
+      storage::configure_volume(workflows::place_of(a.work(), s, v).directory(), next.config);
+  const auto done = applied ? a.submit(r, replace_object{next, v.head.modified}) : applied.error();
+  workflows::enforce_size(a.work(), key_of(v));  // after a failure, this restores the driver's keys
   return done ? empty_sync() : error(done.error());
 }
 

@@ -110,7 +110,8 @@ storage::volume_driver_facts describe_driver() {
        {"ceph.rbd.clone_copy", values::flag, acts, harmless, denied,
         "Whether copies are clones; only true is supported", "true"}},
       {"source"},
-      true};
+      true,
+      host::block_volume_keys()};
 }
 
 class ceph_driver final : public storage::volume_driver {

@@ -91,6 +91,23 @@ status mount_source(const storage::pool_source& source) {
                                      " and the keyring of client." + user);
 }
 
+/// Mounts the source. If that fails, creates the source's directory through the root of the file
+/// system.
+status mount_new_source(const storage::pool_source& source) {
+  const auto text = source_of(source);
+  const auto slash = text.find('/');
+  auto mounted = mount_source(source);
+  auto root = source;
+  root.config["source"] = text.substr(0, slash);
+  root.default_file += " root.img";  // no pool has a space in its name
+  if (mounted || slash == std::string::npos || !mount_source(root)) return mounted;
+  const auto point = mount_point_of(root);
+  auto done = run({"mkdir", "--parents", point + text.substr(slash)});
+  if (storage::remove_mount_point(point) != 0)
+    done = fail(errc::refused, "Failed to unmount " + point + ": " + std::strerror(errno));
+  return done ? mount_source(source) : done;
+}
+
 /// Without this check, a missing mount would look like an empty pool.
 status check_mounted(const volume_pool& pool) {
   return storage::is_mounted_on(pool.location)
@@ -203,7 +220,7 @@ public:
     if (text != setting(source, "cephfs.path", text))
       return fail(errc::refused, "The source must match cephfs.path if specified");
     const auto point = mount_point_of(source);
-    auto done = source.is_new ? mount_source(source) : ok();
+    auto done = source.is_new ? mount_new_source(source) : ok();
     if (done && source.is_new) done = run({"mkdir", "--parents", "--mode=700", point + "/muster"});
     if (done) return storage::opened_pool{point, {{"source", text}}};
     (void)destroy_pool(source).ok();  // the first error says more

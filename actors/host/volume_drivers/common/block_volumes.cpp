@@ -32,6 +32,16 @@ storage::mount_arguments mount_arguments_of(const std::string& device) {
           "prjquota,discard,noinit_itable,no_prefetch_block_bitmaps,errors=remount-ro"};
 }
 
+std::vector<config_key> block_volume_keys() {
+  using namespace key_columns;
+  constexpr value_kind ext4{"string", [](std::string_view v) { return v == "ext4"; }};
+  constexpr value_kind discard{"string", [](std::string_view v) { return v == "discard"; }};
+  return {{"block.filesystem", ext4, acts, harmless, allowed,
+           "File system of the volume; only ext4 is supported", "ext4"},
+          {"block.mount_options", discard, acts, harmless, allowed,
+           "Mount options of the volume; only discard is supported", "discard"}};
+}
+
 result<std::uint64_t> device_size(const std::string& device) {
   const storage::descriptor file(::open(device.c_str(), O_RDONLY | O_CLOEXEC));
   const auto end = file.fd < 0 ? -1 : ::lseek(file.fd, 0, SEEK_END);

@@ -18,4 +18,6 @@ result<std::uint64_t> device_size(const std::string& device);
 status grow_file_system(const std::string& device,
                         const std::function<status(std::uint64_t)>& enlarge);
 
+std::vector<config_key> block_volume_keys();
+
 }  // namespace muster::host

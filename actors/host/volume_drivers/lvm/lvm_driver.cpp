@@ -102,7 +102,8 @@ storage::volume_driver_facts describe_driver() {
        {"lvm.use_thinpool", values::flag, acts, harmless, denied,
         "Whether volumes are in a thin pool; only true is supported", "true"}},
       {"source", "size", "lvm.vg_name", "lvm.thinpool_name"},
-      true};
+      true,
+      host::block_volume_keys()};
 }
 
 class lvm_driver final : public storage::volume_driver {

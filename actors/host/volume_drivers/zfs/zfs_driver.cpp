@@ -2,6 +2,7 @@
 
 #include "actors/host/volume_drivers/zfs/commands.hpp"
 #include "actors/host/volume_drivers/zfs/family.hpp"
+#include "actors/host/volume_drivers/zfs/volume_config.hpp"
 #include "actors/host/volume_drivers/zfs/zpool.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
@@ -130,7 +131,9 @@ storage::volume_driver_facts describe_driver() {
         "Whether copies are clones; only true is supported", "true"},
        {"zfs.export", values::flag, acts, harmless, denied,
         "Whether the zpool is exported when the daemon stops; only false is supported", "false"}},
-      {"source", "size", "zfs.pool_name"}};
+      {"source", "size", "zfs.pool_name"},
+      false,
+      volume_keys()};
 }
 
 class zfs_driver final : public storage::volume_driver {
@@ -221,6 +224,11 @@ public:
                    std::uint64_t bytes) const override {
     return run({"zfs", "set", "refquota=" + (bytes == 0 ? "none" : std::to_string(bytes)),
                 dataset_of(pool, id)});
+  }
+
+  status configure(const volume_pool& pool, const volume_id& id,
+                   const string_map& config) const override {
+    return set_record_size(dataset_of(pool, id), value_in(config, "zfs.blocksize"));
   }
 
   status release(const volume_pool& pool, const volume_id& id) const override {

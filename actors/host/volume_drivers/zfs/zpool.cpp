@@ -147,6 +147,17 @@ status create_if_missing(const std::string& dataset, const std::vector<std::stri
   return run(command);
 }
 
+/// Loads the encryption key if ZFS knows its location, so that a reboot needs no operator.
+status load_key(const std::string& dataset) {
+  const auto state = property_of(dataset, "keystatus");
+  if (!state || *state != "unavailable") return state ? ok() : state.error();
+  const auto root = property_of(dataset, "encryptionroot");
+  const auto location = root ? property_of(*root, "keylocation") : root;
+  if (!location) return location.error();
+  if (*location != "prompt") return run({"zfs", "load-key", *root});
+  return fail(errc::unavailable, "the encryption key is not loaded: run zfs load-key " + *root);
+}
+
 status open_datasets(const storage::pool_source& source, const parsed_source& from) {
   if (source.is_new) {
     auto made =
@@ -166,9 +177,7 @@ status open_datasets(const storage::pool_source& source, const parsed_source& fr
         "The dataset " + from.location() +
             (user->empty() ? " already exists" : " belongs to the storage pool \"" + *user + "\"") +
             ": choose another source");
-  if (const auto key = property_of(from.location(), "keystatus"); key && *key == "unavailable")
-    return fail(errc::unavailable,
-                "the encryption key of " + from.dataset + " is not loaded: run zfs load-key");
+  if (auto loaded = load_key(from.location()); !loaded) return loaded;
   return source.is_new ? create_if_missing(metadata_of(from.location()), {}) : ok();
 }
 

@@ -64,12 +64,13 @@ class CephCluster(contextlib.ExitStack):
     def create_file_system(self):
         for command in ("osd pool create metadata 4", "osd pool create data 4", "fs new files metadata data"):
             self.run(f"ceph {command}")
-        self.run("ceph auth caps client.muster", "mon", "allow r", "mds", "allow rwps", "osd", "allow rw tag cephfs data=files")
+        self.run("ceph auth caps client.muster", "mon", "profile rbd, allow r", "mds", "allow rwps",
+                 "osd", "profile rbd pool=disks, allow rw tag cephfs data=files")
         self.start("mds", "a")
         wait_for(lambda: "up:active" in self.run("ceph mds stat"), 300, 1)
 
-    def client_files(self):
-        return {"/etc/ceph/ceph.conf": self.directory / "client.conf", "/etc/ceph/ceph.client.muster.keyring": self.directory / "client.keyring"}
+    def client_files(self, name="ceph"):
+        return {f"/etc/ceph/{name}.conf": self.directory / "client.conf", f"/etc/ceph/{name}.client.muster.keyring": self.directory / "client.keyring"}
 
     def contents(self):
         """Returns the images and muster's own objects."""

@@ -8,6 +8,7 @@ images.py builds the images. A guest never writes to its image, so several guest
 import base64
 import ctypes
 import os
+import re
 import socket
 import subprocess
 import sys
@@ -38,6 +39,12 @@ def isolate() -> None:
         debian.output("ip", *command.split())
 
 
+def program_files(*programs: str) -> dict[str, Path]:
+    """Returns programs of the host and their libraries, by their paths in the guest. The guest's own libraries take precedence over those in /usr/lib."""
+    libraries = map(Path, re.findall(r"=> (/\S+)", debian.output("ldd", *programs)))
+    return {**{path: Path(path) for path in programs}, **{f"/usr/lib/{file.name}": file for file in libraries}}
+
+
 class Guest:
     """A running guest. Entering the context boots it and copies `files` into it; leaving the context kills it."""
 
@@ -61,9 +68,10 @@ class Guest:
         debian.output("ip", "link", "set", self.tap, "master", "guests", "up")
         self.socket, other_end = socket.socketpair()
         self.responses = self.socket.makefile("rb")
+        environment = {**os.environ, "TMPDIR": str(self.archive.parent), "GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
         with other_end, open(self.console_file, "wb") as console:
             self.qemu = subprocess.Popen(self.command(other_end.fileno()), stdin=subprocess.DEVNULL, stdout=console, stderr=console,
-                                         pass_fds=[other_end.fileno()], env={**os.environ, "TMPDIR": str(self.archive.parent)})
+                                         pass_fds=[other_end.fileno()], env=environment)
         try:
             self.read_line("boot", TIMEOUT_S)
             self.run(f"tar -xf /dev/vdb -C /; ip link set lo up; ip address add {self.address}/24 dev eth0; ip link set eth0 up")

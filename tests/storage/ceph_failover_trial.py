@@ -106,8 +106,29 @@ class Failover(conformance.PoolCase, unittest.TestCase):
             took = self.fail_over(old, new, *self.faults_of(old)[kind])
             print(f"{kind} of {old}: running after {took:.0f} s, {self.acknowledged} transactions so far", file=sys.stderr, flush=True)
             old, new = new, old
-        # A forced removal of the owner keeps the instance and its volume.
         self.done("PATCH", "/1.0", {"config": {"cluster.healing_threshold": ""}})
+        self.check_moves_from_offline_member(old, new)
+        self.check_forced_removal(new, old)
+
+    def check_moves_from_offline_member(self, old, new):
+        v2 = f"{self.url}/volumes/custom/v2"
+        self.done("POST", f"{self.url}/volumes/custom?target={old}", {"name": "v2"})
+        self.done("POST", f"{v2}/files?path=/f", "kept")
+        self.change("stop")
+        self.rig.guests[old].run("sync")
+        self.until(lambda: self.done("GET", f"/1.0/cluster/members/{new}")["status"] == "Online")
+        cut, reconnect = self.faults_of(old)["partition"]
+        cut()
+        self.until(lambda: self.done("GET", f"/1.0/cluster/members/{old}")["status"] == "Offline")
+        self.done("POST", f"{C1}?target={new}", {"name": "c1", "migration": True})
+        self.done("POST", f"{v2}?target={new}", {"name": "v2", "migration": True, "source": {"location": old}})
+        self.change("start")
+        reconnect()
+        self.until(lambda: self.rig.guests[old].run("ls /sys/bus/rbd/devices") == "")
+        self.open_database(new).close()
+        self.assertEqual(self.rig.api().get(f"{v2}/files?path=/f").body, b"kept")
+
+    def check_forced_removal(self, old, new):
         self.change("stop")
         self.rig.guests[old].qemu.kill()
         self.done("DELETE", f"/1.0/cluster/members/{old}?force=1")

@@ -47,6 +47,33 @@ class Ceph(conformance.Files, conformance.Quotas, conformance.VolumeDriver, coun
         self.change("start")
         self.assertEqual(self.shell("cat f /mnt/f").split(), ["old", "old"])
 
+    def test_unused_volume_follows_the_instance_that_attaches_it(self):
+        self.create_pool()
+        self.done("POST", f"{self.url}/volumes/custom?target=n1", {"name": "v1"})
+        self.done("POST", f"{self.v1}/files?path=/f", "old")
+        self.snapshot("old", self.v1)
+        self.done("POST", f"{self.v1}/files?path=/f", "new")
+        before = self.ceph.run("rbd ls disks"), self.ceph.run("ceph osd blocklist ls")
+        devices = {**self.root_disk(pool="plain"), "v1": {"type": "disk", "path": "/mnt", "pool": self.pool, "source": "v1"}}
+        source = {"type": "image", "alias": "tiny"}
+        self.done("POST", "/1.0/instances?target=n2", {"name": "c1", "start": True, "devices": devices, "source": source})
+        self.assertEqual(self.shell("cat /mnt/f; echo newer >/mnt/f"), "new")
+        self.done("POST", "/1.0/instances?target=n1", {"name": "c2", "start": True, "devices": self.root_disk(pool="plain"), "source": source})
+        with self.assertRaisesRegex(AssertionError, "move one of them first"):
+            self.done("PATCH", "/1.0/instances/c2", {"devices": devices})
+        self.done("PUT", C1, {"devices": self.root_disk(pool="plain")})
+        with self.assertRaisesRegex(AssertionError, "limits.cpu"):
+            self.done("PUT", "/1.0/instances/c2", {"devices": devices, "config": {"limits.cpu": "many"}})
+        self.assertEqual(self.done("GET", self.v1)["location"], "n2")
+        self.done("PUT", "/1.0/instances/c2", {"devices": devices})
+        self.assertEqual(self.shell("cat /mnt/f", "c2"), "newer")
+        self.done("PUT", "/1.0/instances/c2", {"devices": self.root_disk(pool="plain")})
+        self.done("POST", f"{self.v1}?target=n2", {"name": "v1", "migration": True, "source": {"location": "n1"}})
+        self.assertEqual(self.done("GET", self.v1)["location"], "n2")
+        self.assertEqual((self.ceph.run("rbd ls disks"), self.ceph.run("ceph osd blocklist ls")), before)
+        self.done("PUT", self.v1, {"restore": "old"})
+        self.assertEqual(self.rig.api().get(f"{self.v1}/files?path=/f").body, b"old")
+
     def check_outage(self, text, end):
         """During the outage, c1 has a write pending."""
         self.addCleanup(end)

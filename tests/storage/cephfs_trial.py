@@ -30,7 +30,7 @@ class CephFs(conformance.PoolCase, unittest.TestCase):
         return expected
 
     def test_unprivileged_containers_on_two_members_share_a_volume(self):
-        url = self.rig.create_pool("files", "cephfs", {"cephfs.path": "files", "cephfs.user.name": "muster"})
+        url = self.rig.create_pool("files", "cephfs", {"cephfs.path": "files/new", "cephfs.user.name": "muster"})
         volume, source = f"{url}/volumes/custom/v1", {"type": "image", "alias": "tiny"}
         self.done("POST", f"{url}/volumes/custom?target=n2", {"name": "v1", "config": {"size": "32MiB"}})
         with self.assertRaisesRegex(AssertionError, "holds only custom volumes"):
@@ -58,4 +58,4 @@ class CephFs(conformance.PoolCase, unittest.TestCase):
             self.done("DELETE", path)
         for guest in self.rig.guests.values():
             self.until(lambda guest=guest: " ceph " not in guest.run("cat /proc/mounts"))
-        self.assertEqual(self.rig.guests["n2"].run("mount -t ceph :/ /mnt -o name=muster; find /mnt -mindepth 1"), "/mnt/muster")
+        self.assertEqual(self.rig.guests["n2"].run("mount -t ceph :/ /mnt -o name=muster; find /mnt -mindepth 2"), "/mnt/new/muster")

@@ -23,12 +23,12 @@ class PoolCase:
         return self.rig.api().done(method, path, body, timeout_s=TIMEOUT_S, **more)
 
     def until(self, condition):
-        return wait_for(condition, TIMEOUT_S, 0.3)
+        return wait_for(condition, TIMEOUT_S, self.rig.poll_interval_s)
 
     def config_on(self, _member):
         return self.config
 
-    def create_pool(self, config_on=None):
+    def create_pool(self, config_on=None, is_healthy=True):
         self.url = f"/1.0/storage-pools/{self.pool}"
         self.v1 = f"{self.url}/volumes/custom/v1"
         self.addCleanup(self.delete_pool)
@@ -36,7 +36,8 @@ class PoolCase:
             config = (config_on or self.config_on)(member)
             self.done("POST", f"/1.0/storage-pools?target={member}", {"name": self.pool, "driver": self.driver, "config": config})
         self.done("POST", "/1.0/storage-pools", {"name": self.pool, "driver": self.driver, "config": self.cluster_config})
-        self.until(lambda: self.health_metric("n1") == self.health_metric("n2") == "1")  # a slow member finishes after the response
+        if is_healthy:
+            self.until(lambda: self.health_metric("n1") == self.health_metric("n2") == "1")  # a slow member finishes after the response
 
     def delete_pool(self):
         if self.rig.api().get(self.url).status == 404:
@@ -101,6 +102,16 @@ class PoolCase:
         self.until(lambda: self.done("GET", "/1.0/cluster/members/n2")["status"] != "Online")
         self.rig.muster("replica promote c1 --no-start")
         self.change("start")
+
+    def crash_at(self, fault, *request):
+        self.rig.kill("n2")
+        self.rig.start("n2", fault)
+        self.until(lambda: self.health_metric() == "1")
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            self.rig.api("n2").ask(*request)
+        self.until(lambda: not self.rig.is_running("n2"))
+        self.rig.recover_from_crash()
+        self.until(lambda: self.done("GET", "/1.0/cluster/members/n2")["status"] == "Online")
 
     def open_warnings(self, kind):
         return [w["last_message"] for w in self.done("GET", "/1.0/warnings?recursion=1") if w["type"] == kind and w["status"] != "resolved"]
@@ -173,15 +184,24 @@ class Files(PoolCase):
         for fault, request, expected in (("snapshot.before_record", ("POST", f"{C1}/snapshots", {"name": "lost"}), "new"),
                                          ("restore.before_record", ("PUT", C1, {"restore": "old"}), "new"),
                                          ("restore.after_record", ("PUT", C1, {"restore": "old"}), "old")):
-            self.rig.kill("n2")
-            self.rig.start("n2", fault)
-            with contextlib.suppress(OSError, http.client.HTTPException):
-                self.rig.api("n2").ask(*request)
-            self.until(lambda: not self.rig.is_running("n2"))
-            self.rig.recover_from_crash()
-            self.until(lambda: self.done("GET", "/1.0/cluster/members/n2")["status"] == "Online")
+            self.crash_at(fault, *request)
             self.until(lambda: self.rig.api().get(f"{C1}/files?path=/root").status != 503)  # until n2 has mounted the pool
             self.assertEqual((self.read("/root/f"), self.done("GET", f"{C1}/snapshots")), (expected, [f"{C1}/snapshots/old"]), fault)
+
+
+class Moves(PoolCase):
+    def test_crash_during_a_move_leaves_the_instance_and_its_volume_on_one_member(self):
+        self.create_pool()
+        self.launch(volume={})
+        self.shell("for f in f /mnt/f; do echo kept | dd of=$f conv=fsync; done")
+        self.change("stop")
+        for fault, member in (("move.before_record", "n2"), ("move.after_record", "n1")):
+            self.crash_at(fault, "POST", f"{C1}?target=n1", {"migration": True})
+            self.until(lambda: self.read("/root/f") == "kept")
+            self.assertEqual([self.done("GET", url)["location"] for url in (C1, self.v1)], [member] * 2, fault)
+        self.change("start")
+        self.assertEqual(self.shell("cat /mnt/f"), "kept")
+        self.until(lambda: self.rig.run(f"ls {self.rig.directory}/n2/storage-pools/{self.pool}/custom") == "")
 
 
 class Replicas(PoolCase):
@@ -229,7 +249,28 @@ class FullPool(PoolCase):
         self.until(lambda: create_volume().status < 300)
 
 
-class VolumeDriver(PoolCase):
+class VolumeDriver(Moves):
+    def test_crash_during_the_creation_or_deletion_of_a_volume_leaves_nothing_behind(self):
+        self.create_pool()
+        create = ("POST", f"{self.url}/volumes/custom", {"name": "v1"})
+        self.crash_at("anchor.before_rename", *create)
+        self.assertEqual(self.rig.api().get(self.v1).status, 404)
+        self.until(lambda: self.rig.api("n2").ask(*create).status < 300)
+        self.done("DELETE", self.v1)
+        self.until(lambda: self.rig.run("ls /srv/n2/storage-pools/default/.volumes/pending") == "")
+        self.crash_at("anchor.after_release", "DELETE", self.url)
+        self.until(lambda: self.leftovers() == "")
+
+    def test_export_is_adopted(self):
+        self.create_pool()
+        self.launch(pool="plain")
+        self.shell("echo adopted >f")
+        self.done("POST", f"{C1}/backups", {"name": "b", "compression_algorithm": "none"})
+        self.rig.run(f"busybox wget -qO /srv/export.tar http://{self.rig.guest.address}:8081{C1}/backups/b/export")
+        self.rig.muster(f"adopt /srv/export.tar --name c2 --storage {self.pool} --yes")
+        self.change("start", "c2")
+        self.assertEqual((self.shell("cat f", "c2"), self.done("GET", "/1.0/instances/c2")["devices"]["root"]["pool"]), ("adopted", self.pool))
+
     def test_instance_without_a_record_is_recovered(self):
         self.create_pool()
         self.launch()

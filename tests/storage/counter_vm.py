@@ -1,5 +1,4 @@
 """A VM that is small enough to run inside an emulated guest. Its boot sector counts its starts on its disk, and prints the count."""
-import re
 import tarfile
 import tempfile
 from pathlib import Path
@@ -7,6 +6,7 @@ from pathlib import Path
 import conformance
 import debian
 from conformance import C1
+from guest import program_files
 
 BOOT_SECTOR = """
     .code16
@@ -39,11 +39,8 @@ def image_file():
 
 
 def qemu_files():
-    """Returns the host's QEMU by the paths in the guest. The guest's own libraries take precedence over those in /usr/lib."""
-    programs = ["/usr/bin/qemu-system-x86_64", "/usr/bin/qemu-img"]
     data = [f"/usr/share/{name}" for name in ("OVMF", "qemu", "seabios")] + list(map(str, Path("/usr/lib/x86_64-linux-gnu/qemu").glob("accel-tcg-*")))
-    libraries = map(Path, re.findall(r"=> (/\S+)", debian.output("ldd", *programs)))
-    return {**{path: Path(path) for path in programs + data}, **{f"/usr/lib/{file.name}": file for file in libraries}}
+    return {**{path: Path(path) for path in data}, **program_files("/usr/bin/qemu-system-x86_64", "/usr/bin/qemu-img")}
 
 
 class Vms(conformance.PoolCase):

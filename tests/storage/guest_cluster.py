@@ -16,6 +16,8 @@ class HostMember(Member):
 
 
 class GuestCluster(contextlib.ExitStack):
+    poll_interval_s = 1
+
     def __init__(self, files, image=None):
         super().__init__()
         self.files, self.image, self.guests = {**GuestRig.programs, **files}, image or guest_image(), {}

@@ -1,11 +1,13 @@
 """Runs the conformance suite for the drivers that need no guest."""
+import contextlib
+import json
 import os
 import re
 import unittest
 
 import conformance
-from loopback import upload_image
-from rigs import LocalRig
+from loopback import WebSocket, upload_image
+from rigs import TIMEOUT_S, LocalRig
 
 
 class OnThisMachine(unittest.TestCase):
@@ -17,8 +19,25 @@ class OnThisMachine(unittest.TestCase):
         conformance.prepare_cluster(cls.rig)
 
 
-class Dir(conformance.Files, conformance.Replicas, OnThisMachine):
+class Dir(conformance.Files, conformance.Moves, conformance.Replicas, OnThisMachine):
     driver = "dir"
+
+    def test_keys_of_other_drivers_are_refused(self):
+        self.create_pool()
+        volumes, foreign = f"{self.url}/volumes/custom", {"block.filesystem": "xfs", "zfs.blocksize": "16KiB"}
+        self.done("POST", volumes, {"name": "v1"})
+        for request in (("POST", volumes, {"name": "v2", "config": foreign}), ("PATCH", self.v1, {"config": foreign}),
+                        ("POST", volumes, {"name": "v2", "config": foreign, "source": {"type": "copy", "name": "v1"}}),
+                        ("PATCH", self.url, {"config": {"volume.zfs.use_refquota": "true"}})):
+            self.assertIn("is not supported in dir pools", self.rig.api().ask(*request).json["error"])
+
+    def test_creation_event_names_the_pool(self):
+        self.create_pool()
+        with contextlib.closing(WebSocket.unix(self.rig.members["n1"].socket, "/1.0/events?type=lifecycle", TIMEOUT_S)) as events:
+            self.launch()
+            while (event := json.loads(events.read()[1])["metadata"])["action"] != "instance-created":
+                pass
+        self.assertEqual(event["context"]["storage-pool"], self.pool)
 
 
 class Tmpfs(conformance.Files, conformance.FullPool, OnThisMachine):
@@ -31,7 +50,7 @@ class Tmpfs(conformance.Files, conformance.FullPool, OnThisMachine):
         self.assertEqual(self.health_metric(), "0")
 
 
-class Btrfs(conformance.Files, conformance.Replicas, conformance.Quotas, conformance.FullPool, OnThisMachine):
+class Btrfs(conformance.Files, conformance.Moves, conformance.Replicas, conformance.Quotas, conformance.FullPool, OnThisMachine):
     driver = "btrfs"
     config = {"size": "300MiB"}
 

@@ -91,3 +91,12 @@ class Lvm(conformance.Files, conformance.Replicas, conformance.Quotas, conforman
         self.done("PATCH", f"{self.url}?target=n2", {"config": {"size": "400GiB"}})
         self.until(lambda: self.done("GET", f"{self.url}/resources?target=n2")["space"]["total"] > 370 << 30)
         self.until(lambda: int(self.shell("df -m /").split()[-5]) == 300 << 10)
+
+    def test_member_without_a_program_says_what_to_install(self):
+        self.create_pool()
+        self.rig.run("mv /usr/sbin/thin_delta /root")
+        self.addCleanup(self.rig.run, "mv /root/thin_delta /usr/sbin")
+        self.assertIn("apt-get install thin-provisioning-tools", self.rig.run("muster doctor --json --data-dir /srv/n2 || true"))
+        self.delete_pool()
+        with self.assertRaisesRegex(AssertionError, "install the Debian package thin-provisioning-tools"):
+            self.create_pool()

@@ -10,6 +10,8 @@ RARE_HEARTBEATS = {"config": {"cluster.election_timeout": "2000"}}  # heartbeats
 
 
 class LocalRig:
+    poll_interval_s = 0.3
+
     def __init__(self):
         self.cluster = Cluster(2)
         self.directory = self.cluster.folder
@@ -43,6 +45,7 @@ class LocalRig:
 
 class GuestRig:
     directory = "/srv"
+    poll_interval_s = 2  # each request takes time from the emulated processor
     programs = {f"/usr/sbin/{name}": Path(BIN, name) for name in ("musterd", "muster", "muster-box", "muster-agent")}
 
     def __init__(self, guest, boot_script):
@@ -81,7 +84,7 @@ class GuestRig:
             except OSError:
                 assert self.is_running(member), self.run(f"tail /srv/{member}.log")
                 return False
-        wait_for(is_ready, TIMEOUT_S, 0.5)
+        wait_for(is_ready, TIMEOUT_S, self.poll_interval_s)
 
     def is_running(self, member):
         return self.guest.attempt(f"kill -0 $(cat /run/{member}.pid)")[0] == 0

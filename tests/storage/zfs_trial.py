@@ -1,14 +1,29 @@
 """Runs the conformance suite, and what is special to ZFS, in a guest with Debian's kernel and Debian's OpenZFS."""
+import itertools
+import statistics
 import sys
+import tempfile
+import time
 import unittest
+from pathlib import Path
 
 import conformance
+import counter_vm
+import debian
 import zfs_build
 from conformance import C1, MIB, RARE_SYNCS
+from loopback import ROOT
 from storage_guests import CACHE, guest_image, guest_rig
 
 
-class Zfs(conformance.Files, conformance.Replicas, conformance.Quotas, conformance.FullPool, conformance.VolumeDriver, unittest.TestCase):
+def image_of_size(mib):
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as name:
+        debian.output("env", "-C", name, "sh", "-ec", f'"$0" base; tar -xf base; yes | head -c {mib}M >rootfs/ballast; tar -czf image metadata.yaml rootfs',
+                      f"{ROOT}/tools/make-image")
+        return Path(name, "image").read_bytes()
+
+
+class Zfs(conformance.Files, conformance.Replicas, conformance.Quotas, conformance.FullPool, conformance.VolumeDriver, counter_vm.Vms, unittest.TestCase):
     driver = "zfs"
     pool = "default"
 
@@ -71,7 +86,10 @@ class Zfs(conformance.Files, conformance.Replicas, conformance.Quotas, conforman
         self.shell("echo moved >f")
         self.change("stop")
         self.done("POST", f"{C1}?target=n1", {"migration": True})
-        self.assertEqual(self.read("/root/f"), "moved")
+        self.rig.run("zpool sync; sync")
+        self.rig.recover_from_crash()
+        self.rig.run("zpool import -d /srv/a tank")  # muster loads the key
+        self.until(lambda: self.read("/root/f") == "moved" and self.health_metric() == "1")
         self.assertEqual(self.rig.run("zfs list -H -r -o encryptionroot,compression tank/own | sort -u"), "tank/own\tgzip-1")
         with self.assertRaisesRegex(AssertionError, "muster did not create its snapshot"):
             self.delete_pool()
@@ -115,3 +133,48 @@ class Zfs(conformance.Files, conformance.Replicas, conformance.Quotas, conforman
         self.create_pool()
         self.done("PATCH", f"{self.url}?target=n1", {"config": {"size": "1GiB"}})
         self.until(lambda: self.done("GET", f"{self.url}/resources?target=n1")["space"]["total"] > 700 * MIB)
+
+    def test_block_size_follows_the_volumes_key_also_after_a_restore(self):
+        def record_size(member):
+            mount = f"/proc/{self.done('GET', f'{C1}/state')['pid']}/mounts"
+            return self.rig.run(f"zfs get -H -o value recordsize $(grep '^of-{member}.* /mnt ' {mount} | cut -d' ' -f1)")
+        self.create_pool()
+        self.done("PATCH", self.url, {"config": {"volume.zfs.blocksize": "16KiB", "volume.zfs.use_refquota": "true"}})
+        self.launch(volume={})
+        self.assertEqual(record_size("n2"), "16K")
+        self.snapshot("s1", self.v1)
+        self.change("stop")
+        self.done("PUT", self.v1, {"restore": "s1"})
+        self.change("start")
+        self.assertEqual(record_size("n2"), "16K")
+        copies = "/1.0/storage-pools/plain/volumes/custom"
+        self.done("POST", copies, {"name": "v2", "source": {"type": "copy", "pool": self.pool, "name": "v1"}})
+        self.assertNotIn("zfs.blocksize", self.done("GET", f"{copies}/v2")["config"])
+        self.done("PUT", self.v1, {"config": {}})
+        self.assertEqual(record_size("n2"), "128K")
+        self.assertIn("only false is supported", self.rig.api().ask("PATCH", self.v1, {"config": {"zfs.delegate": "true"}}).json["error"])
+
+    def test_launch_and_snapshot_copy_no_data(self):
+        def launch(mib, name):
+            self.done("POST", "/1.0/instances?target=n1", {"name": f"c{mib}{name}", "start": True, "devices": self.root_disk(), "source": sources[mib]})
+
+        def used():
+            return int(self.rig.run("zpool sync of-n1; zfs get -Hp -o value logicalused of-n1"))
+        self.create_pool(lambda member: {**self.config_on(member), "size": "4GiB"})
+        self.done("PATCH", "/1.0", {"config": {"cluster.images_minimal_replica": "1"}})
+        sources, seconds = {}, {}
+        for mib in (10, 1024):
+            image = self.done("POST", "/1.0/images", image_of_size(mib), headers={"Content-Type": "application/octet-stream"})["metadata"]["fingerprint"]
+            self.addCleanup(self.done, "DELETE", f"/1.0/images/{image}")
+            sources[mib] = {"type": "image", "fingerprint": image}
+            launch(mib, "")  # unpacks the image
+            self.shell("dd if=/ballast of=own bs=1M", f"c{mib}")
+        before = used()
+        self.assertGreater(before, 2048 * MIB)
+        for name, mib in itertools.product("abc", sources):
+            for kind, work in (("launch", launch), ("snapshot", lambda mib, name: self.snapshot(name, f"/1.0/instances/c{mib}"))):
+                began = time.monotonic()
+                work(mib, name)
+                seconds.setdefault(f"{kind} of {mib} MiB", []).append(time.monotonic() - began)
+        print({case: round(statistics.median(times), 1) for case, times in seconds.items()}, "... ", end="", file=sys.stderr)
+        self.assertLess(used() - before, 10 * MIB)

@@ -5,6 +5,7 @@ import typing
 
 from . import operations  # noqa: F401
 from .faults import FAULTS
+from .pool_drivers import PREPARED_DRIVERS
 from .user import OPERATIONS
 
 SETTINGS = {"five-voters", "host-names", "recreation"}  # features that have no operations of their own
@@ -37,7 +38,7 @@ def parse(text):
     lines = [line.split() for line in text.splitlines() if line.strip()]
     if [words[0] for words in lines[:2]] != ["members", "features"] or lines[0][1:] not in (["3"], ["4"], ["5"]):
         raise ValueError('the first lines must be "members N" with N from 3 to 5, and "features NAME ..."')
-    for feature in set(lines[1][1:]) - set(FEATURES):
+    for feature in set(lines[1][1:]) - {*FEATURES, *PREPARED_DRIVERS}:
         raise ValueError(f'"{feature}" is not a feature')
     steps = [[parse_draw(word) for word in words] for words in lines[2:]]
     for step in steps:

@@ -6,6 +6,7 @@ import typing
 
 from . import model
 from .objects import KINDS, TENANTS, is_replica, is_vm, key_of
+from .pool_drivers import prepared_drivers
 from .requests import REFUSED, Result, Unavailable, fetch, send
 
 OPERATIONS = {}
@@ -118,8 +119,9 @@ class User:
                 self.do(self.change_power(instance, "freeze"))
         return instance
 
-    def pool(self):
-        return self.need("pool", lambda key, shown: shown["status"] == "Created").name
+    def pool(self, for_instance=False):
+        drivers = [name for name in prepared_drivers(self) if name != "cephfs" or not for_instance]
+        return self.need("pool", lambda key, shown: shown["status"] == "Created" and (not drivers or shown["driver"] in drivers)).name
 
     def do(self, action):
         """Performs and checks an action that prepares an operation."""

@@ -69,7 +69,9 @@ def instance_of(row):
 
 
 def protected_instances(inventory):
-    return {key for key, shown in inventory.of("instance").items() if shown["expanded_config"].get("cluster.healing") and shown["status"] == "Running"}
+    shared = {key.name for key, shown in inventory.of("pool").items() if shown["driver"] == "ceph"}
+    return {key for key, shown in inventory.of("instance").items() if shown["status"] == "Running"
+            and (shown["expanded_config"].get("cluster.healing") or shown["expanded_devices"].get("root", {}).get("pool") in shared)}
 
 
 def replicated_instances(trial, server):

@@ -30,7 +30,7 @@ def launch(user, as_vm=False):
     source, records = image_source(user, as_vm)
     key = user.new_key("instance")
     body = {"name": key.name, "source": source, "start": True, "type": "virtual-machine" if as_vm else "container",
-            "config": {}, "devices": {"root": {**ROOT_DISK, "pool": user.pool()}}}
+            "config": {}, "devices": {"root": {**ROOT_DISK, "pool": user.pool(for_instance=True)}}}
     if as_vm:
         body["config"].update(VM_CONFIG)
         body["devices"]["root"]["size"] = "160MiB"

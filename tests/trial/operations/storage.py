@@ -1,6 +1,7 @@
 """Operations on storage pools and custom volumes."""
 from .. import model
 from ..objects import is_vm, route_of, volumes_of
+from ..pool_drivers import cluster_config, member_config, prepared_drivers
 from ..requests import FAILED, REFUSED, fetch, send
 from ..user import Action, operation
 from .images import BINARY
@@ -11,16 +12,18 @@ VOLUMES = route_of("volume")
 
 @operation("pool-create", "pools", "POST /1.0/storage-pools", weight=2)
 def create_pool(user):
-    key, names = user.new_key("pool"), [server.name for server in user.trial.cluster.members]
-    client, body = user.client(key.url()), {"name": key.name, "driver": user.choose("dir", "btrfs", "btrfs")}
+    key, existing = user.new_key("pool"), {shown["driver"] for shown in user.inventory.of("pool").values()}
+    driver = next((name for name in prepared_drivers(user) if name not in existing), "")
+    client, body = user.client(key.url()), {"name": key.name, "driver": driver or user.choose("dir", "btrfs", "btrfs")}
+    configs = {server.name: member_config(body["driver"], key.name, server) for server in user.trial.cluster.members}
 
     def perform():
-        for name in names:
-            result = send(client, "POST", key.collection_url(target=name), {**body, "config": {"size": "2GiB"} if body["driver"] == "btrfs" else {}})
+        for name, config in configs.items():
+            result = send(client, "POST", key.collection_url(target=name), {**body, "config": config})
             if not result:
                 break
         else:
-            result = send(client, "POST", key.collection_url(), body)
+            result = send(client, "POST", key.collection_url(), {**body, "config": cluster_config(driver)})
         return result._replace(outcome=FAILED) if result.outcome == REFUSED else result  # the earlier requests have left a pending pool
     return Action(f"POST {key.collection_url()} {body}", perform, [model.creates(key)], may_stop_halfway=True)
 

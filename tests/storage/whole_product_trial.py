@@ -55,5 +55,5 @@ class WholeProduct(unittest.TestCase):
         ceph.create_file_system()
         for command in ("fs set files session_timeout 3600", "fs set files session_autoclose 7200", "config set osd osd_client_watch_timeout 3600"):
             ceph.run(f"ceph {command}")  # Ceph's clock is faster than the guest's
-        guest = self.replay("shared", image, {**modules, **ceph.client_files("trial")}, STORAGE_NETWORK)
+        guest = self.replay("shared", image, {**modules, **ceph.client_files("trial")}, f"modprobe loop; {STORAGE_NETWORK}")
         self.assertEqual((guest.run("ls /sys/bus/rbd/devices"), ceph.contents()), ("", []))

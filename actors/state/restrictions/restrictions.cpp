@@ -2,6 +2,7 @@
 
 #include "actors/state/instance_references.hpp"
 #include "actors/state/network_users.hpp"
+#include "actors/state/restrictions/counted_objects.hpp"
 #include "actors/state/restrictions/principal.hpp"
 #include "actors/state/restrictions/quotas.hpp"
 #include "actors/state/restrictions/redaction.hpp"
@@ -16,7 +17,6 @@
 #include "schemas/projects.hpp"
 
 #include <algorithm>
-#include <set>
 
 namespace muster::state {
 
@@ -167,23 +167,6 @@ std::string refused_device(const state_view& s, const project& p, const string_m
   if (is_known && restriction(p, "restricted.devices." + type, "block") == "allow") return {};
   return "Devices of type " + in_quotes(type) + " are forbidden";
 }
-
-/// An instance of a project as it would be, or a profile, which is to fit also while nobody uses
-/// it.
-struct member_of_project {
-  object_id id;
-  std::string name;
-  expanded is;
-  bool is_profile = false;
-  bool is_machine = false;
-};
-
-/// A custom volume of a project as it would be.
-struct volume_of_project {
-  std::string name;
-  std::string pool;
-  std::string size;
-};
 
 std::uint32_t level_of(const state_view& s) { return s.only<cluster>().value_or(cluster{}).level; }
 
@@ -410,7 +393,16 @@ status check_project(const state_view& s, const project& p, const object& next) 
         if (auto good = check_member(s, p, i); !good) return good;
   if (!counts) return ok();
   if (auto good = check_counts(p, all, std::holds_alternative<project>(next)); !good) return good;
-  return check_sums(p, all, volumes_of(s, project_id{p.head.id.value}, next));
+  const project_id id{p.head.id.value};
+  const auto volumes = volumes_of(s, id, next);
+  if (auto added = unlimited_sizes(p, all, volumes);
+      !added.empty() && level_of(s) >= levels::sixth) {
+    // A size that is 0 already does not block other changes.
+    for (const auto& old : unlimited_sizes(p, members_of(s, id, p), volumes_of(s, id, p)))
+      added.erase(old);
+    if (!added.empty()) return bad(*added.begin());
+  }
+  return check_sums(p, all, volumes);
 }
 
 }  // namespace

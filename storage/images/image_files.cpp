@@ -5,6 +5,7 @@
 #include "storage/disk/resource_lock.hpp"
 #include "storage/identity.hpp"
 #include "storage/images/image_chunks.hpp"
+#include "storage/images/incoming_image.hpp"
 #include "storage/threads/shared_map.hpp"
 
 #include <atomic>
@@ -51,6 +52,7 @@ void remove_image(const std::string& data_dir, const std::string& fingerprint,
   const resource_lock one_at_a_time("removal of " + path);
   if (incoming.get(path) != 0 || is_wanted()) return;
   ::unlink(path.c_str());
+  ::unlink(incoming_path(data_dir, fingerprint).c_str());  // left by an interrupted transfer
   forget_chunks(data_dir, fingerprint);
 }
 

@@ -490,6 +490,11 @@ BOOST_AUTO_TEST_CASE(a_file_comes_in_chunks_and_goes_on_after_a_crash) {
   BOOST_CHECK(*storage::parse_chunks(storage::to_text(chunks)) == chunks);
   for (const char* bad : {"", "x", "12\n", "1\nx", "99999999999999999999\n"})
     BOOST_CHECK_MESSAGE(!storage::parse_chunks(bad), bad);
+  BOOST_TEST((*storage::incoming_image::begin(at.path, fingerprint, chunks))->take(content.substr(0, third)).ok());
+  for (const bool is_wanted : {true, false}) {
+    storage::remove_image(at.path, fingerprint, [&] { return is_wanted; });
+    BOOST_TEST(std::filesystem::exists(storage::incoming_path(at.path, fingerprint)) == is_wanted);
+  }
   const auto soon = std::chrono::steady_clock::now() + std::chrono::milliseconds(50);
   {
     auto in = *storage::incoming_image::begin(at.path, fingerprint, chunks);

@@ -291,7 +291,9 @@ void node::end_runtime() {
   const auto remains = old->what_remains();
   old->stop();
   old.reset();
-  for (int i = 0; i < 2000 && !remains.are_gone(); ++i)
+  // A worker may hold a view of the state until a storage program has reached its timeout.
+  const auto deadline = clock::now() + std::chrono::minutes(3);
+  while (!remains.are_gone() && clock::now() < deadline)
     std::this_thread::sleep_for(std::chrono::milliseconds(5));
 }
 

@@ -9,6 +9,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
+#include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/owners/pool_mark.hpp"
 
@@ -36,6 +37,19 @@ string_map config_on(const object& row, member_id self) {
   if (const auto own = parts.find(self); own != parts.end())
     for (const auto& [key, value] : own->second.config) all[key] = value;
   return all;
+}
+
+/// Gives a member that sets up a shared pool the source of the members that have the pool.
+status adopt_shared_source(const object& row, pool_request& request) {
+  if (!is_shared_driver(kind_of(row)) || request.before || request.was_made) return ok();
+  const auto& parts = spread_of(row)->parts;
+  for (const auto& [member, part] : parts) {
+    const auto source = value_in(part.config, "source");
+    if (part.state != part_state::created || part.version == 0 || source.empty()) continue;
+    if (request.config.try_emplace("source", source).first->second == source) return ok();
+    return fail(errc::refused, "source must be \"" + source + "\", as on the other members");
+  }
+  return ok();
 }
 
 /// One look, with what it needs at hand.
@@ -216,7 +230,8 @@ private:
     const auto version = spread_of(row)->version;
     const auto how = driver_of(with_, row);
     auto chosen = how ? begin(row) : result<string_map>(how.error());
-    const auto w = wish_of(row);
+    auto w = wish_of(row);
+    if (auto same = adopt_shared_source(row, w); !same) chosen = same.error();
     if (chosen) chosen = (*how)->make(w);
     fault_point("keeper.after_make");
     const auto place = pool_place(with_.data_dir, w.name);

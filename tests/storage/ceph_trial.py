@@ -71,8 +71,18 @@ class Ceph(conformance.Files, conformance.Quotas, conformance.VolumeDriver, coun
         self.done("POST", f"{self.v1}?target=n2", {"name": "v1", "migration": True, "source": {"location": "n1"}})
         self.assertEqual(self.done("GET", self.v1)["location"], "n2")
         self.assertEqual((self.ceph.run("rbd ls disks"), self.ceph.run("ceph osd blocklist ls")), before)
-        self.done("PUT", self.v1, {"restore": "old"})
+        self.rig.api("n2").done("PUT", self.v1, {"restore": "old"})  # under emulation, this outlasts the timeout of a forwarded request
         self.assertEqual(self.rig.api().get(f"{self.v1}/files?path=/f").body, b"old")
+
+    def test_joining_member_inherits_the_source(self):
+        self.cluster_config = {"ceph.user.name": "muster"}
+        self.create_pool(lambda _: {"source": "disks"})
+        token = self.rig.muster("token n3 2>/dev/null")
+        self.rig.run(f"musterd --data-dir /srv/n3 --name n3 --address 127.0.0.1:8443 --join {token} >/srv/n3.log 2>&1 & echo $! >/run/n3.pid")
+        self.addCleanup(self.rig.kill, "n3")
+        self.until(lambda: (self.rig.api().get(f"{self.url}?target=n3").metadata or {}).get("config", {}).get("source") == "disks")
+        self.delete_pool()
+        self.done("DELETE", "/1.0/cluster/members/n3")
 
     def check_outage(self, text, end):
         """During the outage, c1 has a write pending."""

@@ -31,6 +31,23 @@ class Dir(conformance.Files, conformance.Moves, conformance.Replicas, OnThisMach
                         ("PATCH", self.url, {"config": {"volume.zfs.use_refquota": "true"}})):
             self.assertIn("is not supported in dir pools", self.rig.api().ask(*request).json["error"])
 
+    def test_size_of_zero_cannot_bypass_the_limits_of_a_project(self):
+        self.create_pool()
+        self.done("POST", "/1.0/projects", {"name": "small", "config": {"limits.disk": "100MiB"}})
+        self.addCleanup(self.done, "DELETE", "/1.0/projects/small")
+        instance = {"name": "c1", "source": {"type": "none"}, "devices": self.root_disk(size="0MiB")}
+        for url, body in ((f"{self.url}/volumes/custom", {"name": "v1", "config": {"size": "0"}}), ("/1.0/instances", instance)):
+            self.assertIn("needs a size above 0", self.rig.api().ask("POST", f"{url}?project=small", body).json["error"])
+
+    def test_pending_pool_needs_one_shared_source_and_can_be_corrected(self):
+        for driver, key in (("ceph", "source"), ("lvm", "lvm.vg_name")):
+            for member in ("n1", "n2"):
+                self.done("POST", f"/1.0/storage-pools?target={member}", {"name": driver, "driver": driver, "config": {key: member}})
+            self.addCleanup(self.done, "DELETE", f"/1.0/storage-pools/{driver}")
+        self.assertIn("the same source", self.rig.api().ask("POST", "/1.0/storage-pools", {"name": "ceph", "driver": "ceph"}).json["error"])
+        self.done("PATCH", "/1.0/storage-pools/lvm?target=n2", {"config": {"lvm.vg_name": "other"}})
+        self.assertEqual(self.done("GET", "/1.0/storage-pools/lvm?target=n2")["config"]["lvm.vg_name"], "other")
+
     def test_creation_event_names_the_pool(self):
         self.create_pool()
         with contextlib.closing(WebSocket.unix(self.rig.members["n1"].socket, "/1.0/events?type=lifecycle", TIMEOUT_S)) as events:

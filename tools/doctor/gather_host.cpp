@@ -276,7 +276,11 @@ pool_facts inspect_pool(const pool_facts& pool) {
   };
   auto seen = with_deadline(host_probe_timeout, probe, failed("the file system does not answer"));
   for (const auto* driver : storage::registered_volume_drivers)
-    if (driver->facts().name == pool.driver) seen.missing_programs = driver->facts().programs;
+    if (driver->facts().name == pool.driver) {
+      if (seen.error.empty() && !seen.has_volume_driver)
+        seen = failed("the pool is not set up on this member; see muster status");
+      seen.missing_programs = driver->facts().programs;
+    }
   std::erase_if(seen.missing_programs,
                 [](const auto& one) { return host::has_program(one.first); });
   return seen;

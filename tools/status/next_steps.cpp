@@ -13,8 +13,8 @@ struct warning_remedy {
 
 constexpr warning_remedy warning_remedies[]{
     {"Storage pool unavailable",
-     "Mount the disk of the unavailable storage pool. The pool and its instances then start by "
-     "themselves"},
+     "Mount the disk of the unavailable storage pool, or correct its keys with `incus storage set "
+     "POOL KEY=VALUE --target MEMBER`. The pool and its instances then start by themselves"},
     {"Network unavailable",
      "Remove the cause of the network's failure. The network is retried automatically"},
     {"Failed to autostart instance",

@@ -3,6 +3,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/network_kinds.hpp"
+#include "schemas/shared_pools.hpp"
 
 #include <algorithm>
 
@@ -89,6 +90,19 @@ status check_parents(const state_view& s, const object& row) {
                       (is_clustered(s) ? " on member " + in_quotes(m.name) : std::string{}));
   }
   return ok();
+}
+
+status check_same_source(const object& row) {
+  const auto& parts = spread_of(row)->parts;
+  const auto differs = [&](const auto& one) {
+    return value_in(one.second.config, "source") !=
+           value_in(parts.begin()->second.config, "source");
+  };
+  if (!is_shared_driver(kind_of(row)) || std::ranges::none_of(parts, differs)) return ok();
+  return fail(
+      errc::bad_request,
+      "Storage pool " + in_quotes(name_of(row)) +
+          " needs the same source on all members: correct it with incus storage set --target");
 }
 
 /// Again, after it has failed on some member.
@@ -191,6 +205,7 @@ result<command_body> create_on_all(const state_view& s, const spread_wish& w,
     return good.error();
   description_of(row) = w.description;
   if (auto good = check_parents(s, row); !good) return good.error();
+  if (auto good = check_same_source(row); !good) return good.error();
   spread_of(row)->is_pending = false;
   const auto seen = head_of(row).modified;
   if (there) return command_body{replace_object{std::move(row), seen}};
@@ -268,7 +283,13 @@ result<command_body> change_spread(const state_view& s, object row, spread_wish 
   fill_defaults(*w.noun, kind_of(row), s, filled, chance);
   for (const char* key : {"ipv4.address", "ipv6.address"})
     if (value_in(w.config, key) == "auto") w.config[key] = filled[key];
-  const auto before = shown_config(row, of);
+  auto before = shown_config(row, of);
+  // Where a pool is not set up, the keys that name its storage can be corrected.
+  if (table_of(row) == table::storage_pool && (spread_of(row)->is_pending || has_failed(row, of)))
+    std::erase_if(before, [](const auto& item) {
+      return is_member_key(table::storage_pool, item.first) && item.first != "size" &&
+             item.first != "source";
+    });
   if (w.target.empty()) drop_left_out(config_of(row), w);
   if (of) drop_left_out(spread_of(row)->parts[*of].config, w);
   if (table_of(row) == table::storage_pool && !w.target.empty() && has_failed(row, of)) {

@@ -148,6 +148,11 @@ result<workflows::volume_transfer> plan_copying(api& a, const request& r, const 
       !good && source.text("name") == from->name)
     return good.error();
   const auto there = state::find_volume(s, next.head.project, j.to_pool, to->id(), next.name);
+  if (!there && is_shared_driver(pool->driver) &&
+      !state::volumes_named(s, next.head.project, j.to_pool, next.name).empty())
+    return fail(errc::conflict,
+                "Volume by that name already exists in this shared pool. To use it on another "
+                "member, attach it to an instance there");
   if (there && !source.flag("refresh"))
     return fail(errc::conflict, "Volume by that name already exists");
   if (there && there->head.id == from->head.id)

@@ -66,10 +66,12 @@ public:
   }
 
   status deactivate(const volume_pool& pool, const volume_id& id) const override {
-    const auto mapped = mapping_of(id);
-    return mapped ? connection(pool.location)
-                        .run({"rbd", "unmap", "--options=noudev", path_in(pool, id)})
-                  : ok();
+    if (!mapping_of(id)) return ok();
+    const auto image = path_in(pool, id);
+    const auto done = connection(pool.location).run({"rbd", "unmap", "--options=noudev", image});
+    return done ? done
+                : fail(done.error().code,
+                       "Failed to unmap the RBD image " + image + ": " + done.error().detail);
   }
 
   status disown(const volume_pool& pool, const volume_id& id) const override {

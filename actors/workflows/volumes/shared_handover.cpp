@@ -42,7 +42,8 @@ status request_handover(const context& ctx, const caller& by, const state_view& 
   return ctx.peers().call(by, *owner, calls::hand_over_volume{{v.head.project, v.head.id}, to});
 }
 
-/// Also rewrites the snapshots' records, because the log index of a record is its fencing token.
+/// Records the new owner, and waits until that member has mounted the volume. Also rewrites the
+/// snapshots' records, because the log index of a record is its fencing token.
 status commit_volume_owner(const context& ctx, const caller& by, const state_view& s, volume v,
                            member_id to) {
   v.owner = to;
@@ -50,8 +51,13 @@ status commit_volume_owner(const context& ctx, const caller& by, const state_vie
   for (auto& one : s.all<volume_snapshot>(within(v))) change.kept.emplace_back(std::move(one));
   const auto done = ctx.submit(by, change);
   if (!done) return done.error();
-  return to == ctx.server().self() ? hand_over_volume(ctx, by, key_of(v), to)
-                                   : request_handover(ctx, by, s, v, to);
+  const auto attached = to == ctx.server().self() ? hand_over_volume(ctx, by, key_of(v), to)
+                                                  : request_handover(ctx, by, s, v, to);
+  if (attached) return ok();
+  return fail(attached.error().code,
+              "Storage volume " + in_quotes(v.name) +
+                  " was moved, but its new member has not mounted it yet and keeps trying: " +
+                  attached.error().detail);
 }
 
 }  // namespace

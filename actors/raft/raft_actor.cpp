@@ -197,11 +197,13 @@ void driver::answer_askers() {
 // --- writes and reads
 
 outlook driver::look_out() const {
-  return raft::look_out(core_, sessions_, tick_period_, [this](member_id id) {
+  const auto name_of = [this](member_id id) {
     const auto facts = with_.facts();
     const auto* m = facts->find(id);
     return m ? m->name : "member " + std::to_string(id.value);
-  });
+  };
+  return raft::look_out(core_, sessions_, tick_period_, name_of,
+                        clock::now() - voter_connected_at_);
 }
 
 void driver::on_inboxes() {
@@ -320,6 +322,7 @@ bool driver::is_beyond_its_level(const message& m) const {
 void driver::on_session(member_id peer, bool is_up) {
   if (is_up) {
     sessions_.insert(peer);
+    if (std::ranges::count(core_.members().voters, peer) != 0) voter_connected_at_ = clock::now();
     step(link_up{peer});
   } else {
     sessions_.erase(peer);

@@ -124,6 +124,7 @@ private:
   std::vector<read_tag> asked_;  ///< of the read desk, to be asked of the core
   stamp_clock stamps_;
   std::set<member_id> sessions_;
+  clock::time_point voter_connected_at_;
   log_index applied_;
   member_id last_leader_;
   raft_term last_term_;

@@ -195,7 +195,7 @@ class Lan(unittest.TestCase):
         for m in self.cluster.members[::2]:
             m.start()
         for m in self.cluster.members:
-            m.wait_ready()
+            m.wait_ready().wait_for_quorum()
         type(self).unix = self.cluster[0].unix(60)
         wait_for(lambda: all(one["reachable"] for m in self.cluster.members for one in m.status()["members"]))
         self.unix.done("PATCH", "/1.0/instances/c", {"devices": {"eth0": device}})

@@ -436,6 +436,13 @@ BOOST_AUTO_TEST_CASE(a_leader_without_its_quorum_is_no_use) {
   BOOST_CHECK(after(11, 60) == quorum::heard);
   BOOST_CHECK(after(1, 60) == quorum::lost);
   BOOST_CHECK(after(17, 60) == quorum::gone);
+  const auto reconnected = [&](const std::set<member_id>& sessions, int age_ms) {
+    return look_out(follows, sessions, milliseconds(60), name_of, milliseconds(age_ms));
+  };
+  BOOST_CHECK(reconnected({other}, 2900).is == quorum::heard);
+  BOOST_CHECK(reconnected({other}, 3000).is == quorum::gone);
+  BOOST_CHECK(reconnected({}, 0).is == quorum::gone);
+  BOOST_TEST(reconnected({other}, 3000).why.detail.ends_with("if this lasts"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

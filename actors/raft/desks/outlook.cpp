@@ -37,11 +37,14 @@ failure no_quorum(const reach& r, const std::function<std::string(member_id)>& n
     reached += (reached.empty() ? "" : ", ") + name_of(v);
     ++count;
   }
+  const char* advice = count > voters.size() / 2
+                           ? "No leader answers yet. Try again, and check the network and the load "
+                             "of the voters if this lasts"
+                           : "Start the missing members and try again";
   return fail(errc::no_quorum,
               "No quorum: " + std::to_string(voters.size() / 2 + 1) + " of the voters " + needed +
                   " are needed, " + std::to_string(count) + " reachable (" +
-                  (reached.empty() ? "none" : reached) +
-                  "); nothing was changed. Start the missing members and try again");
+                  (reached.empty() ? "none" : reached) + "); nothing was changed. " + advice);
 }
 
 }  // namespace
@@ -55,7 +58,8 @@ failure condemned_failure() {
 
 outlook look_out(const core& c, const std::set<member_id>& sessions,
                  std::chrono::milliseconds tick_period,
-                 const std::function<std::string(member_id)>& name_of) {
+                 const std::function<std::string(member_id)>& name_of,
+                 clock::duration since_voter_connected) {
   const reach r{c, sessions};
   const auto silence = c.ticks_silent() * tick_period;
   const auto silence_max = std::max<std::chrono::milliseconds>(limits::quorum_silence_max,
@@ -64,7 +68,12 @@ outlook look_out(const core& c, const std::set<member_id>& sessions,
   if (r.has_leader()) now.leader = c.leader();
   // Its log is right: it may still lead others.
   if (c.is_condemned()) return {now.leader, quorum::gone, condemned_failure()};
-  if (silence > silence_max) now.is = silence > 2 * silence_max ? quorum::gone : quorum::lost;
+  // Voters that have just found each other need time for an election. Requests wait for its result.
+  const bool is_electing = since_voter_connected < 3 * silence_max &&
+                           r.has_majority(c.members().voters) &&
+                           r.has_majority(c.members().outgoing);
+  if (silence > silence_max && !is_electing)
+    now.is = silence > 2 * silence_max ? quorum::gone : quorum::lost;
   if (!now.leader || now.is != quorum::heard) now.why = no_quorum(r, name_of);
   return now;
 }

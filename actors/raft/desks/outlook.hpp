@@ -28,8 +28,10 @@ struct outlook {
 failure condemned_failure();
 
 /// @param sessions members that are reached. @param name_of a member, for sentences.
+/// @param since_voter_connected the age of the newest connection to a voter
 outlook look_out(const core& c, const std::set<member_id>& sessions,
                  std::chrono::milliseconds tick_period,
-                 const std::function<std::string(member_id)>& name_of);
+                 const std::function<std::string(member_id)>& name_of,
+                 clock::duration since_voter_connected = clock::duration::max());
 
 }  // namespace muster::raft

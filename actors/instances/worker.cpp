@@ -4,6 +4,7 @@
 #include "actors/host/net/netns.hpp"
 #include "actors/instances/holding.hpp"
 #include "actors/instances/recovery/lost.hpp"
+#include "actors/instances/recovery/recovery_lock.hpp"
 #include "actors/instances/shared/root_disks.hpp"
 #include "actors/instances/shared_orders.hpp"
 #include "actors/instances/snapshots/keeping.hpp"
@@ -41,6 +42,7 @@ public:
     return made;
   }
   status create(const orders::create& how) {
+    if (const auto recovered = lock_for_recovery(row_.uuid); !recovered) return recovered.error();
     if (box_.is_machine &&
         drivers().processes->pid_of(row_.head.id) != 0)  // it has come alive, and goes on
       return report(instance_status::running, "");

@@ -312,11 +312,13 @@ class ConcurrentRecoveries(Holding):
         with open(os.path.dirname(record_file()[0]) + "/lock", "w") as lock, concurrent.futures.ThreadPoolExecutor() as at_once:
             fcntl.flock(lock, fcntl.LOCK_EX)  # the first recovery creates its record and then waits for this lock
             recover = lambda: self.client().ask("POST", "/internal/recover/import", request).status
+            directories = os.listdir(f"{self.member.dir}/containers")
             first = at_once.submit(recover)
             wait_for(lambda: self.client().get("/1.0/instances/c1").status == 200)
             second = at_once.submit(recover)
             with self.assertRaises(concurrent.futures.TimeoutError):
                 second.result(2)
+            self.assertCountEqual(os.listdir(f"{self.member.dir}/containers"), directories)  # the reconciler waits too
             fcntl.flock(lock, fcntl.LOCK_UN)
             self.assertEqual((first.result(60), second.result(60)), (200, 200))
         self.client().done("PUT", "/1.0/instances/c1/state", {"action": "start"})

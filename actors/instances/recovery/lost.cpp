@@ -420,7 +420,12 @@ status take_up(const lost_one& lost, const container& next) {
   fs::create_directory_symlink(
       "../storage-pools/" + lost.pool + "/containers/" + container_name(next.id),
       container_directory(next.data_dir, next.id), none);
-  return none ? cannot_take_up(to) : ok();
+  // Any access to the instance restores a missing link, and may have been faster.
+  if (std::error_code ignored;
+      !none || fs::equivalent(container_directory(next.data_dir, next.id), to, ignored))
+    return ok();
+  return fail(errc::refused,
+              "cannot link to the recovered directory " + to + ": " + none.message());
 }
 
 status own(const container& it) {

@@ -1,5 +1,6 @@
 #include "actors/workflows/recovery/recover_files.hpp"
 
+#include "actors/instances/recovery/recovery_lock.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/workflows/revisions/revisions.hpp"
@@ -148,6 +149,8 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   i.wanted = i.resume = power::stopped;
   i.status = instance_status::creating;
   if (i.tree.empty() && !instances::has_no_files_yet(lost)) i.tree = "tree-" + i.uuid;
+  auto undisturbed = instances::lock_for_recovery(i.uuid);
+  if (!undisturbed) return undisturbed.error();
   const auto backups = instances::backups_directory(ctx.server().data_dir(), i.uuid);
   const bool were_thrown_away = instances::take_backup_from_trash(ctx.server().data_dir(), backups);
   auto kept = recreated_snapshots<instance_snapshot>(lost, home);
@@ -175,6 +178,7 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
     (void)ctx.submit(by.for_rollback(), erase_object{key_of(i), {}}).ok();
     return taken;
   }
+  undisturbed->unlock();
   auto done = ctx.order(by, key_of(i), instances::orders::create{});
   // The record is committed, so mark the files as created by this server. From now on, the cleanup
   // may delete them once they have no record.

@@ -1,16 +1,18 @@
 #pragma once
 #include "schemas/state_view.hpp"
+#include "schemas/volume_driver_table.hpp"
 
 /// Pools whose storage all members can access. An instance or volume in such a pool still has one
 /// owner, but changes its owner without a copy.
 namespace muster {
 
-// The state machine depends on these two lists, so they do not come from the driver table.
 /// Returns whether all members can use a volume at once. Such a pool has only custom volumes, and a
 /// volume's owner only manages the volume.
-constexpr bool is_concurrent_driver(std::string_view driver) { return driver == "cephfs"; }
+constexpr bool is_concurrent_driver(std::string_view driver) {
+  return access_of_driver(driver) == volume_access::concurrent;
+}
 constexpr bool is_shared_driver(std::string_view driver) {
-  return driver == "ceph" || is_concurrent_driver(driver);
+  return access_of_driver(driver) != volume_access::local;
 }
 /// The value of `replica_policy::healing` for an instance that fails over with its shared disks.
 inline constexpr const char* shared_healing = "shared";

@@ -35,7 +35,7 @@ void print_one(const json_object& one) {
                 : one.flag("moved")       ? "  moved away "
                                           : "  deleted ")
             << span_of(one.number("seconds_ago")) << " ago, " << one.number("snapshots")
-            << " snapshots\n";
+            << (one.number("snapshots") == 1 ? " snapshot\n" : " snapshots\n");
 }
 
 /// Returns whether another member has a later copy of the object. A move leaves the earlier copy in

@@ -34,7 +34,8 @@ using namespace std::chrono_literals;
 constexpr auto sync_idle_timeout = 2min;
 /// The longest time for reading a whole plain-directory replica (mirror), or replaying its journal.
 constexpr auto mirror_time_max = 60min;
-constexpr auto open_time_max = 30s;
+/// A volume driver runs several programs for each volume and snapshot of the replica.
+constexpr auto open_time_max = 10min;
 
 struct found_store {
   std::string pool;

@@ -71,7 +71,7 @@ class Ceph(conformance.Files, conformance.Quotas, conformance.VolumeDriver, coun
         self.done("POST", f"{self.v1}?target=n2", {"name": "v1", "migration": True, "source": {"location": "n1"}})
         self.assertEqual(self.done("GET", self.v1)["location"], "n2")
         self.assertEqual((self.ceph.run("rbd ls disks"), self.ceph.run("ceph osd blocklist ls")), before)
-        self.rig.api("n2").done("PUT", self.v1, {"restore": "old"})  # under emulation, this outlasts the timeout of a forwarded request
+        self.done("PUT", self.v1, {"restore": "old"})
         self.assertEqual(self.rig.api().get(f"{self.v1}/files?path=/f").body, b"old")
 
     def test_joining_member_inherits_the_source(self):

@@ -42,7 +42,7 @@ constexpr auto silence_max = 2min;  ///< of work that takes as long as there are
 }  // namespace
 
 status directory_store::run(const container& c, const box::request& command) {
-  auto done = box::run(command, quick_time_max);
+  auto done = box::run(command, sweep_time_max);  // a volume driver may release many snapshots
   processes_->forget(c.id);
   return done;
 }

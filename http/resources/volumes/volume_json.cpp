@@ -33,6 +33,11 @@ result<volume> volume_asked(const state_view& s, const request& r) {
   return std::move(all.front());
 }
 
+response forward_volume_request(api& a, const request& r, const member& owner) {
+  constexpr std::chrono::minutes change_timeout{10};
+  return r.method == "GET" ? a.forward(r, owner) : a.forward(r, owner, change_timeout);
+}
+
 response at_volume(api& a, const request& r, const volume_handler& then) {
   auto state = a.server().read(node::freshness::strict);
   if (!state) return error(state.error());
@@ -41,7 +46,7 @@ response at_volume(api& a, const request& r, const volume_handler& then) {
   if (!v) return error(v.error());
   if (v->owner == a.server().self()) return then(s, *v);
   const auto owner = s.row<member>({}, {v->owner.value});
-  return owner ? a.forward(r, *owner)
+  return owner ? forward_volume_request(a, r, *owner)
                : error(503,
                        "the cluster member that hosts the volume is not known to this member yet");
 }

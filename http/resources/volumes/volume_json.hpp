@@ -47,4 +47,8 @@ std::string root_of(const state_view& s, const instance& i);
 string_map noted_config(const string_map& notes);
 }  // namespace volume_json
 
+/// Forwards a request to the member that has the volume. Creation, restore and deletion are
+/// synchronous in the API and can copy the whole volume, so changes get a long timeout.
+response forward_volume_request(api& a, const request& r, const member& owner);
+
 }  // namespace muster::http

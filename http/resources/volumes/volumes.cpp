@@ -79,7 +79,7 @@ response create_volume(api& a, const request& r, const std::string& in_path) {
   if (const auto target = r.parameter("target"); !target.empty()) {
     const auto m = s.by_name<member>({}, target);
     if (!m) return error(404, "Cluster member not found");
-    if (m->id() != v->owner) return a.forward(r, *m);
+    if (m->id() != v->owner) return forward_volume_request(a, r, *m);
   }
   v->head.project = api::project_of(s, r, "storage.volumes");
   v->pool = pool->head.id;

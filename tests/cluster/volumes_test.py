@@ -111,6 +111,14 @@ class Volumes(WithImage):
         answer = self.unix.ask("POST", self.path("default", target="n2"), {"name": "d", "source": {"type": "copy", "pool": "default", "name": "a"}})
         self.assertEqual((answer.status, answer.json["error"]), (409, "Volume by that name already exists"))
 
+    def test_copy_of_a_snapshot_refuses_a_key_of_another_driver(self):
+        client, volumes = self.unix, "/1.0/storage-pools/default/volumes/custom"
+        client.done("POST", volumes, {"name": "keyed"})
+        client.done("POST", f"{volumes}/keyed/snapshots", {"name": "s"})
+        copy = {"name": "keyed2", "config": {"zfs.blocksize": "16KiB"}, "source": {"type": "copy", "pool": "default", "name": "keyed/s"}}
+        self.assertIn("zfs.blocksize", client.ask("POST", volumes, copy).json["error"])
+        client.done("DELETE", f"{volumes}/keyed")
+
     def test_a_refresh_replaces_files_and_snapshots(self):
         self.make("a")
         copy = {"name": "b", "source": {"type": "copy", "pool": "default", "name": "a", "location": "n2", "refresh": True}}

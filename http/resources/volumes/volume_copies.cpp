@@ -144,8 +144,12 @@ result<workflows::volume_transfer> plan_copying(api& a, const request& r, const 
   next.head.project = api::project_of(s, r, "storage.volumes");
   next.pool = pool->head.id;
   next.owner = to->id();
-  if (auto good = check_driver_keys(pool->driver, next.config, from->config);
-      !good && source.text("name") == from->name)
+  const auto path = source.text("name");
+  const auto snapshot = path.substr(std::min(path.find('/'), path.size() - 1) + 1);
+  const auto copied = s.by_name<volume_snapshot>(within(*from), snapshot);
+  if (auto good =
+          check_driver_keys(pool->driver, next.config, copied ? copied->config : from->config);
+      !good)
     return good.error();
   const auto there = state::find_volume(s, next.head.project, j.to_pool, to->id(), next.name);
   if (!there && is_shared_driver(pool->driver) &&
@@ -157,8 +161,7 @@ result<workflows::volume_transfer> plan_copying(api& a, const request& r, const 
     return fail(errc::conflict, "Volume by that name already exists");
   if (there && there->head.id == from->head.id)
     return fail(errc::bad_request, "A volume cannot be refreshed from itself");
-  const auto path = source.text("name");
-  const auto snapshot = path.substr(std::min(path.find('/'), path.size() - 1) + 1);
+
   if (auto planned = plan_copy(s, body, snapshot, next, there, j); !planned) return planned.error();
   drop_foreign_keys(pool->driver, std::get<volume>(j.what.value).config);
   return j;

@@ -13,7 +13,6 @@
 #include "storage/owners/provenance.hpp"
 #include "storage/owners/settled_clock.hpp"
 
-#include <algorithm>
 #include <thread>
 
 namespace muster::instances {
@@ -245,11 +244,7 @@ void maintain_volumes(
     const auto pool = state::pool_name(*me.view, v);
     const bool is_local = !is_shared_pool(*me.view, pool);
     if (is_local) record_volume(*me.view, with->data_dir, v, rounds.noted[v.head.id]);
-    const auto driver = me.view->row<storage_pool>({}, v.pool).value_or(storage_pool{}).driver;
-    const auto is_applied_to_storage = [&](const auto& item) {
-      return !item.second.empty() && (item.first == "size" || item.first.starts_with(driver + "."));
-    };
-    if (is_local && std::ranges::any_of(v.config, is_applied_to_storage))
+    if (is_local && !value_in(v.config, "size").empty())
       report_size(pool, volumes::hold_to_size(state_of(*with), with->data_dir, key_of(v)));
     for (const auto& over : volumes::expired_snapshots(*me.view, v, settled))
       if (with->write(erase_object{key_of(over), over.head.modified}, {}, "schedule") &&

@@ -34,8 +34,13 @@ using namespace std::chrono_literals;
 constexpr auto sync_idle_timeout = 2min;
 /// The longest time for reading a whole plain-directory replica (mirror), or replaying its journal.
 constexpr auto mirror_time_max = 60min;
-/// A volume driver runs several programs for each volume and snapshot of the replica.
-constexpr auto open_time_max = 10min;
+
+/// A volume driver runs several programs for each volume and snapshot. The timeout is no longer
+/// than that needs, because a failover waits for it before it tries the next replica.
+std::chrono::seconds open_timeout(const instances::sync_manifest& of) {
+  const auto parts = 2 + of.volumes.size() + instances::snapshots_in(of).size();
+  return std::min<std::chrono::seconds>(30s * static_cast<std::int64_t>(parts), 10min);
+}
 
 struct found_store {
   std::string pool;
@@ -244,7 +249,7 @@ status open_replica(const context& ctx, const instance& i, std::uint64_t sync) {
                 "the replica needs overlayfs, which this member's storage pool does not support");
   if (!note->mark.empty())
     return box::run(box::open_mirror{store->dir, directory, sync}, mirror_time_max);
-  auto opened = box::run(box::open_sync{store->dir, directory, sync}, open_time_max);
+  auto opened = box::run(box::open_sync{store->dir, directory, sync}, open_timeout(*note));
   if (!opened) return opened;
   volumes::places come;
   for (const auto& [old, uuid] : uuids_after_failover(*note))
@@ -294,7 +299,7 @@ status save_volumes(const context& ctx, const state_view& s, object_id id,
       if (v.uuid == uuid && v.owner == ctx.server().self() && !instances::parts_in(store).empty())
         return box::run(box::promote_volumes{store, instances::container_directory(
                                                         ctx.server().data_dir(), id)},
-                        open_time_max);
+                        open_timeout(*opened));
   return ok();
 }
 

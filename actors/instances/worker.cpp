@@ -43,6 +43,9 @@ public:
   }
   status create(const orders::create& how) {
     if (const auto recovered = lock_for_recovery(row_.uuid); !recovered) return recovered.error();
+    // A recovery that has failed meanwhile has erased the record.
+    if (const auto me = with_.acting(); me && !me->view->get(key_of(row_)))
+      return fail(errc::not_found, "Instance not found");
     if (box_.is_machine &&
         drivers().processes->pid_of(row_.head.id) != 0)  // it has come alive, and goes on
       return report(instance_status::running, "");

@@ -182,12 +182,12 @@ status claim_pool(const pool_request& w, const std::string& folder, bool is_own)
 }
 
 status check_no_strangers(const std::string& place) {
-  if (std::error_code failed;
-      fs::is_directory(place + "/stages", failed) && !fs::remove(place + "/stages", failed))
+  if (!names_below(place + "/stages").empty())
     return fail(errc::busy,
                 "A backup or an export still has temporary files in " + place + "/stages");
   for (const auto& path : names_below(place))
-    if (!is_name_of_pool(path) && path.filename() != storage::pool_mark_name)
+    if (!is_name_of_pool(path) && path.filename() != storage::pool_mark_name &&
+        path.filename() != "stages")
       return fail(errc::refused, path.string() +
                                      " does not belong to the storage pool and would be deleted "
                                      "with its file system: move it away first");

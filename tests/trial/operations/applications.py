@@ -3,8 +3,9 @@ from .. import model
 from ..cluster import SERVICE_PORT
 from ..images import CRASHING_VERSION
 from ..objects import is_application, key_of
+from ..pool_drivers import prepared_drivers
 from ..user import operation
-from .instances import new_proxy
+from .instances import ROOT_DISK, new_proxy
 from .networks import balanced_ports, is_overlay, new_listen_address, new_nic
 from .storage import unused_volume
 
@@ -42,7 +43,7 @@ def refresh(user):
 @operation("application-create", "applications", "POST /1.0/profiles")
 def create(user, is_connected=False):
     config = {"application.image": pulled_alias(user).name, "application.replicas": user.choose("1", "2", "3"), "environment.VERSION": "1"}
-    devices = {}
+    devices = {"root": {**ROOT_DISK, "pool": user.pool(for_instance=True)}} if prepared_drivers(user) else {}
     if not user.trial.cluster.is_earlier_release():
         config.update(FAST_ROLLOUT)
     if user.chance(0.6):

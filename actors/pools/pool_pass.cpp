@@ -254,15 +254,30 @@ private:
       report(key, version, part_state::errored, why, {});
   }
 
+  /// Returns whether a newer pool of the same name is set up here. Drivers find a pool's storage by
+  /// its name, so the removal of the old pool would hit the new pool.
+  bool is_superseded(const row_key& key, const std::string& name) const {
+    const auto current = view_.by_name<storage_pool>({}, name);
+    if (!current || key_of(*current) == key) return false;
+    const auto at = state_.made->all().find(key_of(*current));
+    return at != state_.made->all().end() && at->second.cluster == cluster_ &&
+           spread_of(at->second.row)->version != 0;
+  }
+
   void remove(const row_key& key, const situation& now) {
     const auto& m = state_.made->all().at(key);
     const auto how = driver_of(with_, m.row);
     auto w = wish_of(m.row);
     const bool is_strange_pool = m.cluster != cluster_;
-    w.is_deleted = !is_strange_pool;
+    // Other members may already use the shared storage for a new pool of this name.
+    w.is_deleted = !is_strange_pool && !view_.find(table::storage_pool, {}, w.name);
+    const bool has_successor = is_superseded(key, w.name);
+    if (has_successor)
+      with_.log("the files of the deleted storage pool " + w.name +
+                " are kept, because a new pool has that name");
     // Containers that were put aside with their cluster lie over images in its pools.
     const bool stays = is_strange_pool && instances::has_containers_aside(with_.data_dir);
-    const auto gone = how && !stays ? (*how)->remove(w) : ok();
+    const auto gone = how && !stays && !has_successor ? (*how)->remove(w) : ok();
     if (!gone && is_strange_pool) {
       with_.log("the storage pool " + w.name +
                 " of an earlier cluster could not be removed: " + gone.error().detail);

@@ -41,6 +41,8 @@ void made_files::forget(const row_key& key) {
   std::error_code ignored;
   std::filesystem::remove(path_of(key), ignored);
   std::filesystem::remove(path_of(key) + marked, ignored);
+  // If the file returned after a power cut, the removal would be repeated.
+  (void)storage::sync_directory(std::filesystem::path(path_of(key)).parent_path()).ok();
   all_.erase(key);
 }
 

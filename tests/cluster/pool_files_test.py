@@ -61,6 +61,20 @@ class PoolFiles(Holding):
                 self.wait_running("k1")
                 self.check_file("k1")
 
+    def test_repeated_removal_of_a_deleted_pool_spares_a_new_pool_of_the_same_name(self):
+        self.assertEqual(self.make_pool().status, 201)
+        note, = [path for path in glob.glob(os.path.join(self.member.dir, "made/pool-*")) if b"fast" in content(path)]
+        saved = shutil.copy(note, self.cluster.folder)
+        self.client().done("DELETE", "/1.0/storage-pools/fast")
+        wait_for(lambda: not os.path.exists(note))
+        self.assertEqual(self.make_pool().status, 201)
+        self.member.kill(15)
+        shutil.copy(saved, note)  # as if a power cut had undone the deletion of this file
+        self.cluster.restart(self.member)
+        wait_for(lambda: not os.path.exists(note), 120, 1)
+        self.assertTrue(os.path.exists(self.disk) and is_mounted(self.place))
+        self.launch("k1", devices=ROOT)
+
     def test_clients_are_told_of_the_driver(self):
         offered = [d["Name"] for d in self.client().get("/1.0").metadata["environment"]["storage_supported_drivers"]]
         self.assertEqual([n for n in offered if n in ("dir", "btrfs")], ["dir", "btrfs"])

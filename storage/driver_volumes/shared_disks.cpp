@@ -230,7 +230,8 @@ status release_shared(const anchor& of) {
   for (const auto& [token, entry] : *all)
     if (done && entry.volume == of.id.name)
       done = shared.remove_entry(of.pool, own.disk, token, of.id);
-  return done;
+  // A repetition after a crash must not conclude that another member has removed the entries.
+  return done ? of.set_attribute(confirmed_attribute, "") : done;
 }
 
 }  // namespace muster::storage

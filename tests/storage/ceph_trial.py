@@ -22,7 +22,7 @@ class Ceph(conformance.Files, conformance.Quotas, conformance.VolumeDriver, coun
         cls.rig = cls.enterClassContext(guest_rig(files=cls.ceph.client_files()))
 
     def leftovers(self):
-        return super().leftovers() + self.rig.run("ls /sys/bus/rbd/devices") or " ".join(self.ceph.contents())
+        return super().leftovers() + self.rig.run("modprobe rbd; ls /sys/bus/rbd/devices") or " ".join(self.ceph.contents())
 
     def test_move_keeps_the_same_images_and_needs_no_image_file(self):
         self.create_pool()

@@ -40,7 +40,8 @@ def dangling_references(inventory):
             if key_of(kind, key.project, name) not in inventory and not (key.kind == "load-balancer" and name in reported):
                 yield f"{key} refers to the {kind} {name}, which does not exist"
         for volume in volumes_of(key.project, shown["expanded_devices"]) if key.kind == "instance" and not is_explained(inventory, key) else []:
-            if inventory.get(volume, {}).get("location") != shown["location"]:
+            is_on_all_members = volume in inventory and inventory[key_of("pool", key.project, volume.pool)]["driver"] == "cephfs"
+            if not is_on_all_members and inventory.get(volume, {}).get("location") != shown["location"]:
                 yield f"{key} uses {volume}, which is not on its member"
     urls = {f"/1.0/{key.path}" for key in inventory} | {"", "/1.0"}
     for warning in inventory.warnings:

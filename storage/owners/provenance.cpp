@@ -97,7 +97,12 @@ status store_provenance(const std::string& data_dir, const std::string& director
                         const provenance& what) {
   std::error_code failed;
   fs::create_directories(data_dir + paths::provenance + "/", failed);
-  return write_passing_file(provenance_path(data_dir, directory), text_of(what));
+  const auto path = provenance_path(data_dir, directory);
+  // Only this file tells a copy of an interrupted move from the only copy, so it has to survive a
+  // power cut.
+  const bool is_in_transit = !what.arrival_token.empty() || !what.moved_to.empty();
+  return is_in_transit ? write_file_durably(path, text_of(what))
+                       : write_passing_file(path, text_of(what));
 }
 
 std::string record_creation(const std::string& data_dir, const std::string& directory) {

@@ -32,8 +32,8 @@ class WholeProduct(unittest.TestCase):
 
     def replay(self, steps, image, files, preparation):
         """Returns the guest, for the checks of the storage."""
-        files = {**files, **GuestRig.programs, "/etc/containers/policy.json": Path("/etc/containers/policy.json"),
-                 **program_files(*(f"/usr/bin/{name}" for name in ("docker-registry", "openssl", "pkill", "restic", "skopeo", "tini", "tini-static", "umoci"))),
+        files = {**files, **GuestRig.programs, **{path: Path(path) for path in ("/etc/containers/policy.json", "/usr/bin/tini-static")},
+                 **program_files(*(f"/usr/bin/{name}" for name in ("docker-registry", "openssl", "pkill", "restic", "skopeo", "tini", "umoci"))),
                  **{f"/opt/{name}": Path(ROOT, name) for name in ("tests", "tools")}}
         directory = self.enterContext(tempfile.TemporaryDirectory(dir="/var/tmp"))
         guest = self.enterContext(SlowClockGuest(image, Path(directory), files))

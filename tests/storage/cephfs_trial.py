@@ -42,7 +42,9 @@ class CephFs(conformance.PoolCase, unittest.TestCase):
         self.assertIn("need Linux 6.7", self.rig.guests["n3"].run("muster doctor --json --data-dir /srv/data || true"))
 
         self.snapshot("s1", volume)
-        self.until(lambda: "uota exceeded" in self.shell("dd if=/dev/zero of=/mnt/f bs=1M count=40 conv=fsync,notrunc || true", "c2"))
+        # CephFS counts usage with a delay, and checks only writes that enlarge a file. So the first write may succeed.
+        self.shell("dd if=/dev/zero of=/mnt/f bs=1M count=40 conv=fsync,notrunc || true", "c2")
+        self.until(lambda: "uota exceeded" in self.shell("dd if=/dev/zero bs=1M count=1 conv=fsync >>/mnt/f || true", "c2"))
         self.until(lambda: 16 * MIB < self.done("GET", f"{volume}/state")["usage"]["used"] < 64 * MIB)
         self.change("stop")
         with self.assertRaisesRegex(AssertionError, "used by a running instance"):

@@ -43,7 +43,7 @@ public:
   }
   status create(const orders::create& how) {
     if (const auto recovered = lock_for_recovery(row_.uuid); !recovered) return recovered.error();
-    // A recovery that has failed meanwhile has erased the record.
+    // If a recovery failed during that wait, the record no longer exists.
     if (const auto me = with_.acting(); me && !me->view->get(key_of(row_)))
       return fail(errc::not_found, "Instance not found");
     if (box_.is_machine &&

@@ -35,8 +35,8 @@ constexpr auto sync_idle_timeout = 2min;
 /// The longest time for reading a whole plain-directory replica (mirror), or replaying its journal.
 constexpr auto mirror_time_max = 60min;
 
-/// A volume driver runs several programs for each volume and snapshot. The timeout is no longer
-/// than that needs, because a failover waits for it before it tries the next replica.
+/// Returns the timeout for opening a replica, which grows with its volumes and snapshots. A fixed
+/// long timeout would delay the failover to the next replica when storage hangs.
 std::chrono::seconds open_timeout(const instances::sync_manifest& of) {
   const auto parts = 2 + of.volumes.size() + instances::snapshots_in(of).size();
   return std::min<std::chrono::seconds>(30s * static_cast<std::int64_t>(parts), 10min);

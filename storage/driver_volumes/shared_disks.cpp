@@ -230,7 +230,8 @@ status release_shared(const anchor& of) {
   for (const auto& [token, entry] : *all)
     if (done && entry.volume == of.id.name)
       done = shared.remove_entry(of.pool, own.disk, token, of.id);
-  // A repetition after a crash must not conclude that another member has removed the entries.
+  // Clear the claim, so that a retry after a crash does not mistake the missing catalog entries
+  // for a takeover by another member.
   return done ? of.set_attribute(confirmed_attribute, "") : done;
 }
 

@@ -41,7 +41,7 @@ void made_files::forget(const row_key& key) {
   std::error_code ignored;
   std::filesystem::remove(path_of(key), ignored);
   std::filesystem::remove(path_of(key) + marked, ignored);
-  // If the file returned after a power cut, the removal would be repeated.
+  // If a power cut undid this deletion, the pool or network would be removed a second time.
   (void)storage::sync_directory(std::filesystem::path(path_of(key)).parent_path()).ok();
   all_.erase(key);
 }

@@ -98,8 +98,8 @@ status store_provenance(const std::string& data_dir, const std::string& director
   std::error_code failed;
   fs::create_directories(data_dir + paths::provenance + "/", failed);
   const auto path = provenance_path(data_dir, directory);
-  // Only this file tells a copy of an interrupted move from the only copy, so it has to survive a
-  // power cut.
+  // After an interrupted move, the cleanup reads this file to decide whether it may delete the
+  // directory. The file must therefore survive a power cut.
   const bool is_in_transit = !what.arrival_token.empty() || !what.moved_to.empty();
   return is_in_transit ? write_file_durably(path, text_of(what))
                        : write_passing_file(path, text_of(what));

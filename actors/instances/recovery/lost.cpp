@@ -420,7 +420,7 @@ status take_up(const lost_one& lost, const container& next) {
   fs::create_directory_symlink(
       "../storage-pools/" + lost.pool + "/containers/" + container_name(next.id),
       container_directory(next.data_dir, next.id), none);
-  // Any access to the instance restores a missing link, and may have been faster.
+  // Another thread may have created the same link: see `restore_pool_link`.
   if (std::error_code ignored;
       !none || fs::equivalent(container_directory(next.data_dir, next.id), to, ignored))
     return ok();

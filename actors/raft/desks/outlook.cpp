@@ -68,7 +68,7 @@ outlook look_out(const core& c, const std::set<member_id>& sessions,
   if (r.has_leader()) now.leader = c.leader();
   // Its log is right: it may still lead others.
   if (c.is_condemned()) return {now.leader, quorum::gone, condemned_failure()};
-  // Voters that have just found each other need time for an election. Requests wait for its result.
+  // After voters reconnect, requests wait for the election instead of failing at once.
   const bool is_electing = since_voter_connected < 3 * silence_max &&
                            r.has_majority(c.members().voters) &&
                            r.has_majority(c.members().outgoing);

@@ -296,6 +296,10 @@ class OnlyCopy(Holding):
 
 
 class ConcurrentRecoveries(Holding):
+    def instance_directories(self) -> list[str]:
+        """Leaves out the symbolic link with the instance's name, which a timer creates as soon as the record exists."""
+        return [entry.name for entry in os.scandir(f"{self.member.dir}/containers") if entry.name != "c1" or not entry.is_symlink()]
+
     def test_two_concurrent_recoveries_produce_one_intact_instance(self) -> None:
         self.launch("c1")
         self.write_file("c1")
@@ -312,13 +316,13 @@ class ConcurrentRecoveries(Holding):
         with open(os.path.dirname(record_file()[0]) + "/lock", "w") as lock, concurrent.futures.ThreadPoolExecutor() as at_once:
             fcntl.flock(lock, fcntl.LOCK_EX)  # the first recovery creates its record and then waits for this lock
             recover = lambda: self.client().ask("POST", "/internal/recover/import", request).status
-            directories = os.listdir(f"{self.member.dir}/containers")
+            directories = self.instance_directories()
             first = at_once.submit(recover)
             wait_for(lambda: self.client().get("/1.0/instances/c1").status == 200)
             second = at_once.submit(recover)
             with self.assertRaises(concurrent.futures.TimeoutError):
                 second.result(2)
-            self.assertCountEqual(os.listdir(f"{self.member.dir}/containers"), directories)  # the reconciler waits too
+            self.assertCountEqual(self.instance_directories(), directories)  # the reconciler waits too
             fcntl.flock(lock, fcntl.LOCK_UN)
             self.assertEqual((first.result(60), second.result(60)), (200, 200))
         self.client().done("PUT", "/1.0/instances/c1/state", {"action": "start"})

@@ -14,6 +14,7 @@
 #include "storage/owners/pool_mark.hpp"
 
 #include <algorithm>
+#include <filesystem>
 
 namespace muster::keeper {
 
@@ -165,7 +166,7 @@ private:
     if (t.what == step::remove) return remove(t.key, now);
     if (t.what == step::report_gone) return report(t.key, 0, part_state::created, {}, {});
     for (const auto& row : now.wanted)
-      if (key_of(row) == t.key) return t.what == step::make ? make(row) : report_made(row);
+      if (key_of(row) == t.key) return t.what == step::make ? make(row, now) : report_made(row);
   }
 
   pool_request wish_of(const object& row) const {
@@ -225,11 +226,33 @@ private:
     return state_.made->keep(m);
   }
 
-  void make(const object& row) {
+  /// Fails while the directory or mount of a deleted pool of the same name is in the way of a new
+  /// pool, which would otherwise store its data there. Retries a failed removal first.
+  status remove_predecessor(const object& row, const situation& now) {
+    const std::string name(name_of(row));
+    for (const auto& [key, version] : now.made) {
+      const auto old = state_.made->all().find(key);
+      if (key == key_of(row) || old == state_.made->all().end() ||
+          name_of(old->second.row) != name || is_superseded(key, name))
+        continue;
+      if (now.failed.contains(key) && now.failed.at(key) == 0) remove(key, now);
+      std::error_code missing;
+      const auto place = pool_place(with_.data_dir, name);
+      if (state_.made->all().contains(key) &&
+          std::filesystem::exists(std::filesystem::symlink_status(place, missing)))
+        return fail(errc::refused,
+                    "a deleted storage pool of the same name still occupies " + place +
+                        ": see `incus warning list` for the reason, or choose another name");
+    }
+    return ok();
+  }
+
+  void make(const object& row, const situation& now) {
     const auto key = key_of(row);
     const auto version = spread_of(row)->version;
     const auto how = driver_of(with_, row);
-    auto chosen = how ? begin(row) : result<string_map>(how.error());
+    const auto is_free = how ? remove_predecessor(row, now) : status(how.error());
+    auto chosen = is_free ? begin(row) : result<string_map>(is_free.error());
     auto w = wish_of(row);
     if (auto same = adopt_shared_source(row, w); !same) chosen = same.error();
     if (chosen) chosen = (*how)->make(w);

@@ -75,6 +75,18 @@ class PoolFiles(Holding):
         self.assertTrue(os.path.exists(self.disk) and is_mounted(self.place))
         self.launch("k1", devices=ROOT)
 
+    def test_new_pool_is_refused_while_a_deleted_pool_of_the_same_name_is_mounted(self):
+        create = lambda driver, **config: self.client().ask("POST", "/1.0/storage-pools", {"name": "fast", "driver": driver, "config": config})
+        self.assertEqual(create("tmpfs", size="64MiB").status, 201)
+        keeps_it_busy = os.open(self.place, os.O_RDONLY)
+        try:
+            self.assertEqual(self.client().ask("DELETE", "/1.0/storage-pools/fast").status, 500)
+            self.assertIn("a deleted storage pool of the same name still occupies", create("dir").json["error"])
+        finally:
+            os.close(keeps_it_busy)
+        self.assertEqual(create("dir").status, 201)
+        self.assertFalse(is_mounted(self.place))
+
     def test_clients_are_told_of_the_driver(self):
         offered = [d["Name"] for d in self.client().get("/1.0").metadata["environment"]["storage_supported_drivers"]]
         self.assertEqual([n for n in offered if n in ("dir", "btrfs")], ["dir", "btrfs"])

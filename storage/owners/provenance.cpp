@@ -97,12 +97,9 @@ status store_provenance(const std::string& data_dir, const std::string& director
                         const provenance& what) {
   std::error_code failed;
   fs::create_directories(data_dir + paths::provenance + "/", failed);
-  const auto path = provenance_path(data_dir, directory);
-  // After an interrupted move, the cleanup reads this file to decide whether it may delete the
-  // directory. The file must therefore survive a power cut.
-  const bool is_in_transit = !what.arrival_token.empty() || !what.moved_to.empty();
-  return is_in_transit ? write_file_durably(path, text_of(what))
-                       : write_passing_file(path, text_of(what));
+  // After an interrupted creation or move, the cleanup reads this file to decide whether it may
+  // delete the directory. The file must therefore survive a power cut.
+  return write_file_durably(provenance_path(data_dir, directory), text_of(what));
 }
 
 std::string record_creation(const std::string& data_dir, const std::string& directory) {

@@ -47,10 +47,21 @@ status fetcher::fetch(project_id project, const std::string& fingerprint) {
 }
 
 status fetcher::fetch_file(const std::string& fingerprint, const std::vector<member_id>& sources) {
-  const storage::incoming_mark mark(data_dir_, fingerprint);
-  if (!storage::has_image(data_dir_, fingerprint))
-    if (auto got = get(fingerprint, sources, clock::now() + transfer_time_max); !got) return got;
-  return locate(fingerprint, true);
+  const auto has_record = [&] {
+    return server_.local_view()->is_referred<image>({table::image, fingerprint});
+  };
+  const bool had_record = has_record();
+  std::optional<storage::incoming_mark> mark(std::in_place, data_dir_, fingerprint);
+  const auto received = storage::has_image(data_dir_, fingerprint)
+                            ? ok()
+                            : get(fingerprint, sources, clock::now() + transfer_time_max);
+  auto located = received ? locate(fingerprint, true) : received;
+  mark.reset();
+  // If the image was deleted during the transfer, the mark has kept its files from being removed.
+  if (had_record || !received)
+    storage::remove_image(data_dir_, fingerprint,
+                          [&] { return !server_.acting() || has_record(); });
+  return located;
 }
 
 /// In the records of all projects that have it.

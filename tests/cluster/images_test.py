@@ -2,6 +2,7 @@
 import glob
 import hashlib
 import os
+import signal
 import subprocess
 import unittest
 
@@ -234,6 +235,18 @@ class Broken(unittest.TestCase):
 
     def test_leader(self):
         self.killed("leader")
+
+    def test_an_image_that_is_deleted_during_a_transfer_leaves_no_partial_file(self):
+        with Cluster(3) as c:
+            c.wait_voters(3)
+            leader = c.leader()
+            source, target = [m for m in c.members if m is not leader]
+            begin_import(source, big_image(c.folder, 200))
+            partial = wait_for(lambda: [name for name in unfinished(target) if name.startswith(".coming.")], 60, 0.001)[0]
+            os.kill(source.process.pid, signal.SIGSTOP)
+            leader.unix(60).done("DELETE", "/1.0/images/" + partial.split(".")[2])
+            source.kill()
+            wait_for(lambda: not unfinished(target) and not unfinished(leader), 60)
 
 
 if __name__ == "__main__":

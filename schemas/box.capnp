@@ -20,7 +20,7 @@ struct Instance { dataDir @0 :Text; id @1 :UInt64; cluster @2 :Text; uuid @3 :Te
   shownName @6 :Text; image @7 :Text; tree @8 :Text; config @9 :List(Records.Pair); pool @10 :Text; nics @11 :List(Nic);
   disks @12 :List(Disk); proxies @13 :List(Proxy); reservations @14 :List(Reservation); bounds @15 :List(DiskBound);
   imageRootAt @16 :UInt64; relatedImages @17 :List(Text); architecture @18 :Text; isEphemeral @19 :Bool; diskSize @20 :UInt64;
-  isMachine @21 :Bool; drives @22 :List(Records.Device); bootPriorities @23 :List(Records.Pair); }
+  isMachine @21 :Bool; drives @22 :List(Records.Device); bootPriorities @23 :List(Records.Pair); hostDevices @24 :List(Records.Device); }
 struct RsyncOptions { firstId @0 :UInt32; withAttributes @1 :Bool; withDeletions @2 :Bool; isCompressed @3 :Bool; isSeeded @4 :Bool; }
 
 struct OnInstance { target @0 :Instance; }

@@ -120,5 +120,7 @@ struct Command {
     reportHost @99 :Row;
     planEvacuation @104 :Row;
     recordRevision @105 :Row;
+    assignGateway :group { uplink @106 :UInt64; term @107 :UInt64; gateway @108 :UInt64; }
+    claimDevices :group { claimant @109 :RowKey; generation @110 :UInt64; isRunning @111 :Bool; }
   }
 }

@@ -362,7 +362,7 @@ struct note_vault {
 };
 #define FIELDS_note_vault(F) F(value, NoteVault)
 
-/// A member replaces its `host_report`.
+/// A member replaces its `host_report` or its `device_report`.
 struct report_host {
   object value;
   bool operator==(const report_host&) const = default;
@@ -382,6 +382,25 @@ struct record_revision {
   bool operator==(const record_revision&) const = default;
 };
 #define FIELDS_record_revision(F) F(value, RecordRevision)
+
+/// Leader: makes a member the gateway of an uplink network.
+struct assign_gateway {
+  object_id uplink;
+  std::uint64_t term = 0;  ///< the `gateway_term` on which the decision is based
+  member_id gateway;       ///< unset if no member can be the gateway, or none is needed
+  bool operator==(const assign_gateway&) const = default;
+};
+#define FIELDS_assign_gateway(F) F(uplink, Uplink), F(term, Term), F(gateway, Gateway)
+
+/// The owner of a VM reserves the host devices that the VM's configuration selects.
+struct claim_devices {
+  row_key key;
+  std::uint64_t generation = 0;
+  bool is_running = false;  ///< the VM keeps its PCI devices, and only its USB devices can change
+  bool operator==(const claim_devices&) const = default;
+};
+#define FIELDS_claim_devices(F) \
+  F(key, Claimant), F(generation, Generation), F(is_running, IsRunning)
 
 /// All commands, in the order of commands.capnp: name, name there, first format that has it. V: its
 /// one field stands there in place of a group; N: it has none.
@@ -424,7 +443,9 @@ struct record_revision {
   V(note_vault, NoteVault, fifth)                          \
   V(report_host, ReportHost, sixth)                        \
   V(plan_evacuation, PlanEvacuation, sixth)                \
-  V(record_revision, RecordRevision, sixth)
+  V(record_revision, RecordRevision, sixth)                \
+  C(assign_gateway, AssignGateway, sixth)                  \
+  C(claim_devices, ClaimDevices, sixth)
 using command_body = one_of_many<void ALL_COMMANDS(AS_TYPE, AS_TYPE, AS_TYPE)>;
 
 struct command {

@@ -43,6 +43,7 @@ using enum tenant_access;
 }  // namespace key_columns
 
 /// Describes one configuration key. A `name` that ends in "." stands for all keys with that prefix.
+/// The part "NAME" stands for any name without a dot.
 /// The constructor requires every field up to `about`, so that no table entry can omit one.
 struct config_key {
   constexpr config_key(std::string_view key, value_kind kind, effect when, secrecy value,

@@ -144,6 +144,26 @@ struct load_balancer {
   F(home, Home), F(name, Name), F(description, Description), F(config, Config), \
       F(backends, Backends), F(ports, Ports), F(inner_number, InnerNumber, sixth, 1)
 
+/// One network's consent to exchange traffic with another. The peering is in effect while both
+/// networks have such a record. head.project is the network's id.
+struct network_peer {
+  static constexpr table where = table::network_peer;
+  record_head head;
+  project_id home;  ///< the network's project
+  std::string name;
+  std::string description;
+  string_map config;
+  std::string target_project;
+  std::string target_network;
+  /// The network that the two names referred to. The state machine sets it once, so the consent
+  /// never passes to a later network of the same name.
+  row_key target{};
+  bool operator==(const network_peer&) const = default;
+};
+#define FIELDS_network_peer(F)                                                  \
+  F(home, Home), F(name, Name), F(description, Description), F(config, Config), \
+      F(target_project, TargetProject), F(target_network, TargetNetwork), F(target, Target)
+
 /// A DNS zone that publishes instance names to external DNS servers.
 struct network_zone {
   static constexpr table where = table::network_zone;

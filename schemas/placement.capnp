@@ -2,6 +2,7 @@
 # The messages that members exchange to choose the member on which an instance is placed.
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("muster::wire");
+using Records = import "records.capnp";
 
 struct Load { cpus @0 :UInt64; memory @1 :UInt64; disk @2 :UInt64; pool @3 :Text; beside @4 :Text; }
 struct Together { isCompact @0 :Bool; overDomains @1 :Bool; isStrict @2 :Bool; }
@@ -18,6 +19,7 @@ struct Bounds {
   emulating @9 :List(UInt64);
   unsuitable @10 :List(UInt64);
 }
+struct DeviceRequest { devices @0 :List(Records.Device); isExclusive @1 :Bool; }
 struct PlacementWish {
   project @0 :UInt64;
   name @1 :Text;
@@ -25,6 +27,8 @@ struct PlacementWish {
   target @3 :UInt64;
   onlyLook @4 :Bool;
   isGivenUp @5 :Bool;
+  devices @6 :DeviceRequest;
+  willStart @7 :Bool;
 }
 struct Verdict {
   id @0 :UInt64;

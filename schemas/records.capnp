@@ -86,6 +86,8 @@ struct Network {
   across @4 :Spread;
   uplinkNumber @5 :UInt32;
   predatesIsolation @6 :Bool;
+  gateway @7 :UInt64;
+  gatewayTerm @8 :UInt64;
 }
 struct Image {
   fingerprint @0 :Text;
@@ -133,6 +135,7 @@ struct Instance {
   lost @21 :List(UInt64);
   resume @22 :UInt8;
   origin @23 :UInt64;
+  claims @24 :List(Pair);
 }
 struct InstanceSnapshot {
   name @0 :Text;
@@ -314,6 +317,26 @@ struct VaultNote {
   flawed @12 :List(Text);
 }
 
+struct NetworkPeer {
+  home @0 :UInt64;
+  name @1 :Text;
+  description @2 :Text;
+  config @3 :List(Pair);
+  targetProject @4 :Text;
+  targetNetwork @5 :Text;
+  target @6 :RowKey;
+}
+struct HostDevice {
+  kind @0 :Text;
+  address @1 :Text;
+  vendorId @2 :Text;
+  productId @3 :Text;
+  serial @4 :Text;
+  number @5 :Text;
+  iommuGroup @6 :Text;
+  hostUse @7 :Text;
+}
+struct DeviceReport { devices @0 :List(HostDevice); }
 struct HostReport {
   addresses @0 :List(Text);
   routes @1 :List(Text);
@@ -364,5 +387,7 @@ struct Row {
     eventShare @36 :EventShare;
     evacuationPlan @37 :EvacuationPlan;
     applicationRevision @38 :ApplicationRevision;
+    networkPeer @39 :NetworkPeer;
+    deviceReport @40 :DeviceReport;
   }
 }

@@ -49,6 +49,7 @@ row_key parent_of(const object& row) {
   if (const auto* s = std::get_if<volume_snapshot>(&row)) return in(table::volume, *s);
   if (const auto* f = std::get_if<network_forward>(&row)) return in(table::network, *f);
   if (const auto* b = std::get_if<load_balancer>(&row)) return in(table::network, *b);
+  if (const auto* p = std::get_if<network_peer>(&row)) return in(table::network, *p);
   if (const auto* r = std::get_if<zone_record>(&row)) return in(table::network_zone, *r);
   if (const auto* n = std::get_if<vault_note>(&row)) return in(table::vault, *n);
   if (const auto* r = std::get_if<application_revision>(&row)) return in(table::profile, *r);
@@ -78,6 +79,7 @@ bool is_named(table t) {
     case table::network_lease:
     case table::network_forward:
     case table::load_balancer:
+    case table::network_peer:
     case table::network_zone:
     case table::zone_record:
     case table::vault:
@@ -93,6 +95,7 @@ bool is_named(table t) {
     case table::member_standing:
     case table::leftover:
     case table::host_report:
+    case table::device_report:
     case table::evacuation_plan:
     case table::application_revision:
     case table::volume:  // another member may have one of that name

@@ -2,6 +2,7 @@
 #include "schemas/application_records.hpp"
 #include "schemas/basic/kinds.hpp"
 #include "schemas/basic/result.hpp"
+#include "schemas/device_records.hpp"
 #include "schemas/evacuation_records.hpp"
 #include "schemas/network_records.hpp"
 #include "schemas/requestor.hpp"
@@ -278,6 +279,9 @@ struct instance {
   /// The power state to return to, while a restart or a move keeps the instance stopped.
   power resume = power::stopped;
   member_id origin{};  ///< the member that it left in an evacuation or a failover
+  /// The host devices that a VM holds exclusively, from its start until it has stopped. Maps the
+  /// address of each host device to the name of the VM's device.
+  string_map claims{};
   bool operator==(const instance&) const = default;
 };
 #define FIELDS_instance(F)                                                                        \
@@ -288,7 +292,7 @@ struct instance {
       F(last_used_ms, LastUsedMs), F(operation, Operation), F(tree, Tree, second, 0),             \
       F(carried, Carried, second, 0), F(holders, Holders, fourth, 1),                             \
       F(seeded, Seeded, fourth, 2), F(lost, Lost, fourth, 3), F(resume, Resume, sixth, 4),        \
-      F(origin, Origin, sixth, 5)
+      F(origin, Origin, sixth, 5), F(claims, Claims, sixth, 6)
 
 constexpr const char* machine_type = "virtual-machine";  ///< of instances and images
 inline bool is_machine(const instance& i) { return i.type == machine_type; }
@@ -506,47 +510,49 @@ struct leftover {
 
 /// What records have inside.
 #define OWN_PARTS(P) P(row_key) P(member_key) P(part) P(spread) P(image_origin) P(requestor)
-#define ALL_PARTS(P) OWN_PARTS(P) NETWORK_PARTS(P) P(evacuation_step)
+#define ALL_PARTS(P) OWN_PARTS(P) NETWORK_PARTS(P) P(evacuation_step) P(host_device)
 /// All records, in the order of `table`: name, name in records.capnp, first format that has it.
-#define ALL_RECORDS(R)                           \
-  R(counters, Counters, first)                   \
-  R(cluster, Cluster, first)                     \
-  R(server_config, ServerConfig, first)          \
-  R(member, Member, first)                       \
-  R(certificate, Certificate, first)             \
-  R(token, Token, first)                         \
-  R(project, Project, first)                     \
-  R(profile, Profile, first)                     \
-  R(storage_pool, StoragePool, first)            \
-  R(network, Network, first)                     \
-  R(image, Image, first)                         \
-  R(image_alias, ImageAlias, first)              \
-  R(instance, Instance, first)                   \
-  R(proposer, Proposer, first)                   \
-  R(seen_request, SeenRequest, first)            \
-  R(event, Event, first)                         \
-  R(member_standing, MemberStanding, first)      \
-  R(cluster_group, ClusterGroup, first)          \
-  R(removed_member, RemovedMember, first)        \
-  R(warning, Warning, first)                     \
-  R(leftover, Leftover, first)                   \
-  R(instance_snapshot, InstanceSnapshot, second) \
-  R(backup, Backup, second)                      \
-  R(volume, Volume, second)                      \
-  R(volume_snapshot, VolumeSnapshot, second)     \
-  R(network_acl, NetworkAcl, fourth)             \
-  R(address_set, AddressSet, fourth)             \
-  R(network_lease, NetworkLease, fourth)         \
-  R(network_forward, NetworkForward, fourth)     \
-  R(load_balancer, LoadBalancer, fourth)         \
-  R(network_zone, NetworkZone, fourth)           \
-  R(zone_record, ZoneRecord, fourth)             \
-  R(vault, Vault, fifth)                         \
-  R(vault_note, VaultNote, fifth)                \
-  R(host_report, HostReport, sixth)              \
-  R(event_share, EventShare, sixth)              \
-  R(evacuation_plan, EvacuationPlan, sixth)      \
-  R(application_revision, ApplicationRevision, sixth)
+#define ALL_RECORDS(R)                                \
+  R(counters, Counters, first)                        \
+  R(cluster, Cluster, first)                          \
+  R(server_config, ServerConfig, first)               \
+  R(member, Member, first)                            \
+  R(certificate, Certificate, first)                  \
+  R(token, Token, first)                              \
+  R(project, Project, first)                          \
+  R(profile, Profile, first)                          \
+  R(storage_pool, StoragePool, first)                 \
+  R(network, Network, first)                          \
+  R(image, Image, first)                              \
+  R(image_alias, ImageAlias, first)                   \
+  R(instance, Instance, first)                        \
+  R(proposer, Proposer, first)                        \
+  R(seen_request, SeenRequest, first)                 \
+  R(event, Event, first)                              \
+  R(member_standing, MemberStanding, first)           \
+  R(cluster_group, ClusterGroup, first)               \
+  R(removed_member, RemovedMember, first)             \
+  R(warning, Warning, first)                          \
+  R(leftover, Leftover, first)                        \
+  R(instance_snapshot, InstanceSnapshot, second)      \
+  R(backup, Backup, second)                           \
+  R(volume, Volume, second)                           \
+  R(volume_snapshot, VolumeSnapshot, second)          \
+  R(network_acl, NetworkAcl, fourth)                  \
+  R(address_set, AddressSet, fourth)                  \
+  R(network_lease, NetworkLease, fourth)              \
+  R(network_forward, NetworkForward, fourth)          \
+  R(load_balancer, LoadBalancer, fourth)              \
+  R(network_zone, NetworkZone, fourth)                \
+  R(zone_record, ZoneRecord, fourth)                  \
+  R(vault, Vault, fifth)                              \
+  R(vault_note, VaultNote, fifth)                     \
+  R(host_report, HostReport, sixth)                   \
+  R(event_share, EventShare, sixth)                   \
+  R(evacuation_plan, EvacuationPlan, sixth)           \
+  R(application_revision, ApplicationRevision, sixth) \
+  R(network_peer, NetworkPeer, sixth)                 \
+  R(device_report, DeviceReport, sixth)
 using object = one_of_many<void ALL_RECORDS(AS_TYPE)>;
 using row_ptr = std::shared_ptr<const object>;  ///< a row that many share; null: there is none
 

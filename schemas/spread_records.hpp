@@ -73,10 +73,15 @@ struct network {
   /// The network was created while the cluster's format level was below 11, so it isolates tenants
   /// only if `security.isolation` is enabled.
   bool predates_isolation = false;
+  /// For an uplink network: the member that holds the outside addresses of the overlay networks.
+  member_id gateway{};
+  std::uint64_t gateway_term = 0;  ///< the number of changes of `gateway`
   bool operator==(const network&) const = default;
 };
 #define FIELDS_network(F)                                                                          \
   F(name, Name), F(type, Type), F(description, Description), F(config, Config), F(across, Across), \
-      F(uplink_number, UplinkNumber, sixth, 1), F(predates_isolation, PredatesIsolation, sixth, 2)
+      F(uplink_number, UplinkNumber, sixth, 1),                                                    \
+      F(predates_isolation, PredatesIsolation, sixth, 2), F(gateway, Gateway, sixth, 3),           \
+      F(gateway_term, GatewayTerm, sixth, 4)
 
 }  // namespace muster

@@ -58,7 +58,9 @@ enum class table : std::uint8_t {
   event_share = 36,
   evacuation_plan = 37,
   application_revision = 38,
-  last = application_revision,
+  network_peer = 39,
+  device_report = 40,
+  last = device_report,
 };
 
 /// The key of a record. `project` is unset for tables without projects. For snapshots and backups,

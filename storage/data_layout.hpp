@@ -57,6 +57,10 @@ inline constexpr const char* vault_restore = "/vault-restore.json";
 inline constexpr const char* networks = "/networks";
 inline constexpr const char* network_logs = "/network-logs";
 inline constexpr const char* keepalived_pid = "/networks/chassis.pid";
+/// No network has "@" in its name, so these names never collide with the directory of a network.
+inline constexpr const char* bgp = "/networks/@bgp";
+inline constexpr const char* bird_pid = "/networks/@bgp/run/pid";
+inline constexpr const char* uplink_edges = "/networks/@uplinks";
 inline constexpr const char* zones = "/networks/.zones";
 inline constexpr const char* wireguard = "/networks/.wireguard";
 inline constexpr const char* routes = "/networks/.routes";

@@ -238,6 +238,7 @@ status daemon::start() {
   probe_ = std::make_unique<link::probe_host>([this] { return node_->report(); });
   make_fence();
   spawn_keepers();
+  spawn_instances();
   spawn_keeper();
   spawn_networks();
   spawn_workflows();
@@ -316,8 +317,7 @@ void daemon::ready() {
   const auto follow = [this, watch = address_watch(with_.address_as_given)]() mutable {
     return follow_address(watch);
   };
-  periodic_.push_back(caf::actor_cast<caf::actor>(system_.spawn<caf::detached>(
-      workflows::periodic, workflows::periodic_settings{"address", follow, stop_member})));
+  spawn_periodic("address", follow);
   spawn(workflows::rollouts_actor, rollout_changes_, reconcile::work_starter{});
   spawn(workflows::health_checks_actor, health_changes_, reconcile::work_starter{});
   for (const auto of : {workflows::make_member_return, workflows::make_backup_cleaner,

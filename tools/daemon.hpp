@@ -72,6 +72,7 @@ private:
   void make_front();
   void spawn_event_hub();
   void spawn_keepers();
+  void spawn_instances();
   void spawn_workflows();
   void make_fence();
   void make_listeners();
@@ -81,6 +82,7 @@ private:
   void show_member_event(const codec::link_body& body);
   void spawn_keeper();
   void spawn_networks();
+  void spawn_periodic(const char* name, std::function<std::chrono::milliseconds()> reconcile);
   std::optional<bool> follow_networks(const networks::reconcile_scope& scope, bool reports_host);
   status wait_for_nic_rules(const instance& row);
   status wait_for_rules();

@@ -1,7 +1,11 @@
 #include "actors/applications/application_reconciler.hpp"
 #include "actors/applications/health_checker.hpp"
 #include "actors/images/requirements.hpp"
+#include "actors/instances/host_devices.hpp"
 #include "actors/networks/model_builder.hpp"
+#include "actors/networks/uplinks/gateway_lease.hpp"
+#include "actors/networks/uplinks/gateway_selector.hpp"
+#include "actors/reconcile/periodic.hpp"
 #include "actors/reconcile/request.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/vaults/vaults_actor.hpp"
@@ -25,6 +29,18 @@
 namespace muster::tools {
 
 namespace {
+
+std::optional<networks::member_silences> silences_on_leader(const node::node& server) {
+  const auto running = server.now();
+  if (!running || (*running)->board().raft.now != raft::role::leader || !(*running)->has_leader())
+    return std::nullopt;
+  networks::member_silences all{{server.self(), {}}};
+  for (const auto& peer : (*running)->peers().health())
+    if (const auto silence = node::clock::now() - peer.last_heard;
+        peer.level != 0 && silence < limits::offline_threshold)
+      all[peer.id] = std::chrono::duration_cast<std::chrono::milliseconds>(silence);
+  return all;
+}
 
 void log_workflow(const std::string& level, const std::string& line) {
   log_line(log_part::server, named_in<log_level>(log_levels, level).value_or(log_level::info),
@@ -86,6 +102,12 @@ void daemon::spawn_keeper() {
       system_.spawn<caf::detached>(keeper::pools_actor, std::move(k), reconcile::work_starter{});
 }
 
+void daemon::spawn_periodic(const char* name,
+                            std::function<std::chrono::milliseconds()> reconcile) {
+  periodic_.push_back(caf::actor_cast<caf::actor>(system_.spawn<caf::detached>(
+      workflows::periodic, workflows::periodic_settings{name, std::move(reconcile), stop_member})));
+}
+
 void daemon::spawn_networks() {
   networks::member_access n;
   n.data_dir = with_.data_dir;
@@ -105,6 +127,12 @@ void daemon::spawn_networks() {
   };
   n.log = log_of(log_part::keeper);
   n.is_online = [this](member_id id) { return node_->online().contains(id); };
+  n.is_fenced = [this] { return fence_->has_expired_lease(); };
+  spawn_periodic("gateway lease",
+                 [lease = networks::gateway_lease(n)]() mutable { return lease.reconcile(); });
+  spawn_periodic("gateway selector", [selector = networks::gateway_selector(n, [this] {
+                                        return silences_on_leader(*node_);
+                                      })]() mutable { return selector.reconcile(); });
   networks_ = system_.spawn<caf::detached>(networks::networks_actor,
                                            networks::networks_settings{std::move(n)});
 }
@@ -169,6 +197,9 @@ void daemon::spawn_keepers() {
       images::image_reader,
       images::reader_settings{with_.data_dir, fetcher_.get(), log_of(log_part::images)});
   images_ = system_.spawn<caf::detached>(images::images_actor, std::move(i));
+}
+
+void daemon::spawn_instances() {
   instances::instances_settings k;
   k.data_dir = with_.data_dir;
   k.drivers = drivers_;
@@ -208,6 +239,9 @@ void daemon::spawn_keepers() {
   };
   k.forced_ends = [fence = fence_] { return fence->ends(); };
   k.has_booted = [this] { has_booted_ = true; };
+  spawn_periodic("devices", [reporter = instances::device_reporter(k)]() mutable {
+    return reporter.reconcile();
+  });
   instances_ = system_.spawn<caf::detached>(instances::instances_actor, std::move(k));
 }
 

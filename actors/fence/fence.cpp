@@ -225,6 +225,8 @@ void fence::stand_down() {
   if (is_armed()) set_until(0);
 }
 
+bool fence::has_expired_lease() { return is_armed() && boot_clock_ms() >= board_->until_ms(); }
+
 std::uint64_t fence::ends() {
   const std::lock_guard guard(lock_);
   return board_ ? board_->ends() : 0;

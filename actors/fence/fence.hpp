@@ -39,6 +39,8 @@ public:
   void stand_down();
   /// How often the guard has ended containers here.
   std::uint64_t ends();
+  /// Returns whether this member has a lease that has expired.
+  bool has_expired_lease();
 
 private:
   status open();

@@ -1,4 +1,5 @@
-muster_library(muster_host SOURCES net_interfaces.cpp background.cpp bridge_state.cpp tree.cpp machine.cpp personalities.cpp devices.cpp LINKS muster_storage)
+muster_library(muster_sysfs SOURCES tree.cpp device_survey.cpp LINKS muster_files)
+muster_library(muster_host SOURCES net_interfaces.cpp background.cpp bridge_state.cpp machine.cpp personalities.cpp devices.cpp LINKS muster_storage muster_sysfs)
 
 muster_sources(sources process)
 muster_library(muster_process SOURCES ${sources} LINKS muster_box_requests)
@@ -16,4 +17,4 @@ muster_core(muster_host_instances_core
   SOURCES limits/limits_core.cpp limits/cpu_assignment.cpp limits/lxc_lines.cpp limits/rates.cpp limits/shared_ids.cpp limits/id_ranges.cpp
           instance_devices/proxy_address.cpp instance_devices/nic_filter.cpp qemu/hardware.cpp qemu/changes.cpp)
 muster_sources(sources instance_devices limits qemu)
-muster_library(muster_host_instances SOURCES ${sources} LINKS muster_host_instances_core muster_host_net muster_instance_files muster_volume_drivers muster_json)
+muster_library(muster_host_instances SOURCES ${sources} LINKS muster_host_instances_core muster_host_net muster_instance_files muster_volume_drivers muster_json muster_sysfs)

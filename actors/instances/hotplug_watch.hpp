@@ -23,6 +23,10 @@ private:
   log_index read_at_;  ///< log index at which `users_` was built
   std::map<std::string, std::vector<object_id>> users_;
   std::map<std::string, std::optional<dev_t>> seen_;
+  std::set<object_id> passthrough_users_;
+  /// What decides which hardware those instances get: the kernel's device events, the device
+  /// report, and the instances themselves, which compete.
+  std::vector<std::uint64_t> hardware_version_;
 };
 
 }  // namespace muster::instances

@@ -3,6 +3,7 @@
 #include "actors/host/instance_devices/reservations.hpp"
 #include "actors/host/net/netns.hpp"
 #include "actors/instances/holding.hpp"
+#include "actors/instances/host_devices.hpp"
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/recovery/recovery_lock.hpp"
 #include "actors/instances/shared/root_disks.hpp"
@@ -149,6 +150,7 @@ public:
   }
   /// Of its own, it is tried once for each change: what cannot be waits for the next start.
   status operator()(const orders::apply_devices&) {
+    if (auto acquired = acquire_host_devices(with_, row_, true); !acquired) return acquired;
     hold_volumes();
     if (auto has = take_addresses(); !has) return has;
     auto done = drivers().runtime_of(box_).apply_devices(box_);
@@ -346,6 +348,7 @@ private:
     if (auto attached = attach_for_start(with_, *me, row_); !attached) return attached;
     if (auto may = with_.admit(*me->view, row_); !may) return may;
     hold_volumes();
+    if (auto acquired = acquire_host_devices(with_, row_, false); !acquired) return acquired;
     keep_before_start(*me);
     if (auto has = take_addresses(); !has) return has;
     if (auto ruled = with_.await_nic_rules(row_); !ruled) return ruled;

@@ -4,6 +4,7 @@ muster_core(muster_networks_core
           drivers/network_keys.cpp drivers/bridge_keys.cpp drivers/overlay_keys.cpp job_queue.cpp
           logs/packet_line.cpp health/backend_checks.cpp encryption/wireguard_text.cpp
           zones/zone_text.cpp
+          drivers/uplink_keys.cpp rules/uplink_rules.cpp uplinks/gateway_choice.cpp bgp/bird_config.cpp
   LINKS muster_state_core)
 
 muster_library(muster_networks
@@ -13,4 +14,6 @@ muster_library(muster_networks
           host/host_job.cpp host/host_survey.cpp host/overlay_host.cpp host/other_firewalls.cpp host/shared_addresses.cpp host/instance_reservations.cpp host/tunnel_watch.cpp
           encryption/key_pair.cpp encryption/wireguard.cpp health/health_watch.cpp logs/acl_log.cpp
           zones/zone_hosts.cpp zones/zone_server.cpp zones/nsd_process.cpp instance_rules.cpp
+          drivers/overlay_edge.cpp drivers/overlay_peers.cpp uplinks/edge.cpp uplinks/uplink_port.cpp uplinks/gateway_lease.cpp uplinks/gateway_selector.cpp
+          bgp/announcements.cpp bgp/bird_process.cpp bgp/bgp_job.cpp
   LINKS muster_networks_core muster_reconcile muster_host OpenSSL::Crypto CAF::core)

@@ -20,6 +20,8 @@ struct member_access {
   std::function<result<outcome>(command_body)> write;
   std::function<void(const std::string&)> log;
   std::function<bool(member_id)> is_online;
+  /// Returns whether this member's fencing lease has expired.
+  std::function<bool()> is_fenced = [] { return false; };
 };
 
 struct job_request {

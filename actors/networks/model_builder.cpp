@@ -9,6 +9,8 @@
 #include "actors/state/network_users.hpp"
 #include "actors/state/networks/acls.hpp"
 #include "actors/state/networks/leases.hpp"
+#include "actors/state/networks/peers.hpp"
+#include "actors/state/networks/uplinks.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -16,6 +18,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/network_kinds.hpp"
+#include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -72,6 +75,7 @@ public:
     add_ports();
     model_.has_removed_nics = !removed_nics_.empty();
     model_.isolated_interfaces.merge(removed_nics_);
+    if (is_overlay_) add_other_networks();
     add_acls();
     add_services(offline_backends);
     if (model_.isolated == state::isolation::everybody || !model_.isolated_interfaces.empty())
@@ -109,6 +113,49 @@ private:
         model_.ports.push_back(std::move(port));
       }
     });
+  }
+
+  void add_other_networks() {
+    for (const auto& subnet : model_.config.subnets())
+      model_.internal.push_back(subnet.addresses());
+    for (const auto& port : model_.ports)
+      for (const auto& route : port.routes) model_.internal.push_back(route.addresses());
+    if (const auto uplink = state::uplink_network_of(s_, model_.row))
+      model_.uplink = {uplink->head.id, net::parse_uplink_config(uplink->config), uplink->gateway,
+                       state::external_prefixes(s_, model_.row)};
+    auto taken = model_.internal;
+    for (const auto& other : state::peered_networks(s_, model_.row))
+      for (const auto& subnet : net::parse_network_config(other.config).subnets())
+        taken.push_back(subnet.addresses());
+    for (const auto& peer : s_.all<network_peer>(project_id{model_.row.head.id.value}))
+      if (const auto other = state::peered_network(s_, peer))
+        model_.peers.push_back({other->head.id, local_network_name(*other),
+                                "@" + model_.row.name + "/" + peer.name,
+                                routes_to_peer(*other, taken)});
+  }
+
+  /// Returns the subnets of a peer, its listen addresses and the routes of its NICs. The latter two
+  /// are left out if they would divert a member's address, or addresses that are already `taken`.
+  std::vector<net::prefix> routes_to_peer(const network& other,
+                                          std::vector<net::range>& taken) const {
+    auto routes = net::parse_network_config(other.config).subnets();
+    const auto add = [&](const net::prefix& route) {
+      if (!net::reserved_use(route.addresses()).empty() ||
+          std::ranges::any_of(model_.hosts,
+                              [&](const auto& host) { return host.has_address(route.host); }) ||
+          std::ranges::any_of(taken,
+                              [&](const auto& one) { return one.overlaps(route.addresses()); }))
+        return;
+      taken.push_back(route.addresses());
+      routes.push_back(route);
+    };
+    state::each_instance_on(s_, other, [&](const instance&, const device_map& nics) {
+      for (const auto& [name, nic] : nics)
+        for (const char* key : {".routes", ".routes.external"})
+          std::ranges::for_each(state::routes_of_nic(nic, key), add);
+    });
+    std::ranges::for_each(state::external_listen_addresses(s_, other), add);
+    return routes;
   }
 
   void add_application_name(const instance& user, const network_port& port) {
@@ -199,7 +246,11 @@ private:
     const auto add_subnets = [&](const net::network_config& config) {
       for (const auto& subnet : config.subnets()) ranges.push_back(subnet.addresses());
     };
-    if (subject.starts_with('@')) {
+    if (subject.find('/') != std::string::npos) {
+      for (const auto& peer : model_.peers)
+        for (const auto& route : peer.routes)
+          if (peer.subject == subject) ranges.push_back(route.addresses());
+    } else if (subject.starts_with('@')) {
       add_subnets(model_.config);
     } else if (subject.starts_with('$')) {
       const auto set = s_.by_name<address_set>(home, subject.substr(1)).value_or(address_set{});
@@ -258,6 +309,15 @@ private:
     }
   }
 
+  void add_protected_subnets(const network& other) {
+    auto& ranges = model_.protect.ranges;
+    for (const auto& subnet : net::host_routes_of(other)) ranges.push_back(subnet.addresses());
+    if (!state::uplink_network_of(s_, other)) return;
+    const auto config = net::parse_network_config(other.config);
+    for (const auto* one : {&config.ipv4, &config.ipv6})
+      if (one->gateway && !one->has_nat) ranges.push_back(one->gateway->addresses());
+  }
+
   void add_protected_addresses() {
     auto& [ranges, exceptions] = model_.protect;
     for (const char* internal : {"169.254.0.0/16", "fd6d:7573::/48"})
@@ -276,8 +336,16 @@ private:
     const auto& own = model_.row.head;
     for (const auto& other : s_.all<network>()) {
       if (other.head.id != own.id && (!own.project || other.head.project != own.project))
-        for (const auto& subnet : net::host_routes_of(other)) ranges.push_back(subnet.addresses());
+        add_protected_subnets(other);
       add_bridge_exceptions(other);
+      // The routes of a bridge uplink are protected, but contain the forwards of its overlay
+      // networks.
+      if (state::uplink_network_of(s_, other).value_or(network{}).type == "bridge")
+        for (const auto& listen : state::external_listen_addresses(s_, other))
+          if (!of_members.contains(listen.host))
+            exceptions.push_back(
+                {listen.host,
+                 {{net::transport::tcp, {1, 65535}, {}}, {net::transport::udp, {1, 65535}, {}}}});
       each_listen_address(
           s_, other, [&](const net::address& listen) { return of_members.contains(listen); },
           [&to = exceptions](const network_service& service, bool is_own) {
@@ -304,7 +372,8 @@ network_model build_model(const state_view& s, const network& row, member_id sel
 void each_listen_address(const state_view& s, const network& overlay,
                          const std::function<bool(const net::address&)>& is_own,
                          const std::function<void(const network_service&, bool is_own)>& visit) {
-  if (!kind_of_network(overlay.type).is_cluster_wide) return;
+  if (!kind_of_network(overlay.type).is_cluster_wide || state::uplink_network_of(s, overlay))
+    return;
   const project_id within{overlay.head.id.value};
   for (auto forward : s.all<network_forward>(within)) {
     const auto listen = net::address::parse(forward.name);

@@ -14,8 +14,9 @@ network_model build_model(const state_view& s, const network& row, member_id sel
                           const std::set<std::string>& offline_backends = {},
                           const std::set<std::string>& still_plugged = {});
 
-/// Calls `visit` with each forward and load balancer of an overlay network. `is_own` tells whether
-/// a listen address belongs to a member; ports are read only for such addresses.
+/// Calls `visit` with each forward and load balancer of an overlay network that the hosts route.
+/// `is_own` tells whether a listen address belongs to a member; ports are read only for such
+/// addresses.
 void each_listen_address(const state_view& s, const network& overlay,
                          const std::function<bool(const net::address&)>& is_own,
                          const std::function<void(const network_service&, bool is_own)>& visit);

@@ -186,6 +186,9 @@ private:
   /// Rebuilds the network's model and its health checks if they may be outdated. Returns whether
   /// the model was rebuilt.
   bool update_model(const acting_member& me, const network& row) {
+    // The NICs of a peer in another project change without a notification to this job.
+    if (model_ && !model_->peers.empty() && model_->applied != me.view->applied())
+      has_new_records_ = true;
     if (model_ && !has_new_records_ && !model_->has_removed_nics && model_->row == row)
       return false;
     has_new_records_ = false;

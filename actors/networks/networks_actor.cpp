@@ -1,6 +1,7 @@
 #include "actors/networks/networks_actor.hpp"
 
 #include "actors/host/net/firewall_watch.hpp"
+#include "actors/networks/bgp/bgp_job.hpp"
 #include "actors/networks/host/host_job.hpp"
 #include "actors/networks/job_queue.hpp"
 #include "actors/networks/network_job.hpp"
@@ -23,6 +24,7 @@ constexpr auto period_until_confirmed = std::chrono::milliseconds(250);
 
 constexpr row_key host_key{table::member, {}, {}};
 constexpr row_key zones_key{table::network_zone, {}, {}};
+constexpr row_key bgp_key{table::server_config, {}, {}};
 constexpr row_key quorum_key{table::cluster, {}, {}};
 
 /// Waits for a quorum to confirm the local cluster state, so that no other job has to wait.
@@ -138,6 +140,8 @@ private:
       one = std::make_unique<quorum_job>(with_.access);
     else if (key == host_key)
       one = make_host_job(with_.access, encryption_);
+    else if (key == bgp_key)
+      one = make_bgp_job(with_.access);
     else if (key == zones_key)
       one = make_zones_job(with_.access);
     else
@@ -165,7 +169,7 @@ private:
         if (left.on == me->self && left.of.where == table::network) keys.push_back(left.of);
     }
     const bool has_networks = !keys.empty();
-    if (!with_.is_simulated) keys.insert(keys.end(), {host_key, zones_key});
+    if (!with_.is_simulated) keys.insert(keys.end(), {host_key, zones_key, bgp_key});
     std::erase_if(keys, [&](const row_key& key) { return queue_.contains(key); });
     for (const auto& key : keys) queue_.request(key, {.has_new_records = true});
     return has_networks && !keys.empty();
@@ -257,7 +261,7 @@ std::optional<reconcile_scope> scope_of(const row_changes& changes) {
   for (const auto where :
        {table::cluster, table::server_config, table::member, table::member_standing,
         table::host_report, table::project, table::profile, table::network, table::leftover,
-        table::network_forward, table::load_balancer})
+        table::network_forward, table::load_balancer, table::network_peer})
     if (touches(changes, where)) return reconcile_scope{};
   reconcile_scope scope{false, {}, false};
   for (const auto where : {table::instance, table::network_lease, table::network_zone,

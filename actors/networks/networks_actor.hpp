@@ -8,8 +8,8 @@
 #include <caf/typed_actor.hpp>
 
 /// Builds, checks and tears down the networks of this member. The actor only schedules jobs: one
-/// for each network, one for the host's shared settings, and one for the DNS zones. The jobs run on
-/// worker threads and report back by message.
+/// for each network, one for the host's shared settings, one for BGP, and one for the DNS zones.
+/// The jobs run on worker threads and report back by message.
 namespace muster::networks {
 
 struct networks_settings {

@@ -6,6 +6,7 @@
 #include "actors/host/limits/rates.hpp"
 #include "actors/host/qemu/running_vm.hpp"
 #include "actors/reconcile/application_addresses.hpp"
+#include "actors/reconcile/passthrough_spec.hpp"
 #include "actors/state/networks/leases.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/volumes.hpp"
@@ -17,6 +18,7 @@
 #include "schemas/net/ports.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/network_local_names.hpp"
+#include "schemas/passthrough.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 #include "schemas/shared_pools.hpp"
@@ -119,6 +121,9 @@ std::vector<nic> nics_of(const state_view& state, const device_map& devices,
               ipv6_address_of(device, n, find_network(state, of, value_in(device, "network"))))
         n.ipv6 = address->text();
     n.mtu = decimal_in(device, "mtu");
+    if (n.mtu.empty() && n.type == "phys")
+      n.mtu = decimal_in(
+          find_network(state, of, value_in(device, "network")).value_or(network{}).config, "mtu");
     n.queue = decimal_in(device, "queue.tx.length");
     const auto rate = [&device = device](const char* key) {
       const auto own = bit_rate(value_in(device, key));
@@ -289,7 +294,10 @@ std::vector<disk> disks_of(const state_view& state, const device_map& devices, c
     all.push_back(std::move(d));
   }
   for (const auto& [name, device] : devices)
-    if (value_in(device, "type").starts_with("unix-")) all.push_back(node_of(name, device));
+    if (value_in(device, "type").starts_with("unix-") && !is_passthrough(device))
+      all.push_back(node_of(name, device));
+  for (const auto& [name, device] : selected_device_files(state, row, devices, data_dir))
+    all.push_back(node_of(name, device));
   // What lies below another comes after it.
   std::stable_sort(all.begin(), all.end(),
                    [](const disk& a, const disk& b) { return a.path < b.path; });
@@ -371,6 +379,7 @@ std::vector<disk_bound> bounds_of(const device_map& devices, const container& c)
 void make_machine(const state_view& state, const instance& row, const device_map& devices,
                   container& c) {
   c.is_machine = true;
+  c.host_devices = claimed_host_devices(state, row);
   c.disk_size = 0;
   c.bounds.clear();
   const auto home = home_of(state, row.head.project, "storage.volumes");

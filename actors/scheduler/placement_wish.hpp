@@ -1,5 +1,6 @@
 #pragma once
 #include "actors/scheduler/scheduler_core.hpp"
+#include "schemas/passthrough.hpp"
 
 namespace muster::scheduler {
 
@@ -17,6 +18,8 @@ struct placement_wish {
   bool only_look =
       false;  ///< nothing will be created: nothing is reserved, and the reply covers all members
   bool is_given_up = false;  ///< releases the reservation of an instance that will not be created
+  device_request devices{};
+  bool will_start = false;  ///< the host devices must be free now
 };
 
 }  // namespace muster::scheduler

@@ -2,6 +2,7 @@
 
 #include "actors/raft/guarded.hpp"
 #include "actors/reconcile/request.hpp"
+#include "actors/scheduler/device_placement.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "schemas/projects.hpp"
 
@@ -86,6 +87,18 @@ fleet scheduler::show(bool is_urgent) {
   return taken_.members();
 }
 
+placement scheduler::place_with_devices(const placement_wish& what) {
+  auto before = std::exchange(reserved_devices_, {});
+  std::vector<std::pair<member_id, device_request>> promised;
+  for (const auto& one : taken_.coming())
+    if (auto entry = before.extract({one.project, one.name})) {
+      promised.emplace_back(one.on, entry.mapped());
+      reserved_devices_.insert(std::move(entry));
+    }
+  if (!what.only_look) reserved_devices_[{what.project, what.name}] = what.devices;
+  return choose_with_devices(*with_.view(), taken_.members(), what, promised);
+}
+
 result<placement> scheduler::choose(const place_next& order) {
   follow();
   const auto& what = order.what;
@@ -102,9 +115,11 @@ result<placement> scheduler::choose(const place_next& order) {
   const auto now = occupancy::clock::now();
   taken_.settle_old(now);
   const auto& members = taken_.members();
-  auto placed =
-      muster::scheduler::choose(members, what.bounds, lists_.of(members, what.bounds, what.target),
-                                what.only_look ? members.hosts().size() : verdicts_kept);
+  auto placed = !what.devices.devices.empty()
+                    ? place_with_devices(what)
+                    : muster::scheduler::choose(
+                          members, what.bounds, lists_.of(members, what.bounds, what.target),
+                          what.only_look ? members.hosts().size() : verdicts_kept);
   if (what.only_look)
     placed.coming = taken_.coming();
   else if (placed.chosen)

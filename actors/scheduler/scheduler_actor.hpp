@@ -40,6 +40,7 @@ public:
 private:
   void count(const state_view& s, const instance& row);
   void look_at_hosts();
+  placement place_with_devices(const placement_wish& what);
   /// What members have and use now, if they tell it in time.
   void measure(std::chrono::milliseconds waits);
 
@@ -47,6 +48,8 @@ private:
   occupancy taken_;
   std::map<object_id, load> profiles_;  ///< what each brings into the loads of its instances
   short_lists lists_;
+  /// The host devices of the instances that `taken_` has reservations for.
+  std::map<std::pair<project_id, std::string>, device_request> reserved_devices_;
   std::set<member_id> online_;
   bool are_hosts_old_ = true;
   std::map<member_id, measured> measured_;

@@ -4,7 +4,8 @@ muster_core(muster_state_core
           networks/host_reports.cpp networks/host_conflicts.cpp networks/acl_rules.cpp networks/port_mappings.cpp networks/network_numbers.cpp networks/isolation.cpp network_users.cpp networks/network_changes.cpp networks/acls.cpp networks/forwards.cpp networks/zones.cpp networks/zone_entries.cpp networks/zone_settings.cpp networks/leases.cpp networks/network_checks.cpp
           cluster/recovery.cpp cluster/outdated.cpp cluster/kept_events.cpp spreads/spreads.cpp spreads/warnings.cpp
           restrictions/principal.cpp restrictions/quotas.cpp cluster/event_shares.cpp spreads/warning_scope.cpp
-          commands/failover.cpp commands/ownership.cpp references/kept_instances.cpp references/reference_table.cpp commands/shared_owners.cpp)
+          commands/failover.cpp commands/ownership.cpp references/kept_instances.cpp references/reference_table.cpp commands/shared_owners.cpp
+          networks/uplinks.cpp networks/uplink_checks.cpp networks/peers.cpp device_pool.cpp device_claims.cpp)
 
 muster_library(muster_state SOURCES applier.cpp flusher.cpp
   LINKS muster_state_core muster_raft muster_storage CAF::core)

@@ -42,6 +42,8 @@ outcome handle(transaction& tx, const requestor& who, const settle_warning& b);
 outcome handle(transaction& tx, const requestor& who, const lease_addresses& b);
 outcome handle(transaction& tx, const requestor& who, const note_vault& b);
 outcome handle(transaction& tx, const requestor& who, const report_host& b);
+outcome handle(transaction& tx, const requestor& who, const assign_gateway& b);
+outcome handle(transaction& tx, const requestor& who, const claim_devices& b);
 outcome handle(transaction& tx, const requestor& who, const plan_evacuation& b);
 outcome handle(transaction& tx, const requestor& who, const record_revision& b);
 

@@ -1,9 +1,11 @@
 #include "actors/state/instance_references.hpp"
 
+#include "actors/state/device_claims.hpp"
 #include "actors/state/network_users.hpp"
 #include "actors/state/networks/acls.hpp"
 #include "actors/state/networks/host_conflicts.hpp"
 #include "actors/state/networks/network_checks.hpp"
+#include "actors/state/networks/uplink_checks.hpp"
 #include "actors/state/restrictions/redaction.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
@@ -161,6 +163,7 @@ status check_nic_acls(const state_view& s, const instance_change& i, const std::
   if (s.only<cluster>().value_or(cluster{}).level >= levels::sixth) {
     auto good = check_nic_on_network(s, i.row, device);
     if (good) good = check_device_on_hosts(s, i.row, device);
+    if (good) good = check_nic_on_uplink(s, i.row, i.was.devices, device);
     return good ? ok() : status(bad_device(name, good.error().detail));
   }
   const auto acls = value_in(device, "security.acls");
@@ -268,7 +271,8 @@ status check_devices(const state_view& s, const instance_change& i) {
     const auto& old = before == i.was.devices.end() ? string_map{} : before->second;
     if (auto good = check_addresses(s, i, name, device, old); !good) return good;
   }
-  return ok();
+  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return ok();
+  return check_passthrough_change(s, i.row, i.was.devices, i.now.devices);
 }
 
 /// Returns whether devices, profiles, project and name are unchanged, as in most changes.
@@ -313,6 +317,8 @@ status check_type_supports_device(const state_view& s, const instance& i, const 
                                   const string_map& device) {
   if (const auto why = is_machine(i) ? vm_device_obstacle(s, i, device) : ""; !why.empty())
     return bad_device(name, why);
+  if (!is_machine(i) && value_in(device, "type") == "pci")
+    return bad_device(name, "only virtual machines support devices of type pci");
   if (!is_machine(i) && value_in(device, "type") == "disk" && value_in(device, "path").empty())
     return bad_device(name, "containers only support file system disks, each with a \"path\"");
   return ok();

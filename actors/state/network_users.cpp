@@ -5,6 +5,7 @@
 #include "actors/state/restrictions/principal.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/net/network_config.hpp"
@@ -237,6 +238,14 @@ status check_nics_stay_valid(const state_view& s, const network& old, const netw
     }
   });
   return verdict;
+}
+
+std::vector<net::prefix> routes_of_nic(const string_map& nic, const char* key_suffix) {
+  std::vector<net::prefix> all;
+  for (const std::string family : {"ipv4", "ipv6"})
+    for (const auto& item : units::words(value_in(nic, family + key_suffix)))
+      if (const auto route = net::prefix::parse_route(item)) all.push_back(route->subnet());
+  return all;
 }
 
 }  // namespace muster::state

@@ -28,4 +28,8 @@ status check_nic_policy_author(const state_view& s, const requestor& who, const 
 /// Checks that a change of a network leaves its NICs valid. @errors errc::bad_request
 status check_nics_stay_valid(const state_view& s, const network& old, const network& next);
 
+/// Returns the IPv4 and IPv6 routes of a NIC.
+/// @param key_suffix ".routes" or ".routes.external"
+std::vector<net::prefix> routes_of_nic(const string_map& nic, const char* key_suffix);
+
 }  // namespace muster::state

@@ -4,6 +4,8 @@
 #include "actors/state/networks/acls.hpp"
 #include "actors/state/networks/forwards.hpp"
 #include "actors/state/networks/network_checks.hpp"
+#include "actors/state/networks/peers.hpp"
+#include "actors/state/networks/uplinks.hpp"
 #include "actors/state/networks/zones.hpp"
 #include "actors/state/rules/applications.hpp"
 #include "actors/state/rules/projects.hpp"
@@ -188,6 +190,7 @@ void keep_instance(const object& old, object& next) {
   after.seeded = before.seeded;
   after.lost = before.lost;
   after.resume = before.resume;
+  after.claims = before.claims;
 }
 
 void keep_image(const object& old, object& next) {
@@ -290,6 +293,14 @@ bool is_linked(const state_view& state, const object& row) {
 status may_erase_network(const state_view& state, const object& row) {
   if (is_used(state, row) || is_linked(state, row))
     return fail(errc::bad_request, "The network is currently in use");
+  const auto& n = std::get<network>(row);
+  if (const auto users = overlays_on(state, n); !users.empty())
+    return fail(errc::bad_request,
+                "The network is currently in use as the uplink of \"" + users.front().name + "\"");
+  for (const auto& peer : state.all<network_peer>(project_id{n.head.id.value}))
+    if (peered_network(state, peer) || !users_of_peer(state, peer).empty())
+      return fail(errc::bad_request,
+                  "The network is currently in use: delete its peer \"" + peer.name + "\" first");
   return ok();
 }
 
@@ -316,6 +327,8 @@ void keep_pool(const object& old, object& next) {
 
 void keep_network(const object& old, object& next) {
   std::get<network>(next).type = std::get<network>(old).type;
+  std::get<network>(next).gateway = std::get<network>(old).gateway;
+  std::get<network>(next).gateway_term = std::get<network>(old).gateway_term;
 }
 
 /// Users change the status, nothing else.
@@ -429,6 +442,7 @@ table_rules rules_on_networks(table where) {
   if (where == table::address_set) return address_set_rules();
   if (where == table::network_forward) return forward_rules();
   if (where == table::load_balancer) return balancer_rules();
+  if (where == table::network_peer) return peer_rules();
   return where == table::network_zone ? zone_rules() : zone_record_rules();
 }
 
@@ -481,6 +495,7 @@ table_rules make_rules(table where) {
     case table::address_set:
     case table::network_forward:
     case table::load_balancer:
+    case table::network_peer:
     case table::network_zone:
     case table::zone_record:
       return rules_on_networks(where);
@@ -502,6 +517,7 @@ table_rules make_rules(table where) {
     case table::leftover:
     case table::network_lease:
     case table::host_report:
+    case table::device_report:
     case table::evacuation_plan:
       break;
   }

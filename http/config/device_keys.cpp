@@ -5,12 +5,15 @@
 #include "actors/host/limits/rates.hpp"
 #include "actors/networks/drivers/network_keys.hpp"
 #include "actors/state/instance_references.hpp"
+#include "http/config/passthrough_keys.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/net/address.hpp"
 #include "schemas/net/names.hpp"
 #include "schemas/network_kinds.hpp"
+#include "schemas/passthrough.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -150,8 +153,9 @@ status check_device(const std::string& name, const string_map& device) {
   const auto of =
       std::find_if(all.begin(), all.end(), [&](const key_table& k) { return k.kind == type; });
   if (of == all.end())
-    return bad("Unsupported device type \"" + type +
-               "\": use disk, nic, proxy, unix-char, unix-block or none");
+    return bad(
+        "Unsupported device type \"" + type +
+        "\": use disk, nic, proxy, gpu, pci, usb, unix-char, unix-block, unix-hotplug or none");
   for (const auto& [key, value] : device) {
     if (key == "type" || key.starts_with("user.") || value.empty()) continue;
     const auto* known = find_key(of->keys, key);
@@ -168,7 +172,8 @@ status check_device(const std::string& name, const string_map& device) {
   const auto kind = value_in(device, "nictype");
   const auto path = value_in(device, "path");
   const auto source = value_in(device, "source");
-  if (type.starts_with("unix-") && path.empty() && source.empty())
+  if (const auto why = missing_selector(device); !why.empty()) return bad(why);
+  if (type.starts_with("unix-") && !is_passthrough(device) && path.empty() && source.empty())
     return bad("Unix device entry is missing the required \"source\" or \"path\" property");
   const bool is_of_host = value_in(device, "pool").empty() && source.starts_with('/');
   if (!value_in(device, "raw.mount.options").empty() &&
@@ -226,7 +231,7 @@ constexpr config_key nic_table[] = {
      acts,
      harmless,
      guarded,
-     "Additional IPv4 subnets routed to the NIC; they are not announced to external routers"},
+     "Additional IPv4 subnets routed to the NIC from outside, and announced by BGP"},
     {"ipv6.address",
      {"string", is_address6},
      acts,
@@ -244,7 +249,7 @@ constexpr config_key nic_table[] = {
      acts,
      harmless,
      guarded,
-     "Additional IPv6 subnets routed to the NIC; they are not announced to external routers"},
+     "Additional IPv6 subnets routed to the NIC from outside, and announced by BGP"},
     {"limits.egress",
      {"string", is_bit_rate},
      acts,
@@ -450,6 +455,10 @@ const std::vector<key_table>& device_keys() {
          "0"}}},
       {"devices", "unix-block", node_keys()},
       {"devices", "unix-char", node_keys()},
+      {"devices", "unix-hotplug", passthrough_keys("unix-hotplug")},
+      {"devices", "gpu", passthrough_keys("gpu")},
+      {"devices", "pci", passthrough_keys("pci")},
+      {"devices", "usb", passthrough_keys("usb")},
       {"devices", "none", {}},
   };
   return all;
@@ -521,6 +530,9 @@ status check_pools_and_networks(const state_view& s, project_id of, const device
     if (const auto which = value_in(device, "network"); !which.empty())
       if (const auto row = find_network(s, of, which); !row || row->across.is_pending)
         return missing("network", which);
+    if (is_passthrough(device) && s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+      return fail(errc::unavailable, "Members of an earlier version do not support the device " +
+                                         in_quotes(name) + ": upgrade them first");
     if (auto good = check_filtered(s, of, name, device); !good) return good;
     for (const char* family : {"ipv4", "ipv6"})
       if (auto good = check_fixed_address(s, of, device, family); !good)

@@ -39,6 +39,8 @@ void add_resources(api& a) {
       add_network_state_routes,
       add_acl_routes,
       add_forward_routes,
+      add_peer_routes,
+      add_bgp_routes,
       add_zone_routes,
       add_allocation_routes,
       add_vault_routes,

@@ -52,6 +52,8 @@ void add_spread_routes(router& routes, api& a);
 void add_network_state_routes(router& routes, api& a);
 void add_acl_routes(router& routes, api& a);
 void add_forward_routes(router& routes, api& a);
+void add_peer_routes(router& routes, api& a);
+void add_bgp_routes(router& routes, api& a);
 void add_zone_routes(router& routes, api& a);
 void add_allocation_routes(router& routes, api& a);
 void add_vault_routes(router& routes, api& a);

@@ -120,6 +120,9 @@ struct container {
   bool is_machine = false;       ///< a VM
   device_map drives{};           ///< of a machine: its disk devices, with `content` of volumes
   string_map boot_priorities{};  ///< of a machine, by device
+  /// The host devices that a VM has claimed. Each has a "kind" and an "address", and a USB device
+  /// also has a "number": see `host_device`.
+  device_map host_devices{};
 };
 
 /// How a container's root file system is stored: as an overlay on its image, or as a full copy. The

@@ -26,7 +26,8 @@ MUSTER_STRUCT(instances::container, (data_dir, DataDir), (id, Id), (cluster, Clu
               (disks, Disks), (proxies, Proxies), (reservations, Reservations), (bounds, Bounds),
               (image_root_at, ImageRootAt), (related_images, RelatedImages),
               (architecture, Architecture), (is_ephemeral, IsEphemeral), (disk_size, DiskSize),
-              (is_machine, IsMachine), (drives, Drives), (boot_priorities, BootPriorities))
+              (is_machine, IsMachine), (drives, Drives), (boot_priorities, BootPriorities),
+              (host_devices, HostDevices))
 MUSTER_STRUCT(box::rsync_options, (first_id, FirstId), (with_attributes, WithAttributes),
               (with_deletions, WithDeletions), (is_compressed, IsCompressed), (is_seeded, IsSeeded))
 

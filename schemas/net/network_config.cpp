@@ -126,6 +126,11 @@ network_config parse_network_config(const string_map& config) {
   parsed.name_servers = read.list("dns.nameservers", parse_addresses);
   parsed.search_domains = read.list("dns.search", parse_dns_names);
   parsed.has_uplink = value_in(config, "network") != "none";
+  if (parsed.has_uplink) parsed.uplink_network = value_in(config, "network");
+  if (!parsed.uplink_network.empty()) {
+    parsed.ipv4.outside_address = read.value(outside_address_key(4), parse_address4);
+    parsed.ipv6.outside_address = read.value(outside_address_key(6), parse_address6);
+  }
   parsed.is_encrypted = read.flag(encryption_key, false);
   parsed.raw_dnsmasq = value_in(config, "raw.dnsmasq");
   return parsed;
@@ -135,6 +140,7 @@ std::vector<prefix> host_routes_of(const network& row) {
   const auto kind = kind_of_network(row.type);
   if (!kind.has_dhcp_and_dns || row.across.is_pending) return {};
   const auto config = parse_network_config(row.config);
+  if (!config.uplink_network.empty()) return {};
   std::vector<prefix> routed;
   for (const auto* one : {&config.ipv4, &config.ipv6}) {
     if (one->gateway && config.has_uplink && (!kind.is_cluster_wide || !one->has_nat))

@@ -9,6 +9,11 @@ namespace muster::net {
 
 inline constexpr const char* isolation_key = "security.isolation";
 
+/// Returns the key that holds an overlay network's address on its uplink network.
+inline const char* outside_address_key(int family) {
+  return family == 4 ? "volatile.network.ipv4.address" : "volatile.network.ipv6.address";
+}
+
 /// A route that DHCP announces.
 struct dhcp_route {
   prefix destination;
@@ -33,6 +38,7 @@ struct family_config {
   bool has_dhcp = true;
   bool is_routed = true;
   std::vector<prefix> routes;
+  std::optional<address> outside_address{};  ///< an overlay network's address on its uplink network
   bool operator==(const family_config&) const = default;
 };
 
@@ -55,6 +61,8 @@ struct network_config {
   std::vector<address> name_servers;
   std::vector<dns_name> search_domains;
   bool has_uplink = true;
+  /// The name of an overlay network's uplink network. Empty if each host routes the traffic.
+  std::string uplink_network;
   bool is_encrypted = false;
   std::string raw_dnsmasq;
   /// One message for each invalid stored value, which also says what is used in its place.
@@ -64,6 +72,10 @@ struct network_config {
   [[nodiscard]] const family_config& family(int number) const { return number == 4 ? ipv4 : ipv6; }
   /// Returns the network's IPv4 and IPv6 subnets.
   [[nodiscard]] std::vector<prefix> subnets() const;
+  [[nodiscard]] bool is_in_subnet(const address& one) const {
+    const auto& gateway = family(one.family).gateway;
+    return gateway && gateway->addresses().contains(one);
+  }
 };
 
 /// Parses a network's configuration. Never fails: an invalid value that an earlier release accepted

@@ -206,6 +206,7 @@ class Metacharacters(HostsTest):
                     {"network": "br0", "ipv4.address": "10.20.0.11", "security.ipv4_filtering": "true", "security.ipv6_filtering": "true"}],
             "proxy": [{"listen": f"tcp:{LINK}.1:8080", "connect": "tcp:10.20.0.10:80", "nat": "true"}],
             "disk": [{"source": "tmpfs:", "path": "/mnt"}], "none": [{}],
+            "gpu": [{}], "usb": [{}], "unix-hotplug": [{"vendorid": "0403"}], "pci": [{"address": "ff:1f.7"}],
             "unix-char": [{"source": "/dev/null", "path": "/dev/other"}], "unix-block": [{"path": "/dev/other", "required": "false"}]}
         for kind, keys in self.tables["devices"].items():
             for device in devices[kind]:

@@ -421,7 +421,7 @@ class Lan(unittest.TestCase):
         for vlan, why in (("10", "needs a bridge or a parent"), ("4095", "Invalid value")):
             refused = self.unix.ask("PATCH", "/1.0/instances/a", {"devices": {"eth0": {"type": "nic", "network": "lan", "vlan": vlan}}})
             self.assertIn(why, refused.json["error"])
-        self.assertIn("does not support peering", self.unix.ask("POST", "/1.0/networks/lan/peers", {"name": "x"}).json["error"])
+        self.assertIn("target_network or target_project is not a valid name", self.unix.ask("POST", "/1.0/networks/lan/peers", {"name": "x"}).json["error"])
 
     def test_network_deletion_removes_its_interfaces_and_files(self) -> None:
         self.unix.done("POST", "/1.0/networks", {"name": "gone", "type": "ovn"})

@@ -124,6 +124,8 @@ std::vector<object> samples() {
                                         "f",
                                         {4},
                                         {{5}}});
+  all.emplace_back(network_peer{head, {3}, "p", "d", {}, "shop", "lan", {table::network, {1}, {2}}});
+  all.emplace_back(device_report{head, {{"usb", "1-2", "v", "p", "s", "n", "g", "h"}}});
   return all;
 }
 
@@ -281,6 +283,8 @@ BOOST_AUTO_TEST_CASE(commands_come_back) {
       {{{1}, {2}, 3}, {}, {}, report_host{host_report{}}},
       {{{1}, {2}, 3}, {}, {}, plan_evacuation{evacuation_plan{}}},
       {{{1}, {2}, 3}, {}, {}, record_revision{application_revision{}}},
+      {{{1}, {2}, 3}, {}, {}, assign_gateway{{4}, 5, {6}}},
+      {{{1}, {2}, 3}, {}, {}, claim_devices{{table::instance, {1}, {2}}, 3, true}},
   };
   for (const auto& c : others) {
     auto back = codec::decode_command(codec::encode(c));

@@ -110,6 +110,12 @@ struct referring_world : world {
       balancer.backends = {{"web", "", "@web", "80"}};
       return put(balancer);
     }
+    if (name == "network.gateway") {
+      network uplink;
+      uplink.name = "uplink";
+      uplink.gateway = n2;
+      return put(uplink);
+    }
     if (name == "warning.location") {
       warning w;
       w.uuid = "w";

@@ -4,6 +4,7 @@
 #include "http/config/instance_keys.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/passthrough.hpp"
 
 #include <cstring>
 #include <fcntl.h>
@@ -68,6 +69,9 @@ void drop_unsupported_device(const adopt_context& with, import_plan& of, const s
     device["network"] = with.network;
   }
   if (value_in(device, "path") == "/" && !with.bus.empty()) device["io.bus"] = with.bus;
+  // Without a key such as gputype, the device would select other hardware, so it is left out as a
+  // whole.
+  if (is_passthrough(device)) return;
   const auto& tables = http::device_keys();
   if (std::none_of(tables.begin(), tables.end(), [&](const auto& t) { return t.kind == type; }))
     return;

@@ -3,6 +3,7 @@
 #include "actors/host/limits/cgroups.hpp"
 #include "actors/host/limits/guard_board.hpp"
 #include "actors/host/limits/running.hpp"
+#include "actors/host/net/daemon_program.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 
@@ -65,7 +66,12 @@ int keep_guard(const std::string& data_dir) {
     const auto until = board->until_ms();
     const auto now = boot_clock_ms();
     if (until == 0 || board->is_gone() || now > until + exit_after_ms) return 0;
-    if (now >= until) end_all(data_dir, *board);
+    if (now >= until) {
+      end_all(data_dir, *board);
+      // The end of the BGP sessions withdraws the routes to instances that may now start elsewhere.
+      if (const auto bird = host_net::daemon_program(data_dir + paths::bird_pid).pid(); bird != 0)
+        ::kill(bird, SIGKILL);
+    }
     sleep_ms(now < until ? std::min(until - now, valid_poll_ms) : expired_poll_ms);
   }
 }

@@ -34,7 +34,7 @@ ResourcesCPUThread id:int numa_node:int thread:int online:bool isolated:bool
 ResourcesMemory nodes:[]ResourcesMemoryNode hugepages_total:int hugepages_used:int hugepages_size:int used:int total:int
 ResourcesMemoryNode numa_node:int hugepages_used:int hugepages_total:int used:int total:int
 ResourcesGPU cards:[]ResourcesGPUCard total:int
-ResourcesGPUCard driver:string driver_version:string drm:*ResourcesGPUCardDRM sriov:*ResourcesGPUCardSRIOV nvidia:*ResourcesGPUCardNvidia mdev:{}ResourcesGPUCardMdev numa_node:int pci_address:string vendor:string vendor_id:string product:string product_id:string usb_address:string
+ResourcesGPUCard driver:string driver_version:string drm:*ResourcesGPUCardDRM sriov:*ResourcesGPUCardSRIOV nvidia:*ResourcesGPUCardNvidia mdev:{}ResourcesGPUCardMdev numa_node:int pci_address:string vendor:string vendor_id:string product:string product_id:string usb_address:string claimed:bool host_use:string
 ResourcesGPUCardDRM id:int card_name:string card_device:string control_name:string control_device:string render_name:string render_device:string
 ResourcesGPUCardSRIOV current_vfs:int maximum_vfs:int vfs:[]ResourcesGPUCard
 ResourcesGPUCardNvidia cuda_version:string nvrm_version:string brand:string model:string uuid:string architecture:string card_name:string card_device:string
@@ -49,10 +49,10 @@ ResourcesStorage disks:[]ResourcesStorageDisk total:int
 ResourcesStorageDisk id:string device:string model:string type:string read_only:bool size:int removable:bool wwn:string numa_node:int device_path:string block_size:int firmware_version:string rpm:int serial:string device_id:string partitions:[]ResourcesStorageDiskPartition pci_address:string usb_address:string
 ResourcesStorageDiskPartition id:string device:string read_only:bool size:int partition:int
 ResourcesUSB devices:[]ResourcesUSBDevice total:int
-ResourcesUSBDevice bus_address:int device_address:int serial:string interfaces:[]ResourcesUSBDeviceInterface vendor:string vendor_id:string product:string product_id:string speed:float
+ResourcesUSBDevice bus_address:int device_address:int serial:string interfaces:[]ResourcesUSBDeviceInterface vendor:string vendor_id:string product:string product_id:string speed:float claimed:bool host_use:string
 ResourcesUSBDeviceInterface class:string class_id:int driver:string driver_version:string number:int subclass:string subclass_id:int
 ResourcesPCI devices:[]ResourcesPCIDevice total:int
-ResourcesPCIDevice driver:string driver_version:string numa_node:int pci_address:string vendor:string vendor_id:string product:string product_id:string iommu_group:int vpd:ResourcesPCIVPD
+ResourcesPCIDevice driver:string driver_version:string numa_node:int pci_address:string vendor:string vendor_id:string product:string product_id:string iommu_group:int vpd:ResourcesPCIVPD claimed:bool host_use:string
 ResourcesPCIVPD product_name:string entries:{}string
 ResourcesSystem uuid:string vendor:string product:string family:string version:string sku:string serial:string type:string firmware:*ResourcesSystemFirmware chassis:*ResourcesSystemChassis motherboard:*ResourcesSystemMotherboard
 ResourcesSystemFirmware vendor:string date:string version:string

@@ -129,6 +129,15 @@ std::string out_of_service(const json_object& seen) {
   return text;
 }
 
+std::string bgp_table(const json_object& seen) {
+  std::vector<row> rows{{"MEMBER", "PEER", "ADDRESS", "AS", "STATE", "LAST ERROR"}};
+  for (const auto& one : list(seen, "bgp"))
+    rows.push_back({one_line(one.text("member")), one.text("peer"), one.text("address"),
+                    std::to_string(one.number("asn")), one_line(one.text("state")),
+                    one_line(one.text("reason"))});
+  return rows.size() == 1 ? "" : table_of(rows);
+}
+
 std::string failover_line(const json_object& seen) {
   std::size_t all = 0;
   std::size_t possible = 0;
@@ -207,6 +216,12 @@ std::string screen_of(const json_object& seen) {
   text += "leader   " + (leader.empty() ? "none" : leader) + ", term " +
           std::to_string(seen.number("term")) + ", entry " + std::to_string(seen.number("commit")) +
           "\n" + version_line(seen) + replicas_line(seen) + failover_line(seen);
+  for (const auto& one : list(seen, "uplinks"))
+    text += "uplink   " +
+            one_line(one.text("name") + (one.text("gateway").empty()
+                                             ? ": no gateway"
+                                             : ": the gateway is " + one.text("gateway"))) +
+            "\n";
   for (const auto& v : list(seen, "vaults")) text += "vault    " + vault_sentence(v) + "\n";
   text += "\n";
   std::vector<row> rows{
@@ -221,8 +236,8 @@ std::string screen_of(const json_object& seen) {
                "\n";
   }
   return text + table_of(rows) + part("OUT OF SERVICE", out_of_service(seen)) +
-         part("ROLES", roles) + part("IN PROGRESS", work_of(seen)) +
-         part("OTHER WARNINGS", warnings_of(seen));
+         part("BGP SESSIONS", bgp_table(seen)) + part("ROLES", roles) +
+         part("IN PROGRESS", work_of(seen)) + part("OTHER WARNINGS", warnings_of(seen));
 }
 
 }  // namespace muster::tools

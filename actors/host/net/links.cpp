@@ -41,6 +41,7 @@ link link_from(const netlink_reply& reply) {
   read.queue_length = values.number(IFLA_TXQLEN);
   read.hwaddr = values.mac(IFLA_ADDRESS);
   read.is_up = (header.ifi_flags & IFF_UP) != 0;
+  read.has_carrier = read.is_up && reply.values.number(IFLA_CARRIER) != 0;
   read.is_loopback = (header.ifi_flags & IFF_LOOPBACK) != 0;
   read_link_details(read, info.nested(IFLA_INFO_DATA));
   return read;

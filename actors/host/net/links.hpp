@@ -16,6 +16,7 @@ struct link {
   unsigned queue_length = 0;
   std::optional<net::mac_address> hwaddr;
   bool is_up = false;
+  bool has_carrier = false;
   bool is_loopback = false;
   /// For a bridge: whether bridged packets pass the firewall (nf_call_iptables).
   bool passes_bridged_to_firewall = false;

@@ -133,6 +133,7 @@ std::string live_move_obstacle(const hardware& has, const container& c) {
   for (const auto& [name, one] : has.devices) {
     if (name.starts_with('/') || one.slot == absent_slot) continue;
     const auto device = "its device " + in_quotes(name);
+    if (one.is_host_device()) return device + " is hardware of this server";
     const auto next = wanted.find(name);
     if (next == wanted.end() || one.is_leaving)
       return "the guest was asked to release " + device + " and has not done so";

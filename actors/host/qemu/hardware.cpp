@@ -91,7 +91,7 @@ void assign_boot_order(const container& c, vm_device_map& all) {
   for (const auto& [name, one] : all) {
     const auto set = units::number(value_in(c.boot_priorities, name), 1U << 31);
     const auto priority = set.value_or(one.kind() == "root" ? 1 : 0);
-    if (!name.starts_with('/') && (set || one.kind() != "nic"))
+    if (!name.starts_with('/') && !one.is_host_device() && (set || one.kind() != "nic"))
       order.emplace_back(-static_cast<std::int64_t>(priority), one.kind() == "nic", name);
   }
   std::sort(order.begin(), order.end());
@@ -179,11 +179,13 @@ vm_device_map vm_devices_of(const container& c) {
     if (!value_in(device, "pool").empty() || value_in(device, "source").starts_with('/'))
       all[name] = make_disk_device(c, name, device);
   for (const auto& n : c.nics) all[n.device] = make_nic_device(n);
+  for (const auto& [name, attributes] : c.host_devices) all[name].attributes = attributes;
   for (auto& [name, one] : all) one.attributes["priority"] = value_in(c.boot_priorities, name);
   return all;
 }
 
 status find_slot(const hardware& there, vm_device& one) {
+  if (one.kind() == "usb") return ok();  // QEMU chooses a port of the USB controller
   constexpr std::uint64_t scsi_max = 255;
   const bool is_port = takes_port(one);
   // NICs take slots upwards and disks downwards, so that a new disk never renames a NIC.

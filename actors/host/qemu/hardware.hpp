@@ -21,7 +21,7 @@ struct base_hardware {
   std::vector<std::uint64_t> added_mib{};  ///< sizes of hot-plugged memory modules
 };
 
-/// A disk or a NIC of a VM.
+/// A disk, a NIC or a host device of a VM.
 struct vm_device {
   /// The attributes that define the device and where it is connected: see `class_of_attribute`.
   string_map attributes;
@@ -31,6 +31,7 @@ struct vm_device {
   bool is_leaving = false;   ///< the guest was asked to release the device, and may still do so
   bool is_connected = true;  ///< false if the host side of a NIC has to be set up again
   [[nodiscard]] std::string kind() const { return value_in(attributes, "kind"); }
+  [[nodiscard]] bool is_host_device() const { return kind() == "pci" || kind() == "usb"; }
   [[nodiscard]] bool is_read_only() const { return attributes.contains("readonly"); }
   bool operator==(const vm_device&) const = default;
 };

@@ -1,4 +1,5 @@
 #include "actors/networks/drivers/network_keys.hpp"
+#include "actors/networks/drivers/uplink_keys.hpp"
 
 namespace muster::networks {
 
@@ -58,7 +59,7 @@ constexpr config_key bridge_key_table[] = {
     {"ipv4.routes", network_values::routes, acts, harmless, denied,
      "Additional comma-separated subnets to route to the bridge, such as 198.51.100.0/24"},
     {"ipv6.routes", network_values::routes, acts, harmless, denied,
-     "IPv6 source address for outbound NAT"},
+     "Additional comma-separated IPv6 subnets to route to the bridge"},
     {"bridge.driver",
      {"string", is_native},
      acts,
@@ -84,6 +85,7 @@ constexpr config_key bridge_key_table[] = {
 std::vector<config_key> bridge_keys() {
   std::vector<config_key> all(std::begin(bridge_key_table), std::end(bridge_key_table));
   for (const auto& key : common_network_keys()) all.push_back(key);
+  for (const auto& key : bridge_uplink_keys()) all.push_back(key);
   return all;
 }
 
@@ -94,6 +96,7 @@ status check_bridge(const string_map& before, const string_map& config) {
   if ((old.mtu != next.mtu || old.ipv6.gateway != next.ipv6.gateway) && next.ipv6.gateway &&
       next.mtu.value_or(ipv6_mtu_min) < ipv6_mtu_min)
     return fail(errc::bad_request, "The minimum MTU for an IPv6 network is 1280");
+  if (auto valid = check_uplink_ranges(config); !valid) return valid;
   return check_dhcp(before, config);
 }
 

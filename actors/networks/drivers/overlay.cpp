@@ -59,11 +59,17 @@ public:
       outcome.built = outcome.rules_status;
       return outcome;
     }
+    const bool has_current_rules = outcome.rules_status.ok();
     outcome.built = reconcile_gateway(router);
-    keep_first_failure(outcome.built, reconcile_uplink(router));
+    keep_first_failure(outcome.built,
+                       task.model.uplink ? reconcile_edge(router) : reconcile_uplink(router));
+    if (has_current_rules) keep_first_failure(outcome.rules_status, reconcile_peers(router));
     keep_first_failure(outcome.rules_status, connect_members(task, router));
     keep_first_failure(outcome.rules_status, reconcile_routes(router, routes_));
     keep_first_failure(outcome.rules_status, reconcile_host_routes(router));
+    // The routes come first, because they decide whether a connection is translated.
+    if (has_current_rules)
+      keep_first_failure(outcome.rules_status, connections_.delete_stale(router.space, task.model));
     keep_first_failure(outcome.built, serve_dns(router, outcome.missing));
     if (!task.model.config.is_encrypted) return outcome;
     const auto keys = key_pair_of(data_dir_, task.cluster);
@@ -86,6 +92,7 @@ public:
       if (auto gone = commands.run(space); !gone) return gone;
       space.remove();
     }
+    if (auto removed = remove_unused_edges(data_dir_); !removed) return removed;
     auto stopped = dns_relay(paths::network(data_dir_, local_network_name(built))).stop();
     return stopped ? dhcp_server(data_dir_, local_network_name(built)).remove() : stopped;
   }
@@ -104,7 +111,7 @@ private:
     if (task.is_model_new || definition_.empty()) definition_ = router_rules(task.model);
     const auto loaded = ruleset_.reconcile({router.space, {"inet", "muster"}}, definition_);
     if (!loaded) return fail(loaded.error().code, load_failure + loaded.error().detail);
-    return connections_.delete_stale(router.space, task.model);
+    return ok();
   }
 
   /// Sets up the tunnel to the other members, through WireGuard if the network is encrypted. A
@@ -125,9 +132,12 @@ private:
     const dhcp_server dhcp(data_dir_, place);
     if (missing.empty() && !dhcp.is_running()) missing = "its DHCP server had exited";
     if (auto written = dhcp.set_names(overlay_names(model)); !written) return written;
-    const auto link =
-        model.config.has_uplink ? std::optional(uplink_of(data_dir_, model.row)) : std::nullopt;
-    const auto upstream = dns_relay(paths::network(data_dir_, place)).reconcile(link);
+    const auto link = model.config.has_uplink && !model.uplink
+                          ? std::optional(uplink_of(data_dir_, model.row))
+                          : std::nullopt;
+    auto upstream = dns_relay(paths::network(data_dir_, place)).reconcile(link);
+    if (upstream && model.uplink && !model.uplink->config.name_servers.empty())
+      upstream = uplink_dnsmasq_arguments(model);
     auto arguments = router_dnsmasq_arguments(model.config);
     if (upstream) arguments.insert(arguments.end(), upstream->begin(), upstream->end());
     arguments.push_back("--addn-hosts=" + dhcp.names_file());

@@ -17,17 +17,17 @@ bool is_mtu_of_tunnel(std::string_view v) {
   return units::number(v, most).value_or(0) >= least;
 }
 bool is_name_mode(std::string_view v) { return values::is_one_of(v, {"managed", "none"}); }
-bool is_no_uplink(std::string_view v) { return v == "none"; }
 
 using namespace key_columns;
 constexpr config_key ovn_table[] = {
-    {"network",
-     {"string", is_no_uplink},
-     acts,
-     harmless,
-     allowed,
-     "Set to none to block outbound traffic. If unset, each member routes outbound traffic by its "
-     "own routing table"},
+    {"network", network_values::interface_name, acts, harmless, guarded,
+     "Uplink network, or none to block outbound traffic. If unset, each member routes outbound "
+     "traffic by its own routing table. A new network gets the project's uplink if there is "
+     "exactly one"},
+    {"ipv4.nat.address", network_values::address4, acts, harmless, guarded,
+     "Source address for NAT on the uplink network, instead of the outside address"},
+    {"ipv6.nat.address", network_values::address6, acts, harmless, guarded,
+     "IPv6 source address for NAT on the uplink network, instead of the outside address"},
     {"ipv4.address", network_values::gateway4, acts, harmless, allowed,
      "Address of the gateway in CIDR notation, auto or none", "auto"},
     {"ipv4.dhcp", values::flag, acts, harmless, allowed,
@@ -83,6 +83,9 @@ status check_overlay(const string_map& before, const string_map& config) {
   if (!next.ipv4.gateway && !next.dhcp_ranges.empty())
     return fail(errc::bad_request,
                 R"("ipv4.dhcp.ranges" need "ipv4.address": change both together)");
+  if (next.uplink_network.empty() && (next.ipv4.nat_address || next.ipv6.nat_address))
+    return fail(errc::bad_request,
+                R"(A NAT address needs an uplink network: set the key "network")");
   return check_dhcp(before, config);
 }
 

@@ -13,19 +13,6 @@ bool is_kernel_address(const host_net::link& on, const net::address& address) {
          (on.hwaddr && address == net::eui64(*net::prefix::parse("fe80::/64"), *on.hwaddr));
 }
 
-status enable_routing(const host_net::netns& space) {
-  return space.enter([]() -> status {
-    for (const auto& [name, value] :
-         {std::pair{"ipv4/ip_forward", "1"}, std::pair{"ipv4/conf/all/rp_filter", "0"},
-          std::pair{"ipv4/conf/default/rp_filter", "0"}, std::pair{"ipv6/conf/all/forwarding", "1"},
-          std::pair{"ipv6/conf/default/accept_dad", "0"}}) {
-      if (std::string_view(name).starts_with("ipv6") && !host_net::has_ipv6()) continue;
-      if (auto set = host_net::set_sysctl({}, name, value); !set) return set;
-    }
-    return ok();
-  });
-}
-
 /// Creates or updates the interface "gw0", a bridge without ports that carries the gateway's
 /// addresses.
 status set_gateway_link(const overlay_router& router) {
@@ -152,6 +139,19 @@ status reconcile_routes(const overlay_router& router, std::set<host_net::route>&
   }
   if (done) applied = {wanted.begin(), wanted.end()};
   return done;
+}
+
+status enable_routing(const host_net::netns& space) {
+  return space.enter([]() -> status {
+    for (const auto& [name, value] :
+         {std::pair{"ipv4/ip_forward", "1"}, std::pair{"ipv4/conf/all/rp_filter", "0"},
+          std::pair{"ipv4/conf/default/rp_filter", "0"}, std::pair{"ipv6/conf/all/forwarding", "1"},
+          std::pair{"ipv6/conf/default/accept_dad", "0"}}) {
+      if (std::string_view(name).starts_with("ipv6") && !host_net::has_ipv6()) continue;
+      if (auto set = host_net::set_sysctl({}, name, value); !set) return set;
+    }
+    return ok();
+  });
 }
 
 }  // namespace muster::networks

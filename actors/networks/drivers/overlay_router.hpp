@@ -20,6 +20,22 @@ status reconcile_gateway(const overlay_router& router);
 status reconcile_uplink(const overlay_router& router);
 /// Sets up the host's routes into the uplink. A route that muster did not add is never replaced.
 status reconcile_host_routes(const overlay_router& router);
+/// Connects "out0" to the edge of the network's uplink, instead of the host, and sets up the edge's
+/// routes.
+status reconcile_edge(const overlay_router& router);
+/// Removes the edges to which no router is connected.
+status remove_unused_edges(const std::string& data_dir);
+
+/// Sets up the veth pairs and routes to the routers of the network's peers.
+status reconcile_peers(const overlay_router& router);
+
+status enable_routing(const host_net::netns& space);
+
+/// Brings one end of the veth pair "out0" up, and sets its addresses and its alias.
+/// @param alias empty if this end needs no alias
+status set_uplink_end(const host_net::netns& where, const std::string& name,
+                      const std::vector<net::prefix>& wanted, const std::string& alias);
+
 /// Sets up the VXLAN interface "tun0" and the entries for the other members. Deletes the interface
 /// if there is no other member.
 /// @param carrier the namespace that carries the tunnel's packets: the host's, or WireGuard's

@@ -19,9 +19,13 @@ status set_uplink_pair(const overlay_router& router, const uplink& link) {
   const auto outside = host_net::link_named({}, link.host_name);
   if (!inside || !outside) return inside ? outside.error() : inside.error();
   const bool is_wanted = router.model.config.has_uplink;
-  if (is_wanted && *inside && *outside && (*inside)->peer == (*outside)->index) return ok();
+  if (is_wanted && *inside && (*inside)->alias.empty() && *outside &&
+      (*inside)->peer == (*outside)->index)
+    return ok();
   if (*inside)
     if (auto gone = host_net::delete_link(router.space, "out0"); !gone) return gone;
+  if (auto removed = *inside ? remove_unused_edges(router.data_dir) : ok(); !removed)
+    return removed;
   if (!is_wanted) return ok();
   host_net::batch commands;
   if (*outside && (*outside)->alias != uplink_mark(router))
@@ -33,22 +37,6 @@ status set_uplink_pair(const overlay_router& router, const uplink& link) {
   if (auto gone = commands.run({}); !gone) return gone;
   return host_net::add_link({}, link.host_name,
                             {"type", "veth", "peer", "name", "out0", "netns", router.space.file()});
-}
-
-/// Brings one end of the uplink's veth pair up, and sets its addresses and its alias.
-/// @param alias empty if this end needs no alias
-status set_uplink_end(const host_net::netns& where, const std::string& name,
-                      const std::vector<net::prefix>& wanted, const std::string& alias) {
-  const auto end = host_net::link_named(where, name);
-  const auto addresses = host_net::addresses(where);
-  if (!end || !addresses) return end ? addresses.error() : end.error();
-  if (!*end) return fail(errc::refused, "The uplink " + name + " was deleted meanwhile");
-  host_net::batch commands;
-  if (!alias.empty() && (*end)->alias != alias)
-    commands.add({"link", "set", "dev", name, "alias", alias});
-  if (!(*end)->is_up) commands.add({"link", "set", "dev", name, "up"});
-  set_addresses(commands, *addresses, **end, wanted);
-  return commands.run(where);
 }
 
 /// Returns the prefixes that the host routes into the veth pair that leads to the network's router:
@@ -148,6 +136,20 @@ status reconcile_host_routes(const overlay_router& router) {
   }
   auto done = commands.run({});
   return done ? refused : done;
+}
+
+status set_uplink_end(const host_net::netns& where, const std::string& name,
+                      const std::vector<net::prefix>& wanted, const std::string& alias) {
+  const auto end = host_net::link_named(where, name);
+  const auto addresses = host_net::addresses(where);
+  if (!end || !addresses) return end ? addresses.error() : end.error();
+  if (!*end) return fail(errc::refused, "The uplink " + name + " was deleted meanwhile");
+  host_net::batch commands;
+  if (!alias.empty() && (*end)->alias != alias)
+    commands.add({"link", "set", "dev", name, "alias", alias});
+  if (!(*end)->is_up) commands.add({"link", "set", "dev", name, "up"});
+  set_addresses(commands, *addresses, **end, wanted);
+  return commands.run(where);
 }
 
 }  // namespace muster::networks

@@ -1,5 +1,7 @@
 #include "actors/networks/drivers/network_driver.hpp"
 #include "actors/networks/drivers/network_keys.hpp"
+#include "actors/networks/drivers/uplink_keys.hpp"
+#include "schemas/net/uplink_config.hpp"
 
 #include <net/if.h>
 
@@ -23,6 +25,7 @@ public:
     auto parent = own == row.across.parts.end() ? "" : value_in(own->second.config, "parent");
     if (parent.empty()) parent = value_in(row.config, "parent");
     if (parent.empty()) return {fail(errc::refused, "Missing required \"parent\" key")};
+    if (parent == "none" && net::is_uplink(row)) return {};  // this member is never the gateway
     if (::if_nametoindex(parent.c_str()) == 0)
       return {fail(errc::refused, "Parent interface \"" + parent + "\" not found")};
     checked_version_ = row.across.version;
@@ -46,7 +49,12 @@ network_driver with_parent(std::string_view name) {
 
 }  // namespace
 
-network_driver physical_driver() { return with_parent("physical"); }
+network_driver physical_driver() {
+  auto d = with_parent("physical");
+  for (const auto& key : physical_uplink_keys()) d.keys.push_back(key);
+  d.check = [](const string_map&, const string_map& config) { return check_uplink_ranges(config); };
+  return d;
+}
 network_driver macvlan_driver() { return with_parent("macvlan"); }
 
 }  // namespace muster::networks

@@ -19,6 +19,22 @@ const network_service* service_at(const std::vector<network_service>& services,
   return at == services.end() ? nullptr : &*at;
 }
 
+/// Returns whether the gateway of the uplink network, and no other member, has to translate the
+/// connection's source.
+bool needs_uplink_nat(const network_model& model, const tracked_connection& connection) {
+  const auto& source = connection.source.address;
+  if (!model.uplink || !model.config.is_in_subnet(source) ||
+      !model.config.family(source.family).has_nat)
+    return false;
+  const auto has_target = [&](const net::range& one) {
+    return one.contains(connection.target.address);
+  };
+  return std::ranges::none_of(model.internal, has_target) &&
+         std::ranges::none_of(model.peers, [&](const peer_link& peer) {
+           return std::ranges::any_of(peer.routes, has_target, &net::prefix::addresses);
+         });
+}
+
 bool has_stale_target(const network_service* service, const tracked_connection& connection) {
   const auto targets =
       service ? targets_for(service->published, connection.protocol, connection.destination.port)
@@ -35,10 +51,11 @@ bool has_stale_target(const network_service* service, const tracked_connection& 
 }  // namespace
 
 status stale_connections::delete_stale(const host_net::netns& where, const network_model& model) {
-  translations wanted{model.services, {}};
+  translations wanted{model.services, {}, model.uplink && model.uplink->gateway == model.self};
   for (const auto* one : {&model.config.ipv4, &model.config.ipv6})
     if (one->gateway && one->has_nat)
-      wanted.nat.emplace_back(one->gateway->subnet(), one->nat_address);
+      wanted.nat.emplace_back(one->gateway->subnet(),
+                              one->nat_address ? one->nat_address : one->outside_address);
   if (applied_ == wanted) return ok();
   std::vector<net::prefix> with_other_nat;
   for (const auto& [one, other] : {std::pair{&wanted, applied_ ? &*applied_ : &wanted},
@@ -54,6 +71,9 @@ status stale_connections::delete_stale(const host_net::netns& where, const netwo
              !subnet.addresses().contains(connection.target.address);
     };
     if (std::any_of(with_other_nat.begin(), with_other_nat.end(), leaves)) return true;
+    if (needs_uplink_nat(model, connection) &&
+        connection.has_source_translation != wanted.is_gateway)
+      return true;
     const auto* service = service_at(wanted.services, destination);
     if (is_router) return has_stale_target(service, connection);
     // On the host, other software translates addresses too, even at a forward's listen address. So

@@ -18,6 +18,7 @@ private:
   struct translations {
     std::vector<network_service> services;
     std::vector<std::pair<net::prefix, std::optional<net::address>>> nat;
+    bool is_gateway = false;  ///< this member is the gateway of the uplink network
     bool operator==(const translations&) const = default;
   };
   std::optional<translations> applied_;

@@ -1,5 +1,6 @@
 #include "actors/networks/rules/dnsmasq_arguments.hpp"
 
+#include "actors/networks/rules/overlay_addresses.hpp"
 #include "schemas/basic/text_rules.hpp"
 
 namespace muster::networks {
@@ -123,6 +124,14 @@ std::string overlay_names(const network_model& model) {
     if (!of_instances.contains(text_rules::lower(name.text())))
       lines += address.text() + " " + name.text() + "\n";
   return lines;
+}
+
+argument_list uplink_dnsmasq_arguments(const network_model& model) {
+  argument_list all{"--no-resolv"};
+  for (const auto& server : model.uplink->config.name_servers)
+    all.push_back("--server=" + server.text() +
+                  (server.is_v4() ? "" : "@" + resolver_address6(model.self).text()));
+  return all;
 }
 
 }  // namespace muster::networks

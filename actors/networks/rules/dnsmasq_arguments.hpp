@@ -15,4 +15,8 @@ std::string overlay_names(const network_model& model);
 /// IPv4 or IPv6.
 constexpr unsigned default_overlay_mtu = 1430;
 
+/// Returns the arguments with which an overlay router's dnsmasq asks the name servers of the uplink
+/// network.
+std::vector<std::string> uplink_dnsmasq_arguments(const network_model& model);
+
 }  // namespace muster::networks

@@ -4,6 +4,7 @@
 #include "actors/state/networks/isolation.hpp"
 #include "actors/state/networks/port_mappings.hpp"
 #include "schemas/net/network_config.hpp"
+#include "schemas/net/uplink_config.hpp"
 
 /// Everything that the cluster state says about one bridge or overlay network, as typed values.
 /// Rules, routes and generated files are written from this model alone. Does no I/O.
@@ -64,6 +65,22 @@ struct protected_addresses {
   std::vector<state::published_address> exceptions;
 };
 
+/// The uplink network of an overlay network.
+struct uplink_attachment {
+  object_id id;
+  net::uplink_config config;
+  member_id gateway;
+  std::vector<net::prefix> external;  ///< see `state::external_prefixes`
+};
+
+/// Another overlay network with which this network is peered.
+struct peer_link {
+  object_id id;
+  std::string local_name;
+  std::string subject;  ///< the name of the peer in ACL rules
+  std::vector<net::prefix> routes;
+};
+
 struct network_model {
   network row;
   net::network_config config;
@@ -96,6 +113,9 @@ struct network_model {
   /// Whether the cluster may have members of an earlier release, which do not check the traffic
   /// that arrives through the tunnel.
   bool has_older_members = false;
+  std::optional<uplink_attachment> uplink;
+  std::vector<peer_link> peers;
+  std::vector<net::range> internal;   ///< the subnets, and the routes of the NICs
   std::vector<std::string> problems;  ///< messages about stored values that do not parse
 };
 

@@ -60,4 +60,12 @@ net::address wireguard_address(member_id of) {
   return net::address::parse("10.0.0.0")->plus(number_of(of));
 }
 
+net::address resolver_address6(member_id of) {
+  return net::address::parse("fd6d:7573:0:2::")->plus(number_of(of));
+}
+
+net::prefix internal_subnet(int family) {
+  return *net::prefix::parse(family == 4 ? "169.254.0.0/16" : "fd6d:7573::/48");
+}
+
 }  // namespace muster::networks

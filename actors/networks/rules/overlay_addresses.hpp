@@ -36,6 +36,11 @@ net::mac_address tunnel_mac(member_id of);
 /// the tunnels. The address is the same in all networks.
 net::address hop_address(member_id of, int family);
 net::prefix hop_subnet4();
+/// Returns the address from which a member's router sends its IPv6 DNS queries to an uplink
+/// network.
+net::address resolver_address6(member_id of);
+/// Returns the subnet that contains all internal addresses of a family.
+net::prefix internal_subnet(int family);
 /// Returns the id of the kernel's next hop object for a member.
 unsigned next_hop_id(member_id of, int family);
 /// These two functions return the connection mark and the routing table with which replies are

@@ -28,6 +28,13 @@ route through_member(const net::prefix& destination, member_id member,
           .protocol = route_protocol};
 }
 
+/// Returns the member through which outside traffic of the family leaves; unset if it cannot leave.
+member_id exit_member(const network_model& model, int family) {
+  if (model.uplink)
+    return model.config.family(family).outside_address ? model.uplink->gateway : member_id{};
+  return family == 4 || model.config.ipv6.gateway ? model.self : member_id{};
+}
+
 /// Returns the key that identifies a route: the kernel keeps one route for each key.
 auto route_key(const route& one) { return std::tuple(one.table, one.destination, one.metric); }
 
@@ -46,7 +53,7 @@ std::vector<route> router_routes(const network_model& model, const uplink& link,
   for (const auto& subnet : model.config.subnets())
     all.push_back(unreachable(subnet, subnet_metric));
   for (const int family : {4, 6})
-    if (indexes.uplink != 0 && (family == 4 || model.config.ipv6.gateway))
+    if (indexes.uplink != 0 && exit_member(model, family) == model.self)
       all.push_back({.destination = default_route(family),
                      .gateway = link.host(family).host,
                      .link_index = indexes.uplink,
@@ -55,6 +62,11 @@ std::vector<route> router_routes(const network_model& model, const uplink& link,
   for (const auto* peer :
        indexes.tunnel != 0 ? tunnel_peers(model) : decltype(tunnel_peers(model)){}) {
     reachable.insert(peer->id);
+    if (model.uplink)
+      all.push_back(through_member(net::prefix::of(resolver_address6(peer->id)), peer->id));
+    for (const int family : {4, 6})
+      if (exit_member(model, family) == peer->id)
+        all.push_back(through_member(default_route(family), peer->id));
     all.push_back(through_member(net::prefix::of(hop_address(peer->id, 4)), peer->id));
     for (const int family : {4, 6})
       all.push_back(through_member(default_route(family), peer->id, return_table(peer->id)));

@@ -4,6 +4,7 @@
 #include "actors/networks/rules/nft_text.hpp"
 #include "actors/networks/rules/overlay_addresses.hpp"
 #include "actors/networks/rules/service_rules.hpp"
+#include "actors/networks/rules/uplink_rules.hpp"
 
 namespace muster::networks {
 
@@ -67,12 +68,12 @@ std::string nat_chains(const network_model& model) {
     for (const auto& address : {published.listen, inner})
       incoming += family + " daddr " + address.text() + " goto " + name + "\n";
   }
-  std::string outgoing;
+  auto outgoing = uplink_nat_rules(model);
   for (const auto* one : {&model.config.ipv4, &model.config.ipv6}) {
     if (!one->gateway) continue;
     const auto family = nft::family_word(one->gateway->host.family);
     const auto source = family + " saddr " + one->gateway->subnet().text();
-    if (one->has_nat) outgoing += "oifname \"out0\" " + source + " masquerade\n";
+    if (one->has_nat && !model.uplink) outgoing += "oifname \"out0\" " + source + " masquerade\n";
     if (!incoming.empty())  // a NIC that connects to a forward gets the replies through the router
       outgoing += "iifname \"c*\" oifname \"c*\" ct status dnat " + source + " snat " + family +
                   " to " + one->gateway->host.text() + "\n";
@@ -82,14 +83,37 @@ std::string nat_chains(const network_model& model) {
   return chains + nft::chain("outgoing", "nat hook postrouting priority srcnat", outgoing);
 }
 
+bool has_other_networks(const network_model& model) { return model.uplink || !model.peers.empty(); }
+
+/// Returns the chains that set the lowest bit of the mark while a packet that leaves the network is
+/// filtered. Its outgoing interface does not tell, because the tunnel also leads to the gateway of
+/// an uplink. A peer reaches only the network itself, and only from its own addresses.
+std::string boundary_chains(const network_model& model) {
+  if (!has_other_networks(model)) return {};
+  std::string rules = "oifname \"c*\" accept\n";
+  for (const int family : {4, 6})
+    if (const auto listed = nft::addresses(model.internal, family); !listed.empty())
+      rules += "oifname \"tun0\" " + nft::family_word(family) + " daddr " + listed + " accept\n";
+  return nft::chain("boundary", "filter hook forward priority filter - 1",
+                    rules +
+                        "iifname \"p*\" drop\niifname \"out0\" oifname \"p*\" drop\nmeta mark set "
+                        "meta mark | 1\n") +
+         nft::chain("unmark", "filter hook postrouting priority filter",
+                    "meta mark set meta mark & 0xffff0000\n") +
+         nft::chain("peer_guard", "filter hook prerouting priority raw",
+                    "iifname \"p*\" fib saddr . iif oif missing drop\n");
+}
+
 /// Returns the nftables match for packets that isolated NICs send to the uplink; empty if no NIC is
 /// isolated.
 std::string from_isolated(const network_model& model) {
-  if (model.isolated == state::isolation::everybody) return "oifname \"out0\" ";
+  std::string leaving =
+      model.uplink ? R"(iifname "c*" oifname != "p*" meta mark & 1 == 1 )" : "oifname \"out0\" ";
+  if (model.isolated == state::isolation::everybody) return leaving;
   std::vector<std::string> interfaces;
   interfaces.reserve(model.isolated_interfaces.size());
   for (const auto& name : model.isolated_interfaces) interfaces.push_back(nft::quoted(name));
-  return interfaces.empty() ? "" : "oifname \"out0\" iifname " + nft::one_or_set(interfaces) + " ";
+  return interfaces.empty() ? "" : leaving + "iifname " + nft::one_or_set(interfaces) + " ";
 }
 
 /// Hashes the rules to a number from 1 to 65534. Different rules collide with a chance of 1 in
@@ -100,11 +124,12 @@ std::string version_of(const std::string& rules) {
 }
 
 std::string filter_chains(const network_model& model) {
-  const acl_dialect dialect{.suffix = {},
-                            .drop = "goto do_drop",
-                            .reject = "goto do_reject",
-                            .to_network = "oifname != \"out0\" ",
-                            .selects_by_interface = true};
+  const acl_dialect dialect{
+      .suffix = {},
+      .drop = "goto do_drop",
+      .reject = "goto do_reject",
+      .to_network = has_other_networks(model) ? "meta mark & 1 == 0 " : "oifname != \"out0\" ",
+      .selects_by_interface = true};
   const auto acls = compile_acls(model, dialect);
   auto objects = acls;
   std::string sender;
@@ -134,9 +159,9 @@ std::string filter_chains(const network_model& model) {
       + is_allowed + "iifname \"out0\" ip saddr " + hop_subnet4().text() + " drop\n" + transit +
       (model.has_older_members && !acls.empty() ? "drop\n" : "accept\n") +
       "ct state invalid drop\nct direction reply ct mark & 0xffff == " + refused_mark + " drop\n" +
-      replies +
-      "iifname \"out0\" oifname \"out0\" goto do_reject\n"  // the port is not forwarded
-      "oifname \"out0\" ct state new tcp flags & (syn | ack) != syn drop\n" +
+      replies + "iifname \"out0\" oifname \"out0\" goto do_reject\n"  // the port is not forwarded
+      +
+      (model.uplink ? "" : "oifname \"out0\" ct state new tcp flags & (syn | ack) != syn drop\n") +
       sender;
   if (acls.empty())
     return objects + nft::chain("sender", "filter hook forward priority filter", first + remember);
@@ -150,7 +175,9 @@ std::string filter_chains(const network_model& model) {
 
 std::string router_rules(const network_model& model) {
   return nft::table("inet muster", verdict_chains() + guard_chains() + return_path_chains(model) +
-                                       nat_chains(model) + filter_chains(model));
+                                       nat_chains(model) + boundary_chains(model) +
+                                       (model.uplink ? uplink_router_chains(model) : "") +
+                                       filter_chains(model));
 }
 
 }  // namespace muster::networks

@@ -87,9 +87,10 @@ status let_go(const std::string& data_dir, aside what) {
     return fail(errc::refused,
                 "containers are running from " + data_dir + ": " + instances::names_of(running) +
                     ". The reset would move their files while they run: stop them first");
-  // The members that remain take over the shared addresses.
-  if (auto stopped = host_net::daemon_program(data_dir + paths::keepalived_pid).stop(); !stopped)
-    return stopped;
+  // The members that remain take over the shared addresses and the routes.
+  for (const char* pid_file : {paths::keepalived_pid, paths::bird_pid})
+    if (auto stopped = host_net::daemon_program(data_dir + pid_file).stop(); !stopped)
+      return stopped;
   return instances::unmount_below(what == aside::everything ? data_dir
                                                             : at(data_dir, "containers"));
 }

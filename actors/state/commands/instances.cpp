@@ -1,6 +1,7 @@
 #include "actors/state/commands/first_use.hpp"
 #include "actors/state/commands/moved_volumes.hpp"
 #include "actors/state/commands/ownership.hpp"
+#include "actors/state/device_claims.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/networks/network_changes.hpp"
@@ -109,6 +110,7 @@ outcome handle(transaction& tx, const requestor&, const want_instance& b) {
     row->resume = b.wanted == power::stopped ? b.resume : power::stopped;
   if (b.wanted != power::stopped || row->wanted != power::stopped) record_first_use(tx, *row);
   row->wanted = b.wanted;
+  release_idle_claims(*row);
   if (b.wanted == power::running) row->last_used_ms = tx.stamp_ms();
   tx.put(*row);
   return done(row->head.id);
@@ -120,6 +122,7 @@ outcome handle(transaction& tx, const requestor& who, const report_instance& b) 
   if (row->generation != b.generation)
     return refuse(errc::changed, "the report is of an older owner of the instance");
   row->status = b.status;
+  release_idle_claims(*row);
   if (b.status != instance_status::creating) row->operation.clear();
   if (b.status == instance_status::running && tx.level() >= levels::second)
     row->config.erase(due_templates_key);

@@ -105,6 +105,7 @@ void take_the_place_of(transaction& tx, member_id old, const member& successor) 
     i.seeded.clear();
     std::erase(i.holders, fresh);
     i.owner = fresh;
+    i.claims.clear();
     ++i.generation;
     i.wanted = i.resume = power::stopped;
     i.status = instance_status::error;

@@ -159,6 +159,7 @@ outcome handle(transaction& tx, const requestor& who, const create_object& b) {
     i->holders.clear();
     i->seeded.clear();
     i->lost.clear();
+    i->claims.clear();
     i->resume = power::stopped;
     resolve_origin(tx, nullptr, *i);
   }

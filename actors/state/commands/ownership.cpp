@@ -33,6 +33,7 @@ void change_owner(transaction& tx, instance& row, member_id owner) {
   ++row.generation;
   std::erase(row.holders, owner);
   row.seeded.clear();
+  row.claims.clear();
 }
 
 void resume_intent(transaction& tx, instance& row) {

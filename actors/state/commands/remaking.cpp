@@ -123,7 +123,10 @@ outcome handle(transaction& tx, const requestor& who, const remake_object& b) {
   const auto where = head_of(next).project;
   head_of(next) = head_of(*old);
   head_of(next).project = where;
-  if (auto* i = std::get_if<instance>(&next)) i->seeded.clear();  // it gets other files
+  if (auto* i = std::get_if<instance>(&next)) {
+    i->seeded.clear();  // it gets other files
+    i->claims.clear();
+  }
   if (auto may = check(tx, who, *old, next); !may) return refuse(may.error());
   auto kept = b.replaces_kept ? b.kept : snapshots_of(tx, *old);
   auto all = kept;

@@ -54,7 +54,8 @@ void erase_dependents(transaction& tx, const object& row) {
       keys.push_back(key);
   }
   if (std::holds_alternative<network>(row))
-    for (const auto where : {table::network_lease, table::network_forward, table::load_balancer})
+    for (const auto where :
+         {table::network_lease, table::network_forward, table::load_balancer, table::network_peer})
       tx.each(where, within, collect);
   if (std::holds_alternative<network_zone>(row)) tx.each(table::zone_record, within, collect);
   if (std::holds_alternative<volume>(row)) tx.each(table::volume_snapshot, within, collect);

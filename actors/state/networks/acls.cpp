@@ -1,5 +1,6 @@
 #include "actors/state/networks/acls.hpp"
 
+#include "actors/state/networks/peers.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -72,10 +73,11 @@ struct rule_check {
   }
 
   /// Returns whether a source or destination of a rule is "@internal", "@external" or the name of
-  /// an ACL. Incus's `@NETWORK/PEER` is invalid, because muster has no network peers.
+  /// an ACL, or names a peer as "@NETWORK/PEER".
   [[nodiscard]] bool is_name(const std::string& one) const {
     if (one.starts_with('@') || one.starts_with('#'))
-      return one.substr(1) == "internal" || one.substr(1) == "external";
+      return one.substr(1) == "internal" || one.substr(1) == "external" ||
+             peer_of_subject(s, acl.head.project, one);
     return one == acl.name || s.find(table::network_acl, acl.head.project, one);
   }
 

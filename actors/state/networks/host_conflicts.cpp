@@ -1,6 +1,7 @@
 #include "actors/state/networks/host_conflicts.hpp"
 
 #include "actors/state/network_users.hpp"
+#include "actors/state/networks/uplinks.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/net/network_config.hpp"
@@ -53,7 +54,9 @@ status check_other_networks(const state_view& s, const network& next, const net:
     if (other.head.id == next.head.id || (!kind_of_network(other.type).is_cluster_wide &&
                                           !kind_of_network(next.type).is_cluster_wide))
       continue;
-    const auto theirs = net::host_routes_of(other);
+    const auto uplink = uplink_network_of(s, other);
+    if (uplink && uplink->head.id == next.head.id) continue;
+    const auto theirs = uplink ? external_prefixes(s, other) : net::host_routes_of(other);
     const auto overlaps = [&](const net::prefix& one) {
       return one.addresses().overlaps(subnet.addresses());
     };
@@ -158,8 +161,9 @@ bool is_published_elsewhere(const state_view& s, const net::address& listen) {
 bool is_in_other_network(const state_view& s, const network& on, const net::address& listen) {
   for (const auto& other : s.all<network>())
     for (const auto& subnet : net::host_routes_of(other))
-      if (other.head.id != on.head.id && subnet.addresses().contains(listen) &&
-          (on.head.project || other.head.project))
+      if (other.head.id != on.head.id &&
+          (other.head.project || other.name != value_in(on.config, "network")) &&
+          subnet.addresses().contains(listen) && (on.head.project || other.head.project))
         return true;
   return false;
 }

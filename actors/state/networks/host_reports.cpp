@@ -103,15 +103,16 @@ std::vector<std::string> members_serving(const std::vector<member_host>& hosts,
 }
 
 outcome handle(transaction& tx, const requestor&, const report_host& b) {
-  const auto* reported = std::get_if<host_report>(&b.value);
-  if (!reported) return refuse(errc::bad_request, "The command does not contain a host report");
-  if (!tx.row<member>({}, reported->head.id))
-    return refuse(errc::not_found, "Cluster member not found");
-  auto next = *reported;
-  next.head = tx.row<host_report>({}, reported->head.id).value_or(host_report{}).head;
-  next.head.id = reported->head.id;
+  const auto key = key_of(b.value);
+  if (key.where != table::host_report && key.where != table::device_report)
+    return refuse(errc::bad_request, "The command does not contain a host report");
+  if (!tx.row<member>({}, key.id)) return refuse(errc::not_found, "Cluster member not found");
+  const auto stored = tx.get(key);
+  auto next = b.value;
+  head_of(next) = stored ? head_of(*stored) : record_head{};
+  head_of(next).id = key.id;
   tx.put(next);
-  return done(next.head.id);
+  return done(key.id);
 }
 
 }  // namespace muster::state

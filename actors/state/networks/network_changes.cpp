@@ -7,6 +7,9 @@
 #include "actors/state/networks/leases.hpp"
 #include "actors/state/networks/network_checks.hpp"
 #include "actors/state/networks/network_numbers.hpp"
+#include "actors/state/networks/peers.hpp"
+#include "actors/state/networks/uplink_checks.hpp"
+#include "actors/state/networks/uplinks.hpp"
 #include "actors/state/restrictions/principal.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -55,6 +58,7 @@ status check_published(const state_view& s, const requestor& who, const object* 
   const auto after = published_in(next);
   if (!on) return fail(errc::not_found, "Network not found");
   if (!after) return after.error();
+  if (auto free = old ? ok() : check_listener_on_uplink(s, *on, after->listen); !free) return free;
   const auto before = published_in(old ? *old : next);
   return check_listen_address(s, *on, old && before ? &*before : nullptr, *after);
 }
@@ -99,7 +103,9 @@ status check_network_row(const state_view& s, const requestor& who, const networ
                          const network& next) {
   if (auto may = check_isolation_change(s, who, old, next); !may) return may;
   if (auto free = check_subnets(s, old, next); !free) return free;
+  if (auto valid = check_uplink_relations(s, who, old, next); !valid) return valid;
   if (!old) return check_network_count(s, next);
+  if (auto distinct = check_peered_change(s, who, *old, next); !distinct) return distinct;
   if (auto stays = check_uplink_stays(s, *old, next); !stays) return stays;
   if (auto stays = check_gateway_stays_reachable(s, *old, next); !stays) return stays;
   return check_nics_stay_valid(s, *old, next);
@@ -129,12 +135,26 @@ status assign_id_and_numbers(transaction& tx, const object* old, object& next) {
   if (tx.level() < levels::sixth) return ok();
   while (!old && table_of(next) == table::network && is_tunnel_id_taken(tx, id))
     id = tx.next_object();
-  return allocate_numbers(tx, old, next);
+  if (auto* peer = std::get_if<network_peer>(&next); peer && !old) resolve_peer_targets(tx, *peer);
+  if (auto* changed = std::get_if<network>(&next))
+    if (auto given =
+            allocate_outside_addresses(tx, old ? &std::get<network>(*old) : nullptr, *changed);
+        !given)
+      return given;
+  auto numbered = allocate_numbers(tx, old, next);
+  if (const auto* created = std::get_if<network>(&next); numbered && created && !old)
+    bind_waiting_peers(tx, *created);
+  return numbered;
 }
 
 void after_network_change(transaction& tx, const object* old, const object& next) {
   if (tx.level() < levels::sixth) return;
-  if (const auto* changed = std::get_if<network>(&next)) update_isolation_warning(tx, *changed);
+  if (const auto* changed = std::get_if<network>(&next)) {
+    update_isolation_warning(tx, *changed);
+    // `check_network_change` has refused the change if the addresses do not suffice.
+    if (const auto overlays = readdressed_overlays(tx, *changed))
+      for (const auto& overlay : *overlays) tx.put(overlay);
+  }
   std::vector<instance> users;
   if (const auto* changed = std::get_if<instance>(&next)) users.push_back(*changed);
   if (const auto* changed = std::get_if<profile>(&next);

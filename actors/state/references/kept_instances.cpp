@@ -42,6 +42,7 @@ void keep_for_promotion(transaction& tx, instance i, const member& gone, member_
     tx.put(stored);
   }
   i.owner = stand_in;
+  i.claims.clear();
   i.status = instance_status::error;
   i.wanted = i.resume = power::stopped;
   i.config.erase(was_running_key);

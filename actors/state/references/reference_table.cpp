@@ -97,6 +97,10 @@ bool has_application_backend(const object& row, const object& target) {
   });
 }
 
+void drop_gateway(object& row, const object&, const object*) {
+  std::get<network>(row).gateway = {};
+}
+
 constexpr auto by_id_only = reaction::none;
 constexpr auto not_replaced = reaction::none;
 
@@ -119,6 +123,8 @@ constexpr declared_reference reference_rows[] = {
     {"image.locations", table::image, table::member,
      by_id_only, reaction::clear, reaction::clear, is_member_among<image, &image::locations>,
      drop_member_among<image, &image::locations>},
+    {"network.gateway", table::network, table::member,
+     by_id_only, reaction::clear, reaction::clear, is_member_in<network, &network::gateway>, drop_gateway},
     {"warning.location", table::warning, table::member,
      by_id_only, reaction::erase, reaction::erase, is_member_in<warning, &warning::location>, nullptr},
     {"evacuation_plan.member", table::evacuation_plan, table::member,

@@ -14,6 +14,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/keys/instance_key_table.hpp"
+#include "schemas/passthrough.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -112,7 +113,11 @@ std::string refused_nic(const state_view& s, const project& p, const string_map&
     return "Only managed network devices are allowed";
   if (rule == "managed" && level >= levels::third && !value_in(device, "host_name").empty())
     return "The project may not choose host interface names (\"host_name\")";
-  const bool has_routes = std::any_of(device.begin(), device.end(), [](const auto& item) {
+  // On an uplink network, restricted.networks.subnets limits the external routes.
+  const auto own = s.by_name<muster::network>({p.head.id.value}, network);
+  const bool has_uplink = own && s.find(table::network, {}, value_in(own->config, "network"));
+  const bool has_routes = std::any_of(device.begin(), device.end(), [&](const auto& item) {
+    if (has_uplink && item.first.ends_with(".routes.external")) return false;
     return item.first.find(".routes") != std::string::npos && !item.second.empty();
   });
   if (rule == "managed" && level >= levels::fourth && has_routes)
@@ -163,7 +168,8 @@ std::string refused_device(const state_view& s, const project& p, const string_m
   if (type == "none") return {};
   if (type == "nic") return refused_nic(s, p, device, level);
   if (type == "disk") return refused_disk(p, device, level);
-  const bool is_known = type == "unix-char" || type == "unix-block";
+  const bool is_known = type == "unix-char" || type == "unix-block" ||
+                        (level >= levels::sixth && is_passthrough(device));
   if (is_known && restriction(p, "restricted.devices." + type, "block") == "allow") return {};
   return "Devices of type " + in_quotes(type) + " are forbidden";
 }

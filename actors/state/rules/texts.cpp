@@ -27,7 +27,8 @@ status check_row(const Row& row, bool allows_escapes) {
   if constexpr (requires { row.description; }) take(check_description(row.description));
   if constexpr (requires { row.config; })
     take(text_rules::check_config(row.config, allows_escapes));
-  if constexpr (requires { row.devices; }) take(text_rules::check_devices(row.devices));
+  if constexpr (requires { text_rules::check_devices(row.devices); })
+    take(text_rules::check_devices(row.devices));
   if constexpr (requires { row.profiles; })
     for (const auto& name : row.profiles) take(check_one_line("profile name", name));
   if constexpr (std::is_same_v<Row, certificate>)

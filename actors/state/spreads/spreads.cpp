@@ -125,6 +125,7 @@ void forget_parts(transaction& tx, member_id gone) {
   for (const auto& l : tx.all<leftover>())
     if (l.on == gone) tx.erase(key_of(l));
   forget_warnings(tx, gone, std::nullopt);
+  if (const auto report = tx.row<device_report>({}, {gone.value})) tx.erase(key_of(*report));
   if (const auto report = tx.row<host_report>({}, {gone.value})) tx.erase(key_of(*report));
 }
 

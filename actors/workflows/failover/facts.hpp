@@ -41,7 +41,7 @@ struct facts {
   /// The scheduler's view of the members; filled only if an instance needs a placement.
   scheduler::fleet fleet{};
   /// The failover targets that were already chosen for other instances. An instance is listed only
-  /// if its ports or placement group can keep another instance off the same member.
+  /// if its ports, hardware or placement group can keep another instance off the same member.
   std::vector<std::pair<row_key, member_id>> reserved{};
 };
 

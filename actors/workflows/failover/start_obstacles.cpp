@@ -3,6 +3,7 @@
 #include "actors/host/instance_devices/proxy_address.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/scheduler/wishes.hpp"
+#include "actors/state/device_pool.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
@@ -35,6 +36,38 @@ std::string network_obstacle(const state_view& s, const instance& i, const devic
       return "the network " + in_quotes(named) + " is unavailable there";
   }
   return {};
+}
+
+bool is_meant_to_run(const instance& i) {
+  return intent_of(i) != power::stopped || i.config.contains(was_running_key);
+}
+
+/// Returns why the member lacks the instance's hardware, even if no other instance used any.
+std::string hardware_obstacle(const state_view& s, const instance& i, member_id on) {
+  const auto request = device_request_of(s, i);
+  for (const auto& [name, device] : request.devices) {
+    const bool is_by_position =
+        value_in(device, "type") == "pci" || device.contains("busnum") || device.contains("devnum");
+    if (is_by_position && value_in(device, "vendorid").empty() && on != i.owner && on != i.origin)
+      return "the address of device " + in_quotes(name) +
+             " may mean other hardware there: add vendorid and productid to the device";
+  }
+  return state::device_obstacle(s, i, on, state::device_usage::ignored);
+}
+
+/// Returns why the hardware is not free on the member, counting the instances that were assigned to
+/// it earlier.
+std::string busy_hardware_obstacle(const state_view& s, const instance& i, member_id on,
+                                   const facts& known) {
+  const auto request = device_request_of(s, i);
+  if (request.devices.empty() || !is_meant_to_run(i)) return {};
+  state::device_pool pool(s, on, state::device_usage::starting, i.head.id);
+  for (const auto& [key, target] : known.reserved)
+    if (const auto other = s.row<instance>(key.project, key.id);
+        other && target == on && is_meant_to_run(*other))
+      pool.reserve(device_request_of(s, *other));
+  const auto taken = pool.take(request);
+  return taken ? "" : taken.error().detail;
 }
 
 bool is_strictly_spread(const scheduler::wish& request) {
@@ -195,6 +228,7 @@ std::string ownership_obstacle(const state_view& s, const instance& i, const mem
 std::string record_obstacle(const state_view& s, const instance& i, const member& on) {
   if (auto why = ownership_obstacle(s, i, on); !why.empty()) return why;
   if (auto why = network_obstacle(s, i, expand(s, i).devices, on.id()); !why.empty()) return why;
+  if (auto why = hardware_obstacle(s, i, on.id()); !why.empty()) return why;
   return placement_group_obstacle(s, i, on);
 }
 
@@ -204,6 +238,7 @@ std::string start_obstacle(const state_view& s, const instance& i, const member&
   if (auto why = record_obstacle(s, i, on); !why.empty()) return why;
   if (known.silent.contains(on.id())) return "it does not answer";
   if (auto why = reservation_obstacle(s, i, on, known); !why.empty()) return why;
+  if (auto why = busy_hardware_obstacle(s, i, on.id(), known); !why.empty()) return why;
   if (auto why = pending_port_obstacle(s, i, on.id()); !why.empty()) return why;
   const auto host = known.members.find(on.id());
   if (host == known.members.end()) return {};
@@ -224,6 +259,15 @@ scheduler::placement rank_targets(const state_view& s, const instance& i, const 
     one.rejected_by = m ? start_obstacle(s, i, *m, known) : "it was removed";
     if (one.rejected_by.empty()) one.rejected_by = further(*m);
   }
+  // Members that also have the optional hardware come first.
+  auto hardware = device_request_of(s, i);
+  for (auto& [name, device] : hardware.devices) device["required"] = "true";
+  if (!hardware.devices.empty())
+    std::ranges::stable_partition(ranked.verdicts, [&](const scheduler::verdict& one) {
+      return state::device_pool(s, one.id, state::device_usage::starting, i.head.id)
+          .take(hardware)
+          .ok();
+    });
   std::stable_partition(ranked.verdicts.begin(), ranked.verdicts.end(),
                         [](const scheduler::verdict& one) { return one.rejected_by.empty(); });
   const bool has_target = !ranked.verdicts.empty() && ranked.verdicts.front().rejected_by.empty();
@@ -233,7 +277,8 @@ scheduler::placement rank_targets(const state_view& s, const instance& i, const 
 
 void reserve_start(const state_view& s, const instance& i, member_id target, facts& known) {
   known.fleet.take(target, scheduler::load_of(i.head.project, expand(s, i)));
-  if (!listen_addresses(s, i).empty() || is_strictly_spread(scheduler::wish_of(s, i)))
+  if (!listen_addresses(s, i).empty() || !device_request_of(s, i).devices.empty() ||
+      is_strictly_spread(scheduler::wish_of(s, i)))
     known.reserved.emplace_back(key_of(i), target);
   const auto host = known.members.find(target);
   if (is_machine(i) && host != known.members.end())

@@ -4,6 +4,7 @@
 #include "actors/replicas/base_images.hpp"
 #include "actors/replicas/replica_tracker.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
+#include "actors/state/device_pool.hpp"
 #include "actors/state/networks/host_reports.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/workflows/calls.hpp"
@@ -172,6 +173,9 @@ status check_move(const state_view& s, const instance& i, const member& to, bool
       !s.all<backup>(within(i)).empty())
     return fail(errc::bad_request, "Instances with backups cannot be moved");
   if (auto there = check_pool_on(s, i, to.id()); !there) return there;
+  if (const auto why = state::device_obstacle(s, i, to.id(), state::device_usage::starting);
+      !why.empty() && intent_of(i) != power::stopped)
+    return fail(errc::bad_request, "Cannot move \"" + i.name + "\" to \"" + to.name + "\": " + why);
   if (with_volumes && has_shared_root(s, i))
     if (const auto why = failover::shared_target_obstacle(s, i, *now); !why.empty())
       return fail(errc::bad_request,

@@ -6,6 +6,7 @@
 #include "actors/workflows/revisions/exclusive_resources.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/passthrough.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
 
@@ -47,7 +48,7 @@ std::string local_device(const state_view& s, const instance& i) {
     const bool is_disk_here = type == "disk" && !takes_volumes && !source.empty() &&
                               !source.ends_with(":config") &&
                               !is_concurrent_pool(s, value_in(device, "pool"));
-    if (is_disk_here || type.starts_with("unix-")) return name;
+    if (is_disk_here || type.starts_with("unix-") || type == "usb") return name;
   }
   return {};
 }
@@ -59,7 +60,8 @@ bool has_movable_disks(const state_view& s, const instance& i) {
   const auto devices = expand(s, i).devices;
   return wants_live_move(s, i) && std::ranges::none_of(devices, [](const auto& device) {
            const auto source = value_in(device.second, "source");
-           return source.starts_with('/') && !source.ends_with(".iso");
+           return is_passthrough(device.second) ||
+                  (source.starts_with('/') && !source.ends_with(".iso"));
          });
 }
 
@@ -85,7 +87,9 @@ evacuation_step plan_step(const state_view& s, const instance& i, const std::str
   if (!device.empty()) step.reason = "its device \"" + device + "\" is on this server";
   if (!device.empty() && !has_movable_disks(s, i)) return step;
   const auto to = planner.choose(i, [&](const member& m) { return move_obstacle(s, i, m); });
-  step.must_move = to || device.empty();
+  // An instance whose hardware is free on no other member is stopped.
+  step.must_move =
+      to || (device.empty() && (mode != "auto" || device_request_of(s, i).devices.empty()));
   step.target = to ? to->target.id() : member_id{};
   step.reason = to ? to->reason : to.error().detail;
   return step;

@@ -30,6 +30,7 @@ bool is_about(const state_view& s, const warning& w, const row_key& changed) {
   switch (changed.where) {
     case table::network_forward:
     case table::load_balancer:
+    case table::network_peer:
       return (is_of_rules || w.type == networks::listeners_missing) && is_about_parent;
     case table::network_zone:
       return is_of_zones && (w.about.where == table::member || w.about == changed);

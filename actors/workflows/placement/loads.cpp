@@ -7,6 +7,7 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/passthrough.hpp"
 #include "storage/disk/disk_room.hpp"
 
 #include <cmath>
@@ -32,6 +33,7 @@ std::vector<instance_use> movable_instances(const context& ctx, const state_view
   const auto now_ms = wall_ms();
   const auto self = ctx.server().self();
   for (const auto& i : s.referring<instance>(by_id(table::member, self))) {
+    if (!device_request_of(s, i).devices.empty()) continue;
     const bool moves_live = wants_live_move(s, i) && check_live_move(ctx, i);
     if (!moves_live && value_in(expand(s, i).config, "cluster.rebalance") != "restart") continue;
     const auto use = ctx.drivers().processes->use_of(i.head.id);

@@ -5,6 +5,7 @@
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/scheduler/placement_wish.hpp"
 #include "actors/scheduler/wishes.hpp"
+#include "actors/state/device_pool.hpp"
 #include "actors/state/groups.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/images/image_updates.hpp"
@@ -15,6 +16,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 
 #include <thread>
@@ -238,8 +240,13 @@ bool may_use(const state_view& s, const instance& i, const member& m) {
 result<member> choose_for_local_files(const context& ctx, const caller& by, const state_view& s,
                                       instance what, const member& here,
                                       const placement_options& request) {
+  const auto has_hardware = [&](const member& m) {
+    return may_use(s, what, m) &&
+           state::device_obstacle(s, what, m.id(), state::device_usage::ignored).empty();
+  };
   if (request.target.empty() && may_use(s, what, here) && is_supported_here(what.architecture) &&
-      (!is_machine(what) || instances::vms::check_qemu()))
+      (!is_machine(what) || instances::vms::check_qemu()) &&
+      (has_hardware(here) || std::ranges::none_of(s.all<member>(), has_hardware)))
     return here;
   what.owner = {};
   return choose_member(ctx, by, s, what, request);
@@ -275,6 +282,8 @@ result<member> choose_member(const context& ctx, const caller& by, const state_v
     return may.error();
   scheduler::placement_wish asked{what.head.project, what.name, restrictions};
   asked.only_look = request.is_dry_run;
+  asked.devices = device_request_of(s, what);
+  asked.will_start = request.start || intent_of(what) != power::stopped;
   if (!target.empty() && !is_group) {
     auto named = named_member(s, target, restrictions.allowed_groups, what);
     note(choice_key, target + ": asked for by name");

@@ -12,8 +12,10 @@ MUSTER_PART(scheduler::wish, (architecture, Architecture), (group, Group),
             (allowed_groups, AllowedGroups), (takes, Takes), (near, Near),
             (by_resources, ByResources), (must_fit, MustFit), (away_from, AwayFrom),
             (without_machines, WithoutMachines), (emulating, Emulating), (unsuitable, Unsuitable))
+MUSTER_PART(device_request, (devices, Devices), (is_exclusive, IsExclusive))
 MUSTER_MESSAGE(scheduler::placement_wish, PlacementWish, (project, Project), (name, Name),
-               (bounds, Bounds), (target, Target), (only_look, OnlyLook), (is_given_up, IsGivenUp))
+               (bounds, Bounds), (target, Target), (only_look, OnlyLook), (is_given_up, IsGivenUp),
+               (devices, Devices), (will_start, WillStart))
 MUSTER_PART(scheduler::verdict, (id, Id), (name, Name), (rejected_by, RejectedBy),
             (instances, Instances), (beside, Beside), (full, Full))
 MUSTER_PART(scheduler::pending, (project, Project), (name, Name), (on, On))

@@ -133,14 +133,16 @@ status empty_networks(const context& ctx, const caller& by, const state_view& s,
       return true;
     });
   };
-  erase_all(table::network);
-  // Clear the rules first, because ACLs can refer to each other.
+  // Clear the rules first, because ACLs can refer to each other and to peers.
   for (auto& acl : s.all<network_acl>(within)) {
     acl.ingress.clear();
     acl.egress.clear();
     steps.emplace_back(replace_object{acl, acl.head.modified});
   }
-  for (const auto kind : {table::network_acl, table::address_set, table::network_zone})
+  for (const auto& peer : s.all<network_peer>())
+    if (peer.home == within) steps.emplace_back(erase_object{key_of(peer), {}});
+  for (const auto kind :
+       {table::network, table::network_acl, table::address_set, table::network_zone})
     erase_all(kind);
   for (auto& step : steps)
     if (auto done = ok_if_deleted(ctx.submit(by, std::move(step))); !done) return done;

@@ -3,6 +3,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/passthrough.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -42,6 +43,7 @@ std::string exclusive_resources::text() const {
   if (!volume.empty()) return "the writable volume of device " + in_quotes(volume);
   if (!directory.empty()) return "the writable host path of device " + in_quotes(directory);
   if (!address.empty()) return "the fixed address of " + in_quotes(address);
+  if (port.empty() && !hardware.empty()) return "the hardware of device " + in_quotes(hardware);
   return port.empty() ? "" : "the host port or interface of device " + in_quotes(port);
 }
 
@@ -61,6 +63,7 @@ exclusive_resources exclusive_resources_of(const state_view& s, const profile& a
       found.sources.insert(source);
     }
     if (takes_host_port(device)) found.port = name;
+    if (is_machine(replica) && is_passthrough(device)) found.hardware = name;
     if (has_fixed_address(device)) found.address = name;
   }
   if (all.config.contains("oci.address")) found.address = "oci.address";
@@ -69,7 +72,8 @@ exclusive_resources exclusive_resources_of(const state_view& s, const profile& a
 
 rollout_policy policy_for(const application_settings& settings, const exclusive_resources& uses) {
   const bool stops_first = settings.strategy == rollout_strategy::stop_first || uses.has_any() ||
-                           (settings.strategy == rollout_strategy::automatic && !uses.port.empty());
+                           (settings.strategy == rollout_strategy::automatic &&
+                            (!uses.port.empty() || !uses.hardware.empty()));
   return {.stops_first = stops_first,
           .holds_exclusive_resources = uses.has_any(),
           .rolls_back = settings.rolls_back};

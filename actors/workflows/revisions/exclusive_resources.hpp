@@ -21,6 +21,7 @@ struct exclusive_resources {
   std::string address;    ///< a fixed address; the cluster can run at most one replica
   /// All exclusive volumes and paths, as `written_source` returns them.
   std::set<std::string> sources;
+  std::string hardware;  ///< a device with which a VM takes hardware from the host
 
   [[nodiscard]] bool holds_data() const { return !volume.empty() || !directory.empty(); }
   [[nodiscard]] bool has_any() const { return holds_data() || !address.empty(); }

@@ -31,6 +31,7 @@ result<member> place_replica(const context& ctx, const state_view& s, const prof
   if (!unsuitable) return unsuitable.error();
   placement_options request;
   request.unsuitable = *std::move(unsuitable);
+  request.start = true;
   auto chosen = choose_member(ctx, internal_caller("application"), s, next, request);
   if (chosen && std::ranges::count(request.unsuitable, chosen->id()) != 0)
     return fail(errc::refused, "The placement scriptlet has chosen the member " + chosen->name +

@@ -1,5 +1,6 @@
 #include "http/resources/metrics/cluster_metrics.hpp"
 
+#include "actors/networks/bgp/bird_process.hpp"
 #include "actors/node/node.hpp"
 #include "actors/workflows/failover/assessment.hpp"
 #include "actors/workflows/failover/replica_report.hpp"
@@ -7,6 +8,7 @@
 #include "http/resources/cluster/member_status.hpp"
 #include "http/resources/vaults/vault_json.hpp"
 #include "schemas/basic/text_rules.hpp"
+#include "schemas/net/uplink_config.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -160,6 +162,20 @@ void write_failover(metric_page& page, api& a, const state_view& s,
                 failover::loss_seconds(outcome.loss_ms));
 }
 
+void write_outside_links(metric_page& page, api& a, const state_view& s) {
+  const auto self = a.server().self();
+  page.begin({"muster_bgp_session_established", gauge,
+              "1 while this member's session with a BGP peer is established."});
+  for (const auto& one :
+       networks::bird_process(a.server().data_dir()).sessions(networks::bgp_speaker_of(s, self)))
+    page.line({{"address", one.peer.remote->text()}, {"peer", one.peer.name}},
+              std::uint64_t{one.is_established()});
+  page.begin({"muster_uplink_gateway", gauge,
+              "1 if this member is assigned as the gateway of an uplink network."});
+  for (const auto& row : s.all<network>(project_id{}))
+    if (net::is_uplink(row)) page.line({{"network", row.name}}, std::uint64_t{row.gateway == self});
+}
+
 void write_work(metric_page& page) {
 #define MUSTER_SHOW_COUNT(member, name, about) \
   page.begin({name, counter, about}).line({}, std::uint64_t{counts().member});
@@ -183,6 +199,7 @@ void write_cluster_metrics(metric_page& page, api& a, const state_view& s,
   write_replicas(page, a, only_project);
   write_failover(page, a, s, only_project);
   write_vault_metrics(page, s);
+  write_outside_links(page, a, s);
   write_work(page);
 }
 

@@ -2,6 +2,7 @@
 #include "http/resources/resources.hpp"
 #include "http/resources/spreads/leases.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/net/uplink_config.hpp"
 #include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
 
@@ -50,6 +51,9 @@ std::vector<std::string> allocations_of(api& a, const state_view& s, const netwo
   for (const char* key : {"ipv4.address", "ipv6.address"})
     if (const auto address = value_in(n.config, key); address.find('/') != std::string::npos)
       all.add(address, own, "network");
+  for (const int family : {4, 6})
+    if (const auto address = value_in(n.config, net::outside_address_key(family)); !address.empty())
+      all.add(address, own, "uplink");
   const auto users = users_by_hwaddr(s, n);
   const auto leases = json_object::parse("{\"all\":" + leases_everywhere(a, s, n) + "}");
   std::set<std::string> seen;

@@ -2,6 +2,7 @@
 #include "actors/node/node.hpp"
 #include "actors/state/networks/host_reports.hpp"
 #include "actors/state/networks/port_mappings.hpp"
+#include "actors/state/networks/uplinks.hpp"
 #include "http/resources/networks/named_objects.hpp"
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/units.hpp"
@@ -17,24 +18,15 @@ namespace muster::http {
 
 namespace {
 
-/// Returns the scope of the forwards and load balancers of the network that the request names.
-/// Restricted clients reach this code only for projects with their own networks. Such projects may
-/// also use the shared networks, but must not see the forwards of those networks.
-result<object_scope> scope_of_network(const state_view& s, const request& r) {
-  const auto n = find_network(s, api::project_of(s, r, ""), r.found.at("name"));
-  const auto may = api::access_of(r);
-  const bool is_restricted = may != access::full && may != access::member;
-  if (!n || (is_restricted && !n->head.project)) return fail(errc::not_found, "Network not found");
-  if (is_restricted && s.only<cluster>().value_or(cluster{}).level < levels::sixth)
-    return fail(
-        errc::forbidden,
-        "Restricted clients can use forwards and load balancers once all members are upgraded");
-  return object_scope{{n->head.id.value}, n->head.project};
-}
-
 /// Writes the field "held_by": the online members that answer for the listen address.
-void write_serving_members(json_writer& w, const state_view& s, const std::string& listen) {
-  const auto address = net::address::parse(listen);
+void write_serving_members(json_writer& w, const state_view& s, const object& service) {
+  const auto on = s.get(parent_of(service));
+  if (const auto uplink = state::uplink_network_of(s, std::get<network>(*on))) {
+    const auto gateway = s.row<member>({}, {uplink->gateway.value});
+    w.field("held_by", gateway ? std::vector{gateway->name} : std::vector<std::string>{});
+    return;
+  }
+  const auto address = net::address::parse(name_of(service));
   w.field("held_by", address ? state::members_serving(state::member_hosts(s), *address)
                              : std::vector<std::string>{});
 }
@@ -79,7 +71,7 @@ const object_kind<network_forward> forward_kind{
         [](json_writer& w, const state_view& s, const network_forward& f, const caller&) {
           const auto at = s.row<member>({}, {f.location.value});
           w.field("location", at ? at->name : "");
-          write_serving_members(w, s, f.name);
+          write_serving_members(w, s, f);
         },
     .apply_defaults = assign_forward_member};
 
@@ -118,7 +110,7 @@ const object_kind<load_balancer> balancer_kind{
     .read = read_balancer,
     .write_more = [](json_writer& w, const state_view& s, const load_balancer& b, const caller&) {
       w.field("location", "");
-      write_serving_members(w, s, b.name);
+      write_serving_members(w, s, b);
     }};
 
 /// Responds with the health of a load balancer's backends, as this member sees it.
@@ -158,28 +150,9 @@ response show_health(api& a, const request& r, const state_view& s) {
   return sync(w.end_object().end_object().take());
 }
 
-/// Returns, as JSON, the address prefixes that external routers must route to this server. The
-/// prefixes are not announced, because muster does not speak BGP.
-std::string local_prefixes(const state_view& s, member_id here) {
-  json_writer w;
-  w.begin_object().key("server").begin_object().field("running", false).end_object();
-  w.key("peers").begin_array().end_array().key("prefixes").begin_array();
-  for (const auto& f : s.all<network_forward>()) {
-    if (f.location && f.location != here) continue;
-    const bool is_v4 = f.name.find(':') == std::string::npos;
-    w.begin_object().field("prefix", f.name + (is_v4 ? "/32" : "/128"));
-    w.field("owner", state::path_of(s, f)).end_object();
-  }
-  return w.end_array().end_object().take();
-}
-
 }  // namespace
 
 void add_forward_routes(router& routes, api& a) {
-  routes.add("GET", "/internal/debug/bgp",
-             a.reading([&a](const request&, const captures&, const state_view& s) {
-               return sync(local_prefixes(s, a.server().self()));
-             }));
   routes.add("GET", "/1.0/networks/{name}/load-balancers/{address}/state",
              a.reading([&a](const request& r, const captures&, const state_view& s) {
                return show_health(a, r, s);

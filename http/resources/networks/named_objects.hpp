@@ -2,6 +2,8 @@
 #include "actors/state/lifecycle.hpp"
 #include "actors/workflows/networks/applied_changes.hpp"
 #include "http/resources/resources.hpp"
+#include "schemas/codec/levels.hpp"
+#include "schemas/projects.hpp"
 
 /// Generic routes for the named network objects: ACLs, address sets, forwards, load balancers,
 /// zones and zone records. Each has a description, a configuration, and fields that a PATCH
@@ -45,6 +47,21 @@ inline result<object_scope> scope_in_project(const state_view& s, const request&
                : fail(errc::not_found, "Project not found");
 }
 
+/// Returns the scope of the forwards, load balancers and peers of the network that the request
+/// names. Restricted clients reach this code only for projects with their own networks. Such
+/// projects may also use the shared networks, but must not see the forwards of those networks.
+inline result<object_scope> scope_of_network(const state_view& s, const request& r) {
+  const auto n = find_network(s, api::project_of(s, r, ""), r.found.at("name"));
+  const auto may = api::access_of(r);
+  const bool is_restricted = may != access::full && may != access::member;
+  if (!n || (is_restricted && !n->head.project)) return fail(errc::not_found, "Network not found");
+  if (is_restricted && s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+    return fail(
+        errc::forbidden,
+        "Restricted clients can use forwards and load balancers once all members are upgraded");
+  return object_scope{{n->head.id.value}, n->head.project};
+}
+
 template <class Row>
 constexpr bool has_listen_address =
     Row::where == table::network_forward || Row::where == table::load_balancer;
@@ -54,6 +71,7 @@ constexpr bool has_listen_address =
 template <class Row>
 networks::reconcile_scope scope_of_change(const Row& row) {
   const bool is_of_zones = Row::where == table::network_zone || Row::where == table::zone_record;
+  if (Row::where == table::network_peer) return {};  // the other network may be in any project
   if constexpr (requires { row.home; })
     return networks::reconcile_scope::of(row.home, is_of_zones);
   else

@@ -7,6 +7,7 @@
 #include "http/reports/calls.hpp"
 #include "http/resources/cluster/member_status.hpp"
 #include "http/resources/failover/failover_json.hpp"
+#include "http/resources/overview/external_links.hpp"
 #include "http/resources/overview/verdict.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/vaults/vault_json.hpp"
@@ -75,6 +76,7 @@ std::string own_part(api& a) {
   w.key("disk").begin_object().field("total", disk.total).field("free", disk.free).end_object();
   if (double load = 0; ::getloadavg(&load, 1) == 1)
     w.field("load", static_cast<std::int64_t>(100 * load) / ::sysconf(_SC_NPROCESSORS_ONLN));
+  write_own_sessions(w, *a.server().local_view(), a.server().self(), a.server().data_dir());
   const auto counted = count_here(a);
   w.field("instances", counted.all).field("instances_running", counted.running);
   w.key("operations").begin_array();
@@ -168,6 +170,7 @@ public:
     w.field("may_fail", judged.may_fail).end_object();
     w.key("members").raw(members.text());
     write_work(w);
+    write_external_links(w, *state_, parts_);
     write_verdicts(w.key("failover"), *state_, verdicts_);
     w.key("vaults").begin_array();
     for (const auto& v : state_->all<vault>()) {

@@ -1,7 +1,11 @@
+#include "actors/host/device_survey.hpp"
 #include "actors/host/hardware.hpp"
+#include "actors/host/tree.hpp"
 #include "actors/node/node.hpp"
 #include "http/reports/calls.hpp"
 #include "http/resources/resources.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/passthrough.hpp"
 
 #include <cstdio>
 #include <filesystem>
@@ -131,20 +135,61 @@ void write_counted(json_writer& w, const char* key, const char* name, const std:
   w.field("total", static_cast<std::uint64_t>(all.size())).end_object();
 }
 
-void write_devices(json_writer& w, const devices& all) {
+/// Writes the fields that tell whether instances can have a PCI or USB device.
+class availability_writer {
+public:
+  availability_writer(const state_view& s, member_id self) : devices_(survey_.devices()) {
+    for (const auto& user : s.referring<instance>(by_id(table::member, self)))
+      for (const auto& [address, name] : user.claims) claimed_.insert(address);
+  }
+
+  /// @param selector the keys of an instance's device that select this device
+  void write(json_writer& w, const string_map& selector) const {
+    const auto found = std::ranges::find_if(
+        devices_, [&](const host_device& one) { return selects(selector, one); });
+    if (found == devices_.end()) return;
+    w.field("claimed", claimed_.contains(found->address)).field("host_use", found->host_use);
+    if (value_in(selector, "type") != "gpu" || found->number.empty()) return;
+    w.key("drm").begin_object().field("id", units::number(found->number).value_or(0));
+    for (const auto& node : survey_.nodes_of(*found)) {
+      const auto name = node.path.substr(node.path.rfind('/') + 1);
+      for (const std::string kind : {"card", "render"})
+        if (node.subsystem == "drm" && name.starts_with(kind))
+          w.field(kind + "_name", name)
+              .field(kind + "_device", text_in("/sys/class/drm/" + name + "/dev"));
+    }
+    w.end_object();
+  }
+
+private:
+  device_survey survey_;
+  std::vector<host_device> devices_;
+  std::set<std::string> claimed_;
+};
+
+void write_devices(json_writer& w, const devices& all, const availability_writer& availability) {
   std::vector<pci_device> gpus;
   for (const auto& d : all.pci)
     if (d.class_id.starts_with("03")) gpus.push_back(d);
-  write_counted(w, "gpu", "cards", gpus, write_pci);
+  write_counted(w, "gpu", "cards", gpus, [&](json_writer& to, const pci_device& d) {
+    write_pci(to, d);
+    availability.write(to, {{"type", "gpu"}, {"pci", d.address}});
+  });
   write_counted(w, "network", "cards", all.network, [](json_writer& to, const network_card& c) {
     write_pci(to, c.device);
     if (!c.ports.empty())
       write_list(to, "ports", c.ports, [&](const network_port& p) { write_port(to, p); });
   });
   write_counted(w, "storage", "disks", all.disks, write_disk);
-  write_counted(w, "usb", "devices", all.usb, write_usb);
-  write_counted(w, "pci", "devices", all.pci, [](json_writer& to, const pci_device& d) {
+  write_counted(w, "usb", "devices", all.usb, [&](json_writer& to, const usb_device& d) {
+    write_usb(to, d);
+    availability.write(
+        to,
+        {{"type", "usb"}, {"busnum", std::to_string(d.bus)}, {"devnum", std::to_string(d.device)}});
+  });
+  write_counted(w, "pci", "devices", all.pci, [&](json_writer& to, const pci_device& d) {
     write_pci(to, d);
+    availability.write(to, {{"type", "pci"}, {"address", d.address}});
     to.field("iommu_group", d.iommu_group).key("vpd").begin_object().end_object();
   });
 }
@@ -168,7 +213,7 @@ response show_resources(api& a) {
   json_writer w;
   write_cpu(w.begin_object(), m, me ? me->architecture : std::string{});
   write_memory(w, m);
-  write_devices(w, look_at_devices());
+  write_devices(w, look_at_devices(), {*a.server().local_view(), a.server().self()});
   write_system(w, look_at_system());
   w.key("load").begin_object();
   write_decimal(w, "Average1Min", m.load.average_1min);

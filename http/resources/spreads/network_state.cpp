@@ -2,6 +2,7 @@
 #include "actors/networks/drivers/network_driver.hpp"
 #include "actors/node/node.hpp"
 #include "actors/state/networks/host_reports.hpp"
+#include "actors/state/networks/uplinks.hpp"
 #include "http/reports/calls.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/resources.hpp"
@@ -35,6 +36,8 @@ void write_bridge(json_writer& w, const std::string& name) {
 
 /// The members that hold the listen addresses of the network, separated by commas.
 std::string chassis_of(const state_view& s, const network& n) {
+  if (const auto uplink = state::uplink_network_of(s, n))
+    return s.row<member>({}, {uplink->gateway.value}).value_or(member{}).name;
   const auto hosts = state::member_hosts(s);
   std::set<std::string> holders;
   for (const auto where : {table::network_forward, table::load_balancer})
@@ -71,8 +74,9 @@ std::string state_of_all(const state_view& s, const network& n) {
   w.field("mtu", mtu).field("state", "up").field("type", "broadcast");
   for (const char* none : {"bond", "bridge", "vlan"}) w.key(none).null();
   w.key("ovn").begin_object().field("chassis", chassis_of(s, n));
-  for (const char* text : {"logical_router", "logical_switch", "uplink_ipv4", "uplink_ipv6"})
-    w.field(text, "");
+  for (const char* text : {"logical_router", "logical_switch"}) w.field(text, "");
+  w.field("uplink_ipv4", value_in(n.config, net::outside_address_key(4)));
+  w.field("uplink_ipv6", value_in(n.config, net::outside_address_key(6)));
   return w.end_object().end_object().take();
 }
 
@@ -163,6 +167,15 @@ std::string leases_everywhere(api& a, const state_view& s, const network& n) {
   auto members =
       a.work().query_others(s, reports::list_leases{project_name(s, n.head.project), n.name});
   members.insert(members.begin(), own_leases(a, n));
+  for (const auto& overlay : state::overlays_on(s, n)) {
+    const auto home =
+        overlay.head.project ? project_name(s, overlay.head.project) : std::string(default_project);
+    for (const int family : {4, 6})
+      if (const auto address = value_in(overlay.config, net::outside_address_key(family));
+          !address.empty())
+        members.front().all.push_back(
+            {home + "-" + overlay.name + ".uplink", "", address, "uplink", ""});
+  }
   json_writer w;
   w.begin_array();
   for (const auto& one : members)
@@ -179,14 +192,6 @@ void add_network_state_routes(router& routes, api& a) {
              a.reading([&a](const request& r, const captures&, const state_view& s) {
                return show_leases(a, r, s);
              }));
-  // There are none. Pages that list them go on.
-  routes.add("GET", "/1.0/networks/{name}/peers",
-             [](const request&, const captures&) { return sync("[]"); });
-  routes.add("POST", "/1.0/networks/{name}/peers", [](const request&, const captures&) {
-    return error(400,
-                 "Network driver does not support peering: give instances an interface on each "
-                 "network, or use one network with ACLs");
-  });
   a.calls().on<reports::list_leases>([&a](const rpc::incoming&, const reports::list_leases& r) {
     const auto view = a.server().local_view();
     const auto in = view->find(table::project, {},

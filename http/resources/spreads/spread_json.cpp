@@ -1,6 +1,8 @@
 #include "http/resources/spreads/spread_json.hpp"
 
 #include "actors/state/lifecycle.hpp"
+#include "actors/state/networks/peers.hpp"
+#include "actors/state/networks/uplinks.hpp"
 #include "http/resources/spreads/spread_wishes.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
@@ -29,6 +31,9 @@ std::vector<std::string> users_of(const state_view& s, const object& row) {
   if (names[0].where == table::network) names.push_back(by_link(name_of(row)));
   for (const auto& name : names) add(s.referring<instance>(name));
   for (const auto& name : names) add(s.referring<profile>(name));
+  if (const auto* n = std::get_if<network>(&row))
+    for (const auto& others : {state::overlays_on(s, *n), state::peered_networks(s, *n)})
+      for (const auto& other : others) urls.push_back(state::path_of(s, other));
   return urls;
 }
 

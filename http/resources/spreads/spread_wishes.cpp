@@ -1,7 +1,10 @@
 #include "http/resources/spreads/spread_wishes.hpp"
 
+#include "actors/networks/drivers/uplink_keys.hpp"
+#include "actors/state/networks/uplinks.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/shared_pools.hpp"
 
@@ -89,6 +92,17 @@ status check_parents(const state_view& s, const object& row) {
                   "Missing required \"parent\" key" +
                       (is_clustered(s) ? " on member " + in_quotes(m.name) : std::string{}));
   }
+  return ok();
+}
+
+status check_uplink_support(const state_view& s, const object& row, const spread_wish& w) {
+  if (table_of(row) != table::network ||
+      s.only<cluster>().value_or(cluster{}).level >= levels::sixth)
+    return ok();
+  for (const auto& [key, value] : w.config)
+    if (networks::is_uplink_setting(kind_of(row), key, value))
+      return fail(errc::unavailable, "Members of an earlier version do not support the key " +
+                                         in_quotes(key) + ": upgrade them first");
   return ok();
 }
 
@@ -199,6 +213,15 @@ result<command_body> create_on_all(const state_view& s, const spread_wish& w,
     if (const auto names = undefined_on(s, *spread_of(row)); !names.empty())
       return fail(errc::refused, std::string(w.noun->pending) + " not defined on nodes: " + names);
   auto config = w.config;
+  if (auto known = check_uplink_support(s, row, w); !known) return known.error();
+  if (w.noun->where == table::network && kind_of_network(w.kind).is_cluster_wide &&
+      !config.contains("network")) {
+    const auto uplinks = state::allowed_uplinks(s, w.home);
+    if (uplinks.size() > 1)
+      return fail(errc::bad_request,
+                  R"(Option "network" is required, because there are several uplink networks)");
+    if (!uplinks.empty()) config["network"] = uplinks.front();
+  }
   fill_defaults(*w.noun, w.kind, s, config, chance);
   put_keys(row, w.self, config);
   if (auto good = check_together(*w.noun, w.kind, {}, shown_config(row, w.self)); !good)
@@ -279,6 +302,7 @@ result<command_body> change_spread(const state_view& s, object row, spread_wish 
     of = target->id();
   }
   if (auto good = check_changes(w, row, of, clustered); !good) return good.error();
+  if (auto known = check_uplink_support(s, row, w); !known) return known.error();
   auto filled = w.config;
   fill_defaults(*w.noun, kind_of(row), s, filled, chance);
   for (const char* key : {"ipv4.address", "ipv6.address"})

@@ -5,6 +5,7 @@
 #include "actors/node/secrets.hpp"
 #include "actors/pools/pool_driver.hpp"
 #include "actors/state/lifecycle.hpp"
+#include "actors/state/networks/uplinks.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/workflows/networks/applied_changes.hpp"
@@ -90,6 +91,17 @@ void warn(api& a, const request& r, const row_key& about, const std::string& nam
         .ok();
 }
 
+/// Waits until the leader has decided on a gateway, if the network is the first on its uplink.
+void wait_for_gateway(api& a, const row_key& overlay) {
+  a.rows().wait_until(clock::now() + limits::seen_deadline, [&] {
+    const auto s = a.server().local_view();
+    const auto uplink = state::uplink_network_of(
+        *s, s->row<network>(overlay.project, overlay.id).value_or(network{}));
+    return !uplink || uplink->gateway ||
+           state::is_raised(*s, state::uplink_without_gateway, {}, key_of(*uplink));
+  });
+}
+
 /// The answer once every live member has done its part, or has failed, or the time is over.
 response after_members(api& a, const request& r, const spread_noun& n, const std::string& name,
                        std::optional<row_key> of, response done, bool undo) {
@@ -113,6 +125,7 @@ response after_members(api& a, const request& r, const spread_noun& n, const std
     for (const auto& m : *list) missing.insert(m.name);
   warn(a, r, *of, name, last.absent);
   if (n.where == table::network) {
+    wait_for_gateway(a, *of);
     const auto scope = networks::reconcile_scope::of(of->project, true);
     auto silent =
         last.is_done ? workflows::wait_for_networks(a.work(), scope) : std::vector<std::string>{};

@@ -78,7 +78,12 @@ status fit(const container& c, pid_t init, const id_range& ids) {
   if (!has) return ok();
   auto wanted = c;
   name_nics(wanted.nics, has->nics);
-  const auto change = changes_between(*has, wanted);
+  auto change = changes_between(*has, wanted);
+  // A device file that a removed device has covered takes its place.
+  for (const auto& d : c.disks)
+    if (is_covered(d, change.disks_off) && !is_covered(d, c.disks) &&
+        std::ranges::count(change.disks_on, d.device, &disk::device) == 0)
+      change.disks_on.push_back(d);
   fitter by;
   const auto began = load_device_record(container_directory(c.data_dir, c.id) + start_devices_name);
   const auto began_with = [&](const disk& d) {

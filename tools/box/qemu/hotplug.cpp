@@ -9,6 +9,7 @@
 #include "storage/identity.hpp"
 #include "storage/instances/vm_files.hpp"
 #include "tools/box/qemu/cdroms.hpp"
+#include "tools/box/qemu/host_devices.hpp"
 #include "tools/box/qemu/taps.hpp"
 
 #include <fcntl.h>
@@ -86,6 +87,7 @@ result<arguments> add_backing(const hotplug_context& w, const std::string& name,
 }
 
 status drop_backing(qmp& to, const std::string& name, const vm_device& one) {
+  if (one.is_host_device()) return ok();
   if (one.kind() == "nic") return to.execute("netdev_del", {{"id", backend_id_of(name, one)}});
   // QEMU releases the block node shortly after its device is gone.
   return wait_until(
@@ -165,6 +167,7 @@ result<int> open_disk(const container& c, const std::string& name, const vm_devi
 }
 
 status plug_device(const hotplug_context& w, const std::string& name, vm_device& one) {
+  if (one.is_host_device()) return plug_host_device(w, name, one);
   auto device = one.slot == absent_slot ? fail(errc::not_found, "") : add_backing(w, name, one);
   const auto* d = find_device(w.c.disks, name);
   if (!device && device.error().code == errc::not_found && d && !d->is_required)
@@ -246,7 +249,7 @@ status unplug_device(const hotplug_context& w, const std::string& name, vm_devic
     return fail(errc::refused, "the root disk can only be changed while the instance is stopped");
   // Refuse while the guest is paused: an unplug request cannot be withdrawn, so the guest would
   // still release the device when it resumes.
-  if (value_in(one.attributes, "bus") != "virtio-scsi" &&
+  if (value_in(one.attributes, "bus") != "virtio-scsi" && one.kind() != "usb" &&
       is_halted(container_directory(w.c.data_dir, w.c.id)))
     return fail(errc::refused,
                 "a paused guest cannot release the device: resume the instance first");

@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <filesystem>
 #include <fstream>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 
@@ -119,6 +120,9 @@ void join_cgroups(const container& c, const char* which) {
   const pid_t qemu = ::fork();
   if (qemu == 0) {
     join_cgroups(c, "container");
+    // VFIO locks all memory of the guest. If the limit stays, QEMU reports that it cannot.
+    if (const rlimit unlimited{RLIM_INFINITY, RLIM_INFINITY}; !c.host_devices.empty())
+      ::setrlimit(RLIMIT_MEMLOCK, &unlimited);
     exec_unprivileged(all.words, user_of(c.id), all.qemu);
   }
   join_cgroups(c, "monitor");

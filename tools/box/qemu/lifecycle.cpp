@@ -13,6 +13,7 @@
 #include "storage/identity.hpp"
 #include "storage/instances/vm_files.hpp"
 #include "tools/box/qemu/cdroms.hpp"
+#include "tools/box/qemu/device_loans.hpp"
 #include "tools/box/qemu/disk_files.hpp"
 #include "tools/box/qemu/kvm_probe.hpp"
 #include "tools/box/qemu/monitor.hpp"
@@ -50,8 +51,9 @@ status kill_leftover_processes(const container& c) {
   clean_up_taps(directory);
   ::unlink((directory + halted_name).c_str());
   if (!has_incoming(directory)) remove_cgroups(c.data_dir, c.id);
-  forget_run_mark(directory);
-  return ok();
+  auto returned = return_devices(c);
+  if (returned || returned.error().code != errc::timed_out) forget_run_mark(directory);
+  return returned;
 }
 
 /// Checks that the root disk is not larger than its configured size, because project limits count

@@ -25,10 +25,10 @@ BOOT_SECTOR = """
 CONFIG = {"security.csm": "true", "security.secureboot": "false", "limits.memory": "128MiB", "limits.cpu": "1"}
 
 
-def image_file():
+def image_file(boot_sector=BOOT_SECTOR):
     with tempfile.TemporaryDirectory() as name:
         work = Path(name)
-        (work / "boot.s").write_text(BOOT_SECTOR)
+        (work / "boot.s").write_text(boot_sector)
         (work / "metadata.yaml").write_text("architecture: x86_64\ncreation_date: 1700000000\n")
         for command in ("as boot.s", "objcopy -O binary -j .text a.out raw", "truncate -s 8M raw", "qemu-img convert -O qcow2 raw rootfs.img"):
             debian.output("env", "-C", work, *command.split())

@@ -18,8 +18,9 @@ class HostMember(Member):
 class GuestCluster(contextlib.ExitStack):
     poll_interval_s = 1
 
-    def __init__(self, files, image=None):
+    def __init__(self, files, image=None, guest_type=ResettableGuest):
         super().__init__()
+        self.guest_type = guest_type
         self.files, self.image, self.guests = {**GuestRig.programs, **files}, image or guest_image(), {}
 
     def __enter__(self):
@@ -30,7 +31,7 @@ class GuestCluster(contextlib.ExitStack):
             self.n1.wait_ready()
             self.api().done("PATCH", "/1.0", RARE_HEARTBEATS)
             for number, name in ((2, "n2"), (3, "n3")):
-                guest = self.guests[name] = self.enter_context(ResettableGuest(self.image, Path(directory), self.files, number=number))
+                guest = self.guests[name] = self.enter_context(self.guest_type(self.image, Path(directory), self.files, number=number))
                 self.callback(self.print_log, guest)
                 guest.run("echo root:1000000:1000000000 | tee /etc/subuid >/etc/subgid")
                 self.start(name, "--join " + self.muster(f"token {name}"))

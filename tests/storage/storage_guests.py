@@ -58,11 +58,11 @@ def newest_packages(directory, component):
     return options
 
 
-def newer_kernel():
-    """Returns the guest image with the newest kernel for this release, and that kernel's modules by their path in the guest."""
+def image_with_kernel(name, kernel_package, apt_options):
+    """Returns the guest image with another kernel, whose files are in the image's directory "root"."""
     def create(image):
-        options, root = newest_packages(image, "main"), image / "root"
-        names = debian.output("apt-cache", *options, "depends", "linux-image-cloud-amd64")
+        options, root = apt_options(image), image / "root"
+        names = debian.output("apt-cache", *options, "depends", kernel_package)
         debian.output("env", "-C", image, "apt-get", *options, "download", *re.findall(r"Depends: (linux-\S+)", names))
         (root / "usr/lib").mkdir(parents=True)
         (root / "lib").symlink_to("usr/lib")
@@ -75,7 +75,12 @@ def newer_kernel():
         images.create_initrd(root, version, image / "initrd")
         (image / "kernel").symlink_to(kernel)
         (image / "disk").symlink_to(guest_image() / "disk")
-    image = debian.cached(CACHE / "newer-kernel", [str(guest_image())], create)
+    return debian.cached(CACHE / name, [str(guest_image())], create)
+
+
+def newer_kernel():
+    """Returns the guest image with the newest kernel for this release, and that kernel's modules by their path in the guest."""
+    image = image_with_kernel("newer-kernel", "linux-image-cloud-amd64", lambda image: newest_packages(image, "main"))
     return image, {"/usr/lib/modules": image / "root/usr/lib/modules"}
 
 

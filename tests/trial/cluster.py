@@ -15,6 +15,7 @@ HEALING_THRESHOLD_S = 10
 PUBLIC_LINK, PUBLIC_LINK_6 = "10.78.7", "fd78:7::"  # the link of the forwards and load balancers
 SERVICE_PORT, PRIVATE_PORT = 80, 22  # instances listen on both ports, and servers on the private port
 DISK_GIB = 6
+UPLINK = "UPLINK"
 ROOT_DISK = {"type": "disk", "path": "/", "pool": "default"}
 TENANT_CONFIG = {
     "restricted": "true", "features.networks": "true", "features.networks.zones": "true", "restricted.snapshots": "allow",
@@ -81,6 +82,7 @@ class Cluster(Hosts):
     def __init__(self, count, programs, uses_host_names, footprint):
         self.footprint = footprint  # lists what is on a server
         self.programs, self.uses_host_names, self.members, self.certificates = programs, uses_host_names, [], {}
+        self.has_uplink, self.bgp_peer, self.bgp_speakers = False, None, set()
         super().__init__(count)
 
     def __getitem__(self, index):
@@ -99,6 +101,15 @@ class Cluster(Hosts):
         self.hosts.append(server)
         self.members.append(server)
         server.empty_footprint = self.footprint(server.boot())
+        return server
+
+    def join(self, server):
+        if not self.has_uplink:
+            return super().join(server)
+        token = self[0].command("token", server.name).metadata.strip()
+        joined = server.start().wait_ready().command("join", token, "--address", server.address, "--network", f"{UPLINK}:parent=eth1")
+        assert joined, joined
+        wait_for(lambda: server.name in self.online(), 60)
         return server
 
     def configure(self, voters):
@@ -129,6 +140,8 @@ class Cluster(Hosts):
             server.names.add(server.name)
 
     def close(self):
+        if self.bgp_peer:
+            self.bgp_peer.close()
         for server in self.hosts:
             server.power_off()
             run("umount", "--lazy", server.dir)

@@ -19,7 +19,6 @@ ENDPOINTS_WITHOUT_OPERATION = {
     "PUT /1.0/cluster/certificate": "no object refers to the certificate, and the trial's clients do not verify the certificate",
     "POST /1.0/networks/[*]": "always refused in a cluster, as in Incus",
     "POST /1.0/storage-pools/[*]": "always refused, because pools cannot be renamed",
-    "POST /1.0/networks/*/peers": "always refused, because muster has no peering",
     "POST /1.0/storage-pools/*/buckets": "always refused, because muster has no buckets",
     "DELETE /1.0/operations/*": "vault-cancel cancels the operations that change data",
     "POST /1.0/vaults/*/everything": "needs an empty server in place of the cluster; see tests/chaos/vault_recovery",

@@ -1,6 +1,7 @@
 """Keeps the objects few and active during a run, and ends a run by restoring a backup and deleting everything."""
 import contextlib
 
+from . import uplink
 from .checks import failover, instances, leftovers
 from .objects import KINDS, TENANTS, is_application, is_vm, key_of
 from .operations import applications, cluster, common, vaults
@@ -28,6 +29,8 @@ def delete(trial, key):
     trial.expect("records", lambda: instances.records(trial, {key}), 0)
     if key.kind == "instance" and trial.inventory[key]["status"] != "Stopped":
         trial.perform_alone(user.change_power(key, "stop"))
+    for peer in [peer for peer in trial.inventory.of("peer") if peer.parent == key]:
+        user.do(user.delete(peer))
     if key.kind == "group":
         user.do(user.update(key, {"members": []}))
     user.do(user.delete(key))
@@ -85,6 +88,8 @@ def finish(trial):
         for key, shown in trial.inventory.of(kind).items():
             if kind != "member" and not key.parent and not common.is_permanent(key, shown):
                 succeeds(trial, "deletion", lambda: key in trial.state and delete(trial, key))
+    if trial.cluster.has_uplink:
+        trial.cluster.api.done("DELETE", uplink.URL)
     for server in trial.evacuated & set(trial.cluster.members):
         succeeds(trial, "members", lambda: server in trial.evacuated and user.do(cluster.restore(user, server)))
     trial.expect("leftovers", lambda: leftovers.leftovers(trial))

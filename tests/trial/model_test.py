@@ -69,7 +69,7 @@ class Reachability(unittest.TestCase):
     def endpoint(project="default", **config):
         acl = {"ingress": [{"action": "allow", "destination_port": "80"}], "egress": []}
         return Endpoint(WEB._replace(project=project), "n1", key_of("network", project, "lan"), False,
-                        {f"security.acls.default.{direction}.action": action for direction, action in config.items()}, [acl], {}, ("10.20.0.2",))
+                        {f"security.acls.default.{direction}.action": action for direction, action in config.items()}, [acl], {}, {}, ("10.20.0.2",))
 
     def test_both_ends_must_allow_a_connection(self):
         cases = (({}, 80), ({"egress": "allow"}, 22), ({"egress": "reject"}, 80))

@@ -30,6 +30,7 @@ KINDS = {  # parents come before their children
     "profile": Kind("profiles", "project"),
     "forward": Kind("forwards", "network", "listen_address"),
     "load-balancer": Kind("load-balancers", "network", "listen_address"),
+    "peer": Kind("peers", "network"),
     "instance": Kind("instances", "project"),
     "snapshot": Kind("snapshots", "instance"),
     "backup": Kind("backups", "instance"),

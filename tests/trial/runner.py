@@ -19,7 +19,7 @@ from .workload import Workload, is_accessible, read_records
 OVERLAP_MAX = 4  # the model tries every order of the operations on one object
 FULL_CHECK_INTERVAL = 6  # steps
 BREACH_S, BREACH_AFTER_FAULT_S = 3, 15  # how long a forbidden connection may be possible
-NETWORK_KINDS = {"network", "acl", "address-set", "forward", "load-balancer", "zone", "record"}
+NETWORK_KINDS = {"network", "acl", "address-set", "forward", "load-balancer", "peer", "zone", "record"}
 
 
 def without_numbers(problem):
@@ -310,5 +310,6 @@ class Trial:
         endpoints = list(reachability.endpoints_of(self.inventory))
         if is_full or has_network_changed or endpoints != self.probed_endpoints:
             self.expect("reachability", self.refreshing(reachability.connections))
+            self.expect("routes", self.refreshing(reachability.announced_routes))
             self.expect("zones", self.refreshing(reachability.zones))
             self.probed_endpoints = endpoints

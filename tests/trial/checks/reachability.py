@@ -20,6 +20,10 @@ class Breach(str):
     """A problem that the cluster gets only seconds to repair: a forbidden connection is possible."""
 
 
+def subnet_of(config):
+    return ipaddress.ip_interface(config["ipv4.address"]).network
+
+
 class Endpoint(typing.NamedTuple):
     """The NIC of a running instance."""
     instance: tuple
@@ -29,11 +33,12 @@ class Endpoint(typing.NamedTuple):
     config: dict  # of the network
     acls: list
     address_sets: dict
+    peers: dict  # the configurations of the peered networks
     addresses: tuple = ()  # the IPv4 address is first
 
     def hides(self, address):
-        """Returns whether the address is in the NIC's own subnet, so that the instance cannot reach an outside host with that address."""
-        return ipaddress.ip_address(address) in ipaddress.ip_interface(self.config["ipv4.address"]).network
+        """Returns whether the address is in the subnet of the NIC or of a peer, so that the instance cannot reach an outside host with that address."""
+        return any(ipaddress.ip_address(address) in subnet_of(config) for config in (self.config, *self.peers.values()))
 
     def default_action(self, direction):
         return self.config.get(f"security.acls.default.{direction}.action")
@@ -54,6 +59,8 @@ class Endpoint(typing.NamedTuple):
 
 def may_connect(sender, receiver, port):
     """Returns None where the manual promises neither answer."""
+    if receiver.network in sender.peers:
+        return receiver.allows("ingress", sender.addresses[0], port) and sender.allows("egress", receiver.addresses[0], port)
     if sender.network != receiver.network:
         return False if sender.network.project != receiver.network.project else None
     if sender.is_bridged and sender.location != receiver.location:
@@ -71,7 +78,10 @@ def endpoints_of(inventory):
             config = inventory[network]["config"]
             acls = [inventory[key_of("acl", network.project, name)] for settings in (config, nic) for name in listed(settings, "security.acls")]
             sets = {address_set.name: found["addresses"] for address_set, found in inventory.of("address-set").items()}
-            yield Endpoint(key, shown["location"], network, inventory[network]["type"] == "bridge", config, acls, sets)
+            peers = [key_of("network", peer["target_project"], peer["target_network"])
+                     for consent, peer in inventory.of("peer").items() if consent.parent == network and peer["status"] == "Created"]
+            yield Endpoint(key, shown["location"], network, inventory[network]["type"] == "bridge", config, acls, sets,
+                           {peer: inventory[peer]["config"] for peer in peers})
 
 
 def with_addresses(trial, endpoint):
@@ -133,6 +143,19 @@ def connections(trial):
     listeners = {**inventory.of("forward"), **inventory.of("load-balancer")}
     for problems in in_parallel(lambda key: list(published_service(trial, key, listeners[key], backends)), listeners):
         yield from problems
+
+
+def announced_routes(trial):
+    """Compares the IPv4 prefixes that the BGP peer has received with the networks, forwards and load balancers."""
+    cluster, inventory = trial.cluster, trial.inventory
+    if not cluster.bgp_speakers & set(cluster.members):
+        return
+    expected = {str(subnet_of(shown["config"])) for shown in inventory.of("network").values() if shown["config"]["ipv4.nat"] != "true"}
+    expected |= {f"{key.name}/32" for key in (*inventory.of("forward"), *inventory.of("load-balancer"))
+                 if "." in key.name and ipaddress.ip_address(key.name) not in subnet_of(inventory[key.parent]["config"])}
+    expected -= {f"{server.public_address}/32" for server in cluster.members}
+    if (received := set(cluster.bgp_peer.paths())) != expected:
+        yield f"the BGP peer has the routes {sorted(received)} instead of {sorted(expected)}"
 
 
 def zones(trial):

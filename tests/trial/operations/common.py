@@ -18,6 +18,7 @@ VERBS = {  # the features and the verbs of each kind
     "address-set": ("networks acls", ALL),
     "forward": ("networks forwards", ("edit", "delete")),
     "load-balancer": ("networks forwards", ("edit", "delete")),
+    "peer": ("networks peers", ("edit", "delete")),
     "zone": ("zones", ("edit", "delete")),
     "record": ("zones", ("edit", "delete")),
     "volume": ("volumes", ALL),

@@ -1,12 +1,13 @@
 """Tests the routes that members announce, as an independent BGP speaker receives them."""
 import os
+import re
 import signal
 import socket
 import unittest
 
 from bgp_peer import BgpPeer, speaker_config
 from hosts import OUTSIDE
-from loopback import wait_for
+from loopback import ROOT, wait_for
 from uplinks_case import UplinkTest, address6
 
 
@@ -40,6 +41,10 @@ class Bgp(BgpTest):
         del expected["198.51.100.1/32"]
         self.eventually(self.peer.routes, expected)
         self.assertEqual(self.cluster.warnings(), [])
+        overview = self.api.get("/1.0/cluster/overview").metadata
+        with open(os.path.join(ROOT, "docs/reference/api.md"), encoding="utf-8") as page:
+            self.assertCountEqual(re.findall(r"^\| `(uplinks|bgp)\.(\w+)` \|", page.read(), re.M),
+                                  [(part, field) for part in ("uplinks", "bgp") for field in overview[part][0]])
 
     def test_bridge_is_announced_with_the_next_hop_of_each_member(self):
         n1, n2, n3 = self.members

@@ -97,7 +97,8 @@ void watcher::log_quorum(const raft::board_view& board) {
              "This member has had no contact with a quorum for " +
                  std::to_string(ms(silence) / 1000) +
                  " s and accepts no changes; `muster status` shows which members are missing");
-  } else if (has_lost_quorum_ && board.raft.leader && silence < limits::quorum_silence_max) {
+  } else if (has_lost_quorum_ && board.raft.leader &&
+             silence < limits::quorum_silence_max + board.tick_period) {
     has_lost_quorum_ = false;
     log_line(log_part::state, log_level::info, "This member has contact with a quorum again");
   }

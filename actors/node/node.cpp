@@ -345,7 +345,8 @@ std::optional<std::uint64_t> node::silent_since_ms(member_id id,
   auto r = now();
   if (!r || id == (*r)->who().member) return std::nullopt;
   if (noted.is_offline) return noted.silent_since_ms;
-  if ((*r)->quorum_silence() < limits::quorum_silence_max) return std::nullopt;
+  if ((*r)->quorum_silence() < limits::quorum_silence_max || (*r)->has_leader())
+    return std::nullopt;
   for (const auto& h : (*r)->peers().health()) {
     const auto silent = clock::now() - std::max(h.last_heard, h.vouched);
     if (h.id == id && !h.is_up && silent >= (*r)->facts()->offline_threshold)

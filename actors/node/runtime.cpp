@@ -437,8 +437,10 @@ std::chrono::milliseconds runtime::quorum_silence() const {
 bool runtime::has_leader() const {
   const auto board = board_->get();
   const auto silence = board.raft.ticks_since_quorum * board.tick_period;
-  return silence <
-         (board.raft.leader ? limits::quorum_silence_max : limits::quorum_silence_max / 2);
+  // With a long cluster.election_timeout, heartbeats are more than a second apart.
+  const auto silence_max = std::max<std::chrono::milliseconds>(
+      limits::quorum_silence_max, raft::settings{}.election_ticks * board.tick_period);
+  return silence < (board.raft.leader ? silence_max : limits::quorum_silence_max / 2);
 }
 
 void runtime::stop() {

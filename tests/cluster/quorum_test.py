@@ -99,6 +99,15 @@ class Quorum(unittest.TestCase):
         wait_for(lambda: all(m.status()["tick_ms"] == 60 for m in self.cluster.members))
         self.assertEqual(self.cluster[0].status()["term"], term)
 
+    def test_members_stay_online_with_the_longest_election_timeout(self):
+        client = self.cluster[0].unix()
+        client.done("PATCH", "/1.0", {"config": {"cluster.election_timeout": "10000"}})
+        wait_for(lambda: self.cluster[0].status()["tick_ms"] == 2000)
+        wait_for(lambda: self.cluster[0].status()["quorum_silence_ms"] >= 2000, 60)
+        shown = client.get("/1.0/cluster/members?recursion=1").metadata
+        client.done("PATCH", "/1.0", {"config": {"cluster.election_timeout": ""}})
+        self.assertEqual({member["status"] for member in shown}, {"Online"})
+
     def test_everything_is_back_after_a_restart_of_all(self):
         with Writers(self.cluster.members, 8, "w") as w:
             wait_for(lambda: len(w.acknowledged) > 200)

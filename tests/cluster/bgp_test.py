@@ -58,6 +58,10 @@ class Bgp(BgpTest):
             "10.20.0.0/24": {n1.host_address, "192.0.2.2", n3.host_address}, "198.51.100.1/32": {n1.host_address}, f"{container.address}/32": {"192.0.2.2"},
             "fd42:20::/64": {"2001:db8::2"}, f"{address6(container)}/128": {"2001:db8::2"}}, 60)
         self.assertCountEqual([warning["location"] for warning in self.cluster.warnings() if "bgp.ipv6.nexthop" in warning["last_message"]], ["n1", "n3"])
+        self.configure(bridge, {"bgp.ipv4.instances": "", "bgp.ipv6.instances": ""})
+        self.eventually(lambda: set(self.peer.routes()), {"10.20.0.0/24", "198.51.100.1/32", "fd42:20::/64"})
+        self.configure(f"{bridge}&target=n2", {"bgp.ipv4.nexthop": "", "bgp.ipv6.nexthop": ""})
+        self.eventually(self.peer.routes, {"10.20.0.0/24": {host.host_address for host in self.members}, "198.51.100.1/32": {n1.host_address}}, 60)
 
     def test_nothing_is_learned_and_no_route_of_the_host_is_announced(self):
         self.bridge(self.peer.keys)

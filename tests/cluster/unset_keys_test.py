@@ -35,6 +35,8 @@ BRIDGE = {
 BRIDGE_KEYS_TESTED_ELSEWHERE = {
     "ipv4.address", "ipv4.routing", "ipv6.routing", "ipv6.dhcp.stateful", "raw.dnsmasq", "security.acls", "security.isolation", "bridge.driver",
     "dns.zone.forward", "dns.zone.reverse.ipv4", "dns.zone.reverse.ipv6", "ipv4.nat.address", "ipv4.routes", "ipv6.nat.address", "ipv6.routes",
+    "ipv4.ovn.ranges", "ipv6.ovn.ranges", *(f"bgp.ipv{family}.{what}" for family in (4, 6) for what in ("instances", "nexthop")),
+    *(f"bgp.peers.NAME.{what}" for what in ("address", "asn", "holdtime", "password")),
     *(f"security.acls.default.{direction}.{what}" for direction in ("egress", "ingress") for what in ("action", "logged"))}
 NO_LIMIT = re.compile("stat|usage|procs|tasks|current|events|pressure|peak|failcnt|io_|sectors|time|numa|control|force_empty|kill|reclaim|clone|"
                       "cache|sched_load|notify|release|threads")

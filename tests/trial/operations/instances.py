@@ -26,7 +26,7 @@ def plain_profile(user):
 
 
 @operation("instance-create", "", "POST /1.0/instances", weight=3)
-def launch(user, as_vm=False):
+def launch(user, as_vm=False, network=None):
     source, records = image_source(user, as_vm)
     key = user.new_key("instance")
     body = {"name": key.name, "source": source, "start": True, "type": "virtual-machine" if as_vm else "container",
@@ -34,8 +34,8 @@ def launch(user, as_vm=False):
     if as_vm:
         body["config"].update(VM_CONFIG)
         body["devices"]["root"]["size"] = "160MiB"
-    if user.has("networks") and user.chance(0.85):
-        body["devices"]["eth0"] = new_nic(user)
+    if network or (user.has("networks") and user.chance(0.85)):
+        body["devices"]["eth0"] = new_nic(user, network)
     if user.has("replicas") and user.chance(0.6):
         body["config"].update(protection(user))
     target = user.server().name if user.chance(0.6) else ""

@@ -5,14 +5,12 @@ from ..cluster import TENANT_CONFIG, UPLINK
 from ..objects import key_of
 from ..uplink import ensure_bgp_peer, ensure_uplink
 from ..user import operation
-from .networks import NETWORK, is_overlay, new_nic
+from .networks import NETWORK, is_overlay
 
 
 def overlay_with_container(user, other_than=None):
     network = user.need("network", lambda key, shown: is_overlay(key, shown) and key != other_than, network_type="ovn")
-    if not user.existing("instance", lambda key, shown: shown["devices"].get("eth0", {}).get("network") == network.name):
-        spare = user.need("instance", lambda key, shown: "eth0" not in shown["devices"] and shown["type"] == "container")
-        user.do(user.update(user.in_state(spare, "Running"), {"devices": {"eth0": new_nic(user, network)}}))
+    user.need("instance", lambda key, shown: shown["devices"].get("eth0", {}).get("network") == network.name, network=network)
     return network
 
 

@@ -47,7 +47,7 @@ status create_port(const host_net::netns& edge, const network& uplink, const hos
   return added ? instances::join_vlan(way) : added;
 }
 
-/// Returns a text that changes whenever the port has to be created anew.
+/// Returns a hash of the settings whose change requires recreating the port.
 std::string port_identity(const acting_member& me, const network& uplink,
                           const host_net::link& parent) {
   auto text = me.cluster + " " + std::to_string(uplink.gateway_term) + " " +

@@ -267,7 +267,9 @@ private:
     for (const auto& [name, device] : devices_) {
       auto wanted = mapped_device(device, request_);
       if (is_copy_ && !plan_.has_record && value_in(wanted, "nictype") != "routed")
-        for (const char* key : {"hwaddr", "ipv4.address", "ipv6.address"}) wanted.erase(key);
+        for (const char* key : {"hwaddr", "ipv4.address", "ipv6.address", "ipv4.routes.external",
+                                "ipv6.routes.external"})
+          wanted.erase(key);
       if (wanted.size() != device.size())
         plan_.remarks.push_back("device " + name + " loses its fixed addresses");
       if (!inherited.contains(name) || inherited.at(name) != wanted)

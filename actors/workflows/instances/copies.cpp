@@ -16,7 +16,8 @@ void replace_source_addresses(const instance& from, const instance& to, device_m
     const auto theirs = from.devices.find(name);
     if (theirs == from.devices.end()) continue;
     const auto own = to.devices.find(name);
-    for (const char* key : {"hwaddr", "ipv4.address", "ipv6.address"}) {
+    for (const char* key : {"hwaddr", "ipv4.address", "ipv6.address", "ipv4.routes.external",
+                            "ipv6.routes.external"}) {
       const auto now = own == to.devices.end() ? "" : value_in(own->second, key);
       const auto at = device.find(key);
       if (at == device.end() || at->second != value_in(theirs->second, key) || at->second == now)

@@ -1,5 +1,7 @@
 #include "actors/workflows/revisions/exclusive_resources.hpp"
 
+#include "actors/state/network_users.hpp"
+#include "actors/state/networks/uplinks.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
@@ -25,6 +27,13 @@ bool has_fixed_address(const string_map& device) {
                                const auto value = value_in(device, key);
                                return !value.empty() && value != "none";
                              });
+}
+
+/// An uplink delivers each external route to a single NIC.
+bool has_route_on_uplink(const state_view& s, const instance& of, const string_map& device) {
+  if (state::routes_of_nic(device, ".routes.external").empty()) return false;
+  const auto on = find_network(s, of.head.project, value_in(device, "network"));
+  return on && state::uplink_network_of(s, *on);
 }
 
 }  // namespace
@@ -64,7 +73,7 @@ exclusive_resources exclusive_resources_of(const state_view& s, const profile& a
     }
     if (takes_host_port(device)) found.port = name;
     if (is_machine(replica) && is_passthrough(device)) found.hardware = name;
-    if (has_fixed_address(device)) found.address = name;
+    if (has_fixed_address(device) || has_route_on_uplink(s, replica, device)) found.address = name;
   }
   if (all.config.contains("oci.address")) found.address = "oci.address";
   return found;

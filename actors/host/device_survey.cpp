@@ -62,6 +62,8 @@ device_survey::device_survey(std::string root) : root_(std::move(root)) {
   for (const char* table : {"/proc/self/mountinfo", "/proc/swaps"})
     if (const auto text = storage::read_file(root_ + table, table_bytes_max))
       mounts_and_swaps_ += *text;
+    else if (std::string_view(table) != "/proc/swaps" || text.error().code != errc::not_found)
+      unreadable_table_ = table;  // a kernel without support for swap has no /proc/swaps
 }
 
 std::string device_survey::directory_of(const host_device& device) const {
@@ -116,6 +118,8 @@ std::string device_survey::host_use_of(const host_device& device) const {
         (std::strtoul(text_in(entry + "/flags").c_str(), nullptr, 16) & 1U) != 0)
       return "interface " + name + " is up";
     if (subsystem != "block") continue;
+    if (!unreadable_table_.empty())
+      return "disk " + name + " may be in use, because " + unreadable_table_ + " cannot be read";
     if (is_listed(" " + text_in(entry + "/dev") + " ") || is_listed("/dev/" + name + " "))
       return "disk " + name + " is mounted or used for swap";
     if (const auto holders = names_in(entry + "/holders"); !holders.empty())

@@ -42,6 +42,7 @@ private:
   /// The sysfs directories of all device files and network interfaces, relative to /sys.
   std::vector<std::string> entries_;
   std::string mounts_and_swaps_;
+  std::string unreadable_table_;
 };
 
 /// Returns a number that rises whenever the kernel adds, removes or rebinds a device.

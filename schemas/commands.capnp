@@ -122,5 +122,9 @@ struct Command {
     recordRevision @105 :Row;
     assignGateway :group { uplink @106 :UInt64; term @107 :UInt64; gateway @108 :UInt64; }
     claimDevices :group { claimant @109 :RowKey; generation @110 :UInt64; isRunning @111 :Bool; }
+    setRole :group { subject @112 :Text; scope @113 :UInt64; role @114 :UInt8; }
+    recordEvents :group { events @115 :List(Row); }
+    storeProgress @116 :Row;
+    announceProblem :group { problem @117 :Row; text @118 :Text; }
   }
 }

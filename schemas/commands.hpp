@@ -402,6 +402,38 @@ struct claim_devices {
 #define FIELDS_claim_devices(F) \
   F(key, Claimant), F(generation, Generation), F(is_running, IsRunning)
 
+/// Sets the role of a subject in one scope. The role `none` revokes the subject's role.
+struct set_role {
+  std::string subject;  ///< as in `access_grant::name`
+  project_id scope;
+  access_role role = access_role::none;
+  bool operator==(const set_role&) const = default;
+};
+#define FIELDS_set_role(F) F(subject, Subject), F(scope, Scope), F(role, Role)
+
+/// Adds the `event`s of requests that have changed no record to the history.
+struct record_events {
+  std::vector<object> events;
+  bool operator==(const record_events&) const = default;
+};
+#define FIELDS_record_events(F) F(events, Events)
+
+/// Stores the `oidc_provider`, the `acme_state` or a `delivery_cursor`, unless the stored record
+/// has changed since `head.modified`.
+struct store_progress {
+  object value;
+  bool operator==(const store_progress&) const = default;
+};
+#define FIELDS_store_progress(F) F(value, StoreProgress)
+
+/// Leader: announces an `open_problem`, or its resolution if the record has an id.
+struct announce_problem {
+  object value;
+  std::string text;
+  bool operator==(const announce_problem&) const = default;
+};
+#define FIELDS_announce_problem(F) F(value, Problem), F(text, Text)
+
 /// All commands, in the order of commands.capnp: name, name there, first format that has it. V: its
 /// one field stands there in place of a group; N: it has none.
 #define ALL_COMMANDS(C, V, N)                              \
@@ -445,7 +477,11 @@ struct claim_devices {
   V(plan_evacuation, PlanEvacuation, sixth)                \
   V(record_revision, RecordRevision, sixth)                \
   C(assign_gateway, AssignGateway, sixth)                  \
-  C(claim_devices, ClaimDevices, sixth)
+  C(claim_devices, ClaimDevices, sixth)                    \
+  C(set_role, SetRole, sixth)                              \
+  C(record_events, RecordEvents, sixth)                    \
+  V(store_progress, StoreProgress, sixth)                  \
+  C(announce_problem, AnnounceProblem, sixth)
 using command_body = one_of_many<void ALL_COMMANDS(AS_TYPE, AS_TYPE, AS_TYPE)>;
 
 struct command {

@@ -232,6 +232,9 @@ struct Requestor {
   kind @3 :UInt8;
   certificateId @4 :UInt64;
   projects @5 :List(Text);
+  grants @6 :List(UInt64);
+  role @7 :UInt8;
+  name @8 :Text;
 }
 struct Event {
   action @0 :Text;
@@ -346,6 +349,43 @@ struct HostReport {
   tunnelAddress @5 :Text;
 }
 
+struct ScopedRole {
+  scope @0 :UInt64;
+  role @1 :UInt8;
+}
+struct AccessGrant {
+  name @0 :Text;
+  roles @1 :List(ScopedRole);
+}
+struct OidcProvider {
+  issuer @0 :Text;
+  authorizationEndpoint @1 :Text;
+  tokenEndpoint @2 :Text;
+  revocationEndpoint @3 :Text;
+  keys @4 :List(Text);
+}
+struct AcmeState {
+  certificate @0 :Text;
+  key @1 :Text;
+  issuedFor @2 :Text;
+  account @3 :List(Pair);
+  isOrdering @4 :Bool;
+  challenges @5 :List(Pair);
+  attemptedSettings @6 :Text;
+  attemptedMs @7 :UInt64;
+  failures @8 :UInt64;
+}
+struct OpenProblem {
+  name @0 :Text;
+  subject @1 :Text;
+  lostMember @2 :UInt64;
+  warnings @3 :List(UInt64);
+}
+struct DeliveryCursor {
+  name @0 :Text;
+  eventNumber @1 :UInt64;
+}
+
 struct Row {
   head @0 :Head;
   union {
@@ -389,5 +429,10 @@ struct Row {
     applicationRevision @38 :ApplicationRevision;
     networkPeer @39 :NetworkPeer;
     deviceReport @40 :DeviceReport;
+    accessGrant @41 :AccessGrant;
+    oidcProvider @42 :OidcProvider;
+    acmeState @43 :AcmeState;
+    openProblem @44 :OpenProblem;
+    deliveryCursor @45 :DeliveryCursor;
   }
 }

@@ -84,6 +84,9 @@ bool is_named(table t) {
     case table::zone_record:
     case table::vault:
     case table::vault_note:
+    case table::access_grant:
+    case table::open_problem:
+    case table::delivery_cursor:
       return true;
     case table::counters:
     case table::cluster:
@@ -96,6 +99,8 @@ bool is_named(table t) {
     case table::leftover:
     case table::host_report:
     case table::device_report:
+    case table::oidc_provider:
+    case table::acme_state:
     case table::evacuation_plan:
     case table::application_revision:
     case table::volume:  // another member may have one of that name

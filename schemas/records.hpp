@@ -1,10 +1,12 @@
 #pragma once
+#include "schemas/access_records.hpp"
 #include "schemas/application_records.hpp"
 #include "schemas/basic/kinds.hpp"
 #include "schemas/basic/result.hpp"
 #include "schemas/device_records.hpp"
 #include "schemas/evacuation_records.hpp"
 #include "schemas/network_records.hpp"
+#include "schemas/notification_records.hpp"
 #include "schemas/requestor.hpp"
 #include "schemas/spread_records.hpp"
 #include "schemas/tables.hpp"
@@ -510,7 +512,7 @@ struct leftover {
 
 /// What records have inside.
 #define OWN_PARTS(P) P(row_key) P(member_key) P(part) P(spread) P(image_origin) P(requestor)
-#define ALL_PARTS(P) OWN_PARTS(P) NETWORK_PARTS(P) P(evacuation_step) P(host_device)
+#define ALL_PARTS(P) OWN_PARTS(P) NETWORK_PARTS(P) P(evacuation_step) P(host_device) P(scoped_role)
 /// All records, in the order of `table`: name, name in records.capnp, first format that has it.
 #define ALL_RECORDS(R)                                \
   R(counters, Counters, first)                        \
@@ -552,7 +554,12 @@ struct leftover {
   R(evacuation_plan, EvacuationPlan, sixth)           \
   R(application_revision, ApplicationRevision, sixth) \
   R(network_peer, NetworkPeer, sixth)                 \
-  R(device_report, DeviceReport, sixth)
+  R(device_report, DeviceReport, sixth)               \
+  R(access_grant, AccessGrant, sixth)                 \
+  R(oidc_provider, OidcProvider, sixth)               \
+  R(acme_state, AcmeState, sixth)                     \
+  R(open_problem, OpenProblem, sixth)                 \
+  R(delivery_cursor, DeliveryCursor, sixth)
 using object = one_of_many<void ALL_RECORDS(AS_TYPE)>;
 using row_ptr = std::shared_ptr<const object>;  ///< a row that many share; null: there is none
 

@@ -60,7 +60,12 @@ enum class table : std::uint8_t {
   application_revision = 38,
   network_peer = 39,
   device_report = 40,
-  last = device_report,
+  access_grant = 41,
+  oidc_provider = 42,
+  acme_state = 43,
+  open_problem = 44,
+  delivery_cursor = 45,
+  last = delivery_cursor,
 };
 
 /// The key of a record. `project` is unset for tables without projects. For snapshots and backups,

@@ -27,6 +27,7 @@ std::set<project_id> subscribed_shares(const state_view& s, const listener_wish&
 
 bool listener::hears(const event_head& e) const {
   if (!wish_.kinds.contains(e.what)) return false;
+  if (wish_.is_permitted && !wish_.is_permitted(e)) return false;
   if (!wish_.all_projects && !e.project.empty() && e.project != wish_.project) return false;
   return !wish_.seen ||
          std::find(wish_.seen->begin(), wish_.seen->end(), e.project) != wish_.seen->end();

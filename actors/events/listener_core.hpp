@@ -14,6 +14,14 @@ namespace muster::events {
 enum class kind : std::uint8_t { lifecycle, operation, logging, acl };
 constexpr std::size_t kinds = 4;
 
+/// What decides who hears an event.
+struct event_head {
+  kind what = kind::lifecycle;
+  std::string project;  ///< empty: of the server, shown to all
+  /// Of lifecycle events: 1, 2, 3 … the same on every member. 0: the log does not have it.
+  std::uint64_t number = 0;
+};
+
 struct listener_wish {
   std::set<kind> kinds{};
   std::string project{};
@@ -25,14 +33,8 @@ struct listener_wish {
   bool resumes = false;
   /// Takes the events that are still kept even if others between them were dropped.
   bool accepts_gaps = false;
-};
-
-/// What decides who hears an event.
-struct event_head {
-  kind what = kind::lifecycle;
-  std::string project;  ///< empty: of the server, shown to all
-  /// Of lifecycle events: 1, 2, 3 … the same on every member. 0: the log does not have it.
-  std::uint64_t number = 0;
+  /// If set, decides which events the roles of the client permit.
+  std::function<bool(const event_head&)> is_permitted{};
 };
 
 enum class delivery : std::uint8_t { nothing, event, mark };

@@ -193,6 +193,15 @@ narrated_event narrate_warning(const event& e) {
 /// Returns the log line for an event, without the requestor.
 narrated_event narrate_action(const event& e) {
   if (e.action == "warning-raised" || e.action == "warning-resolved") return narrate_warning(e);
+  if (e.action == "problem-opened" || e.action == "problem-resolved")
+    return {log_level::info, "problem " + quoted_for_log(value_in(e.context, "subject")) + " " +
+                                 verb_text(e.action, "problem")};
+  if (e.action == "request-denied")
+    return {log_level::info,
+            "request " + quoted_for_log(value_in(e.context, "request")) + " denied" +
+                (e.context.contains("count")
+                     ? " (the last of " + e.context.at("count") + " more in a minute)"
+                     : "")};
   auto about = object_at(e.source);
   std::string subject;
   if (!about.names.empty())
@@ -243,7 +252,7 @@ std::string describe_requestor(const requestor& who) {
   if (who.protocol != "tls") return quoted_for_log(who.username) + from;
   return (who.username.empty() ? "a client without a certificate"
                                : "certificate " + shortened_fingerprint(who.username)) +
-         from;
+         (who.name.empty() ? "" : " " + quoted_for_log(who.name)) + from;
 }
 
 narrated_event narrate(const event& e, std::string_view location) {

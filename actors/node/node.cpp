@@ -458,7 +458,9 @@ void node::when_members_changed() {
 
 void node::when_changed(const row_changes& changes) {
   identity_.check_recorded_run(changes);
-  if (touches(changes, table::certificate)) refresh_trust();
+  if (touches(changes, table::certificate) || touches(changes, table::access_grant) ||
+      touches(changes, table::project))
+    refresh_trust();
   if (touches(changes, table::cluster)) follow_certificate();
   with_.show_changes(changes);
 }

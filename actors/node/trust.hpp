@@ -1,5 +1,6 @@
 #pragma once
 #include "actors/link/tls/tls_identity.hpp"
+#include "actors/state/restrictions/grants.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/state_view.hpp"
 #include "storage/threads/published.hpp"
@@ -20,6 +21,7 @@ struct trusted {
   // When a client's certificate is good; clocks don't decide on members.
   std::int64_t good_from_s = 0;
   std::int64_t good_until_s = 0;
+  std::shared_ptr<const state::role_set> roles{};  ///< null if the client has no grant
 };
 
 /// Certificates by fingerprint, kept beside the state so that a handshake costs no look-up on disk.
@@ -33,9 +35,13 @@ public:
     for (auto& c : state.all<certificate>()) {
       const auto good = tls::validity_of(c.pem);
       const auto print = c.fingerprint;
+      const auto roles = state::granted_roles(state, c.head.id);
       if (good)
-        next[print] = {
-            {}, std::make_shared<const certificate>(std::move(c)), good->from_s, good->until_s};
+        next[print] = {{},
+                       std::make_shared<const certificate>(std::move(c)),
+                       good->from_s,
+                       good->until_s,
+                       roles ? std::make_shared<const state::role_set>(*roles) : nullptr};
     }
     for (const auto& m : state.all<member>()) next[m.fingerprint] = {m.id(), nullptr, 0, 0};
     const auto now = std::make_shared<const by_fingerprint>(std::move(next));
@@ -66,6 +72,9 @@ private:
   /// Other rights than before: what was opened with the old ones ends.
   static bool has_less(const trusted& before, const trusted& now) {
     if (!before.client || !now.client) return false;
+    if (before.roles && now.roles) return !now.roles->includes(*before.roles);
+    if (now.roles) return now.roles->in_cluster != access_role::admin;
+    if (before.roles) return now.client->restricted;
     return before.client->restricted != now.client->restricted ||
            before.client->projects != now.client->projects ||
            before.client->type != now.client->type;

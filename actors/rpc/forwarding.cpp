@@ -1,5 +1,6 @@
 #include "actors/rpc/forwarding.hpp"
 
+#include "actors/state/restrictions/grants.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
 
@@ -8,11 +9,13 @@ namespace muster::rpc {
 namespace {
 
 std::map<std::string, std::string> headers_with(const caller& by, const std::string& prefix) {
-  return {{"User-Agent", forwarded_mark},
-          {"X-Muster-Request", by.trace},
-          {prefix + "username", by.who.username},
-          {prefix + "protocol", by.who.protocol},
-          {prefix + "address", by.who.address}};
+  std::map<std::string, std::string> headers{{"User-Agent", forwarded_mark},
+                                             {"X-Muster-Request", by.trace},
+                                             {prefix + "username", by.who.username},
+                                             {prefix + "protocol", by.who.protocol},
+                                             {prefix + "address", by.who.address}};
+  if (!by.who.grants.empty()) headers[prefix + "grants"] = grant_list(by.who.grants);
+  return headers;
 }
 
 }  // namespace
@@ -25,6 +28,8 @@ std::map<std::string, std::string> headers_of_member(const caller& by) {
   auto headers = headers_with(by, "X-Muster-asked-");
   headers["X-Muster-asked-rights"] = std::to_string(static_cast<unsigned>(by.who.kind)) + "," +
                                      std::to_string(by.who.certificate_id.value);
+  if (by.who.role != access_role::none)
+    headers["X-Muster-asked-role"] = state::role_name(by.who.role);
   return headers;
 }
 
@@ -45,6 +50,19 @@ failure unreachable(const std::string& member, const failure& why) {
   const auto who = "Cluster member \"" + member + "\" ";
   return fail(errc::unavailable,
               who + (is_silent ? "is offline" : "cannot be reached: " + why.detail));
+}
+
+std::string grant_list(const std::vector<object_id>& grants) {
+  std::string list;
+  for (const auto id : grants) list += (list.empty() ? "" : ",") + std::to_string(id.value);
+  return list;
+}
+
+std::vector<object_id> parse_grant_list(const std::string& list) {
+  std::vector<object_id> grants;
+  for (const auto& item : units::list(list))
+    if (const auto id = units::number(item)) grants.push_back({*id});
+  return grants;
 }
 
 }  // namespace muster::rpc

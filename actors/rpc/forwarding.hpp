@@ -23,4 +23,8 @@ bool read_rights(const std::string& header, requestor& who);
 /// is offline, or why else it cannot be reached.
 failure unreachable(const std::string& member, const failure& why);
 
+/// Encodes the grants of an OIDC user for a header. Members never pass on the user's token.
+std::string grant_list(const std::vector<object_id>& grants);
+std::vector<object_id> parse_grant_list(const std::string& list);
+
 }  // namespace muster::rpc

@@ -46,6 +46,10 @@ outcome handle(transaction& tx, const requestor& who, const assign_gateway& b);
 outcome handle(transaction& tx, const requestor& who, const claim_devices& b);
 outcome handle(transaction& tx, const requestor& who, const plan_evacuation& b);
 outcome handle(transaction& tx, const requestor& who, const record_revision& b);
+outcome handle(transaction& tx, const requestor& who, const set_role& b);
+outcome handle(transaction& tx, const requestor& who, const record_events& b);
+outcome handle(transaction& tx, const requestor& who, const store_progress& b);
+outcome handle(transaction& tx, const requestor& who, const announce_problem& b);
 
 inline outcome refuse(errc code, std::string text) {
   return {false, {code, std::move(text)}, {}, {}};

@@ -505,20 +505,9 @@ table_rules make_rules(table where) {
       return {.noun = "note", .may_create = refuse_direct};
     case table::application_revision:
       return {.noun = "revision", .may_create = refuse_direct};
-    case table::counters:
-    case table::cluster:
-    case table::server_config:
-    case table::proposer:
-    case table::seen_request:
-    case table::event:
-    case table::event_share:
-    case table::member_standing:
-    case table::removed_member:
-    case table::leftover:
-    case table::network_lease:
-    case table::host_report:
-    case table::device_report:
-    case table::evacuation_plan:
+    case table::access_grant:
+      return {.noun = "grant", .may_create = refuse_direct};
+    default:  // records that only their own commands change
       break;
   }
   return {.may_create = refuse_direct, .may_erase = refuse_direct};

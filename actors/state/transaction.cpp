@@ -188,7 +188,13 @@ void transaction::emit(event e) {
   e.number = row.next_event++;
   e.head.id = place_of_event(row, e.number);
   e.by = asked_;
+  auto name = std::move(e.who.name);
+  if (e.who.protocol == "tls" && level() >= levels::sixth)
+    if (const auto client = e.who.certificate_id ? this->row<certificate>({}, e.who.certificate_id)
+                                                 : by_name<certificate>({}, e.who.username))
+      name = client->name;
   e.who = {e.who.username, e.who.protocol, e.who.address};  // without its rights
+  e.who.name = std::move(name);
   if (row.first_event != 0) {
     e.behind_bytes = row.event_bytes;
     row.event_bytes += bytes_of(e);

@@ -72,6 +72,8 @@ bool is_text(std::string_view text) { return is_clean(text, true); }
 bool may_have_lines(std::string_view key) {
   constexpr std::array prefixes{"user.", "cloud-init.", "raw.", "image.", "volatile."};
   return key == "instances.placement.scriptlet" || key == "core.trust_ca_certificates" ||
+         key == "acme.provider.environment" ||
+         (key.starts_with("logging.") && key.ends_with(".target.ca_cert")) ||
          std::any_of(prefixes.begin(), prefixes.end(),
                      [&](const char* p) { return key.starts_with(p); });
 }

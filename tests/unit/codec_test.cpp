@@ -126,6 +126,11 @@ std::vector<object> samples() {
                                         {{5}}});
   all.emplace_back(network_peer{head, {3}, "p", "d", {}, "shop", "lan", {table::network, {1}, {2}}});
   all.emplace_back(device_report{head, {{"usb", "1-2", "v", "p", "s", "n", "g", "h"}}});
+  all.emplace_back(access_grant{head, "user:a", {{{3}, access_role::user}}});
+  all.emplace_back(oidc_provider{head, "i", "a", "t", "r", {"k"}});
+  all.emplace_back(acme_state{head, "c", "k", "i", {{"a", "b"}}, true, {{"t", "r"}}, "s", 4, 5});
+  all.emplace_back(open_problem{head, "n", "s", {2}, {{3}}});
+  all.emplace_back(delivery_cursor{head, "n", 7});
   return all;
 }
 
@@ -285,6 +290,10 @@ BOOST_AUTO_TEST_CASE(commands_come_back) {
       {{{1}, {2}, 3}, {}, {}, record_revision{application_revision{}}},
       {{{1}, {2}, 3}, {}, {}, assign_gateway{{4}, 5, {6}}},
       {{{1}, {2}, 3}, {}, {}, claim_devices{{table::instance, {1}, {2}}, 3, true}},
+      {{{1}, {2}, 3}, {}, {}, set_role{"group:a", {4}, access_role::admin}},
+      {{{1}, {2}, 3}, {}, {}, record_events{{event{}}}},
+      {{{1}, {2}, 3}, {}, {}, store_progress{acme_state{}}},
+      {{{1}, {2}, 3}, {}, {}, announce_problem{open_problem{}, "t"}},
   };
   for (const auto& c : others) {
     auto back = codec::decode_command(codec::encode(c));

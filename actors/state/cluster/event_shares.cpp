@@ -68,7 +68,7 @@ project_id event_share_of(const state_view& s, const std::string& project_name) 
 }
 
 void charge_event(transaction& tx, event& e) {
-  e.share = event_share_of(tx, e.project);
+  if (!e.share || !tx.row<project>({}, {e.share.value})) e.share = event_share_of(tx, e.project);
   if (!e.share) return;
   auto share = tx.row<event_share>({}, {e.share.value});
   if (!share) {

@@ -8,7 +8,7 @@
 /// count for the default project.
 namespace muster::state {
 
-/// Counts a new event against the share of its project.
+/// Counts a new event against the share that the event names, or else that of its project.
 void charge_event(transaction& tx, event& e);
 /// Removes the events with numbers in [from, to) from the history that all projects have in common.
 /// Each event is either dropped, or kept as a reserved event within its project's share of the

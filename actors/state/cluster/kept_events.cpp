@@ -32,7 +32,7 @@ std::optional<event> find_event(const state_view& s, std::uint64_t number) {
 
 std::uint64_t bytes_of(const event& e) {
   auto all = log_rules::event_bytes + e.action.size() + e.source.size() + e.name.size() +
-             e.project.size() + e.who.username.size() + e.who.address.size();
+             e.project.size() + e.who.username.size() + e.who.name.size() + e.who.address.size();
   for (const auto& [key, value] : e.context) all += key.size() + value.size();
   return all;
 }

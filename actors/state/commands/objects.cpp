@@ -1,4 +1,5 @@
 #include "actors/state/commands/first_use.hpp"
+#include "actors/state/commands/notifications.hpp"
 #include "actors/state/commands/removal.hpp"
 #include "actors/state/groups.hpp"
 #include "actors/state/handlers.hpp"
@@ -6,6 +7,7 @@
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/networks/network_changes.hpp"
 #include "actors/state/references/reference_table.hpp"
+#include "actors/state/restrictions/grants.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules.hpp"
 #include "actors/state/rules/applications.hpp"
@@ -210,6 +212,7 @@ outcome handle(transaction& tx, const requestor& who, const erase_object& b) {
     if (auto may = rules.may_erase(tx, *row); !may) return refuse(may.error());
   if (auto may = check_network_deletion(tx, who, *row); !may) return refuse(may.error());
   emit_for(tx, who, *row, "deleted");
+  if (const auto* grant = std::get_if<access_grant>(row.get())) emit_grant_reset(tx, who, *grant);
   erase_dependents(tx, *row);
   leave_over(tx, *row);
   tx.erase(b.key);
@@ -310,6 +313,8 @@ outcome handle(transaction& tx, const requestor& who, const set_config& b) {
   change(row.config, b.changes);
   tx.put(row);
   if (tx.level() >= levels::sixth && is_bookkeeping(b)) return done(row.head.id);
+  if (tx.level() >= levels::sixth && !logging_target_names(b.changes).empty())
+    update_delivery_cursors(tx, row.config);
   event e;
   e.action = "config-updated";
   e.source = "/1.0";

@@ -7,6 +7,7 @@
 #include "actors/state/log_rules.hpp"
 #include "actors/state/references/kept_instances.hpp"
 #include "actors/state/references/reference_table.hpp"
+#include "actors/state/restrictions/grants.hpp"
 #include "actors/state/rules/projects.hpp"
 #include "actors/state/spreads/spreads.hpp"
 #include "actors/state/spreads/warnings.hpp"
@@ -67,6 +68,7 @@ void erase_dependents(transaction& tx, const object& row) {
       tx.only<cluster>().value_or(cluster{}).level >= levels::fifth)  // earlier builds keep them
     forget_warnings(tx, std::nullopt, key_of(row));
   if (tx.level() >= levels::sixth) {
+    erase_roles_of(tx, row);
     forget_warnings(tx, std::nullopt, key_of(row));
     for (const auto& key : keys) forget_warnings(tx, std::nullopt, key);
   }

@@ -1,5 +1,6 @@
 #include "actors/state/restrictions/principal.hpp"
 
+#include "actors/state/restrictions/grants.hpp"
 #include "schemas/basic/quotes.hpp"
 
 #include <algorithm>
@@ -15,7 +16,7 @@ struct current_rights {
 };
 
 bool lists_project(const std::vector<std::string>& projects, const std::string& name) {
-  return std::find(projects.begin(), projects.end(), name) != projects.end();
+  return std::ranges::count(projects, name) + std::ranges::count(projects, every_project) != 0;
 }
 
 /// Looks up the rights of a command's sender, for a command that says only who the sender is and
@@ -34,16 +35,15 @@ current_rights rights_by_identity(const state_view& s, const requestor& who) {
   return {is_member ? principal_kind::system : principal_kind::untrusted};
 }
 
-/// Returns whether a client's certificate now grants fewer rights than it did when the client's
-/// request was accepted. A project that was deleted or renamed in the meantime does not count as a
-/// lost right.
-bool has_lost_rights(const state_view& s, const requestor& who, const certificate& now) {
-  if (now.type != "client") return true;
-  if (!now.restricted) return false;
-  return who.kind == principal_kind::administrator ||
-         std::any_of(who.projects.begin(), who.projects.end(), [&](const std::string& name) {
-           return !lists_project(now.projects, name) && s.find(table::project, {}, name);
-         });
+/// Returns whether a client now has fewer rights than its request was accepted with. A project that
+/// was deleted or renamed in the meantime does not count as a lost right.
+bool has_lost_rights(const state_view& s, const requestor& who, const role_set& now) {
+  if (who.kind == principal_kind::administrator) return now.in_cluster != access_role::admin;
+  const auto needed = who.role == access_role::none ? access_role::operator_role : who.role;
+  return std::ranges::any_of(who.projects, [&](const std::string& name) {
+    return now.role_in(name) < needed &&
+           (name == every_project || s.find(table::project, {}, name));
+  });
 }
 
 /// Returns the rights that the request was admitted with, or none if they were withdrawn.
@@ -51,8 +51,10 @@ current_rights rights_at_commit(const state_view& s, const requestor& who) {
   if (who.kind == principal_kind::unresolved) return rights_by_identity(s, who);
   if (who.certificate_id) {
     const auto now = s.row<certificate>({}, who.certificate_id);
-    if (!now || has_lost_rights(s, who, *now)) return {};
+    if (!now || now->type != "client" || has_lost_rights(s, who, roles_of_certificate(s, *now)))
+      return {};
   }
+  if (!who.grants.empty() && has_lost_rights(s, who, roles_of_grants(s, who.grants))) return {};
   return {who.kind, who.projects};
 }
 
@@ -81,6 +83,10 @@ status check_principal(const state_view& s, const requestor& who, const command_
   if (presents_token || records_a_fact ||
       rights_at_commit(s, who).kind != principal_kind::untrusted)
     return ok();
+  if (who.protocol == oidc_protocol)
+    return fail(errc::forbidden,
+                "Cannot commit the change: the user " + in_quotes(who.username) +
+                    " lost a role while the request was running. Ask an admin for a grant");
   constexpr std::size_t shown_digits = 12;
   return fail(errc::forbidden,
               "Cannot commit the change: the certificate " +

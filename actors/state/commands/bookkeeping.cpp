@@ -1,0 +1,26 @@
+#include "actors/state/handlers.hpp"
+
+/// Commands with which members record what they have observed or done outside of the cluster state.
+namespace muster::state {
+
+outcome handle(transaction& tx, const requestor&, const record_events& b) {
+  for (const auto& row : b.events)
+    if (const auto* e = std::get_if<event>(&row)) tx.emit(*e);
+  return done();
+}
+
+outcome handle(transaction& tx, const requestor&, const store_progress& b) {
+  auto row = b.value;
+  const auto where = table_of(row);
+  const bool is_single = where == table::oidc_provider || where == table::acme_state;
+  if (is_single) head_of(row).id = {1};
+  const auto old = tx.get(key_of(row));
+  if (!is_single && (where != table::delivery_cursor || !old))
+    return refuse(errc::not_found, "Logging target not found");
+  if (old && head_of(*old).modified != head_of(row).modified)
+    return refuse(errc::changed, "Another member has changed the record meanwhile");
+  tx.put(std::move(row));
+  return done();
+}
+
+}  // namespace muster::state

@@ -1,0 +1,57 @@
+#include "actors/state/commands/notifications.hpp"
+
+#include "actors/state/cluster/kept_events.hpp"
+#include "actors/state/handlers.hpp"
+#include "actors/state/spreads/warnings.hpp"
+
+namespace muster::state {
+
+std::set<std::string> logging_target_names(const string_map& config) {
+  const std::string prefix = "logging.";
+  std::set<std::string> names;
+  for (auto at = config.lower_bound(prefix); at != config.end() && at->first.starts_with(prefix);
+       ++at)
+    names.insert(
+        at->first.substr(prefix.size(), at->first.find('.', prefix.size()) - prefix.size()));
+  return names;
+}
+
+void update_delivery_cursors(transaction& tx, const string_map& config) {
+  auto added = logging_target_names(config);
+  for (const auto& cursor : tx.all<delivery_cursor>())
+    if (added.erase(cursor.name) == 0) {
+      forget_warnings(tx, std::nullopt, key_of(cursor));
+      tx.erase(key_of(cursor));
+    }
+  for (const auto& name : added) {
+    delivery_cursor cursor{{}, name, kept_in(tx).last};
+    cursor.head.id = tx.next_object();
+    tx.add(std::move(cursor));
+  }
+}
+
+outcome handle(transaction& tx, const requestor& who, const announce_problem& b) {
+  if (table_of(b.value) != table::open_problem)
+    return refuse(errc::bad_request, "The command contains no problem");
+  auto problem = std::get<open_problem>(b.value);
+  if (tx.find(table::open_problem, {}, problem.name).value_or(object_id{}) != problem.head.id)
+    return refuse(errc::changed, "Another leader has already made this announcement");
+  event e;
+  if (problem.head.id) {
+    e.action = problem_resolved;
+    tx.erase(key_of(problem));
+  } else {
+    e.action = problem_opened;
+    problem.head.id = tx.next_object();
+    tx.add(problem);
+  }
+  e.source = "/1.0/warnings";
+  e.context = {{"id", std::to_string(problem.head.id.value)},
+               {"subject", problem.subject},
+               {"text", b.text}};
+  e.who = who;
+  tx.emit(std::move(e));
+  return done(problem.head.id);
+}
+
+}  // namespace muster::state

@@ -19,6 +19,10 @@ inline constexpr const char* server_key = "/server.key";
 inline constexpr const char* identity = "/identity";
 inline constexpr const char* server_number = "/number";
 inline constexpr const char* wants_init = "/wants-init";
+/// The working directory of lego, while this member orders a certificate.
+inline constexpr const char* acme_order = "/acme-order";
+/// Exists after this member has reported a lost quorum, until the quorum is back.
+inline constexpr const char* quorum_alert = "/quorum-alert";
 inline constexpr const char* guard = "/guard";
 inline constexpr const char* kvm_has_worked = "/kvm-has-worked";
 

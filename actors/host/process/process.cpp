@@ -441,13 +441,16 @@ bool has_program(const std::string& name) { return !find_program(name).empty(); 
 
 namespace {
 
+failure missing_program(const std::string& name, const char* package) {
+  return fail(errc::refused, "the program " + name + " is missing: install the Debian package " +
+                                 (package ? package : package_of(name)));
+}
+
 result<pid_t> spawn_program(const std::vector<std::string>& command, const child_io& io, group in,
                             const char* package) {
   const auto& name = command.front();
   const auto program = find_program(name);
-  if (program.empty())
-    return fail(errc::refused, "the program " + name + " is missing: install the Debian package " +
-                                   (package ? package : package_of(name)));
+  if (program.empty()) return missing_program(name, package);
   return spawn(program, name.c_str(), {command.begin() + 1, command.end()}, io,
                helper_environment(), in);
 }
@@ -506,6 +509,24 @@ status run_attached(const std::vector<std::string>& command, const char* package
   return code == 0
              ? ok()
              : fail(errc::refused, command.front() + " exited with code " + std::to_string(code));
+}
+
+result<pid_t> start_program(const std::vector<std::string>& command,
+                            std::vector<std::string> environment, const child_io& io,
+                            const char* package) {
+  const auto program = find_program(command.front());
+  if (program.empty()) return missing_program(command.front(), package);
+  auto variables = helper_environment();
+  for (auto& one : environment) {
+    const auto name = one.substr(0, one.find('=') + 1);
+    std::erase_if(variables, [&](const char* other) {
+      return other && std::string_view(other).starts_with(name);
+    });
+    variables.insert(variables.begin(), one.data());
+  }
+  std::vector<std::string> arguments{"--pdeathsig", "KILL", program};
+  arguments.insert(arguments.end(), command.begin() + 1, command.end());
+  return spawn(find_program("setpriv"), "setpriv", arguments, io, std::move(variables), group::own);
 }
 
 }  // namespace muster::host

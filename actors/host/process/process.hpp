@@ -49,6 +49,13 @@ result<std::string> program_output(const std::vector<std::string>& command,
 /// muster-box, whose caller enforces the deadline.
 status run_attached(const std::vector<std::string>& command, const char* package);
 
+/// Starts a system program in a process group of its own. The program is killed when the calling
+/// thread ends.
+/// @param environment NAME=VALUE; takes precedence over the environment of this process
+result<pid_t> start_program(const std::vector<std::string>& command,
+                            std::vector<std::string> environment, const child_io& io,
+                            const char* package);
+
 /// Waits for a child; code as in process_end, 255 if its end cannot be known.
 int wait_for_end(pid_t child);
 

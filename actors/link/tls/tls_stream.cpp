@@ -3,12 +3,14 @@
 #include "actors/link/tls/connecting.hpp"
 #include "actors/link/tls/resolver.hpp"
 #include "schemas/basic/metrics.hpp"
+#include "schemas/basic/text_rules.hpp"
 #include "storage/threads/published.hpp"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -258,11 +260,31 @@ status stream::write_all(std::string_view bytes, clock::time_point deadline) {
 struct server_contexts::impl {
   storage::published<SSL_CTX> clients;
   storage::published<SSL_CTX> members;
+  struct public_names {
+    context_ptr context;
+    std::vector<std::string> excluded;
+  };
+  storage::published<const public_names> for_public;
+
+  /// A client that has pinned the cluster certificate asks for that certificate's name, so a
+  /// wildcard never covers that name.
+  void choose_public(SSL* ssl, const char* name) const {
+    const auto now = for_public.load();
+    if (!now || std::ranges::count(now->excluded, text_rules::lower(name)) != 0) return;
+    const bool is_pinned_name = X509_check_host(SSL_get_certificate(ssl), name, 0, 0, nullptr) == 1;
+    if (X509_check_host(SSL_CTX_get0_certificate(now->context.get()), name, 0,
+                        is_pinned_name ? X509_CHECK_FLAG_NO_WILDCARDS : 0, nullptr) == 1)
+      SSL_set_SSL_CTX(ssl, now->context.get());
+  }
 
   static int choose(SSL* ssl, int*, void* self) {
     const char* name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
-    if (!name || std::strcmp(name, member_name) != 0) return SSL_TLSEXT_ERR_OK;
+    if (!name) return SSL_TLSEXT_ERR_OK;
     const auto* all = static_cast<const impl*>(self);
+    if (std::strcmp(name, member_name) != 0) {
+      all->choose_public(ssl, name);
+      return SSL_TLSEXT_ERR_OK;
+    }
     SSL_set_SSL_CTX(ssl, all->members.load().get());
     SSL_set_min_proto_version(ssl, TLS1_3_VERSION);
     SSL_set_num_tickets(ssl,
@@ -287,6 +309,20 @@ status server_contexts::set(const pem_pair& for_clients, const pem_pair& own) {
   // Publish the members' context first, because a handshake may switch to that context.
   impl_->members.exchange(std::move(members));
   impl_->clients.exchange(std::move(clients));
+  return ok();
+}
+
+status server_contexts::set_public(const pem_pair& pair, std::vector<std::string> excluded) {
+  if (pair.certificate.empty()) {
+    impl_->for_public.exchange(nullptr);
+    return ok();
+  }
+  auto context = make_context(TLS_server_method());
+  if (!use_pair(context.get(), pair))
+    return fail(errc::corrupt, "the certificate or its key is invalid");
+  SSL_CTX_set_session_id_context(context.get(), reinterpret_cast<const unsigned char*>("muster"),
+                                 6);
+  impl_->for_public.publish({std::move(context), std::move(excluded)});
   return ok();
 }
 

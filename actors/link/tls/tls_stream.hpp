@@ -10,6 +10,7 @@
 #include <stop_token>
 #include <string>
 #include <string_view>
+#include <vector>
 
 typedef struct ssl_st SSL;
 typedef struct ssl_ctx_st SSL_CTX;
@@ -88,6 +89,9 @@ public:
   ~server_contexts();
   /// `for_clients` is shown to everybody, `own` to those who ask for member.muster.
   status set(const pem_pair& for_clients, const pem_pair& own);
+  /// Shows `pair` to the clients that ask for one of its names, except for the names in `excluded`.
+  /// An empty pair ends that.
+  status set_public(const pem_pair& pair, std::vector<std::string> excluded);
   /// For an accepted socket; owned by the stream it goes into.
   [[nodiscard]] SSL* make_ssl(int fd) const;
 

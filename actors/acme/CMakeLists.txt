@@ -1,0 +1,2 @@
+muster_sources(sources .)
+muster_library(muster_acme SOURCES ${sources} LINKS muster_node muster_host)

@@ -1,0 +1,63 @@
+#pragma once
+#include "schemas/basic/result.hpp"
+#include "schemas/tables.hpp"
+
+#include <chrono>
+#include <optional>
+#include <stop_token>
+#include <vector>
+
+/// Requests to the HTTP and mail servers that an admin has configured, through libcurl. An error
+/// never contains the URL, which may be a secret.
+namespace muster::web {
+
+struct url {
+  std::string scheme;
+  std::string host;  ///< an IPv6 address has no brackets
+  std::string port;  ///< empty for the scheme's default
+  bool has_credentials = false;
+
+  static std::optional<url> parse(const std::string& text);
+  [[nodiscard]] bool is_http() const { return scheme == "http" || scheme == "https"; }
+  [[nodiscard]] bool is_loopback() const;
+  /// Returns whether requests are encrypted or stay on this host.
+  [[nodiscard]] bool is_confidential() const {
+    return scheme == "https" || (is_http() && is_loopback());
+  }
+};
+
+struct client_options {
+  std::string proxy{};  ///< for HTTPS
+  std::string unproxied_hosts{};
+  std::string username{};
+  std::string password{};
+  std::string ca_certificate{};  ///< PEM; if empty, the host's certificate authorities are trusted
+  std::chrono::seconds timeout{10};
+  std::stop_token stop{};
+
+  bool operator==(const client_options&) const = default;
+  /// Returns the options that the `core.proxy_*` keys of the server ask for.
+  static client_options from(const string_map& config);
+};
+
+struct reply {
+  long status = 0;
+  std::string body{};  ///< at most 256 KiB
+
+  [[nodiscard]] bool is_success() const { return status / 100 == 2; }
+};
+
+/// Redirects are not followed. A thread reuses its connections.
+/// @errors errc::unavailable
+result<reply> get(const std::string& address, const client_options& with);
+result<reply> post(const std::string& address, const std::string& content_type,
+                   const std::string& body, const client_options& with);
+/// Encodes the fields as a query, or as the body of a form. Empty fields are left out.
+std::string encode_form(const string_map& fields);
+
+/// Sends a complete message. With credentials or a CA certificate, `smtp://` requires STARTTLS.
+status send_mail(const std::string& address, const std::string& sender,
+                 const std::vector<std::string>& recipients, const std::string& message,
+                 const client_options& with);
+
+}  // namespace muster::web

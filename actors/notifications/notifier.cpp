@@ -1,0 +1,81 @@
+#include "actors/notifications/notifier.hpp"
+
+#include "actors/reconcile/member_tasks.hpp"
+
+namespace muster::notifications {
+
+void live_feed::offer_line(const char* type, log_level level,
+                           const std::function<std::string()>& render) const {
+  const auto all = deliveries_.load();
+  for (const auto& [name, one] : *all)
+    if (one->target().wants(type) && level >= one->target().least_level)
+      one->offer({type, render()});
+}
+
+void live_feed::offer_lifecycle(const event& e, const std::function<std::string()>& render) const {
+  const auto all = deliveries_.load();
+  for (const auto& [name, one] : *all)
+    if (one->target().wants(e)) one->offer({"lifecycle", render()});
+}
+
+void notifier::replace_deliveries(const live_feed::delivery_map& next) {
+  const auto before = feed_.deliveries_.exchange(std::make_shared<live_feed::delivery_map>(next));
+  for (const auto& [name, one] : *before)
+    if (!next.contains(name)) one->stop();
+}
+
+void notifier::update_deliveries(const state_view& s, const string_map& config, bool leads) {
+  const auto running = feed_.deliveries_.load();
+  live_feed::delivery_map next;
+  for (const auto& cursor : s.all<delivery_cursor>()) {
+    const auto target = parse_target(config, cursor.name);
+    if (!target) {
+      if (leads) reconcile::track_warning(server_, target_failing, target.error(), key_of(cursor));
+      continue;
+    }
+    auto& one = next[cursor.name];
+    if (running->contains(cursor.name)) one = running->at(cursor.name);
+    if (one && one->target() == *target) continue;
+    if (one) one->stop();
+    one = std::make_shared<delivery>(server_, *target, render_);
+  }
+  replace_deliveries(next);
+}
+
+void notifier::update_heartbeat(const string_map& config, bool leads) {
+  const auto wanted = leads ? heartbeat_settings::from(config) : heartbeat_settings{};
+  if (std::exchange(heartbeat_, wanted) != wanted) {
+    heartbeat_sender_ = {};
+    if (!wanted.address.empty())
+      heartbeat_sender_ = std::jthread(send_heartbeats, std::ref(server_), wanted);
+  }
+  if (leads && wanted.address.empty()) reconcile::track_warning(server_, heartbeat_failing, ok());
+}
+
+std::chrono::milliseconds notifier::reconcile(bool has_quorum) {
+  constexpr std::chrono::seconds interval(1);
+  const auto me = server_.acting();
+  if (!me) {
+    replace_deliveries({});
+    update_heartbeat({}, false);
+    return interval;
+  }
+  const auto config = reconcile::cluster_config(*me->view);
+  const bool leads = has_quorum && reconcile::leads(server_);
+  update_deliveries(*me->view, config, leads);
+  update_heartbeat(config, leads);
+  auto alerted = *feed_.deliveries_.load();
+  std::erase_if(alerted, [](const auto& one) { return !one.second->target().wants("warning"); });
+  if (const auto message = quorum_.check(has_quorum || alerted.empty()))
+    for (const auto& [name, one] : alerted) one->offer(entry_of(*message, server_.name()));
+  if (!leads || alerted.empty()) {
+    problems_ = {};
+    return interval;
+  }
+  for (auto& one :
+       problems_.due(*server_.local_view(), server_.online(), problem_tracker::clock::now()))
+    if (!reconcile::commit(server_, std::move(one))) break;  // the next pass repeats the rest
+  return interval;
+}
+
+}  // namespace muster::notifications

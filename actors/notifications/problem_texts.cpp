@@ -1,0 +1,185 @@
+#include "actors/notifications/problem_texts.hpp"
+
+#include "actors/events/narration.hpp"
+#include "actors/node/join_token.hpp"
+#include "actors/state/cluster/kept_events.hpp"
+#include "actors/state/healing_conditions.hpp"
+#include "actors/state/lifecycle.hpp"
+#include "actors/state/spreads/warning_scope.hpp"
+#include "schemas/intent.hpp"
+
+namespace muster::notifications {
+
+namespace {
+
+using events::quoted_for_log;
+
+/// Returns one line for each item, and a count instead of the items beyond the first 50.
+std::string bullet_list(const auto& items, const auto& describe) {
+  constexpr std::size_t items_max = 50;
+  std::string text;
+  for (std::size_t i = 0; i < std::min(items.size(), items_max); ++i)
+    text += "\n- " + describe(items[i]);
+  return items.size() > items_max
+             ? text + "\n- and " + std::to_string(items.size() - items_max) + " more"
+             : text;
+}
+
+std::string instance_count(std::size_t count) {
+  return std::to_string(count) + (count == 1 ? " instance" : " instances");
+}
+
+std::string quoted_member(const state_view& s, member_id id) {
+  return quoted_for_log(s.row<member>({}, {id.value}).value_or(member{}).name);
+}
+
+bool awaits_start(const instance& i) {
+  return intent_of(i) == power::running && i.status != instance_status::running;
+}
+
+std::string instance_name(const state_view& s, const instance& i) {
+  return events::describe_object(state::path_of(s, i));
+}
+
+/// Returns the paths of the instances that have failed over since the member was declared lost.
+std::set<std::string> failovers_from(const state_view& s, const member& down) {
+  std::set<std::string> paths;
+  if (!is_lost(down) && down.state != member_state::returned) return paths;
+  const auto kept = state::kept_in(s);
+  const auto own_path = state::path_of(s, down);
+  for (auto number = kept.last; number >= kept.first; --number) {
+    const auto e = state::find_event(s, number).value_or(event{});
+    if (e.action == "cluster-member-healed" && e.source == own_path) break;
+    if (e.action == "instance-migrated" && value_in(e.context, "from") == down.name)
+      paths.insert(e.source);
+  }
+  return paths;
+}
+
+/// Returns the messages of the instance's open warnings, which tell of lost writes and of
+/// obstacles.
+std::string warnings_about(const state_view& s, const instance& i, bool has_failed_over) {
+  std::string text;
+  for (const auto& w : s.referring<warning>(by_subject(key_of(i))))
+    if (w.status == warning_status::fresh &&
+        (w.type == state::failover_impossible) != has_failed_over)
+      text += ": " + quoted_for_log(w.message);
+  return text;
+}
+
+}  // namespace
+
+outage outage::of(const state_view& s, const member& down) {
+  const auto moved = failovers_from(s, down);
+  outage found;
+  for (auto& i : s.all<instance>()) {
+    if (i.owner != down.id()) {
+      if (moved.contains(state::path_of(s, i))) found.failed_over.push_back(std::move(i));
+    } else if (fence::wants_healing(s, i)) {
+      found.waiting.push_back(std::move(i));
+    } else if (intent_of(i) != power::stopped) {
+      found.unprotected.push_back(std::move(i));
+    }
+  }
+  return found;
+}
+
+bool outage::is_settled() const {
+  return waiting.empty() && std::ranges::none_of(failed_over, awaits_start);
+}
+
+problem_text describe_outage(const state_view& s, const member& down, const outage& instances) {
+  const auto name = "Cluster member " + quoted_for_log(down.name);
+  const auto since_ms =
+      s.row<member_standing>({}, down.head.id).value_or(member_standing{}).silent_since_ms;
+  problem_text text{name + " is down",
+                    name + " (" + down.address + ") stopped responding" +
+                        (since_ms == 0 ? "." : " at " + node::rfc3339(since_ms) + "."),
+                    "muster places no new instances on the member.",
+                    "Repair and start the server, which then returns to service by itself. If the "
+                    "server is gone for good, remove it with \"incus cluster remove --force\"."};
+  if (!instances.failed_over.empty()) {
+    text.subject += ", " + instance_count(instances.failed_over.size()) + " failed over";
+    text.what_muster_did += " These instances have failed over:" +
+                            bullet_list(instances.failed_over, [&](const instance& i) {
+                              const char* const state = awaits_start(i) ? " has not started yet on "
+                                                        : i.status == instance_status::running
+                                                            ? " runs on "
+                                                            : " is now on ";
+                              return instance_name(s, i) + state + quoted_member(s, i.owner) +
+                                     warnings_about(s, i, true);
+                            });
+  }
+  if (const auto left = instances.waiting.size() + instances.unprotected.size(); left != 0)
+    text.subject += ", " + instance_count(left) + " unavailable";
+  if (!instances.waiting.empty())
+    text.what_to_do +=
+        "\n\nThese protected instances have not failed over so far; \"muster replica list\" shows "
+        "why:" +
+        bullet_list(instances.waiting, [&](const instance& i) {
+          return instance_name(s, i) + warnings_about(s, i, false);
+        });
+  if (!instances.unprotected.empty())
+    text.what_to_do +=
+        "\n\nThese instances are not protected, and stay unavailable until the server is back:" +
+        bullet_list(instances.unprotected, [&](const instance& i) { return instance_name(s, i); });
+  return text;
+}
+
+problem_text describe_return(const state_view& s, member_id was_down) {
+  const auto back = s.row<member>({}, {was_down.value});
+  if (!back)
+    return {"", "The member was removed from the cluster, or replaced.",
+            "muster no longer waits for the member.", "Check \"muster status\"."};
+  const bool is_in_service = back->state == member_state::created;
+  const auto away = std::ranges::count_if(s.all<instance>(), [&](const instance& i) {
+    return i.owner != was_down && origin_of(s, i) == was_down;
+  });
+  return {"", "Cluster member " + quoted_for_log(back->name) + " is online again.",
+          is_in_service ? "The member is in service." : "The member is not in service yet.",
+          away == 0 && is_in_service
+              ? "Nothing."
+              : "Unless cluster.healing_failback is set, run \"incus cluster restore\" to move the "
+                "member's instances back. Check \"incus warning list\" for lost writes."};
+}
+
+problem_text describe_warnings(const state_view& s, const std::vector<warning>& warnings) {
+  const auto subject_of = [&](const warning& w) {
+    const auto about = w.about.id ? s.get(w.about) : nullptr;
+    const auto path = about ? state::path_of(s, *about) : "";
+    const auto object = path.empty() ? "" : events::describe_object(path);
+    return w.location && w.about.where != table::member
+               ? object + (object.empty() ? "member " : " on ") + quoted_member(s, w.location)
+               : object;
+  };
+  const auto& type = warnings.front().type;
+  const auto which = warnings.size() == 1 ? subject_of(warnings.front())
+                                          : std::to_string(warnings.size()) + " warnings";
+  return {which.empty() ? type : type + ": " + which,
+          type + "." +
+              bullet_list(warnings,
+                          [&](const warning& w) {
+                            const auto subject = subject_of(w);
+                            return subject + (subject.empty() ? "" : ": ") +
+                                   quoted_for_log(w.message);
+                          }),
+          "muster has raised a warning, and reports the cluster as degraded. Another message "
+          "follows when the warning is resolved.",
+          "Remove the cause that is named above. \"muster status\" shows the current state, and "
+          "\"muster history\" shows what led to it."};
+}
+
+problem_text describe_quorum_loss(const std::string& member_name,
+                                  const std::vector<std::string>& unreachable) {
+  const auto name = "Cluster member " + quoted_for_log(member_name);
+  return {name + " has no quorum",
+          name +
+              " has lost contact with the majority of the voters. These members are unreachable:" +
+              bullet_list(unreachable, quoted_for_log),
+          "The members without a quorum refuse changes. If failover is enabled, they stop their "
+          "protected instances, so that no instance runs twice. Other instances keep running.",
+          "Start the missing servers, or repair the network. If most voters are gone for good, see "
+          "\"muster recover --help\"."};
+}
+
+}  // namespace muster::notifications

@@ -1,0 +1,36 @@
+#pragma once
+#include "schemas/commands.hpp"
+#include "schemas/state_view.hpp"
+
+#include <chrono>
+#include <set>
+
+namespace muster::notifications {
+
+/// Decides on the leader which problems to announce, and when. What was announced is in the cluster
+/// state, so a new leader only restarts the waiting times. Does no I/O.
+class problem_tracker {
+public:
+  using clock = std::chrono::steady_clock;
+
+  /// Returns the announcements that are due. An announcement that is not committed is returned
+  /// again.
+  /// @param reachable the members that the leader can reach now
+  std::vector<announce_problem> due(const state_view& s, const std::set<member_id>& reachable,
+                                    clock::time_point now);
+
+private:
+  /// Returns for how long all passes have asked about this condition.
+  clock::duration age_of(const std::string& condition);
+  std::optional<announce_problem> due_for_outage(const state_view& s, const member& down);
+  std::optional<announce_problem> due_resolution(const state_view& s, const open_problem& problem);
+  std::map<std::string, std::vector<warning>> unannounced_warnings(const state_view& s,
+                                                                   bool has_outage);
+
+  clock::time_point now_;
+  std::map<std::string, clock::time_point> conditions_;
+  std::map<std::string, clock::time_point> earlier_conditions_;
+  clock::time_point outage_explains_until_;
+};
+
+}  // namespace muster::notifications

@@ -1,0 +1,89 @@
+#include "actors/notifications/transports.hpp"
+
+#include "actors/link/tls/tls_stream.hpp"
+#include "actors/node/secrets.hpp"
+#include "actors/notifications/formats.hpp"
+#include "schemas/basic/wall_clock.hpp"
+
+#include <cstring>
+#include <netdb.h>
+#include <poll.h>
+
+namespace muster::notifications {
+
+namespace {
+
+status send_syslog_to(const addrinfo& address, const logging_target& target,
+                      std::span<const entry> entries) {
+  const auto failed = [](int code) { return fail(errc::unavailable, std::strerror(code)); };
+  const int fd = ::socket(address.ai_family, address.ai_socktype | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  if (fd < 0) return failed(errno);
+  tls::stream server(fd, nullptr);
+  const auto pending_error = [fd] {
+    int code = 0;
+    socklen_t size = sizeof code;
+    return ::getsockopt(fd, SOL_SOCKET, SO_ERROR, &code, &size) == 0 ? code : errno;
+  };
+  constexpr std::chrono::milliseconds timeout(3000);
+  if (::connect(fd, address.ai_addr, address.ai_addrlen) != 0 && errno != EINPROGRESS)
+    return failed(errno);
+  if (pollfd connected{fd, POLLOUT, 0}; ::poll(&connected, 1, timeout.count()) != 1)
+    return failed(ETIMEDOUT);
+  if (const int code = pending_error()) return failed(code);
+  const auto deadline = tls::clock::now() + timeout;
+  for (const auto& one : entries)
+    if (auto sent = server.write_all(syslog_line(target, one), deadline); !sent) return sent;
+  const int code = pending_error();
+  return code == 0 ? ok() : failed(code);
+}
+
+status send_syslog(const logging_target& target, std::span<const entry> entries) {
+  const auto where = web::url::parse(target.address).value_or(web::url{});
+  addrinfo hints{};
+  hints.ai_socktype = where.scheme == "tcp" ? SOCK_STREAM : SOCK_DGRAM;
+  addrinfo* found = nullptr;
+  if (const int code = ::getaddrinfo(
+          where.host.c_str(), where.port.empty() ? "514" : where.port.c_str(), &hints, &found);
+      code != 0)
+    return fail(errc::unavailable, ::gai_strerror(code));
+  const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> addresses(found, ::freeaddrinfo);
+  for (;; found = found->ai_next)
+    if (auto sent = send_syslog_to(*found, target, entries); sent || !found->ai_next) return sent;
+}
+
+}  // namespace
+
+std::size_t batch_size(const logging_target& target) {
+  return target.type == target_type::loki || target.type == target_type::syslog ? 100 : 1;
+}
+
+status outcome_of(const result<web::reply>& reply) {
+  if (!reply) return reply.error();
+  if (reply->is_success()) return ok();
+  const bool rejects_content = reply->status == 400 || reply->status == 413 || reply->status == 422;
+  return fail(rejects_content ? errc::bad_request : errc::unavailable,
+              "HTTP status " + std::to_string(reply->status));
+}
+
+status transmit(const logging_target& target, std::span<const entry> entries) {
+  if (target.type == target_type::syslog) return send_syslog(target, entries);
+  if (target.type == target_type::mail)
+    return web::send_mail(target.address, target.sender, target.recipients,
+                          mail_message(target, entries.front()), target.client);
+  if (target.type == target_type::webhook)
+    return outcome_of(
+        web::post(target.address, "application/json", entries.front().json, target.client));
+  return outcome_of(
+      web::post(target.address + (target.address.ends_with('/') ? "" : "/") + "loki/api/v1/push",
+                "application/json", loki_push(target, entries), target.client));
+}
+
+status send_sample(const logging_target& target, const std::string& location) {
+  const notification sample{
+      node::random_hex(8), "test", "Test message",
+      "This is a test of the logging target \"" + target.name + "\". There is nothing to do.\n",
+      wall_ms()};
+  return transmit(target, std::array{entry_of(sample, location)});
+}
+
+}  // namespace muster::notifications

@@ -1,0 +1,39 @@
+#pragma once
+#include "schemas/access_records.hpp"
+#include "schemas/basic/result.hpp"
+
+#include <optional>
+
+/// Verifies OIDC access tokens. Does no I/O.
+namespace muster::oidc {
+
+/// The `oidc.*` keys of the server.
+struct settings {
+  std::string issuer;
+  std::string client_id;
+  std::string audience;
+  std::string scopes;  ///< separated by commas
+  std::string user_claim;
+  std::string groups_claim;
+
+  static settings from(const string_map& config);
+  [[nodiscard]] bool is_enabled() const { return !issuer.empty() && !client_id.empty(); }
+  bool operator==(const settings&) const = default;
+};
+
+/// What a valid token says about its bearer.
+struct user {
+  std::string name;
+  std::vector<std::string> groups{};
+};
+
+/// Checks the token's algorithm, signature, issuer, audience and lifetime.
+/// @param client_host the client's IP address, for the claim `incus.allowed_subnets`
+/// @errors errc::not_found if none of `keys` has signed an otherwise valid token; errc::forbidden
+result<user> verify_token(const std::string& token, const settings& with,
+                          const std::vector<std::string>& keys, std::uint64_t now_ms,
+                          const std::string& client_host);
+
+std::string base64url(std::string_view bytes);
+
+}  // namespace muster::oidc

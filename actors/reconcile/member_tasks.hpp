@@ -1,0 +1,51 @@
+#pragma once
+#include "actors/node/local_member.hpp"
+#include "actors/state/spreads/warnings.hpp"
+#include "schemas/basic/limits.hpp"
+#include "storage/threads/channel.hpp"
+
+#include <stop_token>
+#include <thread>
+
+/// What the background tasks that talk to outside services have in common.
+namespace muster::reconcile {
+
+inline string_map cluster_config(const state_view& s) {
+  return s.only<server_config>().value_or(server_config{}).config;
+}
+
+/// The caller's writes confirm the leadership, so this function does not ask the quorum.
+inline bool leads(const node::local_member& server) {
+  return server.self() && server.leader() == server.self();
+}
+
+inline status commit(node::local_member& server, command_body body) {
+  const auto done = server.write(std::move(body), {}, "reconcile",
+                                 std::chrono::steady_clock::now() + limits::write_deadline);
+  return done ? ok() : done.error();
+}
+
+/// Raises a warning if `outcome` is a failure with a new message, and resolves the warning after a
+/// success. If the write fails, the caller's next pass repeats it.
+inline void track_warning(node::local_member& server, const char* type, const status& outcome,
+                          const row_key& about = {}, member_id location = {}) {
+  constexpr std::size_t compared_bytes = 200;  // the state machine shortens long messages
+  std::optional<std::string> open;
+  for (const auto& w : server.local_view()->referring<warning>(by_subject(about)))
+    if (w.type == type && w.location == location && w.status != warning_status::resolved)
+      open = w.message.substr(0, compared_bytes);
+  if (outcome && open) (void)commit(server, settle_warning{type, location, about}).ok();
+  if (!outcome && open != outcome.error().detail.substr(0, compared_bytes))
+    (void)commit(server,
+                 raise_warning{type, location, about, outcome.error().detail, severity::moderate})
+        .ok();
+}
+
+/// Sleeps, and returns false as soon as a stop is requested.
+inline bool sleep_unless_stopped(const std::stop_token& stop, std::chrono::milliseconds duration) {
+  storage::channel<unit> stopped;
+  const std::stop_callback wake(stop, [&] { stopped.close(); });
+  return stopped.wait_until(std::chrono::steady_clock::now() + duration);
+}
+
+}  // namespace muster::reconcile

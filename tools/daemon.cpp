@@ -85,11 +85,13 @@ node::node_settings daemon::hooks() {
          {task::announce_address, task::reset, task::report_exclusion, task::resume_join})
       caf::anon_send(membership_, membership::check_task{which});
   };
-  n.cut_off = [this](const std::string& print) {
-    front_->close_connections_of(print);
-    api_->cut_off(print);
-  };
+  n.cut_off = [this](const std::string& print) { cut_off(print); };
   return n;
+}
+
+void daemon::cut_off(const std::string& client) {
+  front_->close_connections_of(client);
+  api_->cut_off(client);
 }
 
 void daemon::show_operation(const node::operation& o) {
@@ -201,7 +203,26 @@ void daemon::make_front() {
   };
   f.is_stranger = [this](const http::peer_info& peer) { return api_->is_stranger(peer); };
   f.shares_of = [this](const http::peer_info& peer) { return api_->shares_of(peer); };
+  f.shares_by_token = [this](const http::request& r) { return api_->shares_by_token(r); };
   front_ = std::make_unique<http::front>(std::move(f));
+}
+
+/// Passes the daemon's log and the lines of the syslog socket to listeners and logging targets.
+void daemon::publish_log_lines() {
+  syslog_ = std::make_unique<syslog_socket>(
+      with_.data_dir + paths::syslog_socket, [this](const std::string& text) {
+        const auto as_json = [&] { return http::render::acl_event(text, with_.name); };
+        events_.say({events::kind::acl, {}, 0}, as_json);
+        logging_targets_.offer_line("network-acl", log_level::info, as_json);
+      });
+  set_log_hearer([this](const std::string& level, const std::string& text) {
+    const auto as_json = [&] {
+      return http::render::log_event(level, text, {}, is_ready_ ? node_->name() : with_.name);
+    };
+    events_.say({events::kind::logging, {}, 0}, as_json);
+    logging_targets_.offer_line(
+        "logging", named_in<log_level>(log_levels, level).value_or(log_level::info), as_json);
+  });
 }
 
 status daemon::start() {
@@ -211,16 +232,7 @@ status daemon::start() {
         return marked;
   make_listeners();
   spawn_event_hub();
-  syslog_ = std::make_unique<syslog_socket>(
-      with_.data_dir + paths::syslog_socket, [this](const std::string& text) {
-        events_.say({events::kind::acl, {}, 0},
-                    [&] { return http::render::acl_event(text, with_.name); });
-      });
-  set_log_hearer([this](const std::string& level, const std::string& text) {
-    events_.say({events::kind::logging, {}, 0}, [&] {
-      return http::render::log_event(level, text, {}, is_ready_ ? node_->name() : with_.name);
-    });
-  });
+  publish_log_lines();
   node_ = std::make_unique<node::node>(system_, hooks());
   peers_ = std::make_unique<rpc::member_client>(*node_, http::legacy_call);
   membership_ = system_.spawn<caf::detached>(membership::membership_actor, node_.get(),
@@ -242,6 +254,7 @@ status daemon::start() {
   spawn_keeper();
   spawn_networks();
   spawn_workflows();
+  audit_ = std::make_unique<audit::audit_trail>(*node_);
   api_ = std::make_unique<http::api>(http::services{
       *node_, *peers_, *work_, events_, *addresses_, [this] { return shut_down(); }, *probe_,
       [this] {
@@ -252,13 +265,15 @@ status daemon::start() {
       [this] { return is_booted(); },
       [this](const node::operation& o) {
         caf::anon_send(remote_operations_, http::operation_seen{o, false});
-      }});
+      },
+      *audit_, logging_targets_});
   http::add_resources(*api_);
   make_front();
   subscribe_all();
   settling_ = std::thread([this] { settle_folders(); });
 
   if (auto started = node_->start(with_.bootstrap); !started) return started;
+  spawn_outside_services();
   if (auto heard = addresses_->start(with_.address, node_->address()); !heard) return heard;
   const auto own = node_->local_view()->row<member>({}, {node_->self().value});
   listen_at_own_addresses(own.value_or(member{}).own_config);
@@ -358,6 +373,7 @@ void daemon::stop() {
   caf::anon_send_exit(replicas_, caf::exit_reason::user_shutdown);
   for (const auto& one : periodic_) caf::anon_send_exit(one, caf::exit_reason::user_shutdown);
   caf::anon_send_exit(refresher_, caf::exit_reason::user_shutdown);
+  if (audit_) audit_->close();
   if (fence_) fence_->stand_down();
   if (node_ && !has_ended_instances_) node_->hand_over();  // else it was done
   if (guests_) guests_->stop();

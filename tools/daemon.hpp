@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/audit/audit_trail.hpp"
 #include "actors/events/event_hub.hpp"
 #include "actors/events/event_log.hpp"
 #include "actors/fence/fence.hpp"
@@ -12,6 +13,7 @@
 #include "actors/membership/membership_actor.hpp"
 #include "actors/networks/networks_actor.hpp"
 #include "actors/node/node.hpp"
+#include "actors/notifications/notifier.hpp"
 #include "actors/pools/pools_actor.hpp"
 #include "actors/replicas/replica_reconciler.hpp"
 #include "actors/scheduler/scheduler_actor.hpp"
@@ -82,6 +84,9 @@ private:
   void show_member_event(const codec::link_body& body);
   void spawn_keeper();
   void spawn_networks();
+  void spawn_outside_services();
+  void publish_log_lines();
+  void cut_off(const std::string& client);
   void spawn_periodic(const char* name, std::function<std::chrono::milliseconds()> reconcile);
   std::optional<bool> follow_networks(const networks::reconcile_scope& scope, bool reports_host);
   status wait_for_nic_rules(const instance& row);
@@ -143,6 +148,8 @@ private:
   std::vector<caf::actor> periodic_;
   replicas::replicas_handle replicas_;
   workflows::refresher_handle refresher_;
+  std::unique_ptr<audit::audit_trail> audit_;
+  notifications::live_feed logging_targets_;
   std::unique_ptr<http::api> api_;
   std::unique_ptr<http::front> front_;
   std::unique_ptr<http::front> guests_;  ///< programs inside instances

@@ -1,3 +1,4 @@
+#include "actors/acme/acme_reconciler.hpp"
 #include "actors/applications/application_reconciler.hpp"
 #include "actors/applications/health_checker.hpp"
 #include "actors/images/requirements.hpp"
@@ -15,6 +16,7 @@
 #include "actors/workflows/placement/placement.hpp"
 #include "actors/workflows/volumes/volume_arrivals.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
+#include "http/identity/oidc_logins.hpp"
 #include "http/resources/scriptlet/placement_scripts.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/expanded.hpp"
@@ -69,6 +71,9 @@ void daemon::subscribe_all() {
   subscriptions_.add(
       {table::image, table::storage_pool, table::network, table::leftover, table::member},
       [this] { rows_.notify(); });
+  subscriptions_.add({table::access_grant, table::project, table::server_config}, [this] {
+    for (const auto& session : api_->take_revoked_sessions()) cut_off(session);
+  });
   subscriptions_.add({table::token}, [this] { api_->follow_tokens(); });
   subscriptions_.add({{table::server_config, table::project},
                       [this](const row_changes&) { has_new_settings_ = true; }});
@@ -106,6 +111,18 @@ void daemon::spawn_periodic(const char* name,
                             std::function<std::chrono::milliseconds()> reconcile) {
   periodic_.push_back(caf::actor_cast<caf::actor>(system_.spawn<caf::detached>(
       workflows::periodic, workflows::periodic_settings{name, std::move(reconcile), stop_member})));
+}
+
+void daemon::spawn_outside_services() {
+  spawn_periodic("audit", [this] { return audit_->reconcile(); });
+  spawn_periodic("oidc", [this] { return api_->logins().provider().reconcile(); });
+  spawn_periodic("acme", [one = std::make_shared<acme::acme_reconciler>(
+                              *node_, node_->contexts())] { return one->reconcile(); });
+  spawn_periodic("notifier", [this, one = std::make_shared<notifications::notifier>(
+                                        *node_, logging_targets_, http::render::event)] {
+    const auto running = node_->now();
+    return one->reconcile(running && (*running)->has_leader());
+  });
 }
 
 void daemon::spawn_networks() {

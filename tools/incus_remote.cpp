@@ -2,6 +2,7 @@
 
 #include "actors/link/tls/tls_stream.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/json/json_reader.hpp"
 #include "storage/identity.hpp"
 
 #include <yaml-cpp/yaml.h>
@@ -23,24 +24,29 @@ std::string client_directory() {
   return (base.empty() ? variable("HOME") + "/.config" : base) + "/incus";
 }
 
-result<std::string> address_of_remote(const std::string& file, const std::string& name) {
+struct remote_entry {
+  std::string address;
+  bool uses_oidc = false;
+};
+
+result<remote_entry> entry_of_remote(const std::string& file, const std::string& name) {
   constexpr std::string_view scheme = "https://";
   const auto missing =
       fail(errc::not_found, "The remote " + in_quotes(name) + " is not in " + file +
                                 ". Add it with: incus remote add NAME TOKEN");
   if (std::error_code none; !std::filesystem::exists(file, none)) return missing;
   const auto text = storage::read_file(file);
-  if (!text) return text;
+  if (!text) return text.error();
   try {
     auto remote = YAML::Load(*text)["remotes"][name];
     if (!remote.IsMap()) return missing;
     const auto url = remote["addr"].as<std::string>("");
-    if (!url.starts_with(scheme) || remote["protocol"].as<std::string>("incus") != "incus" ||
-        remote["auth_type"].as<std::string>("tls") != "tls")
+    if (!url.starts_with(scheme) || remote["protocol"].as<std::string>("incus") != "incus")
       return fail(errc::bad_request, "Cannot use the remote " + in_quotes(name) +
-                                         ": it is not an HTTPS server with TLS authentication");
-    return tls::canonical_address(
-        url.substr(scheme.size(), url.find('/', scheme.size()) - scheme.size()));
+                                         ": it is not an HTTPS server with the Incus API");
+    return remote_entry{tls::canonical_address(url.substr(
+                            scheme.size(), url.find('/', scheme.size()) - scheme.size())),
+                        remote["auth_type"].as<std::string>("tls") == "oidc"};
   } catch (const YAML::Exception& e) {
     return fail(errc::bad_request, "Failed to parse " + file + ": " + e.what());
   }
@@ -50,15 +56,24 @@ result<std::string> address_of_remote(const std::string& file, const std::string
 
 result<incus_remote> load_incus_remote(const std::string& name) {
   const auto directory = client_directory();
-  const auto address = address_of_remote(directory + "/config.yml", name);
-  if (!address) return address.error();
+  const auto entry = entry_of_remote(directory + "/config.yml", name);
+  if (!entry) return entry.error();
   std::error_code none;
-  const auto own = directory + "/clientcerts/" + name;
-  const auto client = std::filesystem::exists(own + ".crt", none) ? own : directory + "/client";
-  const auto certificate = storage::read_file(client + ".crt");
-  const auto key = certificate ? storage::read_file(client + ".key") : certificate;
-  if (!key) return key.error();
-  incus_remote remote{name, *address, "", {*certificate, *key}};
+  incus_remote remote{name, entry->address, "", {}};
+  if (entry->uses_oidc) {
+    const auto tokens = storage::read_file(directory + "/oidctokens/" + name + ".json");
+    remote.access_token = json_at(tokens ? *tokens : "", "access_token").value_or("");
+    if (remote.access_token.empty())
+      return fail(errc::forbidden,
+                  "You are not logged in to the remote. Run: incus info " + name + ":");
+  } else {
+    const auto own = directory + "/clientcerts/" + name;
+    const auto client = std::filesystem::exists(own + ".crt", none) ? own : directory + "/client";
+    const auto certificate = storage::read_file(client + ".crt");
+    const auto key = certificate ? storage::read_file(client + ".key") : certificate;
+    if (!key) return key.error();
+    remote.client = {*certificate, *key};
+  }
   const auto server = directory + "/servercerts/" + name + ".crt";
   if (!std::filesystem::exists(server, none)) return remote;
   const auto pinned = storage::read_file(server);

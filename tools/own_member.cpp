@@ -13,6 +13,7 @@ namespace {
 constexpr auto operation_within = std::chrono::minutes(2);
 
 std::optional<std::string> remote_in_use;
+std::string remote_token;
 
 }  // namespace
 
@@ -34,12 +35,19 @@ result<std::shared_ptr<tls::stream>> dial_member(const std::string& data_dir,
   const auto remote = load_incus_remote(*remote_in_use);
   if (!remote) return remote.error();
   tls::dial_options to{remote->address, "", remote->fingerprint, &remote->client, deadline};
+  remote_token = remote->access_token;
+  if (!remote_token.empty()) to.own = nullptr;
   to.by_authority = remote->fingerprint.empty();
   if (to.by_authority) to.server_name = remote->address.substr(0, remote->address.rfind(':'));
   auto stream = tls::dial(to);
   if (stream) return stream;
   return fail(errc::unavailable,
               "Failed to connect to the remote " + remote->name + ": " + stream.error().detail);
+}
+
+std::map<std::string, std::string> credential_headers() {
+  if (remote_token.empty()) return {};
+  return {{"Authorization", "Bearer " + remote_token}};
 }
 
 result<std::string> ask_member_text(const std::string& data_dir, const std::string& method,
@@ -52,9 +60,14 @@ result<std::string> ask_member_text(const std::string& data_dir, const std::stri
   ask.method = method;
   ask.target = target;
   ask.body = body;
+  ask.headers = credential_headers();
   if (!body.empty()) ask.headers["Content-Type"] = "application/json";
   auto answer = tls::ask(**stream, ask, {deadline, 16u << 20, {}});
   if (!answer) return answer.error();
+  if (answer->status == 401 && remote_in_use)
+    return fail(errc::forbidden, json_at(answer->body, "error").value_or("") +
+                                     ". To renew the login, run: incus info " + *remote_in_use +
+                                     ":");
   if (answer->status >= 400)
     return fail(errc::refused,
                 json_at(answer->body, "error").value_or("error " + std::to_string(answer->status)));

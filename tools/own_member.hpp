@@ -3,6 +3,7 @@
 #include "schemas/basic/result.hpp"
 
 #include <chrono>
+#include <map>
 #include <string>
 
 namespace muster::tools {
@@ -15,6 +16,9 @@ bool uses_remote();
 /// Connects to the member in `data_dir`, or to the remote. @errors errc::unavailable
 result<std::shared_ptr<tls::stream>> dial_member(const std::string& data_dir,
                                                  tls::clock::time_point deadline);
+
+/// Returns the headers that a request on a connection from `dial_member` needs.
+std::map<std::string, std::string> credential_headers();
 
 /// Asks the member that runs in `data_dir`, by its unix socket; waits at most 15 s.
 /// @return the metadata of the answer, JSON. @errors errc::unavailable: none runs; errc::refused

@@ -98,12 +98,12 @@ set(CPACK_DEBIAN_MUSTER_PACKAGE_SHLIBDEPS ON)
 # lxc: liblxc's hooks and common configuration. The others are programs that musterd starts.
 # netbase: nft looks up the names of protocols in /etc/protocols.
 # fuse3: with it the unit of lxcfs can begin again after a crash.
-set(CPACK_DEBIAN_MUSTER_PACKAGE_DEPENDS "adduser, lxc, mount, uidmap, iproute2, netbase, nftables, dnsmasq-base, dnsmasq-utils, xz-utils, squashfs-tools-ng, rsync")
+set(CPACK_DEBIAN_MUSTER_PACKAGE_DEPENDS "adduser, ca-certificates, lxc, mount, uidmap, iproute2, netbase, nftables, dnsmasq-base, dnsmasq-utils, xz-utils, squashfs-tools-ng, rsync")
 set(CPACK_DEBIAN_MUSTER_PACKAGE_RECOMMENDS "btrfs-progs, apparmor, lxcfs, fuse3, iputils-ping, keepalived, wireguard-tools, restic, skopeo, umoci, tini")
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")  # virtual machines run only there
   string(APPEND CPACK_DEBIAN_MUSTER_PACKAGE_RECOMMENDS ", qemu-system-x86, qemu-utils, ovmf, lzop")
 endif()
-set(CPACK_DEBIAN_MUSTER_PACKAGE_SUGGESTS "incus-client, muster-incusd, nsd, openssh-client, wireguard-go, lvm2, thin-provisioning-tools, ceph-common")
+set(CPACK_DEBIAN_MUSTER_PACKAGE_SUGGESTS "incus-client, muster-incusd, lego, nsd, openssh-client, wireguard-go, lvm2, thin-provisioning-tools, ceph-common")
 set(CPACK_COMPONENT_MUSTER_DESCRIPTION "control plane for containers on a cluster of servers
 muster joins servers into one cluster and runs system containers on them. It
 speaks the REST API of Incus, so that the incus client drives it unchanged.")

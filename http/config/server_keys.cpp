@@ -2,6 +2,7 @@
 
 #include "actors/host/limits/rates.hpp"
 #include "actors/workflows/images/remote/web_proxy.hpp"
+#include "http/config/service_keys.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/net/address.hpp"
@@ -290,7 +291,7 @@ constexpr server_key server_table[] = {
      "Whether metrics need a certificate", "true"},
     {"core.proxy_http", text, "string", none, harmless, denied, "Proxy for HTTP", ""},
     {"core.proxy_https", proxy, "string", acts, harmless, denied,
-     "Proxy for requests to image servers", ""},
+     "Proxy for HTTPS requests to image servers and other outside services", ""},
     {"core.proxy_ignore_hosts", text, "string", acts, harmless, denied,
      "Hosts that are contacted without a proxy", ""},
     {"core.remote_token_expiry", expiry, "string", acts, harmless, denied,
@@ -367,6 +368,14 @@ verdict take(const std::string& key, std::string value, const string_map& now,
                      std::to_string(limits::config_value_bytes_max) + " bytes");
   if (!std::all_of(key.begin(), key.end(), [](char c) { return c > ' ' && c <= '~'; }))
     return wrong(key, value, "key names may contain only ASCII letters, digits and punctuation");
+  if (const auto* row = find_key(service_keys(), key)) {
+    if (!value.empty() && !row->takes.is_valid(value))
+      return wrong(
+          key, row->value_is == secret ? "…" : value,
+          "invalid " + std::string(row->takes.type) + " (" + std::string(row->about) + ")");
+    into.global[key] = std::move(value);
+    return std::nullopt;
+  }
   const auto known = std::find_if(all_keys().begin(), all_keys().end(),
                                   [&](const server_key& k) { return k.name == key; });
   if (known == all_keys().end() && key.starts_with("user.")) {
@@ -396,6 +405,8 @@ const std::vector<config_key>& server_keys() {
                       k.about,
                       k.by_default,
                       k.is_own});
+    made.insert(made.end(), service_keys().begin(), service_keys().end());
+    std::ranges::sort(made, {}, &config_key::name);
     made.push_back({"user.", values::any, effect::acts, secrecy::secret, tenant_access::denied,
                     "Free-form user keys"});
     return made;

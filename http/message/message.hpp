@@ -47,10 +47,11 @@ struct request : std::enable_shared_from_this<request> {
   peer_info peer;
   std::shared_ptr<const caller> principal;  ///< resolved once, before a handler runs
   clock::time_point arrived;
-  std::string trace;           ///< request id, for log lines and commands
-  captures found;              ///< by the route
-  const route* way = nullptr;  ///< none: no such method, or `is_nowhere`
-  bool is_nowhere = false;     ///< no such path
+  std::string trace;            ///< request id, for log lines and commands
+  captures found;               ///< by the route
+  const route* way = nullptr;   ///< none: no such method, or `is_nowhere`
+  bool is_nowhere = false;      ///< no such path
+  bool must_not_block = false;  ///< it is answered in the front's loop
   std::string view;  ///< "containers" or "virtual-machines": instances asked for by an old name
   /// Uploads only: gives the body in parts.
   std::function<status(const std::function<status(std::string_view)>&)> read_body;
@@ -88,6 +89,7 @@ struct response {
   std::string content_type = "application/json";
   std::map<std::string, std::string> headers;
   std::string body;
+  std::vector<std::string> cookies;  ///< values of Set-Cookie
   /// Instead of `body`: gives the next part, empty at the end; the answer is sent in chunks.
   std::function<result<std::string>()> parts;
   std::uint64_t parts_bytes = 0;  ///< whole size if it is known

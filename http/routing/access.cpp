@@ -1,12 +1,11 @@
-#include "actors/events/narration.hpp"
 #include "actors/node/node.hpp"
 #include "actors/rpc/forwarding.hpp"
+#include "http/identity/oidc_logins.hpp"
 #include "http/routing/api.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/projects.hpp"
-#include "storage/threads/rate_limit.hpp"
 
 #include <cctype>
 
@@ -43,11 +42,64 @@ bool is_of_own_door(const std::string& origin, const std::string& host, const st
 
 /// A link from elsewhere opens the page in a window of its own, which tells that site nothing.
 bool is_link_to_page(const request& r) {
-  return r.method == "GET" && (r.segments.empty() || r.segments[0] == "ui") &&
+  return r.method == "GET" &&
+         (r.segments.empty() || r.segments[0] == "ui" || r.path == "/oidc/login" ||
+          r.path == "/oidc/callback") &&
          r.header("sec-fetch-dest") == "document";
 }
 
-caller client_of(const node::trusted& who) {
+/// For one request, a client with grants is restricted to the projects in which it has the role
+/// that the endpoint needs. That covers other projects that the request names, too.
+caller caller_with_roles(const request& r, std::shared_ptr<const state::role_set> roles) {
+  caller client;
+  if (roles->in_cluster == access_role::admin) {
+    client.may = access::full;
+  } else if (!roles->empty()) {
+    client.may = access::restricted;
+    client.who.role = std::max(r.way ? r.way->row->needs : access_role::admin, access_role::viewer);
+    client.projects = roles->projects_with(client.who.role);
+    client.is_confined = roles->in_cluster == access_role::none;
+  }
+  client.roles = std::move(roles);
+  return client;
+}
+
+caller oidc_caller(const request& r, const state_view& s, std::string name,
+                   std::vector<object_id> grants) {
+  auto client =
+      caller_with_roles(r, std::make_shared<state::role_set>(state::roles_of_grants(s, grants)));
+  client.who.username = std::move(name);
+  client.who.protocol = oidc_protocol;
+  client.who.grants = std::move(grants);
+  return client;
+}
+
+/// Explains a refusal to a client with grants.
+std::string missing_role(const request& r, const caller& asks) {
+  if (!asks.roles || !r.way || r.way->row->may == open_to::members) return {};
+  if (asks.roles->empty()) return ": you have no role. Ask an admin to run muster access grant";
+  const auto& row = *r.way->row;
+  const auto needs = ": the request needs the role " + state::role_name(row.needs);
+  if (row.may == open_to::whole) return needs + " for the whole cluster";
+  if (row.may == open_to::bounded || row.may == open_to::named) return needs;
+  if (asks.sees(api::project_asked(r))) return ": the object does not belong to your project";
+  return needs + " in project " + in_quotes(api::project_asked(r));
+}
+
+/// Restores the projects of a restricted client for a step of its request. The list can be too long
+/// for a header.
+void restore_projects(const request& r, const state_view& s, requestor& who) {
+  const auto client = s.row<certificate>({}, who.certificate_id);
+  who.role = named_in<access_role>(state::role_names, r.header("x-muster-asked-role"))
+                 .value_or(access_role::none);
+  const auto roles =
+      client ? state::roles_of_certificate(s, *client) : state::roles_of_grants(s, who.grants);
+  who.projects =
+      roles.projects_with(who.role == access_role::none ? access_role::operator_role : who.role);
+  if (who.projects.empty() && who.role != access_role::none) who.kind = principal_kind::untrusted;
+}
+
+caller client_of(const request& r, const node::trusted& who) {
   const auto now_s = static_cast<std::int64_t>(wall_ms() / 1000);
   if (now_s < who.good_from_s || now_s > who.good_until_s) return {};
   const auto& c = *who.client;
@@ -55,6 +107,7 @@ caller client_of(const node::trusted& who) {
   caller client{c.restricted ? access::restricted : access::full, {}, c.restricted};
   if (c.type == "metrics") client.may = access::metrics;
   if (c.restricted) client.projects = c.projects;
+  if (who.roles) client = caller_with_roles(r, who.roles);
   client.who.certificate_id = c.head.id;
   return client;
 }
@@ -72,27 +125,6 @@ requestor identity_of(const request& r) {
     if (const auto forwarded = r.header(told + "username"); !forwarded.empty())
       return {forwarded, r.header(told + "protocol"), r.header(told + "address")};
   return {r.peer.fingerprint, "tls", r.peer.address};
-}
-
-/// Logs a request that lacks the rights. Anybody can send those, so only a few a second are logged.
-/// Internal routes are left out: they refuse a member for a moment after its join.
-void log_denied_request(const request& r) {
-  constexpr int lines_per_second = 5;
-  constexpr std::size_t target_bytes_shown = 200;
-  static storage::rate_limit lines(lines_per_second);
-  static std::atomic<std::uint64_t> skipped = 0;
-  if (r.path.starts_with("/internal/")) return;
-  if (!lines.take()) {
-    ++skipped;
-    return;
-  }
-  const auto project = r.parameter("project");  // other parameters may be secrets
-  const auto target = r.method + " " + r.path + (project.empty() ? "" : "?project=" + project);
-  const auto unlogged = skipped.exchange(0);
-  log_line(log_part::http, log_level::info,
-           "Request " + events::quoted_for_log(target.substr(0, target_bytes_shown)) +
-               " denied; by " + events::describe_requestor(identity_of(r)) +
-               (unlogged == 0 ? "" : " (" + std::to_string(unlogged) + " more were not logged)"));
 }
 
 }  // namespace
@@ -120,25 +152,46 @@ void api::take_identity(request& r) const {
   for (const std::string prefix : {"x-incus-forwarded-", "x-muster-asked-"}) {
     const auto first = r.headers.lower_bound(prefix);
     if (first == r.headers.end() || !first->first.starts_with(prefix) || is_of_member(r)) continue;
-    for (const char* name : {"username", "protocol", "address", "rights"})
+    for (const char* name : {"username", "protocol", "address", "rights", "grants", "role"})
       r.headers.erase(prefix + name);
   }
+}
+
+caller api::rights_by_token(const request& r) const {
+  const auto token = logins_->identify(r);
+  if (!token) return {};
+  if (!token->user)
+    return {.projects = {},
+            .token_error = token->is_bearer ? token->user.error().detail : "",
+            .needs_provider = token->needs_provider};
+  const auto view = node_.local_view();
+  return oidc_caller(r, *view, token->user->name,
+                     state::grants_of_user(*view, token->user->name, token->user->groups));
+}
+
+std::vector<std::string> api::log_in(request& r) {
+  if (!authenticate(r).needs_provider || r.must_not_block) return {};
+  auto cookies = logins_->consult_provider(r);
+  authenticate(r);
+  return cookies;
 }
 
 /// A client for which a member speaks has the rights that it has here.
 caller api::rights_of(const request& r) const {
   if (r.peer.is_unix) return {access::full, {}};
-  if (r.peer.fingerprint.empty()) return {};
   auto who = node_.find_trusted(r.peer.fingerprint);
-  if (!who) return {};
-  if (!who->member) return client_of(*who);
+  if (!who) return rights_by_token(r);
+  if (!who->member) return client_of(r, *who);
   const auto protocol = r.header("x-incus-forwarded-protocol");
   if (protocol.empty()) return {access::member, {}};
   if (protocol == "unix") return {access::full, {}};
+  if (protocol == oidc_protocol)
+    return oidc_caller(r, *node_.local_view(), r.header("x-incus-forwarded-username"),
+                       rpc::parse_grant_list(r.header("x-incus-forwarded-grants")));
   if (protocol != "tls") return {};
   who = node_.find_trusted(r.header("x-incus-forwarded-username"));
   if (!who) return {};
-  return who->member ? caller{access::member, {}} : client_of(*who);
+  return who->member ? caller{access::member, {}} : client_of(r, *who);
 }
 
 /// A member that does a step of a client's request has its own rights on the route, but the
@@ -147,17 +200,19 @@ requestor api::principal_of(const request& r, const caller& rights) const {
   auto who = identity_of(r);
   const bool is_step = rights.may == access::member && who.username != r.peer.fingerprint;
   if (is_step && rpc::read_rights(r.header("x-muster-asked-rights"), who)) {
-    if (who.kind == principal_kind::restricted)  // the list can be too long for a header
-      if (auto now = node_.local_view()->row<certificate>({}, who.certificate_id))
-        who.projects = std::move(now->projects);
+    who.grants = rpc::parse_grant_list(r.header("x-muster-asked-grants"));
+    if (who.kind == principal_kind::restricted) restore_projects(r, *node_.local_view(), who);
     return who;
   }
   auto client = rights;
   if (is_step && who.protocol == "tls") {  // from a member of an earlier release
     const auto known = node_.find_trusted(who.username);
-    if (!known || !known->member) client = known ? client_of(*known) : caller{};
+    if (!known || !known->member) client = known ? client_of(r, *known) : caller{};
   }
+  if (client.who.protocol == oidc_protocol) who = {client.who.username, oidc_protocol, who.address};
   who.kind = principal_kind_of(client.may);
+  who.grants = std::move(client.who.grants);
+  who.role = client.who.role;
   who.certificate_id = client.who.certificate_id;
   who.projects = std::move(client.projects);
   return who;
@@ -183,14 +238,27 @@ bool api::is_stranger(const peer_info& peer) const {
 
 std::vector<connection_share> api::shares_of(const peer_info& peer) const {
   const auto known = node_.find_trusted(peer.fingerprint);
-  if (!known || !known->client || !known->client->restricted) return {};
-  if (known->client->projects.empty())
+  if (!known || !known->client) return {};
+  if (known->roles) return shares_in(known->roles->projects_with(access_role::viewer));
+  return known->client->restricted ? shares_in(known->client->projects)
+                                   : std::vector<connection_share>{};
+}
+
+std::optional<std::vector<connection_share>> api::shares_by_token(const request& r) const {
+  const auto roles = is_stranger(r.peer) ? rights_by_token(r).roles : nullptr;
+  if (!roles || roles->empty()) return std::nullopt;
+  return shares_in(roles->projects_with(access_role::viewer));
+}
+
+std::vector<connection_share> api::shares_in(const std::vector<std::string>& projects) const {
+  if (std::ranges::count(projects, every_project) != 0) return {};
+  if (projects.empty())
     return {{"", project_connections_default,
              "Cannot accept the connection: certificates without a project have too many "
              "connections to this member. Close some of them"}};
   const auto view = node_.local_view();
   std::vector<connection_share> shares;
-  for (const auto& name : known->client->projects) {
+  for (const auto& name : projects) {
     const auto config = view->by_name<project>({}, name).value_or(project{}).config;
     const auto most =
         units::number(value_in(config, "limits.connections")).value_or(project_connections_default);
@@ -258,6 +326,8 @@ bool api::has_own(const request& r) const {
 
 bool api::may_bounded(const request& r, const caller& asks) const {
   const bool asks_for_all = r.asks("all-projects");
+  if (r.way->row->may == open_to::token) return true;
+  if (asks.roles ? asks.projects.empty() : r.way->row->needs == access_role::admin) return false;
   switch (r.way->row->may) {
     case open_to::anybody:
     case open_to::health:
@@ -277,9 +347,10 @@ bool api::may_bounded(const request& r, const caller& asks) const {
     case open_to::owned:
       return !asks_for_all && sees_home(r, asks) && has_own(r);
     case open_to::itself:
-      return !r.found.at("fingerprint").empty() &&
+      return asks.who.certificate_id && !r.found.at("fingerprint").empty() &&
              r.peer.fingerprint.starts_with(r.found.at("fingerprint"));
     case open_to::whole:
+      return asks.sees(every_project);
     case open_to::members:
       return false;
   }
@@ -314,9 +385,9 @@ std::optional<response> api::refused(const request& r, const caller& asks) const
                  "core.https_allowed_origin does not name");
   if (!is_read(r) && r.query.contains("placement") && !is_of_member(r))
     return error(400, "the \"placement\" parameter is reserved for cluster members");
+  if (!asks.token_error.empty()) return logins_->challenge(asks.token_error);
   if (may(r, asks)) return std::nullopt;
-  log_denied_request(r);
-  return error(403, "not authorized");
+  return error(403, "not authorized" + missing_role(r, asks));
 }
 
 admission api::admit(request& r) const {
@@ -326,7 +397,8 @@ admission api::admit(request& r) const {
   if (!is_upload(r)) a.body_bytes_max = bounds::body_bytes_max;
   const auto asks = rights_of(r);
   if (asks.may == access::none && is_of_member(r)) return a;  // it may be known after a read index
-  a.refusal = refused(r, asks);
+  if (!asks.needs_provider) a.refusal = refused(r, asks);
+  if (a.refusal && a.refusal->status == 403) audit_denial(r, asks);
   if (asks.may == access::none) {
     a.body_bytes_max = is_join(r) ? join_bytes_max : certificate_bytes_max;
     a.is_stranger = true;

@@ -1,13 +1,15 @@
 #include "http/routing/api.hpp"
 
 #include "actors/events/event_hub.hpp"
-#include "actors/events/event_log.hpp"
 #include "actors/link/tls/https_client.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/rpc/forwarding.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/workflows/sessions/exec_session.hpp"
+#include "http/identity/oidc_logins.hpp"
+#include "http/identity/oidc_sessions.hpp"
+#include "http/identity/secret_masking.hpp"
 #include "http/message/when_answered.hpp"
 #include "http/routing/audited_actions.hpp"
 #include "http/routing/body_fields.hpp"
@@ -33,7 +35,9 @@ api::api(services with)
       node_(with_.server),
       execs_(std::make_unique<workflows::exec_sessions>()),
       files_(std::make_unique<file_sessions>()),
-      parcels_(std::make_unique<incoming_parcels>()) {
+      parcels_(std::make_unique<incoming_parcels>()),
+      logins_(std::make_unique<oidc_logins>(node_, [this] { return node_.shown_pair().key; })),
+      sessions_(std::make_unique<oidc_sessions>()) {
   waits_ = std::make_unique<operation_waits>([this](const request& r) {
     auto look = r;
     look.target = r.path + "?timeout=0";
@@ -101,6 +105,23 @@ node::freshness wanted_of(const request& r) {
 
 namespace {
 
+/// Masks the response of an endpoint that viewers may read.
+void hide_secrets(const request& r, response& made) {
+  const auto& roles = r.principal->roles;
+  if (!roles || roles->in_cluster >= access_role::operator_role || !r.way ||
+      r.way->row->needs != access_role::viewer || made.status != 200 ||
+      !made.content_type.starts_with("application/json") || made.body.empty())
+    return;
+  made.body = mask_secrets(made.body, r, *roles);
+  // The ETag is a hash of the values, which would allow guessing them.
+  if (made.body.find("\"(masked)\"") != std::string::npos) made.headers.erase("ETag");
+}
+
+/// Returns the path and the query without the secrets of operations, images and logins.
+std::string target_for_log(const request& r) {
+  return r.query.contains("secret") || r.query.contains("code") ? r.path : r.target;
+}
+
 response with_headers(response answer, const std::map<std::string, std::string>& more) {
   if (more.empty()) return answer;
   return when_answered(std::move(answer),
@@ -126,36 +147,11 @@ void api::tell_of_links() {
   }
 }
 
-void api::tell(const request& r, const char* action, std::string source, string_map context) {
-  muster::event e;
-  e.head.created_ms = wall_ms();
-  e.action = action;
-  e.project = project_asked(r);
-  if (e.project != default_project) source += "?project=" + percent_encode(e.project);
-  e.source = std::move(source);
-  e.context = std::move(context);
-  e.who = requestor_of(r);
-  const auto c = node_.local_view()->only<cluster>();
-  const auto location = c && c->enabled ? node_.name() : "none";
-  events::log_event(e, location);
-  with_.events.say({events::kind::lifecycle, e.project, 0},
-                   [&] { return render::event(e, location); });
-  send_to_members(node_, e, location);
-}
-
-/// A member that passes it on tells of it itself.
 response api::dispatch_and_tell(request& r) {
   auto answer = router::dispatch(r);
-  const auto* const what = r.way && !is_of_member(r) ? audited_action_of(*r.way->row) : nullptr;
-  if (!what) return answer;
-  return when_answered(std::move(answer), [this, what, asked = r.keep()](const response& made) {
-    if (made.status >= 300) return;
-    std::string source;
-    for (std::size_t i = 0; i < what->about; ++i)
-      source += "/" + percent_encode(asked->segments[i]);
-    const auto file = asked->parameter("path");
-    tell(*asked, std::string(what->action).c_str(), std::move(source),
-         file.empty() ? string_map{} : string_map{{"file", file}});
+  if (!r.way || !audited_action_of(*r.way->row)) return answer;
+  return when_answered(std::move(answer), [this, asked = r.keep()](const response& made) {
+    if (made.status < 300) audit_success(*asked);
   });
 }
 
@@ -165,12 +161,50 @@ response api::handle(request& r) {
   r.trace = is_trace(begun) && is_of_member(r) ? begun : new_trace();
   const works_for its_request(r.trace);
   routes_.look_up(r);
-  authenticate(r);
-  const auto more = cross_site_headers(r);
-  if (r.method != "OPTIONS") return with_headers(handle_known(r), more);
-  response nothing;
-  nothing.content_type.clear();
-  return with_headers(std::move(nothing), more);
+  const auto cookies = log_in(r);
+  response answer;
+  answer.content_type.clear();
+  if (r.method != "OPTIONS") answer = handle_known(r);
+  if (!r.peer.is_unix && !is_of_member(r))
+    answer = when_answered(std::move(answer), [this, cookies, asked = r.keep()](response& made) {
+      made.cookies.insert(made.cookies.end(), cookies.begin(), cookies.end());
+      if (made.status == 403) audit_denial(*asked, *asked->principal);
+      hide_secrets(*asked, made);
+    });
+  return with_headers(std::move(answer), cross_site_headers(r));
+}
+
+upgrade_answer api::on_upgrade(const std::string& protocol, request& r) {
+  // The method and the path determine the role that the stream needs.
+  routes_.look_up(r);
+  log_in(r);
+  const auto& who = *r.principal;
+  upgrade_answer answer;
+  if (!who.token_error.empty()) {
+    answer.refusal = logins_->challenge(who.token_error);
+    return answer;
+  }
+  const bool is_oidc = who.roles && who.who.protocol == oidc_protocol;
+  if (is_oidc) sessions_->open(who.who, *who.roles, logins_->provider().current_settings());
+  answer = open_upgrade(protocol, r);
+  // Opening a stream can take seconds, in which a revocation finds nothing to close.
+  if (const auto now = rights_of(r).roles;
+      !answer.refusal && who.roles && now && !now->includes(*who.roles))
+    answer.refusal = error(403, "not authorized: a role was revoked during the request");
+  if (is_oidc) answer.session = session_of(r);
+  if (!answer.refusal) audit_success(r);
+  if (answer.refusal && answer.refusal->status == 403) audit_denial(r, who);
+  return answer;
+}
+
+std::string api::session_of(const request& r) {
+  const auto& who = *r.principal;
+  return who.roles && who.who.protocol == oidc_protocol ? oidc_sessions::name_of(who.who)
+                                                        : r.peer.fingerprint;
+}
+
+std::vector<std::string> api::take_revoked_sessions() {
+  return sessions_->take_revoked(*node_.local_view());
 }
 
 /// For whoever listens to the log.
@@ -184,7 +218,7 @@ void api::tell_of(const request& r) const {
                              {{"ip", who.address},
                               {"method", r.method},
                               {"protocol", who.protocol},
-                              {"url", r.target},
+                              {"url", target_for_log(r)},
                               {"username", who.username}},
                              node_.name());
   });
@@ -227,7 +261,10 @@ response api::handle_known(request& r) {
 
 bool api::is_quick(request& r) const {
   routes_.look_up(r);
-  return !r.query.contains("target") && r.way && r.way->how == pace::quick;
+  const auto token = logins_->identify(r);
+  r.must_not_block = !r.query.contains("target") && r.way && r.way->how == pace::quick &&
+                     !(token && token->needs_provider);
+  return r.must_not_block;
 }
 
 namespace {

@@ -2,6 +2,7 @@
 #include "actors/images/fetcher.hpp"
 #include "actors/link/pump.hpp"
 #include "actors/rpc/handlers.hpp"
+#include "actors/state/restrictions/grants.hpp"
 #include "actors/workflows/context.hpp"
 #include "http/message/envelope.hpp"
 #include "http/routing/endpoints.hpp"
@@ -25,6 +26,8 @@ namespace muster::http {
 
 class file_sessions;
 class incoming_parcels;
+class oidc_logins;
+class oidc_sessions;
 class operation_waits;
 class placement_scripts;
 
@@ -34,13 +37,17 @@ enum class access : unsigned char { none, metrics, restricted, full, member };
 /// Who asks, as this member knows it.
 struct caller {
   access may = access::none;
-  std::vector<std::string> projects;  ///< restricted: all that it sees
+  std::vector<std::string> projects;  ///< restricted: where it has the role that the request needs
   bool is_confined = false;  ///< its certificate is restricted to `projects`, whatever its type
   requestor who{};           ///< the principal that its commands carry
+  std::shared_ptr<const state::role_set>
+      roles{};                  ///< of an OIDC user, or a certificate with a grant
+  std::string token_error{};    ///< why its bearer token is invalid
+  bool needs_provider = false;  ///< only the OIDC provider can tell whether its token is valid
 
   [[nodiscard]] bool sees(const std::string& project) const {
     return may == access::full || may == access::member ||
-           std::find(projects.begin(), projects.end(), project) != projects.end();
+           std::ranges::count(projects, project) + std::ranges::count(projects, every_project) != 0;
   }
   /// Of URLs, those of projects that it sees.
   [[nodiscard]] std::vector<std::string> seen_of(std::vector<std::string> urls) const;
@@ -79,6 +86,14 @@ public:
   [[nodiscard]] bool is_stranger(const peer_info& peer) const;
   /// Returns the connection shares of a restricted client: one for each of its projects.
   [[nodiscard]] std::vector<connection_share> shares_of(const peer_info& peer) const;
+  /// Returns the connection shares of an OIDC user with a role; nothing for other clients.
+  [[nodiscard]] std::optional<std::vector<connection_share>> shares_by_token(
+      const request& r) const;
+  /// Returns the name by which the streams of the request's client are cut off.
+  static std::string session_of(const request& r);
+  /// Returns the sessions of the OIDC users that have lost rights since the last call.
+  std::vector<std::string> take_revoked_sessions();
+  oidc_logins& logins() { return *logins_; }
   /// Ends what is passed on to other members for this certificate.
   void cut_off(const std::string& fingerprint) { splices_.cut_off(fingerprint); }
   /// The tokens of the cluster as operations of this member: those that came and went.
@@ -155,7 +170,7 @@ public:
   workflows::record_signal& rows() { return work().change_signal(); }
   listeners& addresses() { return with_.addresses; }
   status shut_down() { return with_.shut_down(); }
-  /// Listeners of all members hear what somebody has done that no record tells.
+  /// Emits the lifecycle event of a request that changes no record.
   void tell(const request& r, const char* action, std::string source, string_map context = {});
   /// @param level info, warning or error
   void log(const std::string& level, const std::string& line) { work().log(level, line); }
@@ -200,6 +215,16 @@ private:
   /// Resolves who asks and with which rights, and stores the result in the request.
   const caller& authenticate(request& r) const;
   [[nodiscard]] caller rights_of(const request& r) const;
+  [[nodiscard]] caller rights_by_token(const request& r) const;
+
+  /// Like `authenticate`, but may ask the OIDC provider. Returns the cookies for the response.
+  std::vector<std::string> log_in(request& r);
+  [[nodiscard]] std::vector<connection_share> shares_in(
+      const std::vector<std::string>& projects) const;
+  /// Emits the event of a successful request, if its endpoint has an audited action.
+  void audit_success(const request& r);
+  void audit_denial(const request& r, const caller& asks) const;
+  upgrade_answer open_upgrade(const std::string& protocol, request& r);
   [[nodiscard]] requestor principal_of(const request& r, const caller& rights) const;
   [[nodiscard]] string_map server_config_now() const {
     return work().server().local_view()->only<server_config>().value_or(server_config{}).config;
@@ -225,6 +250,8 @@ private:
   std::unique_ptr<workflows::exec_sessions> execs_;
   std::unique_ptr<file_sessions> files_;
   std::unique_ptr<incoming_parcels> parcels_;
+  std::unique_ptr<oidc_logins> logins_;
+  std::unique_ptr<oidc_sessions> sessions_;
   link::pump splices_;  ///< WebSockets of operations on other members
   router routes_{endpoints()};
   rpc::handlers calls_;

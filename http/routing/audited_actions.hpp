@@ -5,8 +5,7 @@
 
 namespace muster::http {
 
-/// An API action that changes no record, but is still reported as a lifecycle event. The event is
-/// sent to listeners, but not stored.
+/// An API action that changes no record, but is still reported as a lifecycle event.
 struct audited_action {
   std::string_view method;
   std::string_view path;    ///< the path pattern, as in the table of endpoints

@@ -1,4 +1,6 @@
 #pragma once
+#include "schemas/requestor.hpp"
+
 #include <cstdint>
 #include <string_view>
 
@@ -27,6 +29,8 @@ struct endpoint {
   std::string_view method;
   std::string_view path;  ///< "/1.0/images/{fingerprint}/export"
   open_to may = open_to::whole;
+  /// The least role of a client with grants: in the project, or for `whole` in the cluster.
+  access_role needs = access_role::admin;
   /// Of projects: without it the object lies in the default project, and whoever changes it must
   /// see that one.
   std::string_view feature{};

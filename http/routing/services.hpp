@@ -3,6 +3,12 @@
 #include "actors/workflows/context.hpp"
 #include "http/listeners/listeners.hpp"
 
+namespace muster::audit {
+class audit_trail;
+}
+namespace muster::notifications {
+class live_feed;
+}
 namespace muster::events {
 struct hub_access;
 }
@@ -27,6 +33,8 @@ struct services {
   std::function<bool()> is_ready;  ///< all is done that a start has to do
   /// A client was shown this operation of another member, and may wait for its end.
   std::function<void(const node::operation&)> expect_end;
+  audit::audit_trail& audit;
+  const notifications::live_feed& logging_targets;
 };
 
 }  // namespace muster::http

@@ -24,8 +24,9 @@ struct connection {
   std::atomic<bool> is_busy{false};  ///< with a worker: deadlines don't count
   std::atomic<bool> is_cut{false};   ///< its client is trusted no more: it gets this answer yet
   clock::time_point deadline;
-  std::string group;    ///< of a stranger at a unix socket
-  std::string refusal;  ///< its share is full: the error for its first request
+  std::string group;           ///< of a stranger at a unix socket
+  std::string refusal;         ///< its share is full: the error for its first request
+  bool is_recognized = false;  ///< a token has authenticated its client
 
   // Quick requests; for the loop only.
   std::size_t searched = 0;        ///< of `in`, for the end of the head

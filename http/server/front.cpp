@@ -232,6 +232,11 @@ void front::impl::forget(const connection_ptr& c) {
   connections_.erase(c->stream->fd());
   ::epoll_ctl(epoll_, EPOLL_CTL_DEL, c->stream->fd(), nullptr);
   c->share_ticket.reset();
+  release_stranger(c);
+}
+
+/// With the lock held.
+void front::impl::release_stranger(const connection_ptr& c) {
   if (!c->is_stranger) return;
   c->is_stranger = false;
   --strangers_;

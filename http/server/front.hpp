@@ -14,11 +14,13 @@ class server_contexts;
 
 namespace muster::http {
 
-/// What becomes of a request to speak another protocol. Exactly one is set.
+/// What becomes of a request to speak another protocol. Exactly one of the first three is set.
 struct upgrade_answer {
   std::optional<response> refusal;
   std::function<void(std::shared_ptr<tls::stream>)> take_stream;
   std::function<void(std::shared_ptr<websocket>)> take_websocket;
+  /// If set, `close_connections_of` closes the connection by this name.
+  std::string session;
 };
 
 /// A part of the connections that some clients have for themselves.
@@ -45,6 +47,8 @@ struct front_settings {
   /// Returns the shares that a client's TLS connection may count against. It takes the one with the
   /// most room. A client without shares has no limit of its own.
   std::function<std::vector<connection_share>(const peer_info&)> shares_of = {};
+  /// Returns the shares of a client that has no certificate, but a valid token in this request.
+  std::function<std::optional<std::vector<connection_share>>(const request&)> shares_by_token = {};
   /// Returns the group of a stranger at a unix socket. When all connections are in use, the group
   /// with the most gives one up.
   std::function<std::string(const peer_info&)> group_of = {};

@@ -123,7 +123,9 @@ private:
   void hand_over(const connection_ptr& c);
   void advance(const connection_ptr& c);
   bool shake(const connection_ptr& c);
-  bool take_share(const connection_ptr& c);
+  bool take_share(const connection_ptr& c, const std::vector<connection_share>& shares);
+  std::optional<response> recognize(const connection_ptr& c, const request& r);
+  void release_stranger(const connection_ptr& c);
   bool may_stay(const connection_ptr& c);
   void serve_upgrade(const connection_ptr& c);
   void become_websocket(const connection_ptr& c, const upgrade_answer& answer, request& r);

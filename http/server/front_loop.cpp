@@ -226,7 +226,10 @@ void front::impl::refuse_over_share(const connection_ptr& c) {
 void front::impl::serve(const connection_ptr& c) {
   if (!c->refusal.empty()) return refuse_over_share(c);
   for (int answered = 0; answered < bounds::requests_a_turn;) {
-    auto next = take_quick(*c, with_.is_quick, with_.admit);
+    auto next = take_quick(*c, with_.is_quick, [&](request& r) {
+      if (auto full = recognize(c, r)) return admission{std::move(full)};
+      return with_.admit ? with_.admit(r) : admission{};
+    });
     switch (next.what) {
       case taken::refused:
         c->must_close = true;

@@ -21,9 +21,7 @@ void front::impl::hand_over(const connection_ptr& c) {
 
 /// Counts a connection against its client's share with the most room. Returns false if all are
 /// full.
-bool front::impl::take_share(const connection_ptr& c) {
-  if (!with_.shares_of) return true;
-  const auto shares = with_.shares_of(c->peer);
+bool front::impl::take_share(const connection_ptr& c, const std::vector<connection_share>& shares) {
   if (shares.empty()) return true;
   const std::lock_guard guard(lock_);
   for (auto& [name, tickets] : share_tickets_)
@@ -49,7 +47,7 @@ bool front::impl::take_share(const connection_ptr& c) {
 /// Limits the connections of untrusted clients, and those that only wait for their refusal.
 bool front::impl::may_stay(const connection_ptr& c) {
   const bool is_stranger = with_.is_stranger && with_.is_stranger(c->peer);
-  if (!is_stranger && take_share(c)) return true;
+  if (!is_stranger && (!with_.shares_of || take_share(c, with_.shares_of(c->peer)))) return true;
   const auto host = tls::split_address(c->peer.address).first;
   const std::lock_guard guard(lock_);
   const auto at = connections_.find(c->stream->fd());
@@ -62,6 +60,19 @@ bool front::impl::may_stay(const connection_ptr& c) {
   ++strangers_;
   ++strangers_of_[host];
   return true;
+}
+
+/// Moves the connection of a client with a valid token from the untrusted connections to the
+/// client's share. Returns the refusal if that share is full.
+std::optional<response> front::impl::recognize(const connection_ptr& c, const request& r) {
+  const auto shares =
+      with_.shares_by_token && !c->is_recognized ? with_.shares_by_token(r) : std::nullopt;
+  if (!shares) return std::nullopt;
+  if (!take_share(c, *shares)) return error(429, c->refusal);
+  c->is_recognized = true;
+  const std::lock_guard guard(lock_);
+  release_stranger(c);
+  return std::nullopt;
 }
 
 /// False: not done yet, or over (dropped).
@@ -140,11 +151,12 @@ void front::impl::serve_upgrade(const connection_ptr& c) {
   const auto protocol = text_rules::lower(r.header("upgrade"));
   if (protocol == "websocket")
     if (auto bad = wrong_key(r)) return write_and_drop(c, *bad);
+  if (const auto full = recognize(c, r)) return write_and_drop(c, *full);
   const auto answer = with_.on_upgrade(protocol, r);
   if (answer.refusal) return write_and_drop(c, *answer.refusal);
   {
     const std::lock_guard guard(lock_);
-    c->acts_for = r.header("x-incus-forwarded-username");
+    c->acts_for = answer.session.empty() ? r.header("x-incus-forwarded-username") : answer.session;
   }
   c->in.erase(0, c->head_bytes);
   c->head_bytes = 0;

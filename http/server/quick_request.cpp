@@ -34,6 +34,8 @@ std::string_view reason_of(int status) {
       return "Accepted";
     case 400:
       return "Bad Request";
+    case 401:
+      return "Unauthorized";
     case 403:
       return "Forbidden";
     case 404:
@@ -165,6 +167,7 @@ std::string to_bytes(const response& r, bool keep_alive, const std::string& trac
   if (!keep_alive) text += "Connection: close\r\n";
   if (!trace.empty()) text += "X-Muster-Request: " + trace + "\r\n";
   for (const auto& [name, value] : r.headers) add_header(text, name, value);
+  for (const auto& cookie : r.cookies) add_header(text, "Set-Cookie", cookie);
   text += "\r\n";
   text += r.body;
   return text;

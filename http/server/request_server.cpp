@@ -120,6 +120,7 @@ response waited_for(response r) {
 void to_httplib(response r, httplib::Response& out) {
   out.status = r.status;
   for (const auto& [name, value] : r.headers) out.set_header(name, value);
+  for (const auto& cookie : r.cookies) out.set_header("Set-Cookie", cookie);
   if (!r.parts) {
     if (!r.content_type.empty()) out.set_content(r.body, r.content_type);
     return;

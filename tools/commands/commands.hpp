@@ -18,8 +18,8 @@ inline ended end_of(const status& done) { return done ? ended(0) : ended(done.er
 /// one; the one that is chosen says in `how` what it has come to.
 // clang-format off
 #define MUSTER_COMMANDS(F) \
-  F(doctor) F(init) F(token) F(join) F(adopt) \
-  F(status) F(history) F(events) F(logs) F(page) \
+  F(doctor) F(init) F(token) F(join) F(adopt) F(access) \
+  F(status) F(history) F(events) F(logs) F(page) F(notify) \
   F(app) F(replica) F(explain) F(what_if) F(rebalance) F(scriptlet) \
   F(vault) F(undelete) F(backup) F(restore) F(recover) F(reset) \
   F(ready) F(shutdown) F(log_level) F(probe) F(support)

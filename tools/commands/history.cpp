@@ -14,6 +14,7 @@ struct history_options {
   std::string data_dir;
   std::string object;
   std::string project;
+  std::string user;
   std::size_t last = 0;  ///< how many of the newest events to show; 0: all
   bool only_warnings = false;
   bool as_json = false;
@@ -28,6 +29,7 @@ event event_in(const json_object& json) {
   e.project = json.text("project");
   e.context = metadata.map("context").value_or(string_map{});
   e.who = {who.text("username"), who.text("protocol"), who.text("address")};
+  e.who.name = who.text("name");
   return e;
 }
 
@@ -35,6 +37,7 @@ event event_in(const json_object& json) {
 std::string timeline_line(const history_options& with, const json_object& json) {
   const auto e = event_in(json);
   if (!with.object.empty() && !events::concerns(e, with.object)) return {};
+  if (!with.user.empty() && with.user != e.who.username && with.user != e.who.name) return {};
   if (!with.project.empty() && e.project != with.project) return {};
   const auto line = events::narrate(e, json.text("location"));
   if (with.only_warnings && line.level < log_level::warning) return {};
@@ -83,6 +86,7 @@ void add_history(CLI::App& app, ended& how) {
   to->add_option("object", with->object,
                  "Show only the instance, member or other object of this name");
   to->add_option("--project", with->project, "Show only events of this project");
+  to->add_option("--user", with->user, "Show only the requests of this OIDC user or certificate");
   to->add_option("-n,--last", with->last, "Show only this many of the newest events");
   to->add_flag("--warnings", with->only_warnings, "Show only warnings and errors");
   add_format(to, with->as_json);

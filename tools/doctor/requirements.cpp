@@ -45,6 +45,7 @@ std::vector<program> programs_for(const std::string& architecture) {
       {"bird", "--version", "bird2", false, "BGP"},
       {"nsd", "-v", "nsd", false, "network zones"},
       {"restic", "version", "restic", false, "off-site backups"},
+      {"lego", "--version", "lego", false, "certificates from an ACME service"},
       {"skopeo", "--version", "skopeo", false, "OCI images"},
       {"umoci", "--version", "umoci", false, "OCI images"},
       {"/usr/bin/tini-static", "--version", "tini", false, "application containers"}};

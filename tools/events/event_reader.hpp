@@ -2,6 +2,7 @@
 #include "actors/link/tls/tls_stream.hpp"
 #include "actors/link/websocket/websocket.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "tools/own_member.hpp"
 
 namespace muster::tools {
 
@@ -13,10 +14,13 @@ public:
   /// Performs the WebSocket handshake for the URL path `target`.
   /// @errors errc::refused with the response's text, if the status is not 101
   status begin(const std::string& target) {
-    const auto hello = "GET " + target +
-                       " HTTP/1.1\r\nHost: muster\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
-                       "Sec-WebSocket-Key: bXVzdGVyIGV2ZW50cyEhIQ==\r\n"
-                       "Sec-WebSocket-Version: 13\r\n\r\n";
+    auto hello = "GET " + target +
+                 " HTTP/1.1\r\nHost: muster\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
+                 "Sec-WebSocket-Key: bXVzdGVyIGV2ZW50cyEhIQ==\r\n"
+                 "Sec-WebSocket-Version: 13\r\n";
+    for (const auto& [name, value] : credential_headers())
+      hello.append(name).append(": ").append(value).append("\r\n");
+    hello += "\r\n";
     const auto until = tls::clock::now() + answer_time_max;
     if (auto sent = on_->write_all(hello, until); !sent) return sent;
     std::size_t end = std::string::npos;

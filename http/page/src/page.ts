@@ -1,6 +1,7 @@
 import { el, mark, saveFocus } from "./dom.js";
 import { showInstance } from "./instance.js";
 import { showInstances } from "./instances.js";
+import { account, readAccount, showLogin } from "./login.js";
 import { readOverview, showOverview } from "./overview.js";
 import { Refusal, socket } from "./server.js";
 import { View } from "./view.js";
@@ -75,14 +76,14 @@ function choose(): Promise<HTMLElement> {
 }
 
 /** Renders the error of a failed page load. A client that may not see the overview is sent to the instance list. */
-function refused(why: unknown): HTMLElement | null {
+async function refused(why: unknown): Promise<HTMLElement | null> {
   if (!(why instanceof Refusal)) return el("p", { class: "bad" }, `This member does not answer: ${String(why)}`);
   if (why.status !== 403) return el("p", { class: "bad" }, why.message);
   if (parseLocation().parts[0] === "") {
     location.replace("#/instances");
     return null;
   }
-  return el("section", {}, el("h1", {}, "Not authorized"),
+  return await showLogin(why.message) ?? el("section", {}, el("h1", {}, "Not authorized"),
     el("p", {}, "Your browser is not trusted, or has no permission to view this page. To open the web UI, run this command on a member:"), el("pre", {}, "muster page"),
     el("p", {}, "Or trust a certificate that the browser presents: ", el("code", {}, "incus config trust add-certificate FILE"), "."));
 }
@@ -154,11 +155,19 @@ function listen(): void {
   });
   events.addEventListener("close", () => {
     if (wasOpen) told.replaceChildren(el("ul", { class: "told" }, el("li", {}, "The member that serves this page does not answer. Retrying every second; every other member also serves the web UI.")));
-    setTimeout(listen, reconnectDelayMs);
+    setTimeout(() => void reconnect(wasOpen), reconnectDelayMs);
   });
 }
 
-document.body.replaceChildren(el("header", {}, el("strong", {}, "muster"), nav, state), el("main", {}, told), shown);
+/** Opens the event stream as soon as the member answers and trusts the browser. */
+async function reconnect(wasOpen: boolean): Promise<void> {
+  if ((await readAccount())?.auth !== "untrusted") return listen();
+  told.replaceChildren();
+  if (wasOpen) void show(true);
+  setTimeout(() => void reconnect(false), refreshDelayMaxMs);
+}
+
+document.body.replaceChildren(el("header", {}, el("strong", {}, "muster"), nav, state, account), el("main", {}, told), shown);
 addEventListener("hashchange", () => {
   refusal?.remove();
   void show(true);
@@ -170,4 +179,4 @@ addEventListener("keydown", (key) => {
   search.focus();
 });
 setInterval(() => document.hidden || scheduleRefresh(), pollIntervalMs);
-void show(true).then(listen);
+void show(true).then(() => reconnect(false));

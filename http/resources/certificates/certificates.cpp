@@ -122,6 +122,7 @@ response make_trust_token(api& a, const request& r, const json_object& body) {
   auto done = a.submit(r, create_object{t});
   if (!done) return error(done.error());
   const auto made = n.local_view()->row<token>({}, done->id);
+  a.tell(r, "certificate-token-created", "/1.0/certificates", {{"name", t.name}});
   a.follow_tokens();  // who is answered can ask for it at once
   return async(t.uuid, render::token_operation(made.value_or(t), secret));
 }
@@ -233,6 +234,11 @@ response change_certificate(api& a, const request& r, const std::string& print) 
     const bool has_other_type = body->text("type", c->type) != c->type;
     if (is_bounded && (has_other_type || changes_bounds(*c, *next)))
       return error(403, "not authorized");
+    if ((next->restricted != c->restricted || next->projects != c->projects) &&
+        state::granted_roles(s, c->head.id))
+      return error(400,
+                   "Cannot change the restrictions of the certificate: a grant determines its "
+                   "rights. Use muster access instead");
     if (next->fingerprint != c->fingerprint)
       return {remake_object{key_of(*c), seen, *std::move(next), false, {}}, empty_sync()};
     return {replace_object{*std::move(next), seen}, empty_sync()};
@@ -243,12 +249,20 @@ response change_certificate(api& a, const request& r, const std::string& print) 
 response show_access(const state_view& s, const std::string& project) {
   json_writer w;
   w.begin_array();
-  for (const auto& c : s.all<certificate>()) {
-    const bool sees = std::find(c.projects.begin(), c.projects.end(), project) != c.projects.end();
-    if (c.type != "client" || (c.restricted && !sees)) continue;
-    w.begin_object().field("identifier", c.fingerprint);
-    w.field("role", c.restricted ? "operator" : "admin").field("provider", "tls").end_object();
-  }
+  const auto add = [&](const std::string& identifier, const state::role_set& roles,
+                       const char* provider) {
+    if (const auto role = roles.role_in(project); role != access_role::none)
+      w.begin_object()
+          .field("identifier", identifier)
+          .field("role", state::role_name(role))
+          .field("provider", provider)
+          .end_object();
+  };
+  for (const auto& c : s.all<certificate>())
+    add(c.fingerprint, state::roles_of_certificate(s, c), "tls");
+  for (const auto& grant : s.all<access_grant>())
+    if (!state::certificate_of_subject(s, grant.name))
+      add(grant.name, state::roles_of_grants(s, {grant.head.id}), oidc_protocol);
   return sync(w.end_array().take());
 }
 

@@ -235,7 +235,7 @@ upgrade_answer api::open_operation(const request& r) {
   }
   if (auto session = execs_->get(uuid)) {
     const auto o = node_.ops().get(uuid);
-    if (!o || caller_of(r).may == access::none || !is_of_same(o->who, r)) {
+    if (!o || !caller_of(r).sees(o->project) || !is_of_same(o->who, r)) {
       answer.refusal = error(403, "not authorized");
       return answer;
     }
@@ -272,7 +272,7 @@ upgrade_answer api::open_operation(const request& r) {
     return answer;
   }
   answer.take_stream = [this, there = *stream,
-                        of = r.peer.fingerprint](std::shared_ptr<tls::stream> here) {
+                        of = session_of(r)](std::shared_ptr<tls::stream> here) {
     splices_.join(std::move(here), there, of);
   };
   return answer;

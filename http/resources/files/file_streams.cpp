@@ -117,8 +117,7 @@ upgrade_answer api::open_files(const request& r) {
     answer.refusal = error(there.error());
     return answer;
   }
-  answer.take_stream = [this, to = *there,
-                        of = r.peer.fingerprint](std::shared_ptr<tls::stream> here) {
+  answer.take_stream = [this, to = *there, of = session_of(r)](std::shared_ptr<tls::stream> here) {
     splices_.join(std::move(here), to, of);
   };
   return answer;

@@ -15,7 +15,7 @@ namespace muster::http {
 
 namespace {
 
-constexpr const char* no_instance = "Instance not found";
+constexpr const char* instance_not_found = "Instance not found";
 constexpr std::size_t link_bytes_max = 4096;
 
 /// A connection to the files of an instance or a volume, for as long as a request needs it.
@@ -29,7 +29,7 @@ public:
     if (r.found.contains("pool"))
       return begin(std::make_shared<lease>(a, ""), dial_volume(a, r, s));
     const auto i = s.by_name<instance>(api::project_of(s, r, ""), r.found.at("name"));
-    if (!i) return fail(errc::not_found, no_instance);
+    if (!i) return fail(errc::not_found, instance_not_found);
     auto l =
         std::make_shared<lease>(a, i->uuid + "/" + std::to_string(i->generation) + "/" + i->tree);
     l->client_ =

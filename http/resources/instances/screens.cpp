@@ -71,7 +71,7 @@ std::optional<upgrade_answer> open_screen(api& a, const request& r) {
   upgrade_answer answer;
   const auto o = a.server().ops().get(r.segments[2]);
   const auto secret = r.parameter("secret");
-  if (!o || a.caller_of(r).may == access::none || !a.is_of_same(o->who, r) ||
+  if (!o || !a.caller_of(r).sees(o->project) || !a.is_of_same(o->who, r) ||
       (secret != one->data_secret && secret != one->control_secret)) {
     answer.refusal = error(403, "not authorized");
     return answer;

@@ -236,9 +236,9 @@ void add_internal_routes(router& routes, api& a) {
              [&a](const request& r, const captures&) { return answer_knock(a, r); });
 }
 
-upgrade_answer api::on_upgrade(const std::string& protocol, request& r) {
+upgrade_answer api::open_upgrade(const std::string& protocol, request& r) {
   upgrade_answer answer;
-  const auto& who = authenticate(r);
+  const auto& who = *r.principal;
   const bool is_whole = who.may == access::full || who.may == access::member;
   const auto refuse = [&answer](response why) {
     answer.refusal = std::move(why);
@@ -274,7 +274,6 @@ upgrade_answer api::on_upgrade(const std::string& protocol, request& r) {
       r.segments[3] == "websocket")
     return open_operation(r);  // it wants a secret
   if (protocol == "sftp") {
-    routes_.look_up(r);
     if (auto no = refused(r, who)) return refuse(*std::move(no));
     if (r.way && r.way->row->path.ends_with("/sftp")) return open_files(r);
   }

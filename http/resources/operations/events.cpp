@@ -112,7 +112,13 @@ upgrade_answer api::open_events(const request& r, const caller& who) {
   wish.all_projects = r.asks("all-projects");
   wish.resumes = !since.empty();
   wish.accepts_gaps = r.asks("partial");
-  if (who.may == access::restricted) wish.seen = who.projects;
+  if (!who.sees(every_project)) wish.seen = who.projects;
+  if (who.may == access::restricted && who.roles)
+    wish.is_permitted = [roles = who.roles](const events::event_head& e) {
+      // Operations carry command lines, and the log belongs to no project.
+      return e.what == kind::lifecycle ||
+             (!e.project.empty() && roles->role_in(e.project) >= access_role::user);
+    };
   auto types = kinds_in(r.parameter("type"));
   if (!wish.all_projects && !who.sees(wish.project))
     answer.refusal = error(403, "not authorized");

@@ -1,4 +1,5 @@
 #include "actors/node/join_token.hpp"
+#include "http/identity/secret_masking.hpp"
 #include "http/message/filter.hpp"
 #include "http/routing/api.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -51,6 +52,7 @@ void write_requestor(json_writer& w, const requestor& stated) {
   const auto who = stated.protocol.empty() ? automatic_requestor() : stated;
   w.key("requestor").begin_object();
   w.field("username", who.username).field("protocol", who.protocol).field("address", who.address);
+  if (!who.name.empty()) w.field("name", who.name);
   w.end_object();
 }
 
@@ -148,6 +150,16 @@ std::string operation_event(const node::operation& o, const std::string& locatio
 
 }  // namespace render
 
+namespace {
+
+/// A filter sees what the client sees; otherwise its matches would reveal masked values.
+bool passes_filter(const request& r, const filter& f, const std::string& item) {
+  const bool is_masked = r.principal && r.principal->roles && !r.parameter("filter").empty();
+  return is_masked ? f.accepts(mask_secrets(item, r, *r.principal->roles)) : f.accepts(item);
+}
+
+}  // namespace
+
 int recursion_of(const request& r) {
   const auto text = r.parameter("recursion");
   return text == "1" ? 1 : text == "2" ? 2 : 0;
@@ -161,7 +173,7 @@ result<std::string> filtered_list(const request& r, const std::vector<std::strin
   json_writer w(bytes);
   w.begin_array();
   for (const auto& item : items)
-    if (f->accepts(item)) w.raw(item);
+    if (passes_filter(r, *f, item)) w.raw(item);
   return w.end_array().take();
 }
 
@@ -176,7 +188,7 @@ response list_answer(const request& r, const std::vector<std::string>& urls,
   json_writer w;
   w.begin_array();
   for (std::size_t i = 0; i < urls.size(); ++i)
-    if (objects.empty() || f->accepts(objects[i])) w.value(urls[i]);
+    if (objects.empty() || passes_filter(r, *f, objects[i])) w.value(urls[i]);
   return sync(w.end_array().take());
 }
 

@@ -2,11 +2,13 @@
 #include "actors/host/net_interfaces.hpp"
 #include "actors/host/personalities.hpp"
 #include "actors/node/node.hpp"
+#include "actors/oidc/tokens.hpp"
 #include "actors/pools/pool_driver.hpp"
 #include "actors/pools/volumes/server_folders.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/networks/applied_changes.hpp"
 #include "http/config/server_keys.hpp"
+#include "http/config/service_keys.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/scriptlet/placement_scripts.hpp"
 #include "schemas/codec/levels.hpp"
@@ -222,7 +224,18 @@ const std::vector<std::string> extensions{"etag",
                                           "resources_pci_iommu",
                                           "resources_disk_address",
                                           "resources_system",
-                                          "resources_load"};
+                                          "resources_load",
+                                          "oidc",
+                                          "oidc_claim",
+                                          "oidc_scopes",
+                                          "oidc_allowed_subnets",
+                                          "auth_user",
+                                          "acme",
+                                          "acme_dns01",
+                                          "acme_http01_port",
+                                          "acme_eab",
+                                          "server_logging",
+                                          "server_logging_webhook"};
 
 /// What its users set.
 string_map own_config(const state_view& s, member_id of) {
@@ -318,12 +331,13 @@ response show_server(api& a, const request& r, const state_view& s) {
     w.key("config").begin_object().end_object();
   w.field("api_extensions", extensions).field("api_status", "stable").field("api_version", "1.0");
   w.field("auth", trusted ? "trusted" : "untrusted").field("public", false);
-  w.key("auth_methods").begin_array().value("tls").end_array();
+  w.key("auth_methods").begin_array().value("tls");
+  if (oidc::settings::from(config).is_enabled()) w.value(oidc_protocol);
+  w.end_array();
   const auto who = api::requestor_of(r);
-  if (trusted) {
+  if (trusted || who.protocol == oidc_protocol)
     w.field("auth_user_name", who.username).field("auth_user_method", who.protocol);
-    write_environment(w, a, s);
-  }
+  if (trusted) write_environment(w, a, s);
   w.end_object();
   auto answer = sync(w.take());
   if (trusted && is_whole) answer.headers["ETag"] = etag_of(writable(config));
@@ -452,6 +466,13 @@ response change_config(api& a, const request& r) {
   if (auto good = check_scriptlet(a, checked->global); !good) return error(good.error());
   if (auto good = check_transfer_keys(*a.server().local_view(), sent); !good)
     return error(good.error());
+  if (has_service_keys(sent)) {
+    const auto now = a.server().read(node::freshness::strict);
+    if (auto good =
+            now ? check_service_keys(*now->state, checked->global, r.method == "PUT") : now.error();
+        !good)
+      return error(good.error());
+  }
   const auto before = a.addresses().now();  // what If-Match speaks of
   const auto how = [&a, before, sent, checked = *checked](const request& q,
                                                           const state_view& s) -> api::change {

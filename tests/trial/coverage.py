@@ -23,6 +23,8 @@ ENDPOINTS_WITHOUT_OPERATION = {
     "DELETE /1.0/operations/*": "vault-cancel cancels the operations that change data",
     "POST /1.0/vaults/*/everything": "needs an empty server in place of the cluster; see tests/chaos/vault_recovery",
     "* /1.0/warnings/*": "the checks read the warnings, so the users must not hide a warning",
+    "POST /1.0/access/explain": "changes no object and no data",
+    "POST /1.0/notifications/test": "changes no object and no data",
     "POST /1.0/images/*/export": "needs a second cluster",
     "POST /1.0/images/*/secret": "needs a second cluster",
     "* /1.0/instances/*/console": "changes no object and no data",

@@ -1,0 +1,89 @@
+#include "actors/acme/acme_settings.hpp"
+#include "actors/link/tls/tls_identity.hpp"
+#include "actors/notifications/problem_tracker.hpp"
+#include "actors/state/restrictions/grants.hpp"
+#include "actors/state/spreads/warning_scope.hpp"
+#include "tests/unit/network_world.hpp"
+
+using namespace muster;
+
+namespace {
+
+struct problem_world : net_world {
+  /// Runs the tracker for some seconds, and returns one line for each announcement.
+  std::string run_for(int seconds) {
+    std::string lines;
+    for (; seconds > 0; --seconds)
+      for (const auto& one : tracker.due(state, {{1}}, now += std::chrono::seconds(1))) {
+        must(one);
+        lines += events.at(0).action + " " + events.at(0).context.at("subject") + "\n";
+        BOOST_TEST(!apply(one).done);  // as from a second leader
+      }
+    return lines;
+  }
+  row_key warn(const char* type, const std::string& name) {
+    const row_key key{table::instance, common, must(create_object{an_instance(*this, name)})};
+    must(raise_warning{type, {}, key, "text"});
+    return key;
+  }
+  void set_offline(bool is_offline) {
+    note_health health;
+    health.changes.emplace_back().about = {1};
+    health.changes.back().is_offline = is_offline;
+    must(health);
+  }
+
+  notifications::problem_tracker tracker;
+  notifications::problem_tracker::clock::time_point now;
+};
+
+}  // namespace
+
+BOOST_FIXTURE_TEST_CASE(warnings_of_one_type_form_one_problem_across_leaders, problem_world) {
+  const auto first = warn("Broken", "a");
+  BOOST_TEST(run_for(5) == "");
+  const auto second = warn("Broken", "b");
+  BOOST_TEST(run_for(20) == "problem-opened Broken: 2 warnings\n");
+  tracker = {};
+  must(settle_warning{"Broken", {}, first});
+  BOOST_TEST(run_for(60) == "");
+  must(settle_warning{"Broken", {}, second});
+  BOOST_TEST(run_for(20) == "problem-resolved Broken: 2 warnings\n");
+}
+
+BOOST_FIXTURE_TEST_CASE(outage_holds_back_only_its_own_consequences, problem_world) {
+  set_offline(true);
+  warn(state::failover_impossible, "a");
+  BOOST_TEST(run_for(300) == "problem-opened Cluster member \"n1\" is down\n");
+  warn("Broken", "b");
+  BOOST_TEST(run_for(20) == "problem-opened Broken: instance \"b\"\n");
+  set_offline(false);
+  BOOST_TEST(run_for(100) == "problem-resolved Cluster member \"n1\" is down\n");
+  BOOST_TEST(run_for(100) == "problem-opened Instance cannot fail over: instance \"a\"\n");
+}
+
+BOOST_FIXTURE_TEST_CASE(command_is_refused_if_its_role_was_lowered_before_the_commit, net_world) {
+  requestor ann{"ann", oidc_protocol, "", principal_kind::restricted, {}, {"default"}};
+  ann.role = access_role::operator_role;
+  ann.grants = {must(set_role{"group:web", common, ann.role})};
+  BOOST_TEST(apply(create_object{a_profile(*this, "a")}, {}, ann).done);
+  must(set_role{"group:web", common, access_role::user});
+  BOOST_CHECK(apply(create_object{a_profile(*this, "b")}, {}, ann).why.code == errc::forbidden);
+}
+
+BOOST_AUTO_TEST_CASE(renewal_is_due_in_the_last_third_and_failures_back_off) {
+  const auto with = acme::settings::from({{"acme.domain", "a.example"}});
+  acme_state state{{}, tls::make_certificate("a").certificate, "", with.purpose()};
+  const auto valid = *tls::validity_of(state.certificate);
+  const auto at_percent = [&](int part) {
+    return static_cast<std::uint64_t>(valid.from_s * 1000 +
+                                      (valid.until_s - valid.from_s) * 10 * part);
+  };
+  BOOST_TEST(!acme::needs_certificate(state, with, at_percent(66)));
+  BOOST_TEST(acme::needs_certificate(state, with, at_percent(67)));
+  state.attempted_settings = with.digest;
+  state.failures = 2;
+  BOOST_TEST(!acme::may_order(state, with, 239'000));
+  BOOST_TEST(acme::may_order(state, with, 240'000));
+  BOOST_TEST(acme::may_order(state, acme::settings::from({{"acme.domain", "b.example"}}), 1));
+}

@@ -74,6 +74,8 @@ void daemon::subscribe_all() {
   subscriptions_.add({table::access_grant, table::project, table::server_config}, [this] {
     for (const auto& session : api_->take_revoked_sessions()) cut_off(session);
   });
+  subscriptions_.add({table::access_grant, table::certificate},
+                     [this] { api_->cancel_revoked_migrations(); });
   subscriptions_.add({table::token}, [this] { api_->follow_tokens(); });
   subscriptions_.add({{table::server_config, table::project},
                       [this](const row_changes&) { has_new_settings_ = true; }});

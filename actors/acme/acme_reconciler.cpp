@@ -19,7 +19,7 @@ constexpr std::chrono::milliseconds ordering_interval(100);
 
 void acme_reconciler::serve(const state_view& s, const acme_state& state, const settings& with) {
   decltype(served_) wanted;
-  if (!with.domains.empty()) wanted = {state.certificate, member_host_names(s)};
+  if (!with.domains.empty()) wanted = {state.certificate, pinned_names(s)};
   if (wanted != served_) {
     served_ = wanted;
     if (const auto shown = contexts_->set_public({wanted.first, state.key}, wanted.second); !shown)
@@ -42,11 +42,13 @@ void acme_reconciler::serve(const state_view& s, const acme_state& state, const 
   }
 }
 
-void acme_reconciler::warn(const acme_state& state, const std::string& reason) {
+void acme_reconciler::warn(const acme_state& state, const settings& with,
+                           const std::string& reason) {
   const auto valid = tls::validity_of(state.certificate);
-  const auto subject = valid ? "Failed to renew the certificate, which expires at " +
-                                   node::rfc3339(static_cast<std::uint64_t>(valid->until_s) * 1000)
-                             : "Failed to obtain a certificate";
+  const auto subject = valid && state.issued_for == with.purpose()
+                           ? "Failed to renew the certificate, which expires at " +
+                                 node::rfc3339(static_cast<std::uint64_t>(valid->until_s) * 1000)
+                           : "Failed to obtain a certificate";
   reconcile::track_warning(server_, renewal_failed,
                            fail(errc::unavailable, subject + ": " + reason));
 }
@@ -54,8 +56,10 @@ void acme_reconciler::warn(const acme_state& state, const std::string& reason) {
 void acme_reconciler::start_order_if_due(acme_state state, const settings& with) {
   const auto complete = with.domains.empty() ? ok() : with.check_complete();
   const bool is_needed = !with.domains.empty() && needs_certificate(state, with, wall_ms());
-  if (!complete) warn(state, complete.error().detail);
-  if (complete && !is_needed) reconcile::track_warning(server_, renewal_failed, ok());
+  if (!complete) warn(state, with, complete.error().detail);
+  if (complete && !is_needed)
+    reconcile::track_warning(server_, renewal_failed,
+                             check_not_pinned(*server_.local_view(), with));
   const bool orders = complete && is_needed && may_order(state, with, wall_ms());
   if (!orders && !state.is_ordering) return;
   state.is_ordering = orders;
@@ -84,7 +88,11 @@ void acme_reconciler::continue_order(acme_state state, const settings& with) {
     const auto& reason = outcome->error().detail;
     ++state.failures;
     if (reason.find("accountDoesNotExist") != reason.npos) state.account.clear();
-    warn(state, reason + (listen_error_.empty() || with.uses_dns ? "" : ". " + listen_error_));
+    const auto hint = listen_error_.empty()
+                          ? "If acme.http.port " + with.http_address +
+                                " is in use on a member, that member's log says so"
+                          : listen_error_;
+    warn(state, with, with.uses_dns ? reason : reason + ". " + hint);
   }
   state.is_ordering = false;
   state.challenges.clear();

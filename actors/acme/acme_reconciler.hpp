@@ -24,7 +24,7 @@ private:
   void serve(const state_view& s, const acme_state& state, const settings& with);
   void start_order_if_due(acme_state state, const settings& with);
   void continue_order(acme_state state, const settings& with);
-  void warn(const acme_state& state, const std::string& reason);
+  void warn(const acme_state& state, const settings& with, const std::string& reason);
 
   node::local_member& server_;
   std::shared_ptr<tls::server_contexts> contexts_;

@@ -5,10 +5,34 @@
 #include "schemas/basic/units.hpp"
 #include "storage/disk/sha256.hpp"
 
+#include <openssl/pem.h>
+#include <openssl/x509v3.h>
+
 #include <algorithm>
 #include <sstream>
 
 namespace muster::acme {
+
+namespace {
+
+std::string first_dns_name(const std::string& pem) {
+  const std::unique_ptr<BIO, decltype(&BIO_free)> text(BIO_new_mem_buf(pem.c_str(), -1), BIO_free);
+  const std::unique_ptr<X509, decltype(&X509_free)> parsed(
+      PEM_read_bio_X509(text.get(), nullptr, nullptr, nullptr), X509_free);
+  if (!parsed) return {};
+  const std::unique_ptr<GENERAL_NAMES, decltype(&GENERAL_NAMES_free)> names(
+      static_cast<GENERAL_NAMES*>(
+          X509_get_ext_d2i(parsed.get(), NID_subject_alt_name, nullptr, nullptr)),
+      GENERAL_NAMES_free);
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i)
+    if (const auto* name = sk_GENERAL_NAME_value(names.get(), i); name->type == GEN_DNS) {
+      const auto* bytes = ASN1_STRING_get0_data(name->d.dNSName);
+      return {bytes, bytes + ASN1_STRING_length(name->d.dNSName)};
+    }
+  return {};
+}
+
+}  // namespace
 
 std::optional<std::vector<std::string>> parse_environment(std::string_view text) {
   constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
@@ -76,11 +100,26 @@ std::string settings::purpose() const {
   return text;
 }
 
-std::vector<std::string> member_host_names(const state_view& s) {
+std::vector<std::string> pinned_names(const state_view& s) {
+  auto shown = s.only<cluster>().value_or(cluster{}).certificate;
   std::vector<std::string> names;
-  for (const auto& m : s.all<member>())
+  for (const auto& m : s.all<member>()) {
     names.push_back(text_rules::lower(tls::split_address(m.address).first));
+    if (shown.empty()) shown = m.certificate;  // a standalone server
+  }
+  names.push_back(text_rules::lower(first_dns_name(shown)));
   return names;
+}
+
+status check_not_pinned(const state_view& s, const settings& with) {
+  if (with.domains.empty()) return ok();
+  const auto taken = std::ranges::find_first_of(with.domains, pinned_names(s));
+  if (taken == with.domains.end()) return ok();
+  return fail(
+      errc::bad_request,
+      "Cannot use \"" + *taken +
+          "\" in acme.domain: that name is a member's address or the first name of the cluster "
+          "certificate, so clients expect the cluster certificate. Choose another DNS name");
 }
 
 bool needs_certificate(const acme_state& state, const settings& with, std::uint64_t now_ms) {

@@ -31,8 +31,11 @@ struct settings {
 
 /// Parses `acme.provider.environment`. Returns nothing if a line is not NAME=VALUE.
 std::optional<std::vector<std::string>> parse_environment(std::string_view text);
-/// Returns the host names in the members' addresses. Tokens pin the cluster certificate for them.
-std::vector<std::string> member_host_names(const state_view& s);
+/// Returns the names for which clients expect the cluster certificate: the members' addresses,
+/// which tokens contain, and the certificate's first name, which the incus client asks for.
+std::vector<std::string> pinned_names(const state_view& s);
+/// Checks that no domain is one of the `pinned_names`.
+status check_not_pinned(const state_view& s, const settings& with);
 
 /// Returns whether the certificate is missing, is for other settings, or is in the last third of
 /// its lifetime.

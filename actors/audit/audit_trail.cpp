@@ -3,12 +3,14 @@
 #include "actors/events/event_log.hpp"
 #include "actors/node/join_token.hpp"
 #include "actors/reconcile/member_tasks.hpp"
+#include "schemas/basic/wall_clock.hpp"
 
 namespace muster::audit {
 
 namespace {
 
 constexpr std::uint64_t denials_per_minute = 60;
+constexpr std::uint64_t late_after_ms = 3000;
 constexpr std::ptrdiff_t events_per_entry = 128;
 
 }  // namespace
@@ -49,13 +51,13 @@ std::chrono::milliseconds audit_trail::reconcile() {
     std::ranges::move(queued_.take(), std::back_inserter(unwritten_));
   while (!unwritten_.empty()) {
     const auto end = unwritten_.begin() + std::min(std::ssize(unwritten_), events_per_entry);
-    if (!reconcile::commit(server_, record_events{{unwritten_.begin(), end}})) {
-      // The daemon's log keeps the events in case this member stops before it has a quorum again.
-      for (auto& e : unwritten_)
-        if (e.context.emplace("requested_at", node::rfc3339(e.head.created_ms)).second)
-          events::log_event(e, server_.name());
-      return retry_delay;
-    }
+    // The daemon's log keeps delayed events, in case this member stops before it has a quorum
+    // again.
+    for (auto& e : unwritten_)
+      if (e.head.created_ms + late_after_ms < wall_ms() &&
+          e.context.emplace("requested_at", node::rfc3339(e.head.created_ms)).second)
+        events::log_event(e, server_.name());
+    if (!reconcile::commit(server_, record_events{{unwritten_.begin(), end}})) return retry_delay;
     unwritten_.erase(unwritten_.begin(), end);
   }
   return {};

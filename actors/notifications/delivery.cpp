@@ -6,6 +6,7 @@
 #include "actors/reconcile/member_tasks.hpp"
 #include "actors/state/commands/notifications.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/json/json_reader.hpp"
 
 namespace muster::notifications {
 
@@ -47,6 +48,11 @@ status delivery::attempt(const logging_target& to, std::span<const entry> entrie
   if (to.client.stop.stop_requested()) return sent;
   last_outcome_ = sent;
   failures_ = sent ? 0 : failures_ + 1;
+  if (!sent &&
+      sent.error().code == errc::refused) {  // a retry would repeat the mail for the others
+    failures_ = failures_before_warning;
+    return ok();
+  }
   if (sent || failures_ % to.attempts != 0) return sent;
   const bool is_alert = entries.front().type == "warning";
   // Loki rejects entries that have become too old, and will never accept them.
@@ -94,10 +100,16 @@ status delivery::deliver_history(const logging_target& to) {
 
 status delivery::deliver_own(const logging_target& to) {
   if (unsent_.empty()) unsent_ = queued_.take();
-  const auto alerts = queued_alerts_.take();
-  unsent_.insert(
-      std::ranges::find_if(unsent_, [](const entry& one) { return one.type != "warning"; }),
-      alerts.begin(), alerts.end());
+  for (auto& alert : queued_alerts_.take()) {
+    // The resolution of a problem replaces an opening that could not be sent in time.
+    std::erase_if(unsent_, [&](const entry& one) {
+      return one.type == "warning" &&
+             json_at(one.json, "metadata.id") == json_at(alert.json, "metadata.id");
+    });
+    unsent_.insert(
+        std::ranges::find_if(unsent_, [](const entry& one) { return one.type != "warning"; }),
+        std::move(alert));
+  }
   for (const auto until = clock::now() + std::chrono::seconds(1);
        !unsent_.empty() && clock::now() < until;) {
     const auto batch = std::span(unsent_).first(std::min(unsent_.size(), batch_size(to)));

@@ -6,6 +6,9 @@
 #include "actors/state/healing_conditions.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
+#include "actors/workflows/revisions/revisions.hpp"
+#include "schemas/basic/text_rules.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/intent.hpp"
 
 namespace muster::notifications {
@@ -44,7 +47,7 @@ std::string instance_name(const state_view& s, const instance& i) {
 /// Returns the paths of the instances that have failed over since the member was declared lost.
 std::set<std::string> failovers_from(const state_view& s, const member& down) {
   std::set<std::string> paths;
-  if (!is_lost(down) && down.state != member_state::returned) return paths;
+
   const auto kept = state::kept_in(s);
   const auto own_path = state::path_of(s, down);
   for (auto number = kept.last; number >= kept.first; --number) {
@@ -56,27 +59,45 @@ std::set<std::string> failovers_from(const state_view& s, const member& down) {
   return paths;
 }
 
-/// Returns the messages of the instance's open warnings, which tell of lost writes and of
-/// obstacles.
+std::string server_key(const state_view& s, const char* key) {
+  return value_in(s.only<server_config>().value_or(server_config{}).config, key);
+}
+
+/// Returns a warning's message as one line, in which quotes need no escapes.
+std::string message_of(const warning& w) {
+  return text_rules::is_line(w.message) ? w.message : quoted_for_log(w.message);
+}
+
+/// Returns the latest message of each type of the instance's open warnings, which tell of lost
+/// writes and of obstacles.
 std::string warnings_about(const state_view& s, const instance& i, bool has_failed_over) {
-  std::string text;
+  std::map<std::string, warning> latest;
   for (const auto& w : s.referring<warning>(by_subject(key_of(i))))
     if (w.status == warning_status::fresh &&
-        (w.type == state::failover_impossible) != has_failed_over)
-      text += ": " + quoted_for_log(w.message);
+        (w.type == state::failover_impossible) != has_failed_over &&
+        w.last_seen_ms >= latest[w.type].last_seen_ms)
+      latest[w.type] = w;
+  std::string text;
+  for (const auto& [type, w] : latest) text += ". " + message_of(w);
   return text;
 }
+
+std::string restore_command(const member& m) { return "\"incus cluster restore " + m.name + "\""; }
 
 }  // namespace
 
 outage outage::of(const state_view& s, const member& down) {
-  const auto moved = failovers_from(s, down);
   outage found;
+  found.has_failover = is_lost(down) || down.state == member_state::returned;
+  found.threshold_s = units::number(server_key(s, "cluster.healing_threshold")).value_or(0);
+  const auto moved = found.has_failover ? failovers_from(s, down) : std::set<std::string>{};
   for (auto& i : s.all<instance>()) {
     if (i.owner != down.id()) {
       if (moved.contains(state::path_of(s, i))) found.failed_over.push_back(std::move(i));
     } else if (fence::wants_healing(s, i)) {
       found.waiting.push_back(std::move(i));
+    } else if (workflows::application_managing(s, i)) {
+      found.of_applications.push_back(std::move(i));
     } else if (intent_of(i) != power::stopped) {
       found.unprotected.push_back(std::move(i));
     }
@@ -92,12 +113,18 @@ problem_text describe_outage(const state_view& s, const member& down, const outa
   const auto name = "Cluster member " + quoted_for_log(down.name);
   const auto since_ms =
       s.row<member_standing>({}, down.head.id).value_or(member_standing{}).silent_since_ms;
-  problem_text text{name + " is down",
-                    name + " (" + down.address + ") stopped responding" +
-                        (since_ms == 0 ? "." : " at " + node::rfc3339(since_ms) + "."),
-                    "muster places no new instances on the member.",
-                    "Repair and start the server, which then returns to service by itself. If the "
-                    "server is gone for good, remove it with \"incus cluster remove --force\"."};
+  const auto since = since_ms == 0 ? "" : " at " + node::rfc3339(since_ms).substr(0, 19) + "Z";
+  const bool was_evacuated = down.state == member_state::evacuated && !instances.has_failover;
+  problem_text text{
+      name + (was_evacuated ? " is down after its evacuation" : " is down"),
+      name + " (" + down.address + ") stopped responding" + since + ".",
+      "muster places no new instances on the member.",
+      was_evacuated
+          ? "When your maintenance is done, start the server and run " + restore_command(down) + "."
+          : "Repair and start the server, which then returns to service by itself. If the server "
+            "is gone for good, run \"incus cluster remove --force " +
+                down.name + "\"."};
+  const auto name_of = [&](const instance& i) { return instance_name(s, i); };
   if (!instances.failed_over.empty()) {
     text.subject += ", " + instance_count(instances.failed_over.size()) + " failed over";
     text.what_muster_did += " These instances have failed over:" +
@@ -122,7 +149,17 @@ problem_text describe_outage(const state_view& s, const member& down, const outa
   if (!instances.unprotected.empty())
     text.what_to_do +=
         "\n\nThese instances are not protected, and stay unavailable until the server is back:" +
-        bullet_list(instances.unprotected, [&](const instance& i) { return instance_name(s, i); });
+        bullet_list(instances.unprotected, name_of);
+  if (!instances.of_applications.empty())
+    text.what_muster_did +=
+        "\n\nThese replicas of applications are replaced on other members, unless they hold data "
+        "or a fixed address; see \"muster app status\":" +
+        bullet_list(instances.of_applications, name_of);
+  if (!instances.waiting.empty() && !instances.has_failover && instances.threshold_s != 0)
+    text.what_muster_did +=
+        "\n\nUnless the member was stopped in order, the failover begins when the member has been "
+        "silent for " +
+        std::to_string(instances.threshold_s) + " s.";
   return text;
 }
 
@@ -130,22 +167,31 @@ problem_text describe_return(const state_view& s, member_id was_down) {
   const auto back = s.row<member>({}, {was_down.value});
   if (!back)
     return {"", "The member was removed from the cluster, or replaced.",
-            "muster no longer waits for the member.", "Check \"muster status\"."};
-  const bool is_in_service = back->state == member_state::created;
-  const auto away = std::ranges::count_if(s.all<instance>(), [&](const instance& i) {
-    return i.owner != was_down && origin_of(s, i) == was_down;
-  });
-  return {"", "Cluster member " + quoted_for_log(back->name) + " is online again.",
-          is_in_service ? "The member is in service." : "The member is not in service yet.",
-          away == 0 && is_in_service
-              ? "Nothing."
-              : "Unless cluster.healing_failback is set, run \"incus cluster restore\" to move the "
-                "member's instances back. Check \"incus warning list\" for lost writes."};
+            "muster no longer waits for the member.",
+            "See \"muster history\" for what became of the member's instances. Instances without a "
+            "replica or a shared disk have to be restored from a backup."};
+  problem_text text{"", "Cluster member " + quoted_for_log(back->name) + " is online again.",
+                    "The member is in service.", "Nothing."};
+  if (back->state != member_state::created) {
+    text.what_muster_did = "The member stays evacuated.";
+    text.what_to_do = "Run " + restore_command(*back) + ", unless the restore has begun.";
+  } else if (std::ranges::any_of(s.all<instance>(), [&](const instance& i) {
+               return i.owner != was_down && origin_of(s, i) == was_down;
+             })) {
+    text.what_to_do = "Check \"incus warning list\" for lost writes.";
+    if (units::is_true(server_key(s, "cluster.healing_failback")))
+      text.what_muster_did += " Its instances are moving back.";
+    else
+      text.what_to_do +=
+          " To move the member's instances back, run " + restore_command(*back) + ".";
+  }
+  return text;
 }
 
 problem_text describe_warnings(const state_view& s, const std::vector<warning>& warnings) {
   const auto subject_of = [&](const warning& w) {
     const auto about = w.about.id ? s.get(w.about) : nullptr;
+    if (about && w.about.where == table::delivery_cursor) return quoted_for_log(name_of(*about));
     const auto path = about ? state::path_of(s, *about) : "";
     const auto object = path.empty() ? "" : events::describe_object(path);
     return w.location && w.about.where != table::member
@@ -160,8 +206,7 @@ problem_text describe_warnings(const state_view& s, const std::vector<warning>& 
               bullet_list(warnings,
                           [&](const warning& w) {
                             const auto subject = subject_of(w);
-                            return subject + (subject.empty() ? "" : ": ") +
-                                   quoted_for_log(w.message);
+                            return subject + (subject.empty() ? "" : ": ") + message_of(w);
                           }),
           "muster has raised a warning, and reports the cluster as degraded. Another message "
           "follows when the warning is resolved.",

@@ -22,6 +22,10 @@ struct outage {
   std::vector<instance> waiting;      ///< protected, but still on the member
   std::vector<instance> unprotected;  ///< should run, and stay on the member
 
+  std::vector<instance> of_applications;
+  std::uint64_t threshold_s = 0;  ///< `cluster.healing_threshold`
+  bool has_failover = false;      ///< the member was declared lost
+
   static outage of(const state_view& s, const member& down);
   /// Returns whether all protected instances have failed over and have started.
   [[nodiscard]] bool is_settled() const;

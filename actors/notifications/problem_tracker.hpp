@@ -24,13 +24,16 @@ private:
   clock::duration age_of(const std::string& condition);
   std::optional<announce_problem> due_for_outage(const state_view& s, const member& down);
   std::optional<announce_problem> due_resolution(const state_view& s, const open_problem& problem);
-  std::map<std::string, std::vector<warning>> unannounced_warnings(const state_view& s,
-                                                                   bool has_outage);
+  std::map<std::string, std::vector<warning>> unannounced_warnings(
+      const state_view& s, std::optional<clock::duration> outage_age);
 
   clock::time_point now_;
   std::map<std::string, clock::time_point> conditions_;
   std::map<std::string, clock::time_point> earlier_conditions_;
   clock::time_point outage_explains_until_;
+  /// For each open problem, the warnings that were resolved. If such a warning returns, it is a new
+  /// problem.
+  std::map<object_id, std::set<object_id>> resolved_parts_;
 };
 
 }  // namespace muster::notifications

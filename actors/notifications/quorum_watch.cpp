@@ -31,7 +31,8 @@ std::optional<notification> quorum_watch::check(bool has_quorum) {
     ::unlink(marker.c_str());
     return notification{
         std::exchange(open_id_, {}), "resolved", describe_quorum_loss(server_.name(), {}).subject,
-        "The member has a quorum again. Check \"muster status\" for members that are still down.\n",
+        "The member had lost contact with the majority of the voters, and now has a quorum again. "
+        "Check \"muster status\" for members that are still down.\n",
         wall_ms()};
   }
   const auto reachable = server_.online();

@@ -406,7 +406,6 @@ const std::vector<config_key>& server_keys() {
                       k.by_default,
                       k.is_own});
     made.insert(made.end(), service_keys().begin(), service_keys().end());
-    std::ranges::sort(made, {}, &config_key::name);
     made.push_back({"user.", values::any, effect::acts, secrecy::secret, tenant_access::denied,
                     "Free-form user keys"});
     return made;

@@ -4,7 +4,6 @@
 #include "actors/link/tls/tls_stream.hpp"
 #include "actors/notifications/logging_target.hpp"
 #include "actors/state/commands/notifications.hpp"
-#include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
@@ -184,14 +183,7 @@ status check_service_keys(const state_view& s, const string_map& changes, bool r
       return target.error();
   }
   if (value_in(next, "acme.domain") == value_in(stored, "acme.domain")) return ok();
-  const auto domains = acme::settings::from(next).domains;
-  for (const auto& domain : domains)
-    if (std::ranges::count(acme::member_host_names(s), domain) != 0)
-      return fail(errc::bad_request,
-                  "Cannot use " + in_quotes(domain) +
-                      " in acme.domain: that name is a member's address, for which tokens pin the "
-                      "cluster certificate. Add another DNS name");
-  return ok();
+  return acme::check_not_pinned(s, acme::settings::from(next));
 }
 
 }  // namespace muster::http

@@ -114,25 +114,23 @@ result<oidc::token_pair> oidc_logins::refresh(const request& r) {
   return tokens;
 }
 
-std::vector<std::string> oidc_logins::consult_provider(request& r) {
+result<std::vector<std::string>> oidc_logins::consult_provider(request& r) {
   const auto load_missing_key = [&] {
-    // After a failure, the token stays invalid, and the leader warns about the provider.
-    if (const auto now = identify(r);
-        now && !now->user && now->user.error().code == errc::not_found)
-      (void)provider_.reload().ok();
+    const auto now = identify(r);
+    return now && !now->user && now->user.error().code == errc::not_found ? provider_.reload()
+                                                                          : ok();
   };
-  load_missing_key();
+  if (const auto loaded = load_missing_key(); !loaded) return loaded.error();
   const auto now = identify(r);
   // The response to an upgrade cannot carry the new refresh token.
   if (!now || now->user || now->is_bearer || r.headers.contains("upgrade") ||
       unsealed(r, refresh_cookie).empty())
-    return {};
+    return std::vector<std::string>{};
   const auto tokens = refresh(r);
-  if (!tokens)
-    return tokens.error().code == errc::forbidden ? session_cookies({})
-                                                  : std::vector<std::string>{};
+  if (!tokens && tokens.error().code == errc::forbidden) return session_cookies({});
+  if (!tokens) return tokens.error();
   r.headers["cookie"] = std::string(access_cookie) + "=" + tokens->access;
-  load_missing_key();
+  (void)load_missing_key().ok();  // the browser needs the new tokens even if this request fails
   return session_cookies(*tokens);
 }
 

@@ -26,7 +26,7 @@ public:
   [[nodiscard]] std::optional<login> identify(const request& r) const;
   /// Loads unknown keys, and renews a browser's expired token in `r`. Returns the cookies for the
   /// response. Blocks.
-  std::vector<std::string> consult_provider(request& r);
+  result<std::vector<std::string>> consult_provider(request& r);
   /// Returns the response that makes the incus client refresh its token or log in.
   [[nodiscard]] response challenge(const std::string& reason) const;
 

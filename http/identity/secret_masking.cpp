@@ -55,7 +55,7 @@ private:
       if (masks && is_config && value.is_string() && may_hold_secret(name))
         out_.value("(masked)");
       else if (masks && name == "changes" && value.is_array())
-        out_.raw("[]");  // of an application's revision
+        out_.value(std::vector<std::string>{"(masked)"});  // of an application's revision
       else
         copy(value, project, is_config || name.ends_with("config") || name.ends_with("devices"));
     }
@@ -74,9 +74,12 @@ std::string mask_secrets(const std::string& json, const request& r, const state:
   simdjson::dom::element document;
   if (parser.parse(json).get(document) != simdjson::SUCCESS)
     return R"({"type":"error","error":"Cannot mask the secrets of a response that is not valid JSON","error_code":500})";
-  const auto project = r.parameter("project");
+  auto project = r.parameter("project");
+  if (project.empty()) project = default_project;
+  if (r.segments.size() > 1 && r.segments[1] == "cluster") project.clear();  // members and groups
+
   secret_masker masker(r, roles);
-  masker.copy(document, project.empty() ? std::string(default_project) : project, false);
+  masker.copy(document, project, false);
   return masker.take();
 }
 

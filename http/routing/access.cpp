@@ -76,13 +76,17 @@ caller oidc_caller(const request& r, const state_view& s, std::string name,
 
 /// Explains a refusal to a client with grants.
 std::string missing_role(const request& r, const caller& asks) {
+  if (!asks.provider_error.empty()) return ": " + asks.provider_error;
   if (!asks.roles || !r.way || r.way->row->may == open_to::members) return {};
   if (asks.roles->empty()) return ": you have no role. Ask an admin to run muster access grant";
   const auto& row = *r.way->row;
   const auto needs = ": the request needs the role " + state::role_name(row.needs);
   if (row.may == open_to::whole) return needs + " for the whole cluster";
   if (row.may == open_to::bounded || row.may == open_to::named) return needs;
-  if (asks.sees(api::project_asked(r))) return ": the object does not belong to your project";
+  if (asks.sees(api::project_asked(r)) && row.may == open_to::owned)
+    return std::string(": networks that projects share need the role ") +
+           (is_read(r) ? "viewer" : "admin") + " for the whole cluster";
+  if (asks.sees(api::project_asked(r))) return needs + " in the project that holds the object";
   return needs + " in project " + in_quotes(api::project_asked(r));
 }
 
@@ -172,8 +176,12 @@ caller api::rights_by_token(const request& r) const {
 std::vector<std::string> api::log_in(request& r) {
   if (!authenticate(r).needs_provider || r.must_not_block) return {};
   auto cookies = logins_->consult_provider(r);
-  authenticate(r);
-  return cookies;
+  auto asks = authenticate(r);
+  if (cookies) return *cookies;
+  asks.provider_error = "the OIDC provider is unavailable (" + cookies.error().detail + ")";
+  if (!asks.token_error.empty()) asks.token_error += ", and " + asks.provider_error;
+  r.principal = std::make_shared<const caller>(std::move(asks));
+  return {};
 }
 
 /// A client for which a member speaks has the rights that it has here.
@@ -345,7 +353,8 @@ bool api::may_bounded(const request& r, const caller& asks) const {
     case open_to::named:
       return asks.sees(r.found.at("name"));
     case open_to::owned:
-      return !asks_for_all && sees_home(r, asks) && has_own(r);
+      return !asks_for_all && sees_home(r, asks) &&
+             (has_own(r) || (is_read(r) && asks.sees(every_project)));
     case open_to::itself:
       return asks.who.certificate_id && !r.found.at("fingerprint").empty() &&
              r.peer.fingerprint.starts_with(r.found.at("fingerprint"));

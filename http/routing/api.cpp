@@ -297,6 +297,11 @@ std::optional<response> api::told_removed(const request& r) const {
 response api::dispatch(request& r) {
   if (const auto why = node_.barred(); why && !needs_no_state(r)) return error(*why);
   if (auto forwarded = forwarded_to_target(r)) return *std::move(forwarded);
+  if (r.principal->roles && r.way && r.way->row->needs == access_role::operator_role &&
+      r.body.find("\"(masked)\"") != std::string::npos)
+    return error(400,
+                 "Cannot store the value \"(masked)\": it stands for a secret that your role "
+                 "cannot read. Set the real value, or leave the key out");
   if (auto good = check_fields(r); !good) return error(good.error());
   return dispatch_and_tell(r);
 }

@@ -11,6 +11,7 @@
 #include "http/server/front.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "storage/threads/shared_map.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -41,9 +42,10 @@ struct caller {
   bool is_confined = false;  ///< its certificate is restricted to `projects`, whatever its type
   requestor who{};           ///< the principal that its commands carry
   std::shared_ptr<const state::role_set>
-      roles{};                  ///< of an OIDC user, or a certificate with a grant
-  std::string token_error{};    ///< why its bearer token is invalid
-  bool needs_provider = false;  ///< only the OIDC provider can tell whether its token is valid
+      roles{};                   ///< of an OIDC user, or a certificate with a grant
+  std::string token_error{};     ///< why its bearer token is invalid
+  std::string provider_error{};  ///< why the OIDC provider could not be asked about its token
+  bool needs_provider = false;   ///< only the OIDC provider can tell whether its token is valid
 
   [[nodiscard]] bool sees(const std::string& project) const {
     return may == access::full || may == access::member ||
@@ -93,6 +95,10 @@ public:
   static std::string session_of(const request& r);
   /// Returns the sessions of the OIDC users that have lost rights since the last call.
   std::vector<std::string> take_revoked_sessions();
+  /// Like `begun`, for a migration between servers. Its secrets need no other credentials, so the
+  /// migration is cancelled when its client loses rights.
+  response begun_migration(const request& r, const result<node::operation>& o);
+  void cancel_revoked_migrations();
   oidc_logins& logins() { return *logins_; }
   /// Ends what is passed on to other members for this certificate.
   void cut_off(const std::string& fingerprint) { splices_.cut_off(fingerprint); }
@@ -252,6 +258,8 @@ private:
   std::unique_ptr<incoming_parcels> parcels_;
   std::unique_ptr<oidc_logins> logins_;
   std::unique_ptr<oidc_sessions> sessions_;
+  storage::shared_map<std::string, requestor> migration_clients_;  ///< by operation
+
   link::pump splices_;  ///< WebSockets of operations on other members
   router routes_{endpoints()};
   rpc::handlers calls_;

@@ -9,6 +9,7 @@ namespace {
 
 constexpr audited_action audited_actions[] = {
     {"GET", "/1.0/images/{fingerprint}/export", "image-retrieved", 3},
+    {"POST", "/1.0/images/{fingerprint}/export", "image-transfer-requested", 3},
     {"POST", "/1.0/images/{fingerprint}/refresh", "image-refreshed", 3},
     {"POST", "/1.0/images/{fingerprint}/secret", "image-secret-created", 3},
     {"POST", "/1.0/instances/{name}/console", "instance-console", 3},

@@ -54,7 +54,8 @@ bool keeps_audit_events(const state_view& s) {
 }
 
 /// Clients poll logs and metadata, and anybody may download a public image.
-bool is_routine_read(std::string_view action) {
+bool is_routine_read(std::string_view action, const requestor& who) {
+  if (action == "image-retrieved") return who.kind == principal_kind::untrusted;
   return action.ends_with("-retrieved") && !action.ends_with("-file-retrieved") &&
          !action.ends_with("-backup-retrieved");
 }
@@ -81,7 +82,7 @@ void api::tell(const request& r, const char* action, std::string source, string_
   e.context = std::move(context);
   e.who = requestor_of(r);
   const auto view = node_.local_view();
-  if (!is_routine_read(action) && keeps_audit_events(*view)) return with_.audit.record(e);
+  if (!is_routine_read(action, e.who) && keeps_audit_events(*view)) return with_.audit.record(e);
   const auto location = node_.is_clustered() ? node_.name() : "none";
   const auto as_json = [&] { return render::event(e, location); };
   events::log_event(e, location);

@@ -1,11 +1,12 @@
 """Tests that a cluster obtains and renews its certificate from pebble. Needs root."""
 import os
+import pathlib
 import signal
 import socket
 import ssl
 import unittest
 
-from hosts import OUTSIDE, Hosts
+from hosts import OUTSIDE, Hosts, run
 from incus_test import Incus
 from loopback import wait_for
 from pebble import Pebble
@@ -86,6 +87,13 @@ class Acme(unittest.TestCase):
         self.wait_for_certificate([member])
         wait_for(lambda: not self.warning(member) and not os.path.exists(f"{member.dir}/acme-order"))
         self.assertNotIn("hunter2", member.log_text())
+        pair = [pathlib.Path(self.cluster.folder, name) for name in ("own.crt", "own.key")]
+        run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=own", "-addext", "subjectAltName=DNS:own.example.org",
+            "-out", pair[0], "-keyout", pair[1])
+        self.cluster.api.done("PUT", "/1.0/cluster/certificate", {"cluster_certificate": pair[0].read_text(), "cluster_certificate_key": pair[1].read_text()})
+        wait_for(lambda: self.serial(member) and not self.serial(member, "own.example.org"))
+        with self.assertRaisesRegex(AssertionError, "clients expect the cluster certificate"):
+            self.configure({"acme.domain": "OWN.example.org"})
         self.configure({"acme.domain": ""})
         wait_for(lambda: not self.serial(member))
 

@@ -46,7 +46,7 @@ class Roles(AccessTest):
         self.assertGreater(len(ENDPOINTS), 290)
         wrong = []
         for role, scope in ((role, scope) for role in ROLES[1:] for scope in ("shop", "")):
-            self.client("probe-" + scope, role, scope)
+            client = self.client("probe-" + scope, role, scope)
             for project, (method, path, needed, audience) in ((project, row) for project in ("shop", "other") for row in ENDPOINTS):
                 is_root = (role, scope) == ("admin", "")
                 in_scope = not scope or audience.startswith("every client") or (project == scope and audience.startswith("clients with access"))
@@ -55,7 +55,7 @@ class Roles(AccessTest):
                 else:
                     expected = in_scope and ROLES.index(role) >= ROLES.index(needed)
                 name = project if "named project" in audience else "nothing"
-                answer = self.client("probe-" + scope).ask(method, re.sub(r"{[^}]*}", name, path) + f"?project={project}", None if method == "GET" else b"{")
+                answer = client.ask(method, re.sub(r"{[^}]*}", name, path) + f"?project={project}", None if method == "GET" else b"{")
                 if is_denied(answer) == expected:
                     wrong.append((role, scope, project, method, path, answer.status))
         self.assertEqual(wrong, [])
@@ -65,16 +65,15 @@ class Roles(AccessTest):
         self.assertEqual(changes, {("none", "/1.0/certificates"), ("none", "/internal/cluster/join"), ("user", "/1.0/certificates/{fingerprint}"),
                                    *(("user", "/1.0/instances/{name}/" + part) for part in ("exec", "console", "files"))})
 
-    def everything_readable_by(self, name):
+    def everything_readable_by(self, client):
         values = {"pool": "default", "type": "custom", "fingerprint": self.image, "file": "lxc.conf"}
         paths = [re.sub(r"{([^}]*)}", lambda part: values.get(part[1], "web"), path) for method, path, _, _ in ENDPOINTS if method == "GET"]
-        return {path + query: self.client(name).get(path + query).body for path in (*paths, "/1.0/projects/shop") if path.startswith("/1.0")
+        return {path + query: client.get(path + query).body for path in (*paths, "/1.0/projects/shop") if path.startswith("/1.0")
                 for query in ("?project=shop&recursion=2", "?all-projects=true&recursion=1")}
 
     def test_viewers_read_no_secret_and_operators_none_of_the_server(self):
         for role, scope in (("viewer", "shop"), ("viewer", ""), ("operator", "")):
-            self.client("reader", role, scope)
-            bodies = self.everything_readable_by("reader")
+            bodies = self.everything_readable_by(self.client("reader", role, scope))
             for secret in (SECRET, "Y2FuYXJ5", SERVER_SECRET, self.token):
                 leaks = [path for path, body in bodies.items() if secret.encode() in body]
                 self.assertEqual(bool(leaks), role == "operator" and secret in (SECRET, "Y2FuYXJ5"), (role, scope, secret, leaks))
@@ -86,6 +85,8 @@ class Roles(AccessTest):
         self.assertEqual((listed["shop"]["user.token"], listed["other"]["user.token"], listed["other"]["limits.processes"]), (SECRET, "(masked)", "500"))
         guess = encoded(f"config.user.token eq {SECRET}")
         self.assertEqual(client.get(f"/1.0/instances?all-projects=true&filter={guess}").metadata, ["/1.0/instances/web?project=shop"])
+        self.assertEqual(client.get("/1.0/cluster/members/n1?project=shop").metadata["config"], {"user.token": "(masked)"})
+        self.assertIn("Cannot store", client.ask("POST", "/1.0/profiles?project=shop", {"name": "copy", "config": {"user.a": "(masked)"}}).json["error"])
         self.assertNotIn("ETag", client.get("/1.0/instances/web?project=other").headers)
         self.assertTrue(is_denied(client.ask("POST", "/1.0/instances?project=shop", {
             "name": "stolen", "source": {"type": "copy", "source": "web", "project": "other"}})))
@@ -131,6 +132,22 @@ class Roles(AccessTest):
         pair = self.pairs["leaver"]
         self.check_revocation_ends_streams("certificate:leaver", lambda member: member.tls(*pair), lambda member: raw_tls(member, *pair))
         self.wait_for_actions("leaver", "instance-exec", "instance-console")
+
+    def test_an_offered_migration_is_recorded_and_ends_with_the_role(self):
+        client = self.client("mover", "operator")
+        self.assertEqual(client.get(f"/1.0/images/{self.image}/export?project=shop").status, 200)
+        offer = client.ask("POST", "/1.0/instances/web?project=shop", {"migration": True}).metadata
+        self.assertEqual(self.n1.unix().get(f"/1.0/operations/{offer['id']}").metadata["status"], "Running")
+        self.grant("certificate:mover", "user")
+        wait_for(lambda: self.n1.unix().get(f"/1.0/operations/{offer['id']}").metadata["status"] == "Cancelled")
+        self.assertEqual(web_socket(raw_tls(self.n2), f"/1.0/operations/{offer['id']}/websocket?secret={offer['metadata']['fs']}"), 404)
+        self.wait_for_actions("mover", "instance-transfer-requested", "image-retrieved")
+
+    def test_a_cluster_operator_reads_but_does_not_change_shared_networks(self):
+        self.root("POST", "/1.0/networks?target=n1", {"name": "pending0", "type": "bridge"})
+        client = self.client("noc", "operator", "")
+        self.assertEqual(client.get("/1.0/networks/pending0/forwards").metadata, [])
+        self.assertIn("role admin for the whole cluster", client.ask("POST", "/1.0/networks/pending0/forwards", {}).json["error"])
 
     def test_the_history_names_the_certificate_for_changes_commands_and_denials(self):
         client = self.client("carol", restricted=True, projects=["shop"])

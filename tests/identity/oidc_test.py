@@ -47,7 +47,7 @@ class SingleSignOn(AccessTest):
         cls.root("PATCH", "/1.0", {"config": cls.provider.server_config})
         cls.grant("group:web", "operator")
         for member in cls.cluster.members:
-            member.muster("log-level", "debug")
+            member.muster("log-level", "http=debug").check_returncode()
 
     def tearDown(self):
         for text in (self.n1.log_text(), self.n2.log_text(), self.muster("history", "--json")):
@@ -169,6 +169,7 @@ class SingleSignOn(AccessTest):
         self.cluster.restart(self.n2)
         self.n2.wait_for_quorum()
         self.assertEqual((self.ask(old, self.n2).status, self.ask(new, self.n2).status), (401, 200))
+        self.assertIn("provider is unavailable", self.ask(old, self.n2).json["error"])
         wait_for(lambda: self.n1.unix().get("/1.0/instances/web/state?project=shop").status == 200)
 
     def test_a_revocation_ends_the_streams_of_a_group(self):

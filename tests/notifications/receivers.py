@@ -42,6 +42,12 @@ class MailServer:
                      "target.to": "ops@example.org, night@example.org", "target.username": "muster", "target.password": PASSWORD,
                      "target.ca_cert": certificate.read_text()}
 
+    async def handle_RCPT(self, server, session, envelope, address, options):
+        if address.startswith("gone@"):
+            return "550 No such user"
+        envelope.rcpt_tos.append(address)
+        return "250 OK"
+
     async def handle_DATA(self, server, session, envelope):
         mail = email.message_from_bytes(envelope.content, policy=email.policy.default)
         mail.recipients, mail.arrived = envelope.rcpt_tos, time.time()

@@ -92,6 +92,11 @@ class Targets(unittest.TestCase):
         self.assertEqual(done.returncode, 1)
         self.assertRegex(done.stdout, r"good: sent\nhalf: failed: logging.half.target.to is not set\npassword: failed: Login denied.*\nuntrusted: failed: SSL")
 
+    def test_a_refused_recipient_is_named_and_the_others_get_the_mail(self):
+        self.configure("mail", {**self.mail.keys, "target.to": "gone@example.org,ops@example.org"})
+        self.assertIn("does not accept mail for gone@example.org\n", self.member.muster("notify", "test").stdout)
+        self.assertEqual([mail.recipients for mail in self.mail.mails], [["ops@example.org"]])
+
     def test_wrong_settings_are_refused_without_repeating_secrets(self):
         for keys in ({**self.web.keys, "target.address": "file:///hunter2"}, {**self.web.keys, "target.to": "a@example.org"}, {"types": "all"},
                      {**self.mail.keys, "target.to": "a@example.org\r\nBcc: b@example.org"}, {**self.mail.keys, "types": "logging"},

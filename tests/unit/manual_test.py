@@ -48,7 +48,7 @@ def events_of_code():
     state, instances = sources("actors/state"), sources("actors/instances")
     rules = re.findall(r'\.noun = "([a-z-]+)",\s*\.collection', state)
     whole = words(r'\be\.action = "[a-z-]*";', state) | words(r'emit_cluster\(tx, who, "[a-z-]*"', state)
-    whole |= words(r'"(?:access|problem)-[a-z]+"', state)
+    whole |= words(r'"(?:access|problem)-[a-z]+"', state + text_of("actors/state/commands/notifications.hpp"))
     acts = set(re.findall(r'"([a-z-]+)",\s+\d\}', text_of("http/routing/audited_actions.cpp")))
     acts |= words(r"\ba\.tell\([^;]*;|\be\.action = [^;]*;", sources("http"))
     verbs = words(r"\bemit_for\(tx[^;]*;", state) | words(r"std::string_view verb_of\(.*?\n}", state)

@@ -14,7 +14,7 @@ struct problem_world : net_world {
   std::string run_for(int seconds) {
     std::string lines;
     for (; seconds > 0; --seconds)
-      for (const auto& one : tracker.due(state, {{1}}, now += std::chrono::seconds(1))) {
+      for (const auto& one : tracker.due(state, {member_id{1}}, now += std::chrono::seconds(1))) {
         must(one);
         lines += events.at(0).action + " " + events.at(0).context.at("subject") + "\n";
         BOOST_TEST(!apply(one).done);  // as from a second leader
@@ -60,6 +60,34 @@ BOOST_FIXTURE_TEST_CASE(outage_holds_back_only_its_own_consequences, problem_wor
   set_offline(false);
   BOOST_TEST(run_for(100) == "problem-resolved Cluster member \"n1\" is down\n");
   BOOST_TEST(run_for(100) == "problem-opened Instance cannot fail over: instance \"a\"\n");
+}
+
+BOOST_FIXTURE_TEST_CASE(warning_that_returns_while_its_group_is_open_is_announced, problem_world) {
+  const auto first = warn("Broken", "a");
+  warn("Broken", "b");
+  run_for(20);
+  must(settle_warning{"Broken", {}, first});
+  run_for(20);
+  must(raise_warning{"Broken", {}, first, "again"});
+  BOOST_TEST(run_for(20) == "problem-opened Broken: instance \"a\"\n");
+}
+
+BOOST_FIXTURE_TEST_CASE(planned_outage_says_so_and_hides_no_later_fault, problem_world) {
+  must(turn_member{{1}, member_state::created, member_state::evacuated});
+  set_offline(true);
+  BOOST_TEST(run_for(300) == "problem-opened Cluster member \"n1\" is down after its evacuation\n");
+  must(raise_warning{state::failover_impossible, {}, {}, "text"});
+  BOOST_TEST(run_for(20) == "problem-opened Instance cannot fail over\n");
+}
+
+BOOST_FIXTURE_TEST_CASE(long_healing_threshold_does_not_delay_the_message, problem_world) {
+  must(set_config{{{"cluster.healing_threshold", "900"}}, {}});
+  auto row = an_instance(*this, "a");
+  row.config = {{"cluster.healing", "recreate"}};
+  must(create_object{row});
+  set_offline(true);
+  BOOST_TEST(run_for(15) ==
+             "problem-opened Cluster member \"n1\" is down, 1 instance unavailable\n");
 }
 
 BOOST_FIXTURE_TEST_CASE(command_is_refused_if_its_role_was_lowered_before_the_commit, net_world) {

@@ -266,14 +266,10 @@ struct server_contexts::impl {
   };
   storage::published<const public_names> for_public;
 
-  /// A client that has pinned the cluster certificate asks for that certificate's name, so a
-  /// wildcard never covers that name.
   void choose_public(SSL* ssl, const char* name) const {
     const auto now = for_public.load();
     if (!now || std::ranges::count(now->excluded, text_rules::lower(name)) != 0) return;
-    const bool is_pinned_name = X509_check_host(SSL_get_certificate(ssl), name, 0, 0, nullptr) == 1;
-    if (X509_check_host(SSL_CTX_get0_certificate(now->context.get()), name, 0,
-                        is_pinned_name ? X509_CHECK_FLAG_NO_WILDCARDS : 0, nullptr) == 1)
+    if (X509_check_host(SSL_CTX_get0_certificate(now->context.get()), name, 0, 0, nullptr) == 1)
       SSL_set_SSL_CTX(ssl, now->context.get());
   }
 

@@ -5,6 +5,7 @@
 
 #include <curl/curl.h>
 #include <memory>
+#include <utility>
 
 namespace muster::web {
 
@@ -35,6 +36,24 @@ std::size_t read_message(char* to, std::size_t, std::size_t size, void* from) {
 
 int check_stop(void* stop, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   return static_cast<const std::stop_token*>(stop)->stop_requested() ? 1 : 0;
+}
+
+struct recipient_watch {
+  std::string asked;  ///< the recipient whose answer is awaited
+  std::string refused;
+};
+
+/// Follows the SMTP dialogue, because libcurl does not tell which recipients the server has
+/// refused.
+int watch_recipients(CURL*, curl_infotype type, char* data, std::size_t size, void* state) {
+  auto& watch = *static_cast<recipient_watch*>(state);
+  const std::string_view line(data, size);
+  if (type == CURLINFO_HEADER_OUT && line.starts_with("RCPT TO:<"))
+    watch.asked = line.substr(line.find('<') + 1, line.find('>') - line.find('<') - 1);
+  if (type == CURLINFO_HEADER_IN)
+    if (const auto asked = std::exchange(watch.asked, {}); !asked.empty() && !line.starts_with('2'))
+      watch.refused += (watch.refused.empty() ? "" : ", ") + asked;
+  return 0;
 }
 
 CURL* handle_of_thread() {
@@ -142,6 +161,11 @@ status send_mail(const std::string& address, const std::string& sender,
   std::string_view rest = message;
   curl_easy_setopt(handle, CURLOPT_MAIL_FROM, sender.c_str());
   curl_easy_setopt(handle, CURLOPT_MAIL_RCPT, list.get());
+  recipient_watch watch;
+  curl_easy_setopt(handle, CURLOPT_MAIL_RCPT_ALLLOWFAILS, 1L);
+  curl_easy_setopt(handle, CURLOPT_DEBUGFUNCTION, watch_recipients);
+  curl_easy_setopt(handle, CURLOPT_DEBUGDATA, &watch);
+  curl_easy_setopt(handle, CURLOPT_VERBOSE, 1L);
   curl_easy_setopt(handle, CURLOPT_UPLOAD, 1L);
   curl_easy_setopt(handle, CURLOPT_READFUNCTION, read_message);
   curl_easy_setopt(handle, CURLOPT_READDATA, &rest);
@@ -150,6 +174,9 @@ status send_mail(const std::string& address, const std::string& sender,
   if (!with.username.empty() || !with.ca_certificate.empty())
     curl_easy_setopt(handle, CURLOPT_USE_SSL, static_cast<long>(CURLUSESSL_ALL));
   const auto sent = perform(handle, "smtp,smtps", address, with);
+  if (!watch.refused.empty())
+    return fail(sent ? errc::refused : errc::unavailable,
+                "the mail server does not accept mail for " + watch.refused);
   return sent ? ok() : sent.error();
 }
 

@@ -56,6 +56,7 @@ result<reply> post(const std::string& address, const std::string& content_type,
 std::string encode_form(const string_map& fields);
 
 /// Sends a complete message. With credentials or a CA certificate, `smtp://` requires STARTTLS.
+/// @errors errc::refused if only some recipients have got the message; errc::unavailable
 status send_mail(const std::string& address, const std::string& sender,
                  const std::vector<std::string>& recipients, const std::string& message,
                  const client_options& with);

@@ -23,7 +23,7 @@ export async function readAccount(): Promise<Server | null> {
 /** Returns the page for a browser that may log in, or whose user lacks a role. Returns null if single sign-on does not apply. */
 export async function showLogin(refusal: string): Promise<HTMLElement | null> {
   const server = await readAccount();
-  if (server?.auth_user_method === "oidc") return el("section", {}, el("h1", {}, "Not authorized"), el("p", {}, `The server answered: ${refusal}`));
+  if (server?.auth_user_method === "oidc") return el("section", {}, el("h1", {}, "Not authorized"), el("p", {}, refusal.replace(/^not authorized:/, "Reason:")));
   if (!server?.auth_methods.includes("oidc") || server.auth === "trusted") return null;
   return el("section", {}, el("h1", {}, "You are not logged in"), el("p", {}, el("a", { href: "/oidc/login" }, "Log in with single sign-on")));
 }

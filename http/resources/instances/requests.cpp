@@ -40,7 +40,12 @@ response begin_instance_operation(api& a, const state_view& s, const instance& i
 
 result<project_id> visible_project(api& a, const request& r, const state_view& s,
                                    const std::string& name) {
-  if (!a.caller_of(r).sees(name)) return fail(errc::forbidden, "not authorized");
+  if (!a.caller_of(r).sees(name))
+    return fail(errc::forbidden,
+                "not authorized" +
+                    (r.principal->roles
+                         ? ": the request needs the role operator in project \"" + name + "\""
+                         : ""));
   const auto id = s.find(table::project, {}, name);
   if (!id) return fail(errc::not_found, "Project not found");
   return project_id{id->value};

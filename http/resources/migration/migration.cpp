@@ -1,5 +1,6 @@
 #include "http/resources/migration/migration.hpp"
 
+#include "actors/state/restrictions/principal.hpp"
 #include "actors/workflows/images/image_pull.hpp"
 #include "actors/workflows/migration/instances.hpp"
 #include "actors/workflows/migration/volumes.hpp"
@@ -40,6 +41,23 @@ result<remote_end> target_in(api& a, const request& r, const json_object& target
 
 }  // namespace
 
+response api::begun_migration(const request& r, const result<node::operation>& o) {
+  if (o && o->may_cancel) migration_clients_.put(o->uuid, requestor_of(r));
+  cancel_revoked_migrations();
+  return begun(o);
+}
+
+void api::cancel_revoked_migrations() {
+  auto& server = work().server();
+  for (const auto& [uuid, client] : migration_clients_.copy()) {
+    const auto o = server.ops().get(uuid);
+    if (!o || o->has_ended() ||
+        (!state::sees_project(*server.local_view(), client, o->project) &&
+         server.ops().cancel(uuid)))
+      migration_clients_.erase(uuid);
+  }
+}
+
 response receive_instance(api& a, const request& r, const instance& i, const json_object& body,
                           node::operation o) {
   const auto source = body.object("source");
@@ -52,8 +70,8 @@ response receive_instance(api& a, const request& r, const instance& i, const jso
   if (!*from) o.who = api::requestor_of(r);
   const auto receive =
       i.head.id ? workflows::receive_instance_refresh : workflows::receive_instance;
-  return api::begun(
-      receive(a.work(), a.for_whom(r), i, std::move(o), *from, !source.flag("instance_only")));
+  return a.begun_migration(
+      r, receive(a.work(), a.for_whom(r), i, std::move(o), *from, !source.flag("instance_only")));
 }
 
 response send_instance(api& a, const request& r, const state_view& s, const instance& i,
@@ -63,8 +81,9 @@ response send_instance(api& a, const request& r, const state_view& s, const inst
   if (runs && !at && body.flag("live")) return error(400, live_container_error);
   const auto to = target_in(a, r, body.object("target"));
   if (!to) return error(to.error());
-  return api::begun(workflows::send_instance(a.work(), a.for_whom(r), s, i, at, *to,
-                                             !body.flag("instance_only")));
+  a.tell(r, "instance-transfer-requested", r.path);
+  return a.begun_migration(r, workflows::send_instance(a.work(), a.for_whom(r), s, i, at, *to,
+                                                       !body.flag("instance_only")));
 }
 
 response receive_volume(api& a, const request& r, const state_view& s, const volume& v,
@@ -72,17 +91,19 @@ response receive_volume(api& a, const request& r, const state_view& s, const vol
   const auto source = body.object("source");
   const auto from = source_in(a, r, source);
   if (!from) return error(from.error());
-  return api::begun(workflows::receive_volume(
-      a.work(), a.for_whom(r), s, v, *from, !source.flag("volume_only"),
-      [](const string_map& config) { return check_volume_config(config); }));
+  return a.begun_migration(
+      r, workflows::receive_volume(
+             a.work(), a.for_whom(r), s, v, *from, !source.flag("volume_only"),
+             [](const string_map& config) { return check_volume_config(config); }));
 }
 
 response send_volume(api& a, const request& r, const state_view& s, const volume& v,
                      const json_object& body, const std::optional<volume_snapshot>& at) {
   const auto to = target_in(a, r, body.object("target"));
   if (!to) return error(to.error());
-  return api::begun(
-      workflows::send_volume(a.work(), a.for_whom(r), s, v, at, *to, !body.flag("volume_only")));
+  a.tell(r, "storage-volume-transfer-requested", r.path);
+  return a.begun_migration(
+      r, workflows::send_volume(a.work(), a.for_whom(r), s, v, at, *to, !body.flag("volume_only")));
 }
 
 }  // namespace muster::http

@@ -53,7 +53,8 @@ inline result<object_scope> scope_in_project(const state_view& s, const request&
 inline result<object_scope> scope_of_network(const state_view& s, const request& r) {
   const auto n = find_network(s, api::project_of(s, r, ""), r.found.at("name"));
   const auto may = api::access_of(r);
-  const bool is_restricted = may != access::full && may != access::member;
+  const bool is_restricted = may != access::full && may != access::member &&
+                             !(r.method == "GET" && r.principal->sees(every_project));
   if (!n || (is_restricted && !n->head.project)) return fail(errc::not_found, "Network not found");
   if (is_restricted && s.only<cluster>().value_or(cluster{}).level < levels::sixth)
     return fail(

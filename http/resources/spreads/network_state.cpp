@@ -82,7 +82,7 @@ std::string state_of_all(const state_view& s, const network& n) {
 
 /// A client with bounds looks into networks of its own project only.
 bool may_look_into(const caller& who, const std::optional<network>& n) {
-  return who.may == access::full || who.may == access::member || (n && n->head.project);
+  return who.sees(every_project) || (n && n->head.project);
 }
 
 response show_state(api& a, const request& r, const state_view& s) {

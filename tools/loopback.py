@@ -276,6 +276,17 @@ class Member:
         os.rename(self.dir, lost)
         shutil.rmtree(lost, ignore_errors=True)
 
+    def copy_data_dir(self, to: str) -> str:
+        """Copies the data directory to a new path. Starts again if the running daemon renames a file during the copy."""
+        def copied() -> bool:
+            done = subprocess.run(["cp", "-a", self.dir, to], capture_output=True, text=True, env={**os.environ, "LC_ALL": "C"})
+            if done.returncode != 0:
+                assert "No such file" in done.stderr, done.stderr
+                shutil.rmtree(to)
+            return done.returncode == 0
+        wait_for(copied)
+        return to
+
     def unix(self, timeout=15):
         return Client(lambda: UnixConnection(self.socket, timeout))
 

@@ -4,7 +4,6 @@ import glob
 import json
 import os
 import signal
-import subprocess
 import unittest
 
 from hosts import call_libc
@@ -13,11 +12,6 @@ from loopback import Cluster, Member, wait_for
 DUPLICATED = "Cluster member identity is duplicated"
 OUTDATED = "Cluster member has an outdated disk"
 PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT, WAIT_FOR_THREADS = 17, 0x4206, 0x4207, 0x40000000
-
-
-def copy_disk(member, to):
-    subprocess.run(["cp", "-a", member.dir, to], check=True)
-    return to
 
 
 def status_of(member):
@@ -70,7 +64,7 @@ class Identity(unittest.TestCase):
             self.other = self.cluster[1]
             clone = Member(self.cluster.folder, self.member.name + "-clone")
             self.member.process.send_signal(signal.SIGSTOP)
-            copy_disk(self.member, clone.dir)
+            self.member.copy_data_dir(clone.dir)
             self.member.process.send_signal(signal.SIGCONT)
             self.write("before-" + clone.name)
             self.cluster.members.append(clone.start().wait_ready())
@@ -87,7 +81,7 @@ class Identity(unittest.TestCase):
 
     def test_member_started_from_an_outdated_disk_cannot_vote_but_can_be_used_for_quorum_recovery(self):
         self.member.kill()
-        copy = copy_disk(self.member, self.member.dir + ".copy")
+        copy = self.member.copy_data_dir(self.member.dir + ".copy")
         self.cluster.restart(self.member)
         self.write("later")
         wait_for(lambda: self.other.unix().get("/1.0/profiles/later").status == 200)
@@ -109,7 +103,7 @@ class Identity(unittest.TestCase):
     def test_member_whose_raft_log_lost_acknowledged_entries_is_excluded(self):
         self.write("early")
         self.member.process.send_signal(signal.SIGSTOP)
-        copy = copy_disk(self.member, self.member.dir + ".copy")
+        copy = self.member.copy_data_dir(self.member.dir + ".copy")
         self.member.process.send_signal(signal.SIGCONT)
         self.write("later")
         wait_for(lambda: not any(one.get("lag") for one in self.cluster.leader().status()["members"]))

@@ -37,7 +37,10 @@ bool is_https_url(std::string_view v) {
 }
 bool is_http_url(std::string_view v) { return url_in(v).is_http(); }
 bool is_acme_challenge(std::string_view v) { return values::is_one_of(v, {"HTTP-01", "DNS-01"}); }
-bool is_variable_lines(std::string_view v) { return acme::parse_environment(v).has_value(); }
+bool is_variable_lines(std::string_view v) {
+  const auto variables = acme::parse_environment(v);
+  return variables && !variables->empty();
+}
 bool is_level_name(std::string_view v) { return notifications::parse_level(v).has_value(); }
 bool is_pem_certificate(std::string_view v) { return tls::fingerprint_of(v).ok(); }
 bool is_facility_name(std::string_view v) { return notifications::parse_facility(v).has_value(); }

@@ -111,6 +111,8 @@ caller client_of(const request& r, const node::trusted& who) {
   caller client{c.restricted ? access::restricted : access::full, {}, c.restricted};
   if (c.type == "metrics") client.may = access::metrics;
   if (c.restricted) client.projects = c.projects;
+  std::erase(client.projects, every_project);  // the first release stored any name
+
   if (who.roles) client = caller_with_roles(r, who.roles);
   client.who.certificate_id = c.head.id;
   return client;
@@ -187,7 +189,7 @@ std::vector<std::string> api::log_in(request& r) {
 /// A client for which a member speaks has the rights that it has here.
 caller api::rights_of(const request& r) const {
   if (r.peer.is_unix) return {access::full, {}};
-  auto who = node_.find_trusted(r.peer.fingerprint);
+  auto who = r.peer.fingerprint.empty() ? std::nullopt : node_.find_trusted(r.peer.fingerprint);
   if (!who) return rights_by_token(r);
   if (!who->member) return client_of(r, *who);
   const auto protocol = r.header("x-incus-forwarded-protocol");

@@ -77,6 +77,9 @@ void api::tell(const request& r, const char* action, std::string source, string_
   e.source = std::move(source);
   if (r.way->row->may != open_to::whole && r.way->row->may != open_to::token)
     e.project = project_asked(r);
+  // These endpoints accept any project name, which must not place an event in a foreign project.
+  if (r.way->row->may == open_to::bounded && !r.principal->sees(e.project))
+    e.project = project_charged_for(r, *r.principal);
   if (!e.project.empty() && e.project != default_project)
     e.source += "?project=" + percent_encode(e.project);
   e.context = std::move(context);

@@ -33,7 +33,7 @@ class History(WithImage):
         tenant = first.tls(*pair)
         tenant.done("POST", "/1.0/instances?project=shop", {"name": "ledger", "source": {"type": "none"}})
         tenant.done("DELETE", "/1.0/instances/ledger?project=shop")
-        line = r'Instance "ledger" in project "shop" deleted; by certificate [0-9a-f]{12} from 127\.0\.0\.1'
+        line = r'Instance "ledger" in project "shop" deleted; by certificate [0-9a-f]{12} "tenant" from 127\.0\.0\.1'
         for member in self.cluster.members:
             logged(member, "info: events: " + line)
         self.cluster.restart(third)

@@ -143,6 +143,13 @@ class Roles(AccessTest):
         self.assertEqual(web_socket(raw_tls(self.n2), f"/1.0/operations/{offer['id']}/websocket?secret={offer['metadata']['fs']}"), 404)
         self.wait_for_actions("mover", "instance-transfer-requested", "image-retrieved")
 
+    def test_a_tenant_cannot_place_events_in_another_project(self):
+        client = self.client("neighbour", "operator")
+        offer = client.ask("POST", "/1.0/instances/web?project=shop", {"migration": True}).metadata
+        client.done("DELETE", f"/1.0/operations/{offer['id']}?project=other")
+        self.wait_for_actions("neighbour", "operation-cancelled")
+        self.assertEqual(self.muster("history", "--user", "neighbour", "--project", "other"), "")
+
     def test_a_cluster_operator_reads_but_does_not_change_shared_networks(self):
         self.root("POST", "/1.0/networks?target=n1", {"name": "pending0", "type": "bridge"})
         client = self.client("noc", "operator", "")

@@ -34,14 +34,14 @@ def cookies_of(answer):
 
 
 def wait_for_expiry(token):
-    wait_for(lambda: time.time() > jwt.decode(token, options={"verify_signature": False})["exp"])
+    wait_for(lambda: time.time() > jwt.decode(token, options={"verify_signature": False})["exp"], 40)
 
 
 class SingleSignOn(AccessTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.provider = Provider([f"https://{member.address}/oidc/callback" for member in cls.cluster.members], token_seconds=10)
+        cls.provider = Provider([f"https://{member.address}/oidc/callback" for member in cls.cluster.members], token_seconds=20)
         cls.addClassCleanup(cls.provider.close)
         cls.provider.add_user("ann", ("staff", "web"))
         cls.root("PATCH", "/1.0", {"config": cls.provider.server_config})

@@ -99,6 +99,13 @@ BOOST_FIXTURE_TEST_CASE(command_is_refused_if_its_role_was_lowered_before_the_co
   BOOST_CHECK(apply(create_object{a_profile(*this, "b")}, {}, ann).why.code == errc::forbidden);
 }
 
+BOOST_FIXTURE_TEST_CASE(asterisk_in_a_stored_certificate_is_no_wildcard, net_world) {
+  certificate client;
+  client.restricted = true;
+  client.projects = {"*"};
+  BOOST_TEST(state::roles_of_certificate(state, client).projects_with(access_role::viewer).empty());
+}
+
 BOOST_AUTO_TEST_CASE(renewal_is_due_in_the_last_third_and_failures_back_off) {
   const auto with = acme::settings::from({{"acme.domain", "a.example"}});
   acme_state state{{}, tls::make_certificate("a").certificate, "", with.purpose()};

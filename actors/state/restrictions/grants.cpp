@@ -106,6 +106,8 @@ role_set roles_of_certificate(const state_view& s, const certificate& client) {
   if (!client.restricted) return {access_role::admin};
   role_set all;
   for (const auto& name : client.projects) all.in_projects[name] = access_role::operator_role;
+  all.in_projects.erase(every_project);  // the first release stored any name
+
   return all;
 }
 

@@ -153,7 +153,7 @@ class DataSafety(unittest.TestCase):
             wait_for(lambda: has_record_file(n1, "data"), 30)
             n1.kill()
             nightly = os.path.join(c.folder, "nightly")
-            n1.copy_data_dir(nightly)
+            subprocess.run(["cp", "-a", n1.dir, nightly], check=True)
             n1.lose_data_dir()
             self.assertEqual(n1.muster("restore", file, "--name", "n1").returncode, 0)
             n1.start().wait_ready()

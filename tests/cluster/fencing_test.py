@@ -67,7 +67,7 @@ class Fencing(ProtectedCluster):
             return self.api.get("/1.0/cluster/members/n3").metadata["url"].removeprefix("https://")
         member.process.send_signal(signal.SIGSTOP)
         os.waitid(os.P_PID, member.process.pid, os.WSTOPPED)  # the signal is asynchronous, and cp fails if a file vanishes
-        member.copy_data_dir(copy.dir)
+        run("cp", "-a", member.dir, copy.dir)
         member.process.send_signal(signal.SIGCONT)
         # No member can connect to the clone, so the clone announces its address and writes nothing else.
         copy.run("nft", f"add table ip t; add chain ip t c {{ type filter hook input priority 0; }}; add rule ip t c tcp dport {copy.port} reject")

@@ -182,8 +182,10 @@ class DataSafety(unittest.TestCase):
         begun = n2.unix(60).ask("POST", f"{path}?target=n3", request)
         self.assertEqual(begun.status, 202, begun)
         wait_for(lambda: is_halted(n2))
-        yield what
-        os.kill(n2.process.pid, signal.SIGCONT)
+        try:
+            yield what
+        finally:
+            os.kill(n2.process.pid, signal.SIGCONT)
         what["ended"] = n2.unix(60).get(begun.json["operation"] + "/wait")
 
     def test_interrupted_volume_move_keeps_a_complete_copy(self) -> None:
@@ -195,7 +197,9 @@ class DataSafety(unittest.TestCase):
                 with self.subTest(stop):
                     with self.halted(c, stop, stop, {"name": stop, "source": {"location": "n2"}}) as move:
                         arrived, = files_of(n3.dir, f"in {stop}")
-                        shutil.rmtree(os.path.dirname(os.path.dirname(arrived)))
+                        if owner == "n3":  # the new owner writes the record into the directory
+                            wait_for(lambda: has_record_file(n3, stop))
+                        os.rename(os.path.dirname(os.path.dirname(arrived)), os.path.join(c.folder, stop))
                     self.assertEqual("has not confirmed that it has the files" in move["ended"].json["error"], owner == "n2", move)
                     self.assertEqual(client.get(f"{POOLS}/default/volumes/custom/{stop}").metadata["location"], owner)
                     self.assertEqual(os.listdir(move["files"]), ["file"])

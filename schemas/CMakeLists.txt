@@ -9,7 +9,7 @@ muster_library(muster_json SOURCES json/json_writer.cpp json/json_reader.cpp LIN
 # Cap'n Proto's generated code: not ours, so no warnings of ours.
 find_program(CAPNP_COMPILER capnp REQUIRED)
 set(wire_sources)
-foreach(schema records commands messages placement box calls/rpc calls/membership calls/images calls/replicas calls/workflows calls/vaults calls/reports)
+foreach(schema records commands messages placement box calls/rpc calls/membership calls/images calls/replicas calls/workflows calls/vaults calls/drills calls/maintenance calls/reports)
   set(output ${CMAKE_BINARY_DIR}/wire/schemas/${schema}.capnp)
   add_custom_command(OUTPUT ${output}.c++ ${output}.h
     COMMAND ${CMAKE_COMMAND} -E make_directory ${CMAKE_BINARY_DIR}/wire

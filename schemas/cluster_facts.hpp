@@ -25,6 +25,7 @@ struct member_facts {
   bool is_drained = false;       ///< the member is evacuated, or being evacuated or restored
   bool owes = false;             ///< the member has not set up all pools and networks yet
   bool is_stalled = false;       ///< there is a warning that it does not accept log entries
+  bool is_witness = false;
   bool operator==(const member_facts&) const = default;
 };
 
@@ -36,6 +37,7 @@ struct cluster_facts {
   role_targets roles;
   std::chrono::milliseconds election_timeout{};
   std::chrono::milliseconds offline_threshold{};
+  bool holds_level = false;  ///< `cluster.hold_format`
 
   [[nodiscard]] const member_facts* find(member_id id) const;
   /// Returns whether the cluster is so large that spare members connect only to voters and

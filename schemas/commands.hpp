@@ -418,8 +418,9 @@ struct record_events {
 };
 #define FIELDS_record_events(F) F(events, Events)
 
-/// Stores the `oidc_provider`, the `acme_state` or a `delivery_cursor`, unless the stored record
-/// has changed since `head.modified`.
+/// Stores the `oidc_provider`, the `acme_state`, the `maintenance_plan` or a `delivery_cursor`,
+/// unless the stored record has changed since `head.modified`. A `drill_result` always replaces the
+/// stored one.
 struct store_progress {
   object value;
   bool operator==(const store_progress&) const = default;

@@ -42,6 +42,7 @@ struct Member {
   state @10 :UInt8;
   joinSecretHash @11 :Text;
   ownConfig @12 :List(Pair);
+  isWitness @13 :Bool;
 }
 struct Certificate {
   fingerprint @0 :Text;
@@ -381,6 +382,37 @@ struct OpenProblem {
   lostMember @2 :UInt64;
   warnings @3 :List(UInt64);
 }
+struct DrillResult {
+  kind @0 :UInt8;
+  outcome @1 :UInt8;
+  on @2 :UInt64;
+  reason @3 :Text;
+  remarks @4 :List(Text);
+  upMs @5 :UInt64;
+  behindMs @6 :UInt64;
+  passedMs @7 :UInt64;
+}
+struct MaintenanceTurn {
+  on @0 :UInt64;
+  step @1 :UInt8;
+  attempt @2 :UInt64;
+  evacuates @3 :Bool;
+  boot @4 :Text;
+  replicated @5 :List(UInt64);
+}
+struct MaintenancePlan {
+  uuid @0 :Text;
+  command @1 :List(Text);
+  rebootCommand @2 :List(Text);
+  reboots @3 :Bool;
+  timeoutS @4 :UInt64;
+  state @5 :UInt8;
+  pending @6 :List(UInt64);
+  turn @7 :MaintenanceTurn;
+  done @8 :List(UInt64);
+  message @9 :Text;
+  output @10 :Text;
+}
 struct DeliveryCursor {
   name @0 :Text;
   eventNumber @1 :UInt64;
@@ -434,5 +466,7 @@ struct Row {
     acmeState @43 :AcmeState;
     openProblem @44 :OpenProblem;
     deliveryCursor @45 :DeliveryCursor;
+    drillResult @46 :DrillResult;
+    maintenancePlan @47 :MaintenancePlan;
   }
 }

@@ -101,6 +101,8 @@ bool is_named(table t) {
     case table::device_report:
     case table::oidc_provider:
     case table::acme_state:
+    case table::drill_result:
+    case table::maintenance_plan:
     case table::evacuation_plan:
     case table::application_revision:
     case table::volume:  // another member may have one of that name

@@ -4,7 +4,9 @@
 #include "schemas/basic/kinds.hpp"
 #include "schemas/basic/result.hpp"
 #include "schemas/device_records.hpp"
+#include "schemas/drill_records.hpp"
 #include "schemas/evacuation_records.hpp"
+#include "schemas/maintenance_records.hpp"
 #include "schemas/network_records.hpp"
 #include "schemas/notification_records.hpp"
 #include "schemas/requestor.hpp"
@@ -100,6 +102,7 @@ struct member {
   member_state state = member_state::created;
   std::string join_secret_hash;  ///< of the token it came with; makes a repeated join harmless
   string_map own_config;         ///< server keys of this member alone
+  bool is_witness = false;       ///< only votes: has no instances, pools, networks or images
   [[nodiscard]] member_id id() const { return {head.id.value}; }
   bool operator==(const member&) const = default;
 };
@@ -107,10 +110,11 @@ struct member {
   F(name, Name), F(address, Address), F(certificate, Certificate), F(fingerprint, Fingerprint), \
       F(architecture, Architecture), F(description, Description),                               \
       F(failure_domain, FailureDomain), F(config, Config), F(groups, Groups), F(roles, Roles),  \
-      F(state, State), F(join_secret_hash, JoinSecretHash), F(own_config, OwnConfig)
+      F(state, State), F(join_secret_hash, JoinSecretHash), F(own_config, OwnConfig),           \
+      F(is_witness, IsWitness, sixth, 1)
 /// Whether instances may come to it: it is in service, or about to be.
 inline bool may_receive(const member& m) {
-  return m.state != member_state::evacuated && m.state != member_state::evacuating;
+  return !m.is_witness && m.state != member_state::evacuated && m.state != member_state::evacuating;
 }
 
 struct certificate {
@@ -512,7 +516,8 @@ struct leftover {
 
 /// What records have inside.
 #define OWN_PARTS(P) P(row_key) P(member_key) P(part) P(spread) P(image_origin) P(requestor)
-#define ALL_PARTS(P) OWN_PARTS(P) NETWORK_PARTS(P) P(evacuation_step) P(host_device) P(scoped_role)
+#define ALL_PARTS(P) \
+  OWN_PARTS(P) NETWORK_PARTS(P) P(evacuation_step) P(host_device) P(scoped_role) P(maintenance_turn)
 /// All records, in the order of `table`: name, name in records.capnp, first format that has it.
 #define ALL_RECORDS(R)                                \
   R(counters, Counters, first)                        \
@@ -559,7 +564,9 @@ struct leftover {
   R(oidc_provider, OidcProvider, sixth)               \
   R(acme_state, AcmeState, sixth)                     \
   R(open_problem, OpenProblem, sixth)                 \
-  R(delivery_cursor, DeliveryCursor, sixth)
+  R(delivery_cursor, DeliveryCursor, sixth)           \
+  R(drill_result, DrillResult, sixth)                 \
+  R(maintenance_plan, MaintenancePlan, sixth)
 using object = one_of_many<void ALL_RECORDS(AS_TYPE)>;
 using row_ptr = std::shared_ptr<const object>;  ///< a row that many share; null: there is none
 

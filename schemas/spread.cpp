@@ -1,6 +1,7 @@
 #include "schemas/spread.hpp"
 
 #include "schemas/tunnel_keys.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <algorithm>
 #include <array>
@@ -55,6 +56,7 @@ bool is_due(const spread& s, member_id id) {
 }
 
 bool owes(const state_view& state, member_id id) {
+  if (is_witness(state, id)) return false;
   bool found = false;
   each_spread(state, [&](const object& row) { return !(found = is_due(*spread_of(row), id)); });
   if (!found)

@@ -65,7 +65,9 @@ enum class table : std::uint8_t {
   acme_state = 43,
   open_problem = 44,
   delivery_cursor = 45,
-  last = delivery_cursor,
+  drill_result = 46,
+  maintenance_plan = 47,
+  last = maintenance_plan,
 };
 
 /// The key of a record. `project` is unset for tables without projects. For snapshots and backups,

@@ -7,7 +7,7 @@ muster_library(muster_files
   LINKS muster_records OpenSSL::Crypto)
 # What differs between two trees of files.
 muster_library(muster_differences
-  SOURCES differences/frames.cpp differences/file_metadata.cpp differences/tree_list.cpp differences/blocks.cpp differences/tree_scan.cpp differences/difference.cpp differences/replay.cpp differences/target_checks.cpp
+  SOURCES differences/frames.cpp differences/file_metadata.cpp differences/tree_list.cpp differences/blocks.cpp differences/tree_scan.cpp differences/difference.cpp differences/replay.cpp differences/target_checks.cpp differences/tree_check.cpp
   LINKS muster_files)
 muster_library(muster_raft_log
   SOURCES log/log_record.cpp log/log_replay.cpp log/log_disk.cpp log/log_file.cpp log/file_content.cpp log/raft_store.cpp

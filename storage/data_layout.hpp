@@ -24,6 +24,10 @@ inline constexpr const char* acme_order = "/acme-order";
 /// Exists after this member has reported a lost quorum, until the quorum is back.
 inline constexpr const char* quorum_alert = "/quorum-alert";
 inline constexpr const char* guard = "/guard";
+/// The output and the exit codes of the last maintenance commands.
+inline constexpr const char* maintenance = "/maintenance";
+/// The copy of a running drill. A pool can have this directory, too.
+inline constexpr const char* drill = "/drill";
 inline constexpr const char* kvm_has_worked = "/kvm-has-worked";
 
 // The Raft log and the cluster state.

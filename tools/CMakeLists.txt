@@ -2,7 +2,7 @@ find_package(CAF 0.17.6 REQUIRED COMPONENTS core io)
 pkg_check_modules(SPDLOG REQUIRED IMPORTED_TARGET spdlog)
 
 muster_library(muster_daemon
-  SOURCES daemon.cpp daemon_actors.cpp daemon_sockets.cpp data_dir.cpp log.cpp service/options.cpp service/host_shutdown.cpp service/invitation.cpp service/notify.cpp
+  SOURCES daemon.cpp daemon_actors.cpp daemon_shutdown.cpp daemon_sockets.cpp data_dir.cpp log.cpp service/options.cpp service/host_shutdown.cpp service/invitation.cpp service/notify.cpp
   service/free_memory.cpp service/sudden_end.cpp service/syslog_socket.cpp
   LINKS muster_http muster_node PkgConfig::SPDLOG PkgConfig::SYSTEMD PkgConfig::YAML)
 
@@ -33,7 +33,7 @@ add_subdirectory(doctor)
 file(GLOB commands CONFIGURE_DEPENDS commands/*.cpp)  # a file each, see commands.hpp
 muster_executable(muster
   SOURCES muster.cpp ${commands}
-          page/local_proxy.cpp status/replicas.cpp status/what_if.cpp status/next_steps.cpp status/screen.cpp status/vault_screens.cpp  support/masked.cpp support/support.cpp
+          page/local_proxy.cpp status/replicas.cpp status/drills.cpp status/maintenance.cpp status/what_if.cpp status/next_steps.cpp status/screen.cpp status/vault_screens.cpp  support/masked.cpp support/support.cpp
   LINKS muster_adopt muster_doctor muster_offline PkgConfig::ARCHIVE)
 # CLI11 is compiled once for all subcommands.
 set_target_properties(muster PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_BATCH_SIZE 0)

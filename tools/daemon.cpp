@@ -2,6 +2,9 @@
 
 #include "actors/applications/application_reconciler.hpp"
 #include "actors/applications/health_checker.hpp"
+#include "actors/drills/drill_schedule.hpp"
+#include "actors/drills/local_drill.hpp"
+#include "actors/maintenance/plan_runner.hpp"
 #include "actors/pools/volumes/server_folders.hpp"
 #include "actors/reconcile/periodic.hpp"
 #include "actors/vaults/vault_runs.hpp"
@@ -25,7 +28,6 @@
 #include "storage/disk/forgetful_env.hpp"
 #include "storage/disk/resource_lock.hpp"
 #include "tools/log.hpp"
-#include "tools/service/host_shutdown.hpp"
 #include "tools/service/notify.hpp"
 
 #include <caf/event_based_actor.hpp>
@@ -162,31 +164,6 @@ void daemon::stop_node() {
   node_->stop();
 }
 
-/// As by SIGTERM, but that no instance is left running here. Who has asked hears when they have
-/// ended and the member has stopped: its disk is free then.
-status daemon::shut_down() {
-  fence_->stand_down();
-  auto ended = has_ended_instances_.exchange(true) ? ok() : end_instances();
-  if (!ended) log_error(ended.error().detail);
-  stop_node();
-  ::kill(::getpid(), SIGTERM);
-  return ended;
-}
-
-/// They stay wanted: the next start of this server starts them again.
-status daemon::end_instances() {
-  caf::anon_send_exit(instances_, caf::exit_reason::user_shutdown);
-  caf::scoped_actor waits{system_};
-  waits->wait_for(instances_);
-  const auto me = node_->acting();
-  if (!me) return ok();
-  std::vector<instances::container> here;
-  for (const auto& i : me->view->referring<instance>(by_id(table::member, me->self)))
-    if (drivers_.processes->pid_of(i.head.id) != 0)
-      here.push_back(instances::container_of(*me->view, i, with_.data_dir));
-  return end_in_order(drivers_, here);
-}
-
 void daemon::make_front() {
   http::front_settings f;
   f.handle = [this](http::request& r) { return api_->handle(r); };
@@ -268,6 +245,7 @@ status daemon::start() {
       },
       *audit_, logging_targets_});
   http::add_resources(*api_);
+  add_outage_call_handlers();
   make_front();
   subscribe_all();
   settling_ = std::thread([this] { settle_folders(); });
@@ -328,17 +306,23 @@ void daemon::ready() {
         system_.spawn<caf::detached>(actor, static_cast<const workflows::context*>(work_.get()),
                                      raft::stop_member(stop_member), more...)));
   };
-  spawn(workflows::vaults_actor, vault_changes_);
+
   const auto follow = [this, watch = address_watch(with_.address_as_given)]() mutable {
     return follow_address(watch);
   };
   spawn_periodic("address", follow);
+  const auto first_controller = std::ssize(periodic_);
+  spawn(workflows::vaults_actor, vault_changes_);
   spawn(workflows::rollouts_actor, rollout_changes_, reconcile::work_starter{});
   spawn(workflows::health_checks_actor, health_changes_, reconcile::work_starter{});
   for (const auto of : {workflows::make_member_return, workflows::make_backup_cleaner,
-                        failover::make_protection_monitor})
+                        failover::make_protection_monitor, drills::make_drill_schedule,
+                        maintenance::make_plan_runner})
     periodic_.push_back(caf::actor_cast<caf::actor>(
         system_.spawn<caf::detached>(workflows::periodic, of(*work_, stop_member))));
+  controllers_.assign(periodic_.begin() + first_controller, periodic_.end());
+  controllers_.push_back(caf::actor_cast<caf::actor>(healer_));
+  has_controllers_ = true;
 }
 
 void daemon::tell_of_links() {
@@ -373,6 +357,7 @@ void daemon::stop() {
   caf::anon_send_exit(replicas_, caf::exit_reason::user_shutdown);
   for (const auto& one : periodic_) caf::anon_send_exit(one, caf::exit_reason::user_shutdown);
   caf::anon_send_exit(refresher_, caf::exit_reason::user_shutdown);
+  drills::end_drills();
   if (audit_) audit_->close();
   if (fence_) fence_->stand_down();
   if (node_ && !has_ended_instances_) node_->hand_over();  // else it was done

@@ -24,6 +24,7 @@
 
 #include <caf/actor_system.hpp>
 
+#include <set>
 #include <thread>
 
 namespace muster::tools {
@@ -79,7 +80,11 @@ private:
   void make_fence();
   void make_listeners();
   status give_to_group(const std::string& path) const;
-  status end_instances();
+  /// @param only if not null, other instances keep running
+  status end_instances(const std::set<object_id>* only = nullptr);
+  void add_outage_call_handlers();
+  status prepare_cluster_shutdown();
+  void finish_shutdown_without(member_id coordinator);
   void stop_node();
   void show_member_event(const codec::link_body& body);
   void spawn_keeper();
@@ -146,6 +151,10 @@ private:
   std::unique_ptr<workflows::context> work_;
   workflows::healer_handle healer_;
   std::vector<caf::actor> periodic_;
+  /// The actors that start, move or replace instances. Written before `has_controllers_`.
+  std::vector<caf::actor> controllers_;
+  std::atomic<bool> has_controllers_ = false;
+  std::atomic<bool> is_cluster_stopping_ = false;
   replicas::replicas_handle replicas_;
   workflows::refresher_handle refresher_;
   std::unique_ptr<audit::audit_trail> audit_;

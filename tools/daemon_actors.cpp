@@ -8,6 +8,7 @@
 #include "actors/networks/uplinks/gateway_selector.hpp"
 #include "actors/reconcile/periodic.hpp"
 #include "actors/reconcile/request.hpp"
+#include "actors/reconcile/witness_view.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/vaults/vaults_actor.hpp"
 #include "actors/workflows/images/image_upkeep.hpp"
@@ -89,7 +90,7 @@ void daemon::subscribe_all() {
 void daemon::spawn_keeper() {
   keeper::keeper_settings k;
   k.data_dir = with_.data_dir;
-  k.acting = [this] { return node_->acting(); };
+  k.acting = [this] { return reconcile::with_hosted_objects(node_->acting()); };
   k.readable = [this] { return node_->wait_readable(); };
   k.told_pool = [drivers = drivers_](const std::string& pool, const status& in_place,
                                      bool is_mounted) {
@@ -132,7 +133,8 @@ void daemon::spawn_networks() {
   n.data_dir = with_.data_dir;
   n.acting = [this] {  // what is in force is not undone by older records
     const auto r = node_->now();
-    return r && !(*r)->may_have_gone_back() ? node_->acting() : std::nullopt;
+    return r && !(*r)->may_have_gone_back() ? reconcile::with_hosted_objects(node_->acting())
+                                            : std::nullopt;
   };
   n.readable = [this] { return node_->wait_readable(); };
   n.has_leader = [this] {

@@ -1,4 +1,4 @@
-"""Three members on loopback and what happens when their leader is killed: see `tools/dev demo`."""
+"""Three servers in namespaces, and the failover of a container when its server loses power: see `tools/dev demo`."""
 import argparse
 import atexit
 import os
@@ -9,9 +9,12 @@ import sys
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+sys.path.insert(1, os.path.join(os.path.dirname(sys.path[0]), "tests/cluster"))
+import hosts
 import loopback
 
 FOLDER = "/tmp/muster-demo"
+THRESHOLD_S = 4
 CLIENT = os.path.join(loopback.ROOT, "build/demo/incus")
 
 
@@ -33,51 +36,52 @@ def show(through):
     say("")
 
 
-def launch(cluster, through, on):
-    began = time.monotonic()
-    through.done("POST", f"/1.0/instances?target={on.name}", {
-        "name": "hello", "start": True, "source": {"type": "image", "alias": "tiny"}})
-    took_ms = 1000 * (time.monotonic() - began)
-    pid = through.get("/1.0/instances/hello/state").metadata["pid"]
-    assert os.path.exists(f"/proc/{pid}"), "the container does not run"
-    say(f"2. a container, hello, placed on {on.name}, the leader: it runs after {took_ms:.0f} ms as pid {pid}")
-    return pid
+def launch(cluster, name, on, script):
+    """Launches a container that leases its address and runs the script at each boot."""
+    container = cluster.create(name, on, {"eth0": {"type": "nic", "network": "lan", "name": "eth0"}})
+    for path, text in (("/dhcp", hosts.DHCP_SCRIPT), ("/etc/init.d/rcS", f"#!/bin/sh\nudhcpc -q -T 1 -s /dhcp\n{script}\n")):
+        push(cluster, name, path, text)
+    container.change_state("start")
+    return container.find()
 
 
-def kill_leader(leader, others):
-    """Gives how long the next write took."""
-    c = others[0].unix()
-    leader.kill()
-    began = time.monotonic()
-    answer = c.ask("POST", "/1.0/profiles", {"name": "written-after-the-kill"})
-    took_ms = 1000 * (time.monotonic() - began)
-    assert answer.status == 201, answer
-    say(f"3. kill -9 of {leader.name}; the next write, sent to {others[0].name}, is committed after {took_ms:.0f} ms")
+def push(cluster, name, path, text):
+    cluster.api.done("POST", f"/1.0/instances/{name}/files?path={path}", text, headers={"X-Incus-type": "file", "X-Incus-mode": "0755"})
+
+
+def await_page(client, address):
+    return loopback.wait_for(lambda: client.run("timeout", "1", "busybox", "wget", "-Y", "off", "-qO-", f"http://{address}/", check=False), 90, 0.1)
 
 
 def tell(cluster):
     began = time.monotonic()
-    for i in range(3):
-        cluster.add(f"n{i + 1}")
+    first, second, third = [cluster.add(f"n{i + 1}") for i in range(3)]
     cluster.wait_voters(3)
-    say(f"1. three members form a cluster after {time.monotonic() - began:.1f} s; each is one process, "
-        f"musterd, with its data in {cluster.folder}/nN and its log in {cluster.folder}/nN.log")
-    leader = cluster.leader()
-    others = [m for m in cluster.members if m is not leader]
-    through = others[0].unix(60)
-    loopback.upload_image(through, cluster.folder)
-    pid = launch(cluster, through, leader)
-    kill_leader(leader, others)
-    assert os.path.exists(f"/proc/{pid}"), "the container is gone"
-    say(f"4. {cluster.leader(others).name} is the new leader; the container on {leader.name} keeps running: "
-        f"pid {pid}")
-    cluster.restart(leader)
-    loopback.wait_for(lambda: all(m["status"] == "Online" for m in through.get(
-        "/1.0/cluster/members?recursion=1").metadata), 40)
-    now = leader.unix(30).get("/1.0/instances/hello/state").metadata["pid"]
-    assert now == pid, (now, pid)
-    say(f"5. {leader.name} was started again, has caught up and found its container: pid {now}, as before")
-    show(cluster[0])
+    say(f"1. Three servers form a cluster in {time.monotonic() - began:.1f} s. Each has its own namespaces, and its data in {cluster.folder}.")
+    loopback.upload_image(cluster.api, cluster.folder)
+    cluster.api.done("POST", "/1.0/networks", {"name": "lan", "type": "ovn", "config": {"ipv4.address": "10.95.0.1/24", "ipv6.address": "none"}})
+    web, client = launch(cluster, "hello", first, "httpd -h /root"), launch(cluster, "client", third, "")
+    data = f"written on {first.name} at {time.strftime('%T')}"
+    push(cluster, "hello", "/root/index.html", data)
+    address, = loopback.wait_for(lambda: [one for one in web.addresses() if one.startswith("10.")])
+    say(f'2. The container hello runs on {first.name}. http://{address}/ answers "{await_page(client, address)}".')
+    cluster.api.done("PATCH", "/1.0", {"config": {"cluster.healing_threshold": str(THRESHOLD_S)}})
+    protected = first.muster("protect", "hello", timeout=120)
+    assert protected.returncode == 0, protected
+    say("3. muster protect hello\n\n" + protected.stdout.rpartition("\n\n")[2])
+    first.power_off()
+    began = time.monotonic()
+    say(f"4. {first.name} loses power. The cluster waits {THRESHOLD_S} s before it declares {first.name} lost.")
+    page = await_page(client, address)
+    took_s, location = time.monotonic() - began, second.unix().get("/1.0/instances/hello").metadata["location"]
+    assert page == data and location != first.name, (page, location)
+    say(f'5. After {took_s:.1f} s, hello runs on {location}. http://{address}/ answers "{page}".')
+    cluster.restart(first)
+    cluster.api.done("POST", f"/1.0/cluster/members/{first.name}/state", {"action": "restore"})
+    loopback.wait_for(lambda: len(cluster.online()) == 3, 60)
+    assert await_page(client, address) == data and web.find().host is first
+    say(f"6. {first.name} has power again, and incus cluster restore has moved hello back with its data.")
+    show(first)
 
 
 def get_client():
@@ -99,8 +103,9 @@ def open_door(member):
 def hints(cluster, client):
     b = os.path.relpath(loopback.BIN)
     incus = os.path.relpath(client) if client else "incus"
-    say(f"Web UI: {open_door(cluster[0])}")
-    say("Try these commands in another terminal, from this directory:")
+    with hosts.entered(f"/proc/self/fd/{cluster.before}", hosts.CLONE_NEWNET):  # the browser's network
+        say(f"Web UI: {open_door(cluster[0])}")
+    say("Try these commands as root in another terminal, from this directory:")
     if not client:
         say("  (the stock client could not be fetched: any incus 6.x client will do)")
     say(f"""  export INCUS_DIR={FOLDER}/n1
@@ -109,7 +114,7 @@ def hints(cluster, client):
   {incus} exec hello -- sh
   {incus} launch tiny another
   {b}/muster status
-  {b}/muster probe {cluster[1].address}
+  {b}/muster drill hello --check http:80/
 On real servers: docs/start/install.md. Ctrl-C stops everything and removes {FOLDER}.""")
 
 
@@ -123,7 +128,7 @@ def main():
     if os.path.exists(FOLDER):
         loopback.remove_folder(FOLDER)  # of one whose machine went down
     client = get_client()
-    cluster = loopback.Cluster(0, keep=True, folder=FOLDER)
+    cluster = hosts.Hosts(0, folder=FOLDER)
     reaper = reaper_of(FOLDER)
     try:
         tell(cluster)
@@ -133,6 +138,11 @@ def main():
     except KeyboardInterrupt:
         say("\ncleaning up")
     finally:
+        for server in cluster.hosts:  # a server ends with its standard input, once its daemon has been reaped
+            if server.is_running():
+                server.kill()
+            if server.power:
+                server.power.communicate()
         reaper.stdin.close()
         reaper.wait()
 

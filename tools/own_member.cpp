@@ -102,4 +102,12 @@ status have_member_do(const std::string& data_dir, const std::string& method,
   return shown.error();
 }
 
+result<json_object> request_object(const std::string& data_dir, const std::string& method,
+                                   const std::string& target, const std::string& body,
+                                   std::chrono::seconds within) {
+  const auto text = ask_member_text(data_dir, method, target, body, within);
+  const auto whole = text ? json_object::parse(*text, text->size()) : text.error();
+  return whole ? whole->object("metadata") : whole;
+}
+
 }  // namespace muster::tools

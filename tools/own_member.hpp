@@ -1,6 +1,7 @@
 #pragma once
 #include "actors/link/tls/tls_stream.hpp"
 #include "schemas/basic/result.hpp"
+#include "schemas/json/json_reader.hpp"
 
 #include <chrono>
 #include <map>
@@ -29,6 +30,10 @@ result<std::string> ask_member(const std::string& data_dir, const std::string& m
 result<std::string> ask_member_text(const std::string& data_dir, const std::string& method,
                                     const std::string& target, const std::string& body,
                                     std::chrono::seconds within = answer_within);
+/// Like `ask_member`, for metadata that is a JSON object.
+result<json_object> request_object(const std::string& data_dir, const std::string& method,
+                                   const std::string& target, const std::string& body = "",
+                                   std::chrono::seconds within = answer_within);
 /// For what begins an operation: waits until it has ended, two minutes at most.
 /// @errors errc::refused with its words; errc::unknown_outcome: it goes on
 status have_member_do(const std::string& data_dir, const std::string& method,

@@ -64,6 +64,7 @@ struct event_wording {
 };
 constexpr event_wording event_wordings[]{
     {"instance-shutdown", "shut down"},
+    {"cluster-maintenance-updated", "maintenance"},
     {"instance-stopped", "stopped by force"},
     {"instance-exec", "was asked to run a command"},
     {"instance-console", "console opened"},

@@ -1,14 +1,17 @@
 #include "actors/fence/fence.hpp"
 
 #include "actors/fence/lease.hpp"
+#include "actors/fence/watchdog_settings.hpp"
 #include "actors/host/process/box_client.hpp"
 #include "actors/host/process/process.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <algorithm>
+#include <thread>
 
 namespace muster::fence {
 
@@ -24,7 +27,7 @@ std::uint64_t number_at(const string_map& config, const char* key) {
 
 std::uint64_t wanted_lease(const state_view& s) {
   const auto c = s.only<cluster>();
-  if (!c || !c->enabled) return 0;
+  if (!c || !c->enabled || is_failover_suspended(s)) return 0;
   return lease_ms(number_at(s.only<server_config>().value_or(server_config{}).config,
                             "cluster.healing_threshold"));
 }
@@ -68,6 +71,50 @@ void fence::ensure_guard() {
 void fence::set_until(std::uint64_t ms) {
   const std::lock_guard guard(lock_);
   board_->set_until(ms);
+}
+
+/// Ends the guard. Only a guard can disarm the watchdog, so this function replaces a guard that was
+/// killed.
+void fence::release_guard() {
+  set_until(0);
+  const auto deadline = boot_clock_ms() + 3000;
+  while (board_->watchdog().armed_device != 0) {
+    if (boot_clock_ms() > deadline)
+      return log_line(
+          log_part::instances, log_level::error,
+          "The guard process has not disarmed the watchdog, which will reset this server");
+    ensure_guard();
+    std::this_thread::sleep_for(milliseconds(50));
+  }
+}
+
+/// Passes the watchdog's settings to the guard, and its timeout to the leader. A write that fails
+/// is repeated at the next look.
+void fence::configure_watchdog(const acting_member& me) {
+  const auto own = me.view->row<member>({}, {me.self.value}).value_or(member{}).own_config;
+  const auto path = value_in(own, watchdog_device_key);
+  auto& shared = board_->watchdog();
+  shared.wanted_timeout_s = watchdog_timeout_s(own);
+  shared.wanted_device = parse_watchdog_device(path).value_or(0);
+  const auto timeout_ms =
+      path.empty() ? 0 : 1000 * std::max(watchdog_timeout_s(own), shared.armed_timeout_s.load());
+  if (timeout_ms != number_at(own, watchdog_key))
+    (void)with_
+        .write(set_config{
+            {}, {}, me.self, {{watchdog_key, timeout_ms == 0 ? "" : std::to_string(timeout_ms)}}})
+        .ok();
+  const auto error = path.empty() ? 0 : static_cast<int>(shared.error);
+  const bool is_raised = state::is_raised(*me.view, state::watchdog_unavailable, me.self, {});
+  if (error != 0 && !is_raised)
+    (void)with_
+        .write(raise_warning{state::watchdog_unavailable,
+                             me.self,
+                             {},
+                             describe_watchdog_error(path, error),
+                             severity::high})
+        .ok();
+  if (error == 0 && is_raised)
+    (void)with_.write(settle_warning{state::watchdog_unavailable, me.self, {}}).ok();
 }
 
 /// A guard is there from the first lease on, and told when there is none any more.
@@ -167,14 +214,14 @@ bool fence::is_armed() {
 void fence::disarm_unneeded_guard() {
   if (!is_armed() || !with_.readable()) return;
   const auto me = with_.acting();
-  if (me && wanted_lease(*me->view) == 0 && noted_lease(*me) == 0) set_until(0);
+  if (me && wanted_lease(*me->view) == 0 && noted_lease(*me) == 0) release_guard();
 }
 
 /// The lease is never longer than what is noted: the leader counts with that.
 milliseconds fence::turn() {
   if (stands_down_) return idle;
   const auto me = with_.acting();
-  if (!me) return idle;
+  if (!me || is_witness(*me->view, me->self)) return idle;
   const auto wanted = wanted_lease(*me->view);
   const auto noted = noted_lease(*me);
   if (wanted == 0 && noted == 0) {
@@ -189,11 +236,15 @@ milliseconds fence::turn() {
   report_earlier_fence(*me);
   const auto renewed = renew(*me, lease);
   report_lease(*me, boot_clock_ms() >= board_->until_ms());
-  if (!renewed) return milliseconds(lease / 16);
+  // A guard that was killed must be replaced before the watchdog's timeout. A newly protected
+  // instance should not wait for a quarter of a long lease.
+  const auto longest = [&] { return board_->watchdog().wanted_device != 0 ? idle : 5 * idle; };
+  if (!renewed) return std::min(milliseconds(lease / 16), longest());
+  configure_watchdog(*me);
   mark(*me);
   // A write that fails is repeated at the next look.
   if (wanted != noted && note_lease(me->self, wanted) && wanted == 0) disarm_unneeded_guard();
-  return milliseconds(lease / 4);
+  return std::min(milliseconds(lease / 4), longest());
 }
 
 milliseconds fence::look() {
@@ -222,7 +273,7 @@ void fence::stand_down() {
   const auto me = with_.acting();
   if (!me || (noted_lease(*me) == 0 && !is_armed())) return;
   if (!note_lease(me->self, 0)) return;  // it may be lost for the others: the guard stays
-  if (is_armed()) set_until(0);
+  if (is_armed()) release_guard();
 }
 
 bool fence::has_expired_lease() { return is_armed() && boot_clock_ms() >= board_->until_ms(); }

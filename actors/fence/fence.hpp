@@ -41,6 +41,8 @@ public:
   std::uint64_t ends();
   /// Returns whether this member has a lease that has expired.
   bool has_expired_lease();
+  /// Returns whether this member stops its protected instances when it loses the quorum.
+  bool is_armed();
 
 private:
   status open();
@@ -49,10 +51,11 @@ private:
   status renew(const acting_member& me, std::uint64_t lease_ms);
   void mark(const acting_member& me);
   std::vector<instance> update_guarded(member_id self);
-  bool is_armed();
   void disarm_unneeded_guard();
   status note_lease(member_id self, std::uint64_t lease_ms);
   void ensure_guard();
+  void release_guard();
+  void configure_watchdog(const acting_member& me);
   void report_earlier_fence(const acting_member& me);
   void report_lease(const acting_member& me, bool has_expired);
 

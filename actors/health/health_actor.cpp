@@ -188,6 +188,7 @@ void watcher::note_clocks(const std::vector<clock_verdict>& verdicts, bool are_m
 
 /// From what is noted of all, so that every leader comes to the same.
 void watcher::raise_common_level(const cluster_facts& facts) {
+  if (facts.holds_level) return;
   std::vector<build> all;
   for (const auto& m : facts.members)
     all.push_back({!m.is_offline || (!m.role.empty() && m.role != "spare"), m.level});

@@ -6,6 +6,7 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/log_lines.hpp"
+#include "schemas/witnesses.hpp"
 #include "storage/images/image_files.hpp"
 
 #include <algorithm>
@@ -47,6 +48,7 @@ status fetcher::fetch(project_id project, const std::string& fingerprint) {
 }
 
 status fetcher::fetch_file(const std::string& fingerprint, const std::vector<member_id>& sources) {
+  if (is_witness(*server_.local_view(), server_.self())) return witness_refusal(server_.name());
   const auto has_record = [&] {
     return server_.local_view()->is_referred<image>({table::image, fingerprint});
   };

@@ -6,6 +6,7 @@
 #include "actors/state/log_rules.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <caf/send.hpp>
 
@@ -52,7 +53,7 @@ void add_users(held_image& image, const state_view& s) {
 
 std::vector<place> places_of(const state_view& s, const std::set<member_id>& online) {
   std::vector<place> all;
-  for (const auto& m : s.all<member>())
+  for (const auto& m : hosting_members(s))
     all.push_back({m.id(), m.failure_domain, online.contains(m.id())});
   return all;
 }

@@ -3,6 +3,7 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/codec/levels.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/threads/channel.hpp"
 
@@ -13,6 +14,8 @@ namespace muster::node {
 namespace {
 
 constexpr auto join_time_max = std::chrono::seconds(30);
+constexpr const char* witness_needs_upgrade =
+    "The cluster does not support witnesses yet: upgrade all its members first";
 
 /// A token, or the member that has joined with it and asks again.
 bool knows_token(const state_view& s, token_kind kind, const std::string& hash) {
@@ -52,7 +55,7 @@ status node::expect_token(token_kind kind, const std::string& secret_hash) {
 
 // --- the cluster's side
 
-result<codec::join_accepted> node::accept_join(const codec::join_request& asked,
+result<codec::join_accepted> node::accept_join(const codec::join_request& asked, bool is_witness,
                                                const std::string& certificate,
                                                const std::string& fingerprint,
                                                const std::string& address) {
@@ -80,6 +83,10 @@ result<codec::join_accepted> node::accept_join(const codec::join_request& asked,
       return fail(errc::forbidden,
                   "No matching cluster join operation found: the token was used by the member \"" +
                       m.name + "\"; create a new token (muster token NAME)");
+  if (is_witness && local_view()->only<cluster>()->level < levels::sixth)
+    return fail(errc::bad_request, witness_needs_upgrade);
+  b.value.is_witness = is_witness;
+  b.value.description = is_witness ? "Witness" : "";
   b.value.name = asked.name;
   b.value.address = asked.address;
   b.value.architecture = asked.architecture;
@@ -256,11 +263,14 @@ status node::ask_to_join(const join_intent& intent, const join_token& token) {
     const auto deadline = clock::now() + limits::write_deadline;
     tls::http_request ask;
     ask.method = "POST";
-    ask.target = "/internal/cluster/join";
+    // An earlier release would ignore a new field, and admit the witness as a server.
+    ask.target = intent.is_witness ? "/internal/cluster/witness" : "/internal/cluster/join";
     ask.headers["Content-Type"] = "application/octet-stream";
     ask.body = std::string(codec::encode(request).bytes());
     auto answer = tls::ask(**stream, ask, {deadline, 1u << 20, {}});
     if (!answer) return answer.error();
+    if (intent.is_witness && answer->status == 404)
+      return fail(errc::refused, witness_needs_upgrade);
     if (answer->status == 504)
       return fail(errc::unknown_outcome,
                   "the cluster does not know yet whether the join was committed");

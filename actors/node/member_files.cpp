@@ -102,6 +102,7 @@ status store_intent(const std::string& data_dir, const join_intent& intent) {
   for (const auto& k : intent.config)
     text += std::string(k.where == table::network ? "network" : "storage-pool") + "\t" + k.name +
             "\t" + k.key + "\t" + k.value + "\n";
+  if (intent.is_witness) text += "witness\n";
   return storage::write_file_durably(at(data_dir, "join"), text);
 }
 
@@ -122,7 +123,10 @@ std::optional<join_intent> load_intent(const std::string& data_dir) {
     std::getline(fields, k.key, '\t');
     std::getline(fields, k.value, '\t');
     k.where = entity == "network" ? table::network : table::storage_pool;
-    intent.config.push_back(k);
+    if (entity == "witness")
+      intent.is_witness = true;
+    else
+      intent.config.push_back(k);
   }
   return intent;
 }

@@ -38,6 +38,7 @@ struct join_intent {
   std::string name;
   std::string address;
   std::vector<member_key> config{};
+  bool is_witness = false;
   bool operator==(const join_intent&) const = default;
 };
 status store_intent(const std::string& data_dir, const join_intent& intent);

@@ -132,7 +132,7 @@ public:
   status go_on_from(const std::string& backup_file, const std::string& member_name,
                     const std::vector<member_key>& overrides) override;
   /// The other side: what a joiner may have. @param fingerprint of the joiner's certificate.
-  result<codec::join_accepted> accept_join(const codec::join_request& asked,
+  result<codec::join_accepted> accept_join(const codec::join_request& asked, bool is_witness,
                                            const std::string& certificate,
                                            const std::string& fingerprint,
                                            const std::string& address);

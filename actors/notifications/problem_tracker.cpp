@@ -134,6 +134,9 @@ std::vector<announce_problem> problem_tracker::due(const state_view& s,
                             age_of((is_lost(m) ? "lost " : "missing ") + m.name));
     if (!is_down(s, m)) continue;
     outage_explains_until_ = now + recovery_time;
+    // A planned reboot is no outage. If the member stays away, the plan fails with a warning.
+    if (s.only<maintenance_plan>().value_or(maintenance_plan{}).works_on(m.id()) && !is_lost(m))
+      continue;
     if (auto one = due_for_outage(s, m)) all.push_back(*std::move(one));
   }
   for (const auto& problem : s.all<open_problem>())

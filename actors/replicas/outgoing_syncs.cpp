@@ -133,7 +133,7 @@ private:
     auto there = query_replica_member(ctx_, r_, to_, 0);
     if (!there) return there.error();
     if (auto brought = send_base_image(*there); !brought) return brought.error();
-    sync_target first{to_, *there};
+    sync_target first{to_, *there, r_.is_full};
     auto sent = attempt(first);
     if (sent || !first.needs_full_copy || !claim_full_copy()) return sent;
     ctx_.log("warning",
@@ -261,12 +261,13 @@ result<replication_source> inspect_for_replicas(const context& ctx, const row_ke
 }
 
 status run_requested_sync(const context& ctx, const row_key& of, const member& to,
-                          clock::time_point deadline) {
+                          clock::time_point deadline, bool is_full) {
   const storage::resource_lock alone(sync_resource(of.id, to.id()), deadline);
   if (!alone) return fail(errc::timed_out, "an earlier sync is still running: try again later");
   auto r = inspect_for_replicas(ctx, of);
   if (!r) return r.error();
   r->is_requested = true;
+  r->is_full = is_full;
   r->deadline = deadline;
   auto by = internal_caller("replica");
   by.until = deadline;
@@ -295,7 +296,8 @@ void run_scheduled_sync(const context& ctx, const row_key& of, member_id to) {
   prune_store(ctx, of);
 }
 
-status sync_now(const context& ctx, const row_key& of, std::optional<member_id> only) {
+status sync_now(const context& ctx, const row_key& of, std::optional<member_id> only,
+                bool is_full) {
   const auto deadline = clock::now() + limits::order_time_max;
   const auto s = ctx.server().local_view();
   const auto row = s->row<instance>(of.project, of.id);
@@ -310,7 +312,9 @@ status sync_now(const context& ctx, const row_key& of, std::optional<member_id> 
                                              : "it has no replica members; set cluster.replicas"));
   std::vector<status> results(targets.size(), ok());
   rpc::run_in_parallel(targets.size(), targets.size(), [&] {
-    return [&](std::size_t n) { results[n] = run_requested_sync(ctx, of, targets[n], deadline); };
+    return [&](std::size_t n) {
+      results[n] = run_requested_sync(ctx, of, targets[n], deadline, is_full);
+    };
   });
   std::string failures;
   auto code = errc::unavailable;

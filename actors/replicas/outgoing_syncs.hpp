@@ -12,7 +12,9 @@ void run_scheduled_sync(const context& ctx, const row_key& of, member_id to);
 /// `limits::order_time_max`. On success those replicas hold everything written before the call.
 /// @errors errc::not_found, errc::bad_request if there is no such replica member, errc::timed_out,
 /// or the reason why a sync failed
-status sync_now(const context& ctx, const row_key& of, std::optional<member_id> only);
+/// @param is_full does not rely on the data that a replica has, which repairs a damaged replica
+status sync_now(const context& ctx, const row_key& of, std::optional<member_id> only,
+                bool is_full = false);
 
 /// Checks that an instance of this member can be synced, which requires that its changed files can
 /// be determined.

@@ -129,7 +129,7 @@ void protect_unknown_bases(const context& ctx, const replication_source& r) {
 /// new snapshots, because the latest writes may not show up as changes yet.
 status begin_subvolumes(const context& ctx, replication_source& r, const sync_target& to) {
   protect_unknown_bases(ctx, r);
-  if (r.purpose != move_sync_phase::replicas || !reuse_last_capture(ctx, r))
+  if (r.purpose != move_sync_phase::replicas || r.is_full || !reuse_last_capture(ctx, r))
     if (auto captured = capture_state(ctx, r, to.has); !captured) return captured;
   ctx.replicas().update(r.row.head.id, to.who.id(), [&](replica_progress& progress) {
     progress.parts.emplace(1, instance_part(r.next));

@@ -24,6 +24,7 @@ struct replication_source {
   /// Whether an operator requested the sync. Such a sync must include all writes up to the request,
   /// so it reuses no earlier flush of the pool.
   bool is_requested = false;
+  bool is_full = false;  ///< the operator has asked for a full copy
   std::shared_ptr<shared_store> shared{};
   clock::time_point deadline = clock::time_point::max();
 };

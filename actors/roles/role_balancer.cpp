@@ -55,6 +55,7 @@ std::vector<candidate> balancer::candidates(const raft::board_view& board,
     c.id = m.id;
     c.name = m.name;
     c.failure_domain = m.failure_domain;
+    c.is_witness = m.is_witness;
     c.is_online = m.id == with_.self || (is_up(board, m.id) && !m.is_stalled);
     c.is_caught_up = m.id == with_.self;
     for (const auto& p : board.raft.progress)
@@ -76,8 +77,11 @@ void balancer::look() {
   if (left_) return go_on_leaving(board);
   const auto facts = with_.facts();  // keeps `me` valid while the applier replaces the facts
   const auto* me = raft.now == raft::role::leader ? facts->find(with_.self) : nullptr;
-  if (!me || !me->is_drained) return;
-  if (const auto next = heir(board)) with_.let_lead({next});  // who is out of service leads nobody
+  if (!me || !(me->is_drained || me->is_witness)) return;
+  // A witness leads only while no server can, and a member that is out of service only while no
+  // other member can.
+  const auto* next = facts->find(heir(board));
+  if (next && (me->is_drained || !next->is_witness)) with_.let_lead({next->id});
 }
 
 /// Under load a follower has caught up for an instant only: the raft actor keeps the wish and
@@ -157,21 +161,23 @@ void balancer::go_on_leaving(const raft::board_view& board) {
     std::exchange(left_, nullptr)();
 }
 
-/// The voter whose log is longest; none can be reached, or stays: there is nobody to hand over to.
+/// Returns the reachable voter with the longest log, preferring servers to witnesses; unset if
+/// there is none.
 member_id balancer::heir(const raft::board_view& board) const {
   const auto facts = with_.facts();
   const auto leaving = keeper_.leaving(steady_ms());
   member_id best;
-  log_index longest;
+  std::pair<bool, log_index> best_rank;
   for (const auto& p : board.raft.progress) {
     const auto* m = facts->find(p.peer);
+    const std::pair rank(!m || !m->is_witness, p.match);
     if (!raft::is_voter(board.raft.members, p.peer) || !is_up(board, p.peer) || p.condemned ||
         (m && m->is_drained) ||
         std::find(leaving.begin(), leaving.end(), p.peer) != leaving.end() ||
-        (best && p.match <= longest))
+        (best && rank <= best_rank))
       continue;
     best = p.peer;
-    longest = p.match;
+    best_rank = rank;
   }
   return best;
 }

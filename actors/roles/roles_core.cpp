@@ -43,6 +43,7 @@ public:
 
   std::optional<change> make() {
     choose_voters();
+    seat_witness();
     spread_voters();
     choose_standbys();
     change c;
@@ -62,8 +63,13 @@ public:
 
 private:
   [[nodiscard]] bool votes(const candidate& c) const { return contains(now_.voters, c.id); }
+  [[nodiscard]] bool may_have_several_voters() const {
+    const auto able = std::ranges::count_if(
+        members_, [&](const candidate& c) { return votes(c) || (works(c) && c.is_caught_up); });
+    return voters_for(static_cast<std::size_t>(able), wanted_.voters_max) > 1;
+  }
   [[nodiscard]] bool may_begin_to_vote(const candidate& c) const {
-    return works(c) && c.is_caught_up;
+    return works(c) && c.is_caught_up && (!c.is_witness || may_have_several_voters());
   }
 
   /// The best of those that `fits` and are not chosen: a failure domain that has none yet, then a
@@ -84,7 +90,7 @@ private:
 
   /// The only voter, which stops, gives its vote to somebody who can go on alone.
   [[nodiscard]] bool hands_vote_over(const candidate& c) const {
-    return c.is_leaving && now_.voters.size() == 1 &&
+    return (c.is_leaving || c.is_witness) && now_.voters.size() == 1 &&
            std::any_of(members_.begin(), members_.end(), [&](const candidate& other) {
              return other.id != c.id && may_begin_to_vote(other);
            });
@@ -92,7 +98,9 @@ private:
 
   void choose_voters() {
     for (const auto& c : members_)
-      if (votes(c) && (works(c) || (c.id == leader_ && !hands_vote_over(c)))) voters_.push_back(&c);
+      if (votes(c) &&
+          ((works(c) && !hands_vote_over(c)) || (c.id == leader_ && !hands_vote_over(c))))
+        voters_.push_back(&c);
     const auto able = static_cast<std::size_t>(
         std::count_if(members_.begin(), members_.end(),
                       [&](const auto& c) { return votes(c) || may_begin_to_vote(c); }));
@@ -131,6 +139,24 @@ private:
       drop_a_voter();
   }
 
+  /// Gives a vote to one witness, unless the voters would then span fewer failure domains.
+  void seat_witness() {
+    const auto* witness = best(voters_, [&](const candidate& c) {
+      return c.is_witness && may_begin_to_vote(c) && c.losses == 0;
+    });
+    if (!witness || voters_.size() < 3 || std::ranges::any_of(voters_, &candidate::is_witness))
+      return;
+    const auto replaced = std::find_if(voters_.rbegin(), voters_.rend(), [&](const candidate* c) {
+      return c->id != leader_ && (c->failure_domain == witness->failure_domain ||
+                                  count_in(voters_, c->failure_domain) > 1 ||
+                                  count_in(voters_, witness->failure_domain) == 0);
+    });
+    if (replaced == voters_.rend()) return;
+    reasons_[witness->id] = reasons_[(*replaced)->id] =
+        "the witness " + witness->name + " is preferred as a voter";
+    *replaced = witness;
+  }
+
   /// Never two voters in one failure domain while another has a member that could vote.
   void spread_voters() {
     for (;;) {
@@ -138,7 +164,7 @@ private:
         return may_begin_to_vote(c) && c.losses == 0 && count_in(voters_, c.failure_domain) == 0;
       });
       auto crowded = std::find_if(voters_.rbegin(), voters_.rend(), [&](const candidate* c) {
-        return c->id != leader_ && count_in(voters_, c->failure_domain) > 1;
+        return c->id != leader_ && !c->is_witness && count_in(voters_, c->failure_domain) > 1;
       });
       if (!free || crowded == voters_.rend()) return;
       reasons_[free->id] = "spreading voters: failure domain " + free->failure_domain +

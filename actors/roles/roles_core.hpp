@@ -22,6 +22,8 @@ struct candidate {
   bool is_leaving = false;
   /// How often its session was lost within the last minute.
   unsigned losses = 0;
+  /// A witness is preferred as a voter, but is never the only voter.
+  bool is_witness = false;
   bool operator==(const candidate&) const = default;
 };
 

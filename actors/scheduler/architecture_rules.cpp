@@ -2,6 +2,7 @@
 
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <algorithm>
 
@@ -25,7 +26,7 @@ status check_architecture_of_owner(const state_view& s, const instance& i) {
 }
 
 bool has_other_suitable_member(const state_view& s, const instance& i) {
-  return std::ranges::any_of(s.all<member>(), [&](const member& m) {
+  return std::ranges::any_of(hosting_members(s), [&](const member& m) {
     return m.id() != i.owner && check_architecture(i, m).ok();
   });
 }

@@ -1,6 +1,7 @@
 #include "actors/scheduler/wishes.hpp"
 
 #include "schemas/basic/units.hpp"
+#include "schemas/witnesses.hpp"
 
 namespace muster::scheduler {
 
@@ -63,7 +64,7 @@ std::vector<host> hosts_of(const state_view& s, const std::set<member_id>& onlin
                            const std::map<member_id, measured>& measured) {
   const auto pools = s.all<storage_pool>();
   std::vector<host> all;
-  for (const auto& m : s.all<member>()) {
+  for (const auto& m : hosting_members(s)) {
     host h{m.id(),
            m.name,
            m.architecture,

@@ -2,6 +2,7 @@
 
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/spread.hpp"
 
@@ -30,6 +31,7 @@ std::vector<member_facts> members_in(const state_view& state) {
     its.id = m.id();
     its.name = m.name;
     its.failure_domain = m.failure_domain;
+    its.is_witness = m.is_witness;
     its.is_drained = m.state != member_state::created;
     return true;
   });
@@ -43,7 +45,8 @@ std::vector<member_facts> members_in(const state_view& state) {
     return true;
   });
   each_spread(state, [&](const object& row) {
-    for (auto& [id, its] : all) its.owes = its.owes || is_due(*spread_of(row), id);
+    for (auto& [id, its] : all)
+      its.owes = its.owes || (!its.is_witness && is_due(*spread_of(row), id));
     return true;
   });
   for (const auto& left : state.all<leftover>())
@@ -69,6 +72,7 @@ cluster_facts facts_of(const state_view& state) {
   }
   f.level = state.only<cluster>().value_or(cluster{}).level;
   const auto config = state.only<server_config>().value_or(server_config{}).config;
+  f.holds_level = units::is_true(value_in(config, "cluster.hold_format"));
   read_number(config, "cluster.max_voters", f.roles.voters_max);
   read_number(config, "cluster.max_standby", f.roles.standbys_max);
   auto timeout_ms = std::chrono::milliseconds(limits::election_timeout).count();

@@ -1,5 +1,6 @@
 #include "actors/state/healing_conditions.hpp"
 
+#include "schemas/basic/units.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
 
@@ -18,6 +19,11 @@ bool is_fencing_confirmed(const instance& i) {
 
 bool may_be_healed(const state_view& s, const instance& i) {
   return is_fencing_confirmed(i) && wants_healing(s, i);
+}
+
+bool is_failover_suspended(const state_view& s) {
+  return units::is_true(
+      value_in(s.only<server_config>().value_or(server_config{}).config, suspended_key));
 }
 
 }  // namespace muster::fence

@@ -8,6 +8,10 @@ namespace muster::fence {
 /// whose lease expires stops its instances, so that they can start elsewhere. The instances of a
 /// member without this key are not failed over.
 constexpr const char* lease_key = "volatile.healing.lease";
+/// Hidden configuration key of a member: the timeout of its watchdog, in ms. A failover waits this
+/// long after the member's lease.
+constexpr const char* watchdog_key = "volatile.healing.watchdog";
+constexpr const char* suspended_key = "cluster.healing_suspended";
 /// Configuration key of an instance. The owner sets it to the instance's generation (a counter that
 /// rises when the owner changes) to confirm that it will stop the instance if it is cut off from
 /// the cluster.
@@ -22,5 +26,8 @@ bool is_fencing_confirmed(const instance& i);
 /// Returns whether the instance may fail over: its policy asks for failover, and its owner has
 /// confirmed fencing.
 bool may_be_healed(const state_view& s, const instance& i);
+
+/// Returns whether an operator has suspended fencing and failover.
+bool is_failover_suspended(const state_view& s);
 
 }  // namespace muster::fence

@@ -18,6 +18,7 @@
 #include "schemas/intent.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <algorithm>
 
@@ -133,6 +134,7 @@ status may_create_instance(const state_view& state, const object& row) {
   if (auto good = check_first_letter(state, value.name); !good) return good;
   const auto owner = state.row<member>({}, {value.owner.value});
   if (!owner) return fail(errc::not_found, "Cluster member not found");
+  if (owner->is_witness) return witness_refusal(owner->name);
   if (owner->state != member_state::created)
     return fail(errc::forbidden, "Cluster member is evacuated");
   if (value.image_fingerprint.empty() ||

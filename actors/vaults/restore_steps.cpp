@@ -8,6 +8,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <algorithm>
 
@@ -25,6 +26,7 @@ result<member> member_for(const context& ctx, const found_backup& found,
   const auto s = ctx.server().local_view();
   if (const auto& target = request.query.member; !target.empty()) {
     const auto m = s->by_name<member>({}, target);
+    if (m && m->is_witness) return witness_refusal(m->name);
     return m ? result<member>(*m) : fail(errc::not_found, "Cluster member not found");
   }
   auto m = s->by_name<member>({}, found.backup.owner);
@@ -35,6 +37,7 @@ result<member> member_for(const context& ctx, const found_backup& found,
     m = s->row<member>({}, {i.owner.value});
   if (!m || !ctx.online().contains(m->id()) || m->state != member_state::created)
     m = s->row<member>({}, {ctx.server().self().value});
+  if (m && m->is_witness) return witness_refusal(m->name);
   return m ? result<member>(*m) : fail(errc::not_found, "Cluster member not found");
 }
 

@@ -1,7 +1,8 @@
-# Installation. One build directory serves three install components:
+# Installation. One build directory serves these install components:
 #   prefix         `cmake --install BUILD --prefix DIR`: every file is below DIR
 #   muster         the Debian package; deploy/package/build creates it
 #   muster-incusd  the Debian package that gives musterd the name and the socket of Incus's daemon
+#   muster-witness the Debian package for a witness, without the helper that needs liblxc
 set(from ${CMAKE_CURRENT_LIST_DIR})
 set(made ${CMAKE_BINARY_DIR}/packaging)
 file(MAKE_DIRECTORY ${made})
@@ -9,6 +10,7 @@ add_custom_target(packaging DEPENDS musterd muster muster-agent muster-scriptlet
 
 set(in_prefix COMPONENT prefix)
 set(in_package COMPONENT muster EXCLUDE_FROM_ALL)
+set(in_witness_package COMPONENT muster-witness EXCLUDE_FROM_ALL)
 set(in_incusd_package COMPONENT muster-incusd EXCLUDE_FROM_ALL)
 
 # Generates a manual page from the program's help. This happens during installation, so creating
@@ -24,19 +26,25 @@ function(install_manual_page program section title)
       OUTPUT_FILE \"\${directory}/${program}.${section}.gz\" COMMAND_ERROR_IS_FATAL ANY)" ${ARGN})
 endfunction()
 
-# Installs the files that the prefix and the package have in common. ARGN selects the component.
-function(install_muster units settings)
-  install(TARGETS musterd muster-box RUNTIME DESTINATION libexec/muster ${ARGN})
+# Installs the files that every member needs. ARGN selects the component.
+function(install_member name units settings)
+  install(TARGETS musterd RUNTIME DESTINATION libexec/muster ${ARGN})
   install(PROGRAMS ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/muster-scriptlet DESTINATION libexec/muster ${ARGN})
   install(TARGETS muster RUNTIME DESTINATION bin ${ARGN})
   install(FILES ${made}/musterd DESTINATION sbin ${ARGN})
   install(FILES ${from}/muster.service ${from}/muster.socket ${from}/muster-containers.service DESTINATION ${units} ${ARGN})
   install(FILES ${from}/musterd.yaml DESTINATION ${settings}/muster ${ARGN})
-  install(FILES ${from}/muster-container DESTINATION ${settings}/apparmor.d ${ARGN})
   install(FILES ${from}/muster.completion DESTINATION share/bash-completion/completions RENAME muster ${ARGN})
-  install(FILES ${made}/changelog.gz ${from}/copyright DESTINATION share/doc/muster ${ARGN})
+  install(FILES ${made}/changelog.gz ${from}/copyright DESTINATION share/doc/${name} ${ARGN})
   install_manual_page(muster 1 "set up, inspect and maintain a muster cluster" ${ARGN})
   install_manual_page(musterd 8 "run a member of a muster cluster" ${ARGN})
+endfunction()
+
+# Installs the files that the prefix and the package muster have in common.
+function(install_muster units settings)
+  install_member(muster ${units} ${settings} ${ARGN})
+  install(TARGETS muster-box RUNTIME DESTINATION libexec/muster ${ARGN})
+  install(FILES ${from}/muster-container DESTINATION ${settings}/apparmor.d ${ARGN})
 endfunction()
 
 file(CREATE_LINK ../libexec/muster/musterd ${made}/musterd SYMBOLIC)
@@ -63,10 +71,13 @@ install(CODE "
 execute_process(COMMAND dpkg-query --search /lib/${CMAKE_LIBRARY_ARCHITECTURE}/libc.so.6
   RESULT_VARIABLE libc_search OUTPUT_QUIET ERROR_QUIET)
 if(libc_search EQUAL 0)
-  install_muster(/lib/systemd/system /etc ${in_package})
+  set(package_units /lib/systemd/system)
 else()
-  install_muster(/usr/lib/systemd/system /etc ${in_package})
+  set(package_units /usr/lib/systemd/system)
 endif()
+install_member(muster-witness ${package_units} /etc ${in_witness_package})
+install(FILES ${from}/lintian/muster-witness DESTINATION share/lintian/overrides ${in_witness_package})
+install_muster(${package_units} /etc ${in_package})
 install(TARGETS muster-agent RUNTIME DESTINATION libexec/muster ${in_package})
 install(FILES ${from}/muster-userns DESTINATION share/muster/apparmor ${in_package})  # postinst enables it
 install(FILES ${from}/lintian/muster DESTINATION share/lintian/overrides ${in_package})
@@ -82,7 +93,7 @@ set(CPACK_PACKAGE_VERSION ${MUSTER_VERSION})
 set(CPACK_SET_DESTDIR ON)
 set(CPACK_INSTALL_PREFIX /usr)
 set(CPACK_STRIP_FILES ON)
-set(CPACK_COMPONENTS_ALL muster muster-incusd)
+set(CPACK_COMPONENTS_ALL muster muster-incusd muster-witness)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_COMPONENTS_GROUPING IGNORE)
 set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS
@@ -110,6 +121,16 @@ speaks the REST API of Incus, so that the incus client drives it unchanged.")
 set(CPACK_DEBIAN_MUSTER_PACKAGE_CONTROL_EXTRA
   ${from}/postinst ${from}/prerm ${from}/postrm ${made}/conffiles)
 file(WRITE ${made}/conffiles "/etc/apparmor.d/muster-container\n/etc/muster/musterd.yaml\n")
+
+set(CPACK_DEBIAN_MUSTER-WITNESS_PACKAGE_NAME muster-witness)
+set(CPACK_DEBIAN_MUSTER-WITNESS_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_MUSTER-WITNESS_PACKAGE_DEPENDS "adduser, ca-certificates")
+set(CPACK_DEBIAN_MUSTER-WITNESS_PACKAGE_CONFLICTS "muster")
+set(CPACK_DEBIAN_MUSTER-WITNESS_PACKAGE_CONTROL_EXTRA ${from}/postinst ${from}/prerm ${from}/postrm ${made}/witness/conffiles)
+file(WRITE ${made}/witness/conffiles "/etc/muster/musterd.yaml\n")
+set(CPACK_COMPONENT_MUSTER-WITNESS_DESCRIPTION "voting member of a muster cluster that runs no instances
+A witness gives a cluster of two servers the third vote that failover needs.
+It needs neither liblxc nor QEMU.")
 
 set(CPACK_DEBIAN_MUSTER-INCUSD_PACKAGE_NAME muster-incusd)
 set(CPACK_DEBIAN_MUSTER-INCUSD_PACKAGE_ARCHITECTURE all)

@@ -1,5 +1,6 @@
 #include "http/config/server_keys.hpp"
 
+#include "actors/fence/watchdog_settings.hpp"
 #include "actors/host/limits/rates.hpp"
 #include "actors/workflows/images/remote/web_proxy.hpp"
 #include "http/config/service_keys.hpp"
@@ -8,6 +9,7 @@
 #include "schemas/net/address.hpp"
 #include "schemas/net/names.hpp"
 #include "storage/images/image_writer.hpp"
+#include "storage/instances/schedule.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>
@@ -86,6 +88,18 @@ verdict one_of(const std::string& value, std::initializer_list<const char*> all)
     list += (list.empty() ? "" : " ") + std::string(one);
   }
   return "Invalid value \"" + value + "\" (not one of [" + list + "])";
+}
+
+verdict drill_schedule(std::string& v) {
+  constexpr std::size_t bytes_max = 256;
+  if (v.size() <= bytes_max && instances::is_schedule(v) && !instances::names_start(v))
+    return std::nullopt;
+  return "Use five fields as in crontab(5), or @daily, @weekly or @monthly";
+}
+
+verdict watchdog_device(std::string& v) {
+  if (fence::parse_watchdog_device(v)) return std::nullopt;
+  return "Use /dev/watchdog or /dev/watchdogN";
 }
 
 verdict shutdown_action(std::string& v) { return one_of(v, {"shutdown", "evacuate"}); }
@@ -223,6 +237,12 @@ using namespace key_columns;
 constexpr server_key server_table[] = {
     {"backups.compression_algorithm", compression, "string", acts, harmless, denied,
      "Compression of backups", "gzip"},
+    {"cluster.drill.schedule", drill_schedule, "string", acts, harmless, denied,
+     "When the failover of all protected instances is rehearsed, in UTC: as in crontab(5), or "
+     "@weekly and the like"},
+    {"cluster.drill.vault_schedule", drill_schedule, "string", acts, harmless, denied,
+     "When the restore of all running instances from their vaults is rehearsed, in the same "
+     "format"},
     {"cluster.election_timeout", integer<100, 10'000>, "integer", acts, harmless, denied,
      "Milliseconds without contact with the leader before the members start an election", "300"},
     {"cluster.events_expiry", expiry, "string", acts, harmless, denied,
@@ -232,10 +252,23 @@ constexpr server_key server_table[] = {
     {"cluster.healing_failback", boolean, "bool", acts, harmless, denied,
      "Whether instances that have failed over move back when their member returns to service",
      "false"},
+    {"cluster.healing_suspended", boolean, "bool", acts, harmless, denied,
+     "Whether fencing and failover are suspended; muster failover sets this key", "false"},
     {"cluster.healing_threshold", healing, "integer", acts, harmless, denied,
      "Seconds without a heartbeat from a member after which its instances with cluster.healing or "
      "in a ceph pool fail over to other members: 0 (never), or at least 3",
      "0"},
+    {"cluster.healing_watchdog", watchdog_device, "string", acts, harmless, denied,
+     "Watchdog device that resets the server if it cannot fence its instances, such as "
+     "/dev/watchdog",
+     "", true},
+    {"cluster.healing_watchdog_timeout", integer<5, 600>, "integer", acts, harmless, denied,
+     "Timeout of the watchdog, from 5 to 600 seconds; a failover waits that much longer", "10",
+     true},
+    {"cluster.hold_format", boolean, "bool", acts, harmless, denied,
+     "Whether the data format stays at its level after an upgrade, so that the upgrade can be "
+     "undone",
+     "false"},
     {"cluster.images_minimal_replica", replicas, "integer", acts, harmless, denied,
      "Number of members that store each image, -1 for all", "3"},
     {"cluster.join_token_expiry", expiry, "string", acts, harmless, denied,

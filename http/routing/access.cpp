@@ -6,6 +6,7 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <cctype>
 
@@ -397,8 +398,15 @@ std::optional<response> api::refused(const request& r, const caller& asks) const
   if (!is_read(r) && r.query.contains("placement") && !is_of_member(r))
     return error(400, "the \"placement\" parameter is reserved for cluster members");
   if (!asks.token_error.empty()) return logins_->challenge(asks.token_error);
-  if (may(r, asks)) return std::nullopt;
-  return error(403, "not authorized" + missing_role(r, asks));
+  if (!may(r, asks)) return error(403, "not authorized" + missing_role(r, asks));
+  const bool stores_files = r.method == "POST" && r.way &&
+                            (r.way->row->path == "/1.0/images" ||
+                             r.way->row->path == "/1.0/images/{fingerprint}/refresh" ||
+                             (is_upload(r) && r.parameter("target").empty() &&
+                              !r.path.ends_with("/files") && !r.path.ends_with("/templates")));
+  if (stores_files && is_witness(*node_.local_view(), node_.self()))
+    return error(witness_refusal(node_.name()));
+  return std::nullopt;
 }
 
 admission api::admit(request& r) const {

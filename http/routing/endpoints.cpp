@@ -49,6 +49,12 @@ constexpr std::array of_server{
     endpoint{"POST", "/1.0/cluster/groups/{name}", open_to::whole, admin},
     endpoint{"DELETE", "/1.0/cluster/groups/{name}", open_to::whole, admin},
     endpoint{"GET", "/1.0/cluster/overview", open_to::whole, viewer},
+    endpoint{"GET", "/1.0/cluster/drills", open_to::whole, viewer},
+    endpoint{"POST", "/1.0/cluster/drills", open_to::whole, admin},
+    endpoint{"PUT", "/1.0/cluster/failover", open_to::whole, admin},
+    endpoint{"GET", "/1.0/cluster/maintenance", open_to::whole, admin},
+    endpoint{"POST", "/1.0/cluster/maintenance", open_to::whole, admin},
+    endpoint{"PATCH", "/1.0/cluster/maintenance", open_to::whole, admin},
     endpoint{"GET", "/1.0/cluster/members", open_to::bounded, viewer},
     endpoint{"POST", "/1.0/cluster/members", open_to::whole, admin},
     endpoint{"GET", "/1.0/cluster/members/{name}", open_to::bounded, viewer},
@@ -319,6 +325,8 @@ constexpr std::array of_members{
     endpoint{"PUT", "/internal/cluster/certificate", open_to::members, admin},
     endpoint{"DELETE", "/internal/cluster/certificate", open_to::members, admin},
     endpoint{"POST", "/internal/cluster/join", open_to::token, none},
+    endpoint{"POST", "/internal/cluster/witness", open_to::token, none},
+    endpoint{"PUT", "/internal/cluster/shutdown", open_to::members, admin},
     endpoint{"DELETE", "/internal/cluster/raft-node/{address}", open_to::members, admin},
     endpoint{"POST", "/internal/cluster/removed", open_to::members, admin},
     endpoint{"GET", "/internal/balance", open_to::members, admin},
@@ -387,6 +395,8 @@ constexpr std::array of_members{
     endpoint{"POST", "/internal/vaults/{id}", open_to::members, admin},
     endpoint{"GET", "/internal/failover/replicas", open_to::members, admin},
     endpoint{"POST", "/internal/failover/replicas", open_to::members, admin},
+    endpoint{"GET", "/internal/failover/protection", open_to::members, admin},
+    endpoint{"GET", "/internal/failover/size", open_to::members, admin},
     endpoint{"GET", "/internal/what-if", open_to::members, admin}};
 
 std::string_view shown(open_to may) {

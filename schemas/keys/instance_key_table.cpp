@@ -108,6 +108,8 @@ bool is_health_check(std::string_view v) {
   return v == "none" || health_check_of({{"oci.healthcheck", std::string(v)}});
 }
 
+bool is_drill_timeout(std::string_view v) { return units::number(v, 900).value_or(0) != 0; }
+
 /// A placeholder for values whose parser lives in the code that uses them. It rejects every value;
 /// `http::instance_keys` replaces it with the real parser.
 constexpr value_kind parsed_by_api{"string", [](std::string_view) { return false; }};
@@ -185,6 +187,20 @@ constexpr config_key instance_table[] = {
      "0"},
     {"cloud-init.", values::any, acts, secret, allowed,
      "Data for cloud-init, if the templates of the image pass it on"},
+    {"cluster.drill.check",
+     {"string", is_health_check},
+     acts,
+     secret,
+     allowed,
+     "What a drill checks in the instance's copy: tcp:PORT, http:PORT/PATH, a command, or none; by "
+     "default, oci.healthcheck"},
+    {"cluster.drill.timeout",
+     {"integer", is_drill_timeout},
+     acts,
+     harmless,
+     allowed,
+     "Seconds, from 1 to 900, in which the copy of a drill must pass its check",
+     "120"},
     {"cluster.evacuate",
      {"string", is_evacuation},
      acts,

@@ -131,6 +131,9 @@ std::vector<object> samples() {
   all.emplace_back(acme_state{head, "c", "k", "i", {{"a", "b"}}, true, {{"t", "r"}}, "s", 4, 5});
   all.emplace_back(open_problem{head, "n", "s", {2}, {{3}}});
   all.emplace_back(delivery_cursor{head, "n", 7});
+  all.emplace_back(drill_result{head, drill_kind::restore, drill_outcome::failed, {2}, "r", {"m"}, 3, 4, 5});
+  all.emplace_back(maintenance_plan{head, "u", {"c"}, {"r"}, true, 9, maintenance_state::paused, {{2}},
+                                    {{3}, maintenance_step::reboot, 1, true, "b", {{4}}}, {{5}}, "m", "o"});
   return all;
 }
 

@@ -305,3 +305,15 @@ BOOST_AUTO_TEST_CASE(never_two_changes_at_once) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+BOOST_AUTO_TEST_CASE(a_witness_is_preferred_as_a_voter_but_is_never_the_only_voter) {
+  auto all = members({1, 2, 3, 4});
+  all.back().is_witness = true;
+  BOOST_CHECK((settle(voters({{1}, {2}, {3}}), all).voters == std::vector<member_id>{{1}, {2}, {4}}));
+
+  auto pair = members({1, 2});
+  pair.back().is_witness = true;
+  BOOST_CHECK((settle(voters({{2}}), pair, {2}).voters == std::vector<member_id>{{1}}));
+  pair.front().is_leaving = true;
+  BOOST_CHECK((settle(voters({{1}}), pair).voters == std::vector<member_id>{{1}}));
+}

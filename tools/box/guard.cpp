@@ -6,6 +6,7 @@
 #include "actors/host/net/daemon_program.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "tools/box/watchdog.hpp"
 
 #include <csignal>
 #include <fcntl.h>
@@ -39,15 +40,25 @@ void stay_awake() {
   std::ofstream("/proc/self/oom_score_adj") << "-1000";
 }
 
-void end_all(const std::string& data_dir, const guard_board& board) {
+volatile std::sig_atomic_t is_terminated = 0;
+
+std::vector<instances::running_container> running_guarded(const std::string& data_dir,
+                                                          const guard_board& board) {
   std::set<std::string> guarded;
   for (const auto id : board.containers()) guarded.insert(instances::container_name(id));
   auto running = instances::running_in(data_dir);
   std::erase_if(running, [&](const auto& r) { return !guarded.contains(r.name); });
-  if (running.empty()) return;
+  return running;
+}
+
+/// Kills the guarded instances. Returns whether none was running.
+bool end_all(const std::string& data_dir, const guard_board& board) {
+  const auto running = running_guarded(data_dir, board);
+  if (running.empty()) return true;
   board.count_end();  // first, so that musterd knows why the instances have ended
   for (const auto& r : running) instances::begin_kill(r.init, SIGKILL);
   for (const auto id : board.containers()) instances::thaw(data_dir, id);
+  return false;
 }
 
 }  // namespace
@@ -62,12 +73,22 @@ int keep_guard(const std::string& data_dir) {
   for (const int fd : {0, 1, 2}) ::dup2(nothing.fd, fd);
   stay_awake();
   (void)instances::running_in(data_dir);  // pages in the code that fencing needs
+  (void)std::signal(SIGTERM, [](int) { is_terminated = 1; });
+  watchdog_feeder watchdog(board->watchdog());
   for (;;) {
     const auto until = board->until_ms();
     const auto now = boot_clock_ms();
-    if (until == 0 || board->is_gone() || now > until + exit_after_ms) return 0;
+    if (until == 0 || board->is_gone() || now > until + exit_after_ms || is_terminated != 0) {
+      if (until == 0 || board->is_gone() || running_guarded(data_dir, *board).empty())
+        watchdog.disarm();
+      return 0;
+    }
+    // The watchdog also resets a server on which an instance survives SIGKILL.
+    if (board->containers().empty())
+      watchdog.disarm();
+    else if (now < until || end_all(data_dir, *board))
+      watchdog.feed();
     if (now >= until) {
-      end_all(data_dir, *board);
       // The end of the BGP sessions withdraws the routes to instances that may now start elsewhere.
       if (const auto bird = host_net::daemon_program(data_dir + paths::bird_pid).pid(); bird != 0)
         ::kill(bird, SIGKILL);

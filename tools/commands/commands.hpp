@@ -20,9 +20,9 @@ inline ended end_of(const status& done) { return done ? ended(0) : ended(done.er
 #define MUSTER_COMMANDS(F) \
   F(doctor) F(init) F(token) F(join) F(adopt) F(access) \
   F(status) F(history) F(events) F(logs) F(page) F(notify) \
-  F(app) F(replica) F(explain) F(what_if) F(rebalance) F(scriptlet) \
+  F(protect) F(drill) F(failover) F(app) F(replica) F(explain) F(what_if) F(rebalance) F(scriptlet) \
   F(vault) F(undelete) F(backup) F(restore) F(recover) F(reset) \
-  F(ready) F(shutdown) F(log_level) F(probe) F(support)
+  F(maintain) F(ready) F(shutdown) F(log_level) F(probe) F(support)
 // clang-format on
 #define MUSTER_DECLARE_COMMAND(name) void add_##name(CLI::App& app, ended& how);
 MUSTER_COMMANDS(MUSTER_DECLARE_COMMAND)
@@ -42,6 +42,10 @@ inline CLI::Option* add_data_dir(CLI::App* to, std::string& data_dir) {
 }
 /// Adds --format and its short form --json, which it returns as a pair.
 std::array<CLI::Option*, 2> add_format(CLI::App* to, bool& as_json);
+/// Splits the value of an option into a program and its arguments. Refuses unquoted shell syntax,
+/// because no shell runs the command.
+result<std::vector<std::string>> parse_command_option(const std::string& option,
+                                                      const std::string& text);
 /// Adds --remote to a subcommand that needs nothing but the public API.
 CLI::Option* add_remote(CLI::App* to);
 /// Sorts the subcommands into the groups of the help, and gives each its example.

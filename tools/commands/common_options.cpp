@@ -1,3 +1,4 @@
+#include "schemas/applications.hpp"
 #include "tools/commands/commands.hpp"
 #include "tools/own_member.hpp"
 
@@ -23,6 +24,28 @@ CLI::Option* add_remote(CLI::App* to) {
   };
   return to->add_option_function<std::string>(
       "--remote", connect, "Connect to this remote of the incus client, not to this server");
+}
+
+result<std::vector<std::string>> parse_command_option(const std::string& option,
+                                                      const std::string& text) {
+  char quote = 0;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const char c = text[at];
+    if (c == '\\' && quote != '\'')
+      ++at;
+    else if (c == quote)
+      quote = 0;
+    else if (quote == 0 && (c == '\'' || c == '"'))
+      quote = c;
+    else if (quote == 0 && std::string_view("|&;<>$`*\n").find(c) != std::string_view::npos)
+      return fail(errc::bad_request,
+                  option +
+                      " contains shell syntax, but no shell runs the command. Use a script, or: " +
+                      option + " \"sh -c 'COMMANDS'\"");
+  }
+  auto words = split_command(text);
+  if (!words) return fail(errc::bad_request, option + " has a quote that is not closed");
+  return *std::move(words);
 }
 
 }  // namespace muster::tools

@@ -13,7 +13,7 @@ constexpr const char* setup_group = "Set up a cluster";
 constexpr const char* monitoring_group = "Monitor";
 constexpr const char* workloads_group = "Manage applications, failover and placement";
 constexpr const char* recovery_group = "Back up and recover";
-constexpr const char* maintenance_group = "Maintain this server";
+constexpr const char* maintenance_group = "Maintain servers";
 
 constexpr help_example help_examples[]{
     {setup_group, "doctor --all"},
@@ -32,6 +32,10 @@ constexpr help_example help_examples[]{
     {monitoring_group, "events --type lifecycle"},
     {monitoring_group, "logs web --follow"},
     {monitoring_group, "page --port 8080"},
+    {workloads_group, "protect --all"},
+    {workloads_group, "drill web --check http:80/health"},
+    {workloads_group, "failover suspend"},
+    {workloads_group, "failover resume"},
     {workloads_group, "app status shop --wait"},
     {workloads_group, "app history shop"},
     {workloads_group, "app undo shop --to 3"},
@@ -58,8 +62,14 @@ constexpr help_example help_examples[]{
     {recovery_group, "restore /root/records.backup --name n1"},
     {recovery_group, "recover --dry-run"},
     {recovery_group, "reset --yes"},
+    {maintenance_group, "maintain --run /usr/local/sbin/update --reboot"},
+    {maintenance_group, "maintain show --wait"},
+    {maintenance_group, "maintain pause"},
+    {maintenance_group, "maintain resume"},
+    {maintenance_group, "maintain cancel"},
     {maintenance_group, "ready --wait 30"},
     {maintenance_group, "shutdown --timeout 600"},
+    {maintenance_group, "shutdown --cluster"},
     {maintenance_group, "log-level http=debug"},
     {maintenance_group, "probe 10.0.0.2:8443"},
     {maintenance_group, "support /tmp/support.tar.gz"},

@@ -27,6 +27,7 @@ struct begin_options {
   std::string token;
   std::vector<std::string> networks;  ///< NAME:KEY=VALUE
   std::vector<std::string> pools;
+  bool is_witness = false;
 };
 
 /// What `--name` is without it.
@@ -61,6 +62,15 @@ void print_client_hint(const std::string& data_dir) {
             << join_command({std::filesystem::absolute(data_dir)}) << "\n";
 }
 
+void print_pool_hint(const std::string& data_dir) {
+  const auto pool = ask_member(data_dir, "GET", "/1.0/storage-pools/default", "");
+  if (!pool || json_at(*pool, "driver") != "dir") return;
+  std::cout << "The pool \"default\" is a directory. A btrfs pool suits replicas better, because "
+               "its syncs need not scan files. To use one, run before other servers join:\n"
+               "  incus storage create data btrfs size=100GiB  # or source=DISK\n"
+               "  incus profile device set default root pool=data\n";
+}
+
 status init(const begin_options& with) {
   if (!with.address.empty())
     if (auto enabled = enable(with); !enabled) return enabled;
@@ -72,6 +82,7 @@ status init(const begin_options& with) {
                 "name=eth0`.\n"
               : "The cluster has its first member. Next, for each other server: `muster token "
                 "NAME` here, and `muster join TOKEN` there.\n");
+  print_pool_hint(with.data_dir);
   print_client_hint(with.data_dir);
   return ok();
 }
@@ -99,12 +110,14 @@ status join(const begin_options& with) {
   if (!address) return address.error();
   json_writer w;
   w.begin_object().field("enabled", true).field("server_name", token->server_name);
-  w.field("server_address", *address).field("cluster_token", with.token);
+  w.field("server_address", *address)
+      .field("cluster_token", with.token)
+      .field("witness", with.is_witness);
   if (auto written = write_member_config(w, with.networks, with.pools); !written) return written;
   w.end_object();
   if (auto joined = have_member_do(with.data_dir, "PUT", cluster, w.take()); !joined) return joined;
-  std::cout << "This server is now the member " << token->server_name
-            << ". Next: `muster status` shows the whole cluster.\n";
+  std::cout << "This server is now the " << (with.is_witness ? "witness " : "member ")
+            << token->server_name << ". Next: `muster status` shows the whole cluster.\n";
   return ok();
 }
 
@@ -154,6 +167,9 @@ void add_join(CLI::App& app, ended& how) {
   to->add_option("--pool", with->pools,
                  "Set a member-specific key of a storage pool, such as data:source=/dev/sdb")
       ->allow_extra_args(false);
+  to->add_flag("--witness", with->is_witness,
+               "Only vote: hold no instances, storage pools, networks or images")
+      ->excludes("--network", "--pool");
   to->callback([with, &how] { how = end_of(join(*with)); });
 }
 

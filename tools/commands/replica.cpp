@@ -21,6 +21,8 @@ void add_replica(CLI::App& app, ended& how) {
   add_format(list, with->as_json);
   auto* sync = add_action("sync", "Sync the replicas of an instance now", sync_replicas);
   sync->add_option("--member", with->member, "Sync only the replica on this member");
+  sync->add_flag("--full", with->is_full,
+                 "Compare or send all files again, to repair a damaged replica");
   auto* promote = add_action(
       "promote", "Start an instance from a replica, after its member was lost", promote_replica);
   promote->add_option("--member", with->member, "Use the replica on this member, not the newest");

@@ -30,9 +30,18 @@ status ready(const ready_options& with) {
 struct shutdown_options {
   std::string data_dir;
   int timeout_s = 300;
+  bool is_cluster = false;
 };
 
 status shut_down(const shutdown_options& with) {
+  if (with.is_cluster) {
+    const auto done =
+        ask_member_text(with.data_dir, "PUT", "/internal/cluster/shutdown",
+                        R"({"action":"shutdown"})", std::chrono::seconds(with.timeout_s));
+    if (done)
+      std::cout << "All instances and members have stopped. The servers can be powered off.\n";
+    return done ? ok() : done.error();
+  }
   if (node::is_running(with.data_dir)) {
     auto done = ask_member_text(with.data_dir, "PUT", "/internal/shutdown", "",
                                 std::chrono::seconds(with.timeout_s));
@@ -57,6 +66,8 @@ void add_shutdown(CLI::App& app, ended& how) {
   auto* to = app.add_subcommand(
       "shutdown", "Stop all instances in order, then musterd. They start with it again");
   add_data_dir(to, with->data_dir);
+  to->add_flag("--cluster", with->is_cluster,
+               "Shut down all members, not only this server, as before a power outage");
   to->add_option("--timeout", with->timeout_s, "Fail after this many seconds")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();

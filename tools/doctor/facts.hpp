@@ -143,6 +143,7 @@ struct cluster_facts {
   std::vector<std::string> failed_queries{};
   bool has_token = false;
   bool is_clustered = false;
+  bool is_witness = false;
   bool has_quorum = true;
   std::string expired_token_of{};  ///< the member name in the join token, if the token has expired
   port_facts port{};

@@ -116,6 +116,9 @@ peer_list gather_member(const std::string& data_dir, const json_object& environm
   for (const auto& one : members)
     if (const auto url = one.text("url"); one.text("server_name") != own_name)
       others.members.emplace_back(one.text("server_name"), url.substr(url.rfind('/') + 1));
+    else
+      to.cluster.is_witness = one.flag("witness");
+  if (to.cluster.is_witness) to.cluster.overlays.clear();
   return others;
 }
 

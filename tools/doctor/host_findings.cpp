@@ -260,6 +260,9 @@ finding idmapped_mounts(const facts& seen, const pool_facts& pool, const std::st
 }  // namespace
 
 findings evaluate_host(const facts& seen) {
+  if (seen.cluster.is_witness)
+    return {{level::note, "witness",
+             "a witness runs no instances, so its kernel, programs and pools are not checked", ""}};
   findings all{kernel_version(seen.kernel), user_namespaces(seen)};
   add_user_namespace_restrictions(seen, all);
   for (const auto& feature : kernel_features()) all.push_back(kernel_module(seen.kernel, feature));

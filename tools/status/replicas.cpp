@@ -56,7 +56,10 @@ std::string replica_table(const std::vector<json_object>& verdicts) {
 status request_action(const replica_options& with, const char* action, const std::string& member) {
   json_writer w;
   w.begin_object().field("action", action).field("name", with.name).field("project", with.project);
-  w.field("member", member).field("start", !with.stays_stopped).end_object();
+  w.field("member", member)
+      .field("start", !with.stays_stopped)
+      .field("full", with.is_full)
+      .end_object();
   return have_member_do(with.data_dir, "POST", replicas_route, w.take());
 }
 

@@ -14,6 +14,7 @@ struct replica_options {
   bool as_json = false;
   bool stays_stopped = false;
   bool is_confirmed = false;
+  bool is_full = false;
 };
 
 status list_replicas(const replica_options& with);

@@ -1,5 +1,7 @@
 #include "tools/status/screen.hpp"
 
+#include "tools/status/drills.hpp"
+#include "tools/status/maintenance.hpp"
 #include "tools/status/next_steps.hpp"
 #include "tools/status/replicas.hpp"
 #include "tools/status/vault_screens.hpp"
@@ -52,7 +54,7 @@ row row_of(const json_object& m) {
           m.has("lag") ? text("lag") : "-",
           beat < 0 ? "-" : std::to_string(beat) + "ms",
           disk_of(m),
-          text("instances_running") + " of " + text("instances"),
+          m.flag("witness") ? "witness" : text("instances_running") + " of " + text("instances"),
           text("warnings"),
           m.text("address")};
 }
@@ -159,7 +161,7 @@ std::string version_line(const json_object& seen) {
       others += (others.empty() ? "; another build runs on " : ", ") + m.text("name");
   return "version  " +
          one_line(seen.text("version") + ", level " + std::to_string(seen.number("level")) +
-                  others) +
+                  (seen.flag("format_held") ? " (held by cluster.hold_format)" : "") + others) +
          "\n";
 }
 
@@ -199,7 +201,8 @@ std::string replicas_of(const json_object& seen) {
   }
   const auto verdicts = list(seen, "failover");
   return (rows.size() == 1 ? "No instance has cluster.replicas set\n" : table_of(rows)) +
-         (verdicts.empty() ? "" : "\n" + verdict_table(verdicts));
+         (verdicts.empty() ? "" : "\n" + verdict_table(verdicts)) +
+         part("DRILLS", drill_table(seen));
 }
 
 std::string screen_of(const json_object& seen) {
@@ -215,7 +218,9 @@ std::string screen_of(const json_object& seen) {
   text += "quorum   " + quorum_sentence(seen.object("quorum"), state) + "\n";
   text += "leader   " + (leader.empty() ? "none" : leader) + ", term " +
           std::to_string(seen.number("term")) + ", entry " + std::to_string(seen.number("commit")) +
-          "\n" + version_line(seen) + replicas_line(seen) + failover_line(seen);
+          "\n" + version_line(seen) + replicas_line(seen) + failover_line(seen) + drills_line(seen);
+  if (seen.has("maintenance"))
+    text += "maintain " + plan_sentence(seen.object("maintenance")) + "\n";
   for (const auto& one : list(seen, "uplinks"))
     text += "uplink   " +
             one_line(one.text("name") + (one.text("gateway").empty()

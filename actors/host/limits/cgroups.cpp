@@ -264,6 +264,11 @@ void remove_cgroups(const std::string& data_dir, object_id id) {
   }
 }
 
+void remove_parent_cgroup(const std::string& data_dir) {
+  for (const auto& place : cgroup_paths_of(fs::path(cgroup_tree(data_dir, {})).parent_path()))
+    ::rmdir(place.c_str());
+}
+
 void thaw(const std::string& data_dir, object_id id) {
   for (const auto& place : cgroup_paths_of(cgroup_tree(data_dir, id))) {
     std::ofstream(place / "container/freezer.state") << "THAWED" << std::flush;

@@ -38,6 +38,8 @@ status apply_cgroup_limits(const std::string& data_dir, object_id id,
                            const std::vector<group_limit>& limits);
 /// Removes the cgroups of a stopped container, including those created inside it.
 void remove_cgroups(const std::string& data_dir, object_id id);
+/// Removes the cgroup above the containers of a data directory, if it is empty.
+void remove_parent_cgroup(const std::string& data_dir);
 /// Returns the CPU time in a `cpu.stat` of cgroup v2, or 0 if it has no `usage_usec`, as in v1.
 std::uint64_t cpu_ns_in(const std::string& cpu_stat);
 /// Returns the host's total memory, to which percentage limits refer.

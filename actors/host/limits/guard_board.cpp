@@ -37,7 +37,8 @@ struct guard_board::page {
   std::atomic<std::uint64_t> until_ms;
   std::atomic<std::uint64_t> ends;
   std::array<std::atomic<std::uint64_t>, containers_max> containers;  ///< 0: free
-  std::atomic<std::uint64_t> has_unseen_end;  ///< last, because older guards map a shorter file
+  std::atomic<std::uint64_t> has_unseen_end;
+  watchdog_fields watchdog;  ///< new fields come last, because older guards map a shorter file
 };
 static_assert(std::atomic<std::uint64_t>::is_always_lock_free);
 
@@ -55,6 +56,8 @@ result<guard_board> guard_board::open(const std::string& data_dir) {
   guard_board board(std::move(path), fd, static_cast<page*>(at));
   if (const auto now = boot_number(); board.all_->boot != now) {
     board.all_->until_ms = 0;
+    board.all_->watchdog.armed_device = 0;
+    board.all_->watchdog.error = 0;
     board.all_->boot = now;
   }
   return board;
@@ -76,6 +79,7 @@ guard_board::~guard_board() {
 
 std::uint64_t guard_board::until_ms() const { return all_->until_ms; }
 void guard_board::set_until(std::uint64_t ms) const { all_->until_ms = ms; }
+watchdog_fields& guard_board::watchdog() const { return all_->watchdog; }
 std::uint64_t guard_board::ends() const { return all_->ends; }
 void guard_board::count_end() const {
   ++all_->ends;

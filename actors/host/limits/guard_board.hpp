@@ -2,11 +2,22 @@
 #include "schemas/basic/result.hpp"
 #include "schemas/basic/strong.hpp"
 
+#include <atomic>
 #include <set>
 #include <string>
 
 /// A process of its own that ends containers when the lease of their member is over.
 namespace muster::fence {
+
+/// The part of the board that controls the watchdog. Device 1 is /dev/watchdog, N + 2 is
+/// /dev/watchdogN, and 0 is none.
+struct watchdog_fields {
+  std::atomic<std::uint64_t> wanted_device;  ///< written by musterd, like the next field
+  std::atomic<std::uint64_t> wanted_timeout_s;
+  std::atomic<std::uint64_t> armed_device;     ///< written by the guard, like the following fields
+  std::atomic<std::uint64_t> armed_timeout_s;  ///< the driver may round the timeout
+  std::atomic<std::uint64_t> error;            ///< errno of the last attempt to arm the device
+};
 
 /// What a member and its guard share: the file DIR/guard, mapped by both. Thread-safe.
 class guard_board {
@@ -31,6 +42,8 @@ public:
   void count_end() const;
   /// Returns whether the guard has stopped instances since the last call, by whichever daemon.
   [[nodiscard]] bool take_unseen_end() const;
+
+  [[nodiscard]] watchdog_fields& watchdog() const;
 
   /// Whether a guard runs.
   [[nodiscard]] bool has_guard() const;

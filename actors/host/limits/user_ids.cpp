@@ -120,4 +120,18 @@ id_range ids_inside(pid_t init) {
   return {};
 }
 
+status avoid_ids_of(const std::string& other_data_dir, const container& c) {
+  if (!own_range_in(c.config)) return ok();
+  auto placeholder = c.id;
+  for (const auto& range : noted_by_others(containers_directory(other_data_dir), c.id)) {
+    ++placeholder.value;
+    const auto directory = container_directory(c.data_dir, placeholder);
+    ::mkdir(directory.c_str(), 0700);
+    if (!(std::ofstream(directory + noted_name) << range.base << " " << range.count << std::flush))
+      return fail(errc::refused,
+                  "cannot write " + directory + noted_name + ": " + std::strerror(errno));
+  }
+  return ok();
+}
+
 }  // namespace muster::instances

@@ -21,4 +21,7 @@ result<id_range> take_ids(const container& c);
 /// Those of a container that runs.
 id_range ids_inside(pid_t init);
 
+/// Keeps `take_ids` for `c` from choosing a range that a container in another data directory has.
+status avoid_ids_of(const std::string& other_data_dir, const container& c);
+
 }  // namespace muster::instances

@@ -83,10 +83,15 @@ status probe_health(const instance_drivers& drivers, const container& c, const h
 }
 
 status probe_tcp(pid_t init, const std::string& address, unsigned port) {
+  return probe_address(init, address,
+                       {.by = health_check::method::tcp, .port = port, .timeout_s = 1});
+}
+
+status probe_address(pid_t from, const std::string& address, const health_check& how) {
   in_addr parsed{};
   if (::inet_pton(AF_INET, address.c_str(), &parsed) != 1)
     return fail(errc::bad_request, address + " is not an IPv4 address");
-  return probe_port(init, {.by = health_check::method::tcp, .port = port, .timeout_s = 1}, parsed);
+  return probe_port(from, how, parsed);
 }
 
 }  // namespace muster::instances

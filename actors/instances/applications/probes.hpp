@@ -12,4 +12,7 @@ status probe_health(const instance_drivers& drivers, const container& c, const h
 /// calling thread stays in that namespace.
 status probe_tcp(pid_t init, const std::string& address, unsigned port);
 
+/// Like `probe_tcp`, for a TCP or HTTP health check.
+status probe_address(pid_t from, const std::string& address, const health_check& how);
+
 }  // namespace muster::instances

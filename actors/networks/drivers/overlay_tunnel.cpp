@@ -186,7 +186,7 @@ private:
 /// address, so an address is normally missing only while its member is offline.
 status check_all_have_addresses(const network_model& model) {
   for (const auto& host : model.hosts)
-    if (!host.tunnel_address && model.hosts.size() > 1)
+    if (!host.tunnel_address && !host.is_witness && model.hosts.size() > 1)
       return fail(
           errc::refused,
           "Cannot create a tunnel to member " + in_quotes(host.name) +

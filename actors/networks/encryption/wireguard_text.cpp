@@ -52,7 +52,7 @@ std::string wireguard_text(const std::vector<network>& networks,
               "\nListenPort = " + std::to_string(self.wireguard_port()) + "\n";
   for (const auto& host : hosts) {
     const auto key = public_key_of(networks, host.id);
-    if (host.id == self.id || key.empty() || !host.tunnel_address) continue;
+    if (host.id == self.id || key.empty() || host.is_witness || !host.tunnel_address) continue;
     const state::port_target endpoint{*host.tunnel_address, host.wireguard_port()};
     // With the keepalive, a member that has rebooted starts a handshake with its peers at once. The
     // peers would otherwise use its old session for 15 seconds.

@@ -19,11 +19,12 @@ constexpr auto reload_poll = std::chrono::milliseconds(20);
 
 std::vector<const state::member_host*> candidates_among(
     const std::vector<state::member_host>& hosts) {
-  const bool has_chassis =
-      std::any_of(hosts.begin(), hosts.end(), [](const auto& host) { return host.is_chassis; });
+  const bool has_chassis = std::any_of(hosts.begin(), hosts.end(), [](const auto& host) {
+    return host.is_chassis && !host.is_witness;
+  });
   std::vector<const state::member_host*> candidates;
   for (const auto& host : hosts)
-    if (host.is_chassis || !has_chassis) candidates.push_back(&host);
+    if (!host.is_witness && (host.is_chassis || !has_chassis)) candidates.push_back(&host);
   return candidates;
 }
 
@@ -56,7 +57,8 @@ std::string unreachable_reason(const shared_addresses::task& wanted,
                                const std::vector<const state::member_host*>& candidates,
                                const net::address& address) {
   const auto is_on_link = [&](const state::member_host& host) {
-    return std::any_of(host.addresses.begin(), host.addresses.end(),
+    return !host.is_witness &&
+           std::any_of(host.addresses.begin(), host.addresses.end(),
                        [&](const net::prefix& own) { return own.addresses().contains(address); });
   };
   const auto able = std::find_if(wanted.hosts.begin(), wanted.hosts.end(), is_on_link);

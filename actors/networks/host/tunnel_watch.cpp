@@ -61,7 +61,7 @@ void tunnel_watch::start_test_if_due(const tunnel_probes& by,
     std::map<member_id, std::string> all;
     for (const auto& p : members)
       for (const auto& [is_within, probe] : by)
-        if (!ends_ && p.id != self && p.tunnel_address && all[p.id].empty())
+        if (!ends_ && p.id != self && !p.is_witness && p.tunnel_address && all[p.id].empty())
           all[p.id] = tunnel_problem(probe, p, is_within);
     return all;
   });

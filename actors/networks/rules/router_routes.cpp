@@ -43,7 +43,8 @@ auto route_key(const route& one) { return std::tuple(one.table, one.destination,
 std::vector<const state::member_host*> tunnel_peers(const network_model& model) {
   std::vector<const state::member_host*> peers;
   for (const auto& host : model.hosts)
-    if (host.id != model.self && host.tunnel_address && host.port != 0) peers.push_back(&host);
+    if (host.id != model.self && !host.is_witness && host.tunnel_address && host.port != 0)
+      peers.push_back(&host);
   return peers;
 }
 

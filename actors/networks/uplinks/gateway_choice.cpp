@@ -2,6 +2,7 @@
 
 #include "actors/networks/warning_types.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "schemas/witnesses.hpp"
 
 namespace muster::networks {
 
@@ -21,7 +22,7 @@ std::string uplink_parent(const network& uplink, member_id on) {
 }
 
 std::vector<member> gateway_candidates(const state_view& s, const network& uplink) {
-  auto all = s.all<member>();
+  auto all = hosting_members(s);
   const auto is_chassis = [](const member& m) {
     return std::ranges::count(m.roles, "ovn-chassis") != 0;
   };

@@ -1,3 +1,5 @@
+#include "actors/state/commands/drills.hpp"
+#include "actors/state/commands/maintenance.hpp"
 #include "actors/state/handlers.hpp"
 
 /// Commands with which members record what they have observed or done outside of the cluster state.
@@ -9,7 +11,11 @@ outcome handle(transaction& tx, const requestor&, const record_events& b) {
   return done();
 }
 
-outcome handle(transaction& tx, const requestor&, const store_progress& b) {
+outcome handle(transaction& tx, const requestor& who, const store_progress& b) {
+  if (const auto* drill = std::get_if<drill_result>(&b.value))
+    return store_drill_result(tx, who, *drill);
+  if (const auto* plan = std::get_if<maintenance_plan>(&b.value))
+    return store_maintenance_plan(tx, who, *plan);
   auto row = b.value;
   const auto where = table_of(row);
   const bool is_single = where == table::oidc_provider || where == table::acme_state;

@@ -12,6 +12,7 @@
 #include "schemas/intent.hpp"
 #include "schemas/spread.hpp"
 #include "schemas/tunnel_keys.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <algorithm>
 
@@ -88,6 +89,15 @@ std::vector<member_key> with_inherited_keys(const state_view& s, member_id old,
     return true;
   });
   return keys;
+}
+
+status check_witness(const state_view& s, const join_member& b, member_id replaced) {
+  if (!b.config.empty())
+    return fail(errc::bad_request,
+                "A witness has no storage pools or networks: leave out their keys");
+  if (replaced && !is_witness(s, replaced))
+    return fail(errc::bad_request, "A witness cannot replace a server: remove the server first");
+  return ok();
 }
 
 /// The old member's disk is lost: its images are elsewhere or gone, its instances stand to be made
@@ -224,7 +234,10 @@ outcome handle(transaction& tx, const requestor& who, const join_member& b) {
   const auto keys = ticket->replaces && tx.level() >= levels::sixth
                         ? with_inherited_keys(tx, ticket->replaces, b.config)
                         : b.config;
-  if (auto good = check_member_keys(tx, keys); !good) return refuse(good.error());
+  if (auto good =
+          b.value.is_witness ? check_witness(tx, b, ticket->replaces) : check_member_keys(tx, keys);
+      !good)
+    return refuse(good.error());
   if (ticket->replaces)
     if (auto may = check_instances_can_be_kept(tx, ticket->replaces); !may)
       return refuse(may.error());
@@ -237,7 +250,7 @@ outcome handle(transaction& tx, const requestor& who, const join_member& b) {
   if (const auto was = tx.find(table::removed_member, {}, row.fingerprint))
     tx.erase({table::removed_member, {}, *was});
   tx.put(row);
-  (void)spread_to(tx, row.id(), keys).ok();  // checked above
+  if (!row.is_witness) (void)spread_to(tx, row.id(), keys).ok();  // checked above
   emit_for(tx, who, row, "added");
   return done(row.head.id);
 }

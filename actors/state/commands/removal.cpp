@@ -15,6 +15,7 @@
 #include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <algorithm>
 
@@ -48,7 +49,7 @@ void erase_dependents(transaction& tx, const object& row) {
   if (const auto* gone = std::get_if<profile>(&row)) forget_profile(tx, *gone);
   const project_id within{head_of(row).id.value};
   if (std::holds_alternative<instance>(row)) {
-    for (const auto where : {table::instance_snapshot, table::backup})
+    for (const auto where : {table::instance_snapshot, table::backup, table::drill_result})
       tx.each(where, within, collect);
     for (const auto& key :
          tx.referrers(by_id(table::instance, head_of(row).id), table::network_lease))
@@ -171,6 +172,9 @@ outcome handle(transaction& tx, const requestor& who, const remove_member& b) {
   if (!m) return refuse(errc::not_found, "Cluster member not found");
   if (tx.all<member>().size() == 1)
     return refuse(errc::refused, "Member is the only member in the cluster");
+  if (!m->is_witness && hosting_members(tx).size() == 1)
+    return refuse(errc::refused,
+                  "Cannot remove the last server of the cluster: remove the witnesses first");
   if (!b.force)
     if (auto empty = check_holds_nothing(tx, b.who); !empty) return refuse(empty.error());
   if (auto may = check_instances_can_be_kept(tx, b.who); !may) return refuse(may.error());

@@ -4,6 +4,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/shared_pools.hpp"
+#include "schemas/witnesses.hpp"
 
 namespace muster::state {
 
@@ -14,7 +15,7 @@ member_id successor_for(const state_view& s, const storage_pool& pool, member_id
   member_id best;
   int best_rank = -1;
   auto parts = pool.across.parts;
-  for (const auto& m : s.all<member>()) {
+  for (const auto& m : hosting_members(s)) {
     const bool has_pool =
         parts[m.id()].state == part_state::created &&
         value_in(parts[m.id()].config, "source") == value_in(parts[gone].config, "source");

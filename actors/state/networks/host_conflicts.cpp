@@ -104,7 +104,8 @@ std::string listen_conflict(const std::vector<member_host>& hosts, const net::ad
   if (const auto use = net::reserved_use(net::range::of(listen)); !use.empty())
     return "it is a " + std::string(use) + " address";
   for (const auto& host : hosts)
-    if (host.has_address(listen)) return {};
+    if (host.has_address(listen))
+      return host.is_witness ? "its member " + in_quotes(host.name) + " is a witness" : "";
   for (const auto& host : hosts) {
     if (is_among(host.gateways, listen)) return "it is a gateway of member " + in_quotes(host.name);
     for (const auto& own : host.addresses) {

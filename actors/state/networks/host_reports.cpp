@@ -48,6 +48,7 @@ member_host host_of(const state_view& s, const member& row) {
   member_host host;
   host.id = row.id();
   host.name = row.name;
+  host.is_witness = row.is_witness;
   host.is_chassis = std::find(row.roles.begin(), row.roles.end(), "ovn-chassis") != row.roles.end();
   host.is_offline = s.row<member_standing>({}, row.head.id).value_or(member_standing{}).is_offline;
   host.tunnel_address = net::address::parse(host_part(row.address));
@@ -95,7 +96,7 @@ std::vector<std::string> members_serving(const std::vector<member_host>& hosts,
   std::vector<std::string> names;
   for (const auto& host : hosts) {
     const auto& shared = host.shared_addresses;
-    if (!host.is_offline &&
+    if (!host.is_offline && !host.is_witness &&
         (host.has_address(listen) || std::count(shared.begin(), shared.end(), listen) != 0))
       names.push_back(host.name);
   }

@@ -23,6 +23,8 @@ struct member_host {
   /// The local address of the member's tunnels. Unset if the member's address is a host name that
   /// the member has not resolved.
   std::optional<net::address> tunnel_address;
+  bool is_witness =
+      false;  ///< its addresses are reserved, but it has no tunnels and serves no network
   /// The member's TCP port for the API and UDP port for tunnels; 0 if it has none.
   unsigned port = 0;
   /// The host's addresses, which always include the tunnel address.

@@ -4,6 +4,7 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/shared_pools.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -84,6 +85,7 @@ status may_create_volume(const state_view& s, const object& row) {
   const auto& v = std::get<volume>(row);
   if (!s.row<storage_pool>({}, v.pool)) return fail(errc::not_found, "Storage pool not found");
   if (!s.row<member>({}, {v.owner.value})) return fail(errc::not_found, "Cluster member not found");
+  if (is_witness(s, v.owner)) return witness_refusal(s.row<member>({}, {v.owner.value})->name);
   return find_volume(s, v.head.project, pool_name(s, v), v.owner, v.name)
              ? taken_volume()
              : check_place(s, v, v.name);
@@ -127,6 +129,7 @@ status may_remake_volume(const state_view& s, const object& old, const object& n
       !unused)
     return unused;
   if (!s.row<storage_pool>({}, now.pool)) return fail(errc::not_found, "Storage pool not found");
+  if (is_witness(s, now.owner)) return witness_refusal(s.row<member>({}, {now.owner.value})->name);
   if (!s.row<member>({}, {now.owner.value}))
     return fail(errc::not_found, "Cluster member not found");
   return check_place(s, now, now.name);

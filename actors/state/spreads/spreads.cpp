@@ -7,6 +7,7 @@
 #include "schemas/network_kinds.hpp"
 #include "schemas/spread.hpp"
 #include "schemas/tunnel_keys.hpp"
+#include "schemas/witnesses.hpp"
 
 namespace muster::state {
 
@@ -52,7 +53,7 @@ void settle_spread(const state_view& state, const object* old, object& next) {
     }
   if (now->is_pending) return;
   ++now->version;
-  for (const auto& m : state.all<member>()) now->parts.try_emplace(m.id());
+  for (const auto& m : hosting_members(state)) now->parts.try_emplace(m.id());
 }
 
 void leave_over(transaction& tx, const object& row) {

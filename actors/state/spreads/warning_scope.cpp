@@ -1,6 +1,7 @@
 #include "actors/state/spreads/warning_scope.hpp"
 
 #include "actors/state/restrictions/restrictions.hpp"
+#include "actors/state/spreads/warnings.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -20,6 +21,8 @@ constexpr std::string_view workload_warning_types[]{"Application container ends 
                                                     "Application is not as its profile says",
                                                     "Failed to autostart instance",
                                                     failover_impossible,
+                                                    failover_drill_failed,
+                                                    restore_drill_failed,
                                                     "Load balancer backend names no application",
                                                     "Network zones are not answered",
                                                     "Scheduled snapshot finds no name",

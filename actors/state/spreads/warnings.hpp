@@ -16,6 +16,10 @@ constexpr const char* clock_off = "Time skew detected between leader and local";
 constexpr const char* voter_stalled = "Cluster member does not accept log entries";
 constexpr const char* identity_duplicated = "Cluster member identity is duplicated";
 constexpr const char* log_went_back = "Cluster member has an outdated disk";
+constexpr const char* failover_drill_failed = "Failover drill failed";
+constexpr const char* restore_drill_failed = "Restore drill failed";
+constexpr const char* maintenance_failed = "Rolling maintenance failed";
+constexpr const char* watchdog_unavailable = "Watchdog is unavailable";
 /// It is resolved at once: for the history.
 constexpr const char* instances_fenced = "Protected instances were stopped by the fence";
 

@@ -6,6 +6,7 @@
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <algorithm>
 
@@ -19,7 +20,7 @@ std::uint64_t ms_since(clock::time_point t) {
 }
 
 std::string why_no_replica_member(const state_view& s, const instance& i) {
-  if (s.all<member>().size() > 1 && !scheduler::has_other_suitable_member(s, i))
+  if (hosting_members(s).size() > 1 && !scheduler::has_other_suitable_member(s, i))
     return "no other member can run its architecture, " + i.architecture;
   return "no other member can store the replica now";
 }

@@ -135,6 +135,8 @@ std::string why_not_automatic(const state_view& s, const instance& i, const fact
   if (intent_of(i) == power::stopped) return "it is stopped";
   if (units::number(value_in(config, "cluster.healing_threshold")).value_or(0) == 0)
     return "cluster.healing_threshold is not set";
+  if (fence::is_failover_suspended(s))
+    return "failover is suspended until you run: muster failover resume";
   const auto left = std::ranges::count_if(known.voters, [&](member_id id) {
     return id != i.owner && known.online.contains(id) && !assumed.lost.contains(id);
   });

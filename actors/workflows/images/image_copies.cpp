@@ -5,6 +5,7 @@
 #include "actors/images/images_core.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <algorithm>
 #include <future>
@@ -29,7 +30,7 @@ copies count_copies(const context& ctx, const std::string& fingerprint) {
 
 copies count_copies(const context& ctx, const state_view& s, const std::set<member_id>& locations) {
   const auto online = ctx.online();
-  const auto members = s.all<member>();
+  const auto members = hosting_members(s);
   const auto is_online = [&](member_id id) { return online.contains(id); };
   const auto up = static_cast<std::size_t>(std::count_if(
       members.begin(), members.end(), [&](const member& m) { return is_online(m.id()); }));

@@ -26,6 +26,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
+#include "schemas/witnesses.hpp"
 #include "storage/data_layout.hpp"
 
 #include <unistd.h>
@@ -163,6 +164,7 @@ status complete_arrival_on(const context& ctx, const caller& by, const instance&
 
 status check_move(const state_view& s, const instance& i, const member& to, bool with_volumes) {
   const auto now = s.row<member>({}, {to.id().value});
+  if (to.is_witness) return witness_refusal(to.name);
   if (!now || !may_receive(*now))
     return fail(errc::unavailable, "Cluster member \"" + to.name + "\" is evacuated");
   if (to.id() == i.owner)

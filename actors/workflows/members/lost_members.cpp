@@ -59,7 +59,8 @@ member_silence measure_silence(const context& ctx, silence_reports& others) {
   const auto config = s->only<server_config>().value_or(server_config{}).config;
   const auto threshold_s =
       units::number(value_in(config, "cluster.healing_threshold"), threshold_s_max).value_or(0);
-  member_silence now{(*running)->board().raft.now == raft::role::leader && threshold_s != 0,
+  member_silence now{(*running)->board().raft.now == raft::role::leader && threshold_s != 0 &&
+                         !fence::is_failover_suspended(*s),
                      1000 * threshold_s};
   if (!now.is_healing) return now;
   for (const auto& peer : (*running)->peers().health()) {
@@ -72,7 +73,9 @@ member_silence measure_silence(const context& ctx, silence_reports& others) {
     // The member is already marked as lost, so an earlier leader has waited out the threshold. The
     // time 1 makes the member count as silent for long enough.
     if (last_ms == 0 && is_lost(*m)) last_ms = 1;
-    now.received.push_back({peer.id, last_ms, lease.value_or(0)});
+    const auto watchdog =
+        units::number(value_in(m->own_config, fence::watchdog_key), threshold_s_max * 1000);
+    now.received.push_back({peer.id, last_ms, lease ? *lease + watchdog.value_or(0) : 0});
   }
   return now;
 }

@@ -18,6 +18,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <thread>
 
@@ -50,6 +51,7 @@ result<member> named_member(const state_view& s, const std::string& name, const 
   if (!m) return fail(errc::not_found, "Cluster member \"" + name + "\" not found");
   if (!allowed.empty() && !contains_any(m->groups, allowed))
     return fail(errc::forbidden, "This project isn't allowed to use this cluster member");
+  if (m->is_witness) return witness_refusal(name);
   if (m->state != member_state::created)
     return fail(errc::forbidden, "Cluster member \"" + name + "\" is evacuated");
   if (auto runs = scheduler::check_architecture(what, *m); !runs) return runs.error();
@@ -106,7 +108,7 @@ result<std::optional<std::vector<member>>> members_with_volumes(const state_view
     const auto pool = value_in(device, "pool");
     if (source.empty() || pool.empty() || !units::flag(value_in(device, "required")).value_or(true))
       continue;
-    if (!all) all = s.all<member>();
+    if (!all) all = hosting_members(s);
     std::erase_if(*all, [&, pool = pool](const member& m) {
       return !state::find_volume(s, home, pool, m.id(), source);
     });
@@ -166,7 +168,7 @@ status filter_by_volumes(const context& ctx, const state_view& s, instance& what
     return mode.empty() || mode == "all";
   });
   if (able.size() > 1 && is_scheduled && are_volumes_interchangeable(s, what)) {
-    for (const auto& m : s.all<member>())
+    for (const auto& m : hosting_members(s))
       if (std::ranges::count(able, m.id(), &member::id) == 0)
         restrictions.unsuitable.push_back(m.id());
     return ok();
@@ -195,7 +197,7 @@ result<scheduler::placement> rank_members(const context& ctx, scheduler::placeme
 
 result<strings> image_architectures_for(const context& ctx, const state_view& s, const instance& i,
                                         const std::string& target) {
-  auto ranked = s.all<member>();
+  auto ranked = hosting_members(s);
   const bool is_mixed = std::ranges::any_of(
       ranked, [&](const member& m) { return m.architecture != ranked.front().architecture; });
   if (is_mixed && is_machine(i)) return strings{architectures::of_virtual_machines};
@@ -246,7 +248,7 @@ result<member> choose_for_local_files(const context& ctx, const caller& by, cons
   };
   if (request.target.empty() && may_use(s, what, here) && is_supported_here(what.architecture) &&
       (!is_machine(what) || instances::vms::check_qemu()) &&
-      (has_hardware(here) || std::ranges::none_of(s.all<member>(), has_hardware)))
+      (has_hardware(here) || std::ranges::none_of(hosting_members(s), has_hardware)))
     return here;
   what.owner = {};
   return choose_member(ctx, by, s, what, request);

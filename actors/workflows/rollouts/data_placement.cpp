@@ -7,6 +7,7 @@
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/vault_plan.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <algorithm>
 
@@ -322,7 +323,7 @@ result<std::vector<member_id>> unsuitable_members(const state_view& s, const pro
                                        ": set application.replicas=1, or remove the address");
   std::vector<member_id> unsuitable;
   std::vector<data_site> vacant;
-  for (const auto& m : s.all<member>()) {
+  for (const auto& m : hosting_members(s)) {
     unsuitable.push_back(m.id());
     if (auto site = survey.site_on(m.id(), others)) vacant.push_back(*std::move(site));
   }

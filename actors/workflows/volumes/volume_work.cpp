@@ -12,6 +12,7 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/shared_pools.hpp"
+#include "schemas/witnesses.hpp"
 #include "storage/driver_volumes/volumes.hpp"
 #include "storage/instances/file_server_locks.hpp"
 #include "storage/instances/trash.hpp"
@@ -177,6 +178,7 @@ status set_initial_owner(const volumes::place& at, const string_map& config) {
 
 status make_volume(const context& ctx, const caller& by, const volume& v) {
   const auto now = ctx.server().local_view();
+  if (is_witness(*now, ctx.server().self())) return witness_refusal(ctx.server().name());
   const auto place = place_of(ctx, *now, v);
   if (auto there = ctx.drivers().store->check_pool(place.pool); !there) return there;
   if (auto made = volumes::make(place, cluster_of(*now)); !made) return made;
@@ -198,6 +200,7 @@ status create_volume_from_files(const context& ctx, const caller& by, const volu
                                 const std::vector<volume_snapshot>& kept,
                                 const volume_filler& fill) {
   const auto now = ctx.server().local_view();
+  if (is_witness(*now, ctx.server().self())) return witness_refusal(ctx.server().name());
   volumes::places to{place_of(ctx, *now, v)};
   const auto old = now->row<volume>(v.head.project, v.head.id);
   remake_object made{key_of(v), v.head.modified, v, true, {}};

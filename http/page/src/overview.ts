@@ -1,6 +1,6 @@
 import { el, mark, size, confirmAction, table } from "./dom.js";
 import { linkTo } from "./instances.js";
-import { change, Member, Overview, read, Replica, Verdict } from "./server.js";
+import { change, Drill, Member, Overview, read, Replica, Verdict } from "./server.js";
 import { View } from "./view.js";
 
 /** Renders a server message as a list item, with incus and muster commands marked up for copying. */
@@ -63,6 +63,13 @@ function showFailover(verdicts: Verdict[]): HTMLElement | null {
       worst.slice(0, replicasMax).map((v) => [el("a", { href: linkTo(v) }, v.name), v.member, mark(v.possible, outcome(v))])));
 }
 
+/** Lists the last drills. The server sends the failures first. */
+function showDrills(all: Drill[]): HTMLElement {
+  return el("div", {}, el("h2", {}, `${all.filter((d) => d.outcome === "passed").length} of ${all.length} drills passed`),
+    table(["Instance", "Drill", "Result", "Remarks"], all.slice(0, replicasMax).map((d) =>
+      [el("a", { href: linkTo(d) }, d.name), d.kind, mark(d.outcome === "passed", d.summary), d.remarks.join("; ")])));
+}
+
 /** Fetches the cluster overview, and shows the cluster's state in the page header. */
 export async function readOverview(view: View): Promise<Overview> {
   const o = await read<Overview>("/1.0/cluster/overview");
@@ -90,7 +97,10 @@ export async function showOverview(view: View): Promise<HTMLElement> {
       tile(`${total((m) => m.instances_running)} of ${total((m) => m.instances)}`, "instances running")),
     el("h2", {}, "Members"),
     table(["Name", "State", "Role", "Running", "Load", "Disk", ""], o.members.map((m) => rowOf(m, view))),
+    o.maintenance ? el("div", {}, el("h2", {}, "Rolling maintenance"), table(["State", "Member", "Step", "Detail"],
+      [[mark(o.maintenance.state !== "failed", o.maintenance.state), o.maintenance.member, o.maintenance.step, o.maintenance.message]])) : null,
     showFailover(o.failover ?? []),
+    o.drills?.length ? showDrills(o.drills) : null,
     o.replicas?.length ? showReplicas(o.replicas) : null,
     el("h2", {}, "Running operations"),
     o.operations.length === 0 ? el("p", { class: "faint" }, "None") :

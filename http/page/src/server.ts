@@ -39,6 +39,15 @@ export interface Verdict {
   why: string;
 }
 
+export interface Drill {
+  name: string;
+  project: string;
+  kind: string;
+  outcome: string;
+  summary: string;
+  remarks: string[];
+}
+
 export interface Overview {
   state: string;
   reasons: string[];
@@ -51,6 +60,8 @@ export interface Overview {
   failures?: { member: string; description: string; error: string; at: string }[];
   replicas?: Replica[];  // absent if the leader runs an older build
   failover?: Verdict[];
+  drills?: Drill[];
+  maintenance?: { state: string; member: string; step: string; message: string } | null;
 }
 
 export interface Instance {

@@ -56,6 +56,7 @@ response join(api& a, const json_object& body) {
   node::join_intent intent;
   intent.name = body.text("server_name");
   intent.token = body.text("cluster_token");
+  intent.is_witness = body.flag("witness");
   intent.address = plain_address(body.text("server_address"));
   auto config = read_member_config(body);
   if (!config) return error(config.error());

@@ -55,6 +55,7 @@ std::string render::member(api& a, const state_view& s, const muster::member& m)
   w.field("description", m.description).field("config", m.config).field("groups", m.groups);
   w.field("server_name", m.name).field("url", "https://" + m.address).field("database", database);
   w.field("status", now).field("message", message).field("architecture", m.architecture);
+  if (m.is_witness) w.field("witness", true);
   return w.end_object().take();
 }
 

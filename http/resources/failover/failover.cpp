@@ -2,6 +2,7 @@
 #include "actors/replicas/outgoing_syncs.hpp"
 #include "actors/workflows/members/healing.hpp"
 #include "http/resources/failover/failover_json.hpp"
+#include "http/resources/failover/selection.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/intent.hpp"
@@ -12,16 +13,6 @@
 namespace muster::http {
 
 namespace {
-
-result<instance> instance_named(const state_view& s, const std::string& in,
-                                const std::string& name) {
-  const auto found = s.find(table::project, {}, in);
-  if (!found) return fail(errc::not_found, "Project \"" + in + "\" not found");
-  auto i = s.by_name<instance>({found->value}, name);
-  if (!i)
-    return fail(errc::not_found, "Instance \"" + name + "\" not found in project \"" + in + "\"");
-  return *std::move(i);
-}
 
 response list_verdicts(api& a, const request& r) {
   const auto read = a.server().read(node::freshness::strict);
@@ -47,7 +38,7 @@ response list_verdicts(api& a, const request& r) {
 }
 
 response begin_sync(api& a, const request& r, const state_view& s, const instance& i,
-                    member_id only) {
+                    member_id only, bool is_full) {
   if (awaits_promotion(i)) return error(needs_promotion(i));
   if (i.holders.empty() && replica_policy_of(s, i).count != 0)
     return error(400, "Instance \"" + i.name +
@@ -57,11 +48,12 @@ response begin_sync(api& a, const request& r, const state_view& s, const instanc
     return error(400, "Instance \"" + i.name +
                           "\" has no replicas. Set cluster.replicas, and see: muster replica list");
   if (auto there = a.passed_to_owner(r, s, i)) return *std::move(there);
-  return api::begun(a.work().begin(
-      workflows::instance_operation(a.work(), s, i, "Syncing replicas"),
-      [&a, key = key_of(i), only](node::operations::handle&) {
-        return replicas::sync_now(a.work(), key, only ? std::optional(only) : std::nullopt);
-      }));
+  return api::begun(
+      a.work().begin(workflows::instance_operation(a.work(), s, i, "Syncing replicas"),
+                     [&a, key = key_of(i), only, is_full](node::operations::handle&) {
+                       return replicas::sync_now(
+                           a.work(), key, only ? std::optional(only) : std::nullopt, is_full);
+                     }));
 }
 
 response change_replica(api& a, const request& r) {
@@ -70,6 +62,7 @@ response change_replica(api& a, const request& r) {
   const auto action = body->text("action");
   const auto named = body->text("member");
   const bool starts = body->flag("start", true);
+  const bool is_full = body->flag("full");
   const auto read = a.server().read(node::freshness::strict);
   if (!read) return error(read.error());
   const auto& s = *read->state;
@@ -78,7 +71,7 @@ response change_replica(api& a, const request& r) {
   if (!i) return error(i.error());
   const member_id on{s.find(table::member, {}, named).value_or(object_id{}).value};
   if (!named.empty() && !on) return error(404, "Cluster member \"" + named + "\" not found");
-  if (action == "sync") return begin_sync(a, r, s, *i, on);
+  if (action == "sync") return begin_sync(a, r, s, *i, on, is_full);
   if (action != "promote")
     return error(400, "Unknown action \"" + action + "\": use sync or promote");
   return api::begun(workflows::promote_at_request(a.work(), a.for_whom(r), *i, {on, starts}));

@@ -3,6 +3,7 @@
 #include "actors/images/image_places.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/witnesses.hpp"
 #include "storage/images/image_files.hpp"
 
 /// Where the files of images lie, and how they come there.
@@ -13,7 +14,7 @@ namespace {
 response show_copies(api& a, const state_view& s) {
   const auto coming = workflows::all_transfer_progress(a.work(), s);
   const auto online = a.online();
-  const auto members = s.all<member>();
+  const auto members = hosting_members(s);
   json_writer w;
   w.begin_array();
   for (const auto& [fingerprint, at] : images::holders_by_image(s)) {

@@ -15,11 +15,11 @@ namespace muster::http {
 
 namespace {
 
-response accept_join(api& a, const request& r) {
+response accept_join(api& a, const request& r, bool is_witness) {
   auto asked = codec::decode_join_request(r.body);
   if (!asked) return error(400, "the join request is malformed");
-  auto accepted =
-      a.server().accept_join(*asked, r.peer.certificate, r.peer.fingerprint, r.peer.address);
+  auto accepted = a.server().accept_join(*asked, is_witness, r.peer.certificate, r.peer.fingerprint,
+                                         r.peer.address);
   if (!accepted) return error(accepted.error());
   response out;
   out.content_type = "application/octet-stream";
@@ -229,7 +229,9 @@ void add_internal_routes(router& routes, api& a) {
   routes.add("GET", "/internal/snapshot/{id}/{chunk}",
              [&a](const request&, const captures& c) { return send_chunk(a, c); });
   routes.add("POST", "/internal/cluster/join",
-             [&a](const request& r, const captures&) { return accept_join(a, r); });
+             [&a](const request& r, const captures&) { return accept_join(a, r, false); });
+  routes.add("POST", "/internal/cluster/witness",
+             [&a](const request& r, const captures&) { return accept_join(a, r, true); });
   routes.add("POST", "/internal/cluster/address",
              [&a](const request& r, const captures&) { return record_address(a, r); });
   routes.add("POST", "/internal/knock",

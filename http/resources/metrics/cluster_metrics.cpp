@@ -162,6 +162,38 @@ void write_failover(metric_page& page, api& a, const state_view& s,
                 failover::loss_seconds(outcome.loss_ms));
 }
 
+/// Writes the last drills of this member's instances.
+void write_drill_metrics(metric_page& page, api& a, const state_view& s,
+                         const std::string& only_project) {
+  std::vector<std::pair<instance, drill_result>> all;
+  for (const auto& r : s.all<drill_result>())
+    for (const auto& i :
+         s.referring<instance>(by_id(table::instance, object_id{r.head.project.value})))
+      if (i.owner == a.server().self() &&
+          (only_project.empty() || project_name(s, i.head.project) == only_project))
+        all.emplace_back(i, r);
+  const auto write = [&](bool only_passed, std::uint64_t (*value_of)(const drill_result&)) {
+    for (const auto& [i, r] : all)
+      if (!only_passed || r.outcome == drill_outcome::passed)
+        page.line({{"kind", label_of(r.kind)},
+                   {"name", i.name},
+                   {"project", project_name(s, i.head.project)}},
+                  value_of(r));
+  };
+  page.begin({"muster_drill_passed", gauge,
+              "1 if the instance's last drill has passed, 0 if it has failed or was skipped."});
+  write(false,
+        [](const drill_result& r) { return std::uint64_t{r.outcome == drill_outcome::passed}; });
+  page.begin({"muster_drill_last_passed_timestamp_seconds", gauge,
+              "Time of the last drill that has passed, or 0."});
+  write(false, [](const drill_result& r) { return r.passed_ms / 1000; });
+  page.begin({"muster_drill_up_seconds", gauge,
+              "Seconds from the start of the drill's copy until its check passed."});
+  write(true, [](const drill_result& r) { return failover::loss_seconds(r.up_ms); });
+  page.begin({"muster_drill_behind_seconds", gauge, "Age of the data in the drill's copy."});
+  write(true, [](const drill_result& r) { return failover::loss_seconds(r.behind_ms); });
+}
+
 void write_outside_links(metric_page& page, api& a, const state_view& s) {
   const auto self = a.server().self();
   page.begin({"muster_bgp_session_established", gauge,
@@ -198,6 +230,7 @@ void write_cluster_metrics(metric_page& page, api& a, const state_view& s,
       .line({}, std::uint64_t{workflows::missing_copies(a.work(), s)});
   write_replicas(page, a, only_project);
   write_failover(page, a, s, only_project);
+  write_drill_metrics(page, a, s, only_project);
   write_vault_metrics(page, s);
   write_outside_links(page, a, s);
   write_work(page);

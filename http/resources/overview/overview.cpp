@@ -1,12 +1,15 @@
 #include "actors/node/node.hpp"
 #include "actors/raft/core/quorum.hpp"
+#include "actors/state/healing_conditions.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/workflows/failover/replica_report.hpp"
 #include "http/reports/calls.hpp"
 #include "http/resources/cluster/member_status.hpp"
+#include "http/resources/failover/drill_json.hpp"
 #include "http/resources/failover/failover_json.hpp"
+#include "http/resources/maintenance/plan_json.hpp"
 #include "http/resources/overview/external_links.hpp"
 #include "http/resources/overview/verdict.hpp"
 #include "http/resources/resources.hpp"
@@ -152,6 +155,9 @@ public:
     members.begin_array();
     for (const auto& m : state_->all<member>()) write_member(members, m);
     members.end_array();
+    if (fence::is_failover_suspended(*state_))
+      found_.warnings.emplace_back(
+          "Failover is suspended. After the planned work, run: muster failover resume");
     add_warnings();
     add_late_replicas();
     for (auto& text : idle_vaults(*state_)) found_.warnings.push_back(std::move(text));
@@ -172,6 +178,14 @@ public:
     write_work(w);
     write_external_links(w, *state_, parts_);
     write_verdicts(w.key("failover"), *state_, verdicts_);
+    write_drills(w.key("drills"), *state_, state_->all<drill_result>(), replicas_told_max);
+    w.field("format_held", now_->facts()->holds_level).key("maintenance");
+    if (const auto plan = state_->only<maintenance_plan>(); plan && !plan->has_ended()) {
+      write_plan_progress(w.begin_object(), *state_, *plan);
+      w.end_object();
+    } else {
+      w.null();
+    }
     w.key("vaults").begin_array();
     for (const auto& v : state_->all<vault>()) {
       begin_vault(w, *state_, v);
@@ -345,7 +359,7 @@ private:
     const auto s = standing_of(m);
     w.begin_object().field("name", m.name).field("address", m.address).field("role", s.role);
     const auto noted = state_->row<member_standing>({}, m.head.id).value_or(member_standing{});
-    w.field("role_reason", noted.role_reason);
+    w.field("witness", m.is_witness).field("role_reason", noted.role_reason);
     w.field("role_since", render::time_or_zero(noted.role_since_ms));
     w.field("status", s.status).field("message", s.message).field("reachable", s.is_reachable);
     w.field("catching_up", found_.has_quorum && s.is_catching_up()).key("lag");

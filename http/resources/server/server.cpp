@@ -393,7 +393,9 @@ status move_listeners(api& a, const request& r, const string_map& sent) {
 status check_transfer_keys(const state_view& s, const string_map& sent) {
   if (s.only<cluster>().value_or(cluster{}).level >= levels::sixth) return ok();
   for (const std::string key :
-       {"cluster.move_bandwidth", "cluster.sync_bandwidth", "cluster.transfer_address"})
+       {"cluster.move_bandwidth", "cluster.sync_bandwidth", "cluster.transfer_address",
+        "cluster.drill.schedule", "cluster.drill.vault_schedule", "cluster.healing_suspended",
+        "cluster.healing_watchdog", "cluster.healing_watchdog_timeout"})
     if (!value_in(sent, key).empty())
       return fail(errc::bad_request, "Cannot set " + key + ": upgrade all cluster members first");
   return ok();

@@ -6,6 +6,7 @@
 #include "http/resources/spreads/spread_wishes.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <set>
 
@@ -40,7 +41,7 @@ std::vector<std::string> users_of(const state_view& s, const object& row) {
 std::vector<std::string> locations_of(const state_view& s, const spread& across) {
   if (!is_clustered(s)) return {"none"};
   std::vector<std::string> names;
-  for (const auto& m : s.all<member>())
+  for (const auto& m : hosting_members(s))
     if (across.version == 0 ? !across.is_pending || across.parts.contains(m.id())
                             : across.parts.contains(m.id()))
       names.push_back(m.name);

@@ -7,6 +7,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/shared_pools.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <algorithm>
 
@@ -71,7 +72,7 @@ void put_keys(object& row, member_id of, const string_map& config) {
 
 std::string undefined_on(const state_view& s, const spread& across) {
   std::string names;
-  for (const auto& m : s.all<member>())
+  for (const auto& m : hosting_members(s))
     if (!across.parts.contains(m.id())) names += (names.empty() ? "" : ", ") + m.name;
   return names;
 }
@@ -84,7 +85,7 @@ bool has_errors(const spread& across) {
 /// A network that goes out through a parent needs one on each member.
 status check_parents(const state_view& s, const object& row) {
   if (table_of(row) != table::network || !kind_of_network(kind_of(row)).has_parent) return ok();
-  for (const auto& m : s.all<member>()) {
+  for (const auto& m : hosting_members(s)) {
     const auto& parts = spread_of(row)->parts;
     const auto at = parts.find(m.id());
     if (at == parts.end() || !at->second.config.contains("parent"))
@@ -160,6 +161,7 @@ result<command_body> define_on_member(const state_view& s, const spread_wish& w)
   if (!is_clustered(s)) return fail(errc::bad_request, "Target only allowed when clustered");
   const auto target = s.by_name<member>({}, w.target);
   if (!target) return fail(errc::not_found, "Cluster member not found");
+  if (target->is_witness) return witness_refusal(target->name);
   for (const auto& [key, value] : w.config)
     if (!is_member_key(w.noun->where, key))
       return fail(w.noun->misplaced,
@@ -193,7 +195,7 @@ result<command_body> define_on_member(const state_view& s, const spread_wish& w)
 
 result<command_body> create_on_all(const state_view& s, const spread_wish& w,
                                    const std::function<std::uint64_t()>& chance) {
-  const bool has_several = s.all<member>().size() > 1;
+  const bool has_several = hosting_members(s).size() > 1;
   // A network without a parent is made alike on all members.
   const bool is_alike = w.noun->where == table::network && !kind_of_network(w.kind).has_parent;
   const bool needs_definitions = has_several && !is_alike;
@@ -299,6 +301,7 @@ result<command_body> change_spread(const state_view& s, object row, spread_wish 
   if (!w.target.empty()) {
     const auto target = s.by_name<member>({}, w.target);
     if (!target) return fail(errc::not_found, "Cluster member not found");
+    if (target->is_witness) return witness_refusal(target->name);
     of = target->id();
   }
   if (auto good = check_changes(w, row, of, clustered); !good) return good.error();

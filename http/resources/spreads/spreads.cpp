@@ -19,6 +19,7 @@
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/tunnel_keys.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <net/if.h>
 #include <set>
@@ -63,7 +64,7 @@ progress progress_of(api& a, const state_view& s, const row_key& of) {
   if (!row)
     for (const auto& l : s.all<leftover>())
       if (l.of == of) left[l.on] = l.reason;
-  for (const auto& m : s.all<member>()) {
+  for (const auto& m : hosting_members(s)) {
     const spread* across = row ? spread_of(*row) : nullptr;
     const bool is_due = row ? muster::is_due(*across, m.id()) : left.contains(m.id());
     std::string reason = left.contains(m.id()) ? left[m.id()] : std::string{};
@@ -223,7 +224,8 @@ response create(api& a, const spread_noun& n, const request& r) {
     const auto in = w.home ? "?project=" + percent_encode(api::project_asked(q)) : std::string{};
     auto done = created(std::string(n.path) + "/" + percent_encode(w.name) + in);
     if (!w.target.empty()) return {*std::move(body), std::move(done)};
-    const bool undo = s.all<member>().size() == 1 && std::holds_alternative<create_object>(*body);
+    const bool undo =
+        hosting_members(s).size() == 1 && std::holds_alternative<create_object>(*body);
     return {*std::move(body), then_members(a, q, n, w.name, std::nullopt, std::move(done), undo)};
   });
 }

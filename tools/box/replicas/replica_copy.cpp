@@ -34,6 +34,8 @@ status copy_replica(const std::string& store, const std::string& to,
     ::mkdir(copy.c_str(), 0711);
     if (auto copied = copy_tree(from + "/files", copy + "/files", report); !copied) return copied;
   }
+  if (auto marked = storage::write_passing_file(to + mirror_mark_name, mirror_mark(store)); !marked)
+    return marked;
   return storage::write_passing_file(to + manifest_name, text_of(*note));
 }
 

@@ -6,7 +6,7 @@
 namespace muster::instances {
 
 /// Copies a member's complete replica, without snapshots: the instance's files to `to`/0/files,
-/// each volume's to `to`/ID/files, and the replica's manifest to `to`/round. Runs in a helper
+/// each volume's to `to`/ID/files, and the replica's manifest and mark to `to`. Runs in a helper
 /// process (muster-box).
 status copy_replica(const std::string& store, const std::string& to,
                     const std::function<void()>& report);

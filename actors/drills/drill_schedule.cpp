@@ -1,0 +1,85 @@
+#include "actors/drills/drill_schedule.hpp"
+
+#include "actors/drills/drills.hpp"
+#include "actors/drills/sandbox.hpp"
+#include "actors/reconcile/member_tasks.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "storage/disk/resource_lock.hpp"
+#include "storage/instances/schedule.hpp"
+
+#include <ctime>
+
+namespace muster::drills {
+
+namespace {
+
+/// Returns the schedule's latest time in the last six hours, or 0. A new leader thereby continues
+/// an interrupted round.
+std::uint64_t round_began_ms(const std::string& schedule) {
+  constexpr std::time_t window_minutes = 360;
+  const auto now = static_cast<std::time_t>(wall_ms() / 60'000);
+  for (auto minute = now; !schedule.empty() && minute > now - window_minutes; --minute) {
+    const std::time_t seconds = minute * 60;
+    if (std::tm at{}; ::gmtime_r(&seconds, &at) && instances::names_minute(schedule, at, 0))
+      return static_cast<std::uint64_t>(seconds) * 1000;
+  }
+  return 0;
+}
+
+struct due_drill {
+  std::uint64_t last_ms = 0;
+  row_key of;
+  object_id vault_id;
+};
+
+/// Returns the due drill whose last result is the oldest.
+std::optional<due_drill> next_due_drill(const state_view& s) {
+  if (const auto plan = s.only<maintenance_plan>();
+      plan && plan->state == maintenance_state::running)
+    return std::nullopt;
+  const auto config = reconcile::cluster_config(s);
+  std::optional<due_drill> next;
+  const auto consider = [&](const std::optional<vault>& from, std::uint64_t began_ms) {
+    for (const auto& i : drilled_instances(s, from)) {
+      const auto last = s.row<drill_result>(
+          {i.head.id.value},
+          drill_result::id_of(from ? drill_kind::restore : drill_kind::failover));
+      const auto last_ms = last ? last->head.modified_ms : i.head.created_ms;
+      if (last_ms < began_ms && (!next || last_ms < next->last_ms))
+        next = {last_ms, key_of(i), from ? from->head.id : object_id{}};
+    }
+  };
+  if (const auto began_ms = round_began_ms(value_in(config, "cluster.drill.schedule")))
+    consider(std::nullopt, began_ms);
+  if (const auto began_ms = round_began_ms(value_in(config, "cluster.drill.vault_schedule")))
+    for (const auto& v : s.all<vault>()) consider(v, began_ms);
+  return next;
+}
+
+/// Returns whether a drill has run.
+result<bool> reconcile_drills(const workflows::context& ctx) {
+  if (const auto idle = storage::resource_lock::if_free(sandbox_lock))
+    if (auto removed = remove_sandboxes(ctx.server().data_dir()); !removed) return removed.error();
+  const auto due = workflows::is_leader_with_quorum(ctx)
+                       ? next_due_drill(*ctx.server().local_view())
+                       : std::nullopt;
+  if (!due) return false;
+  const auto done = drill(ctx, rpc::internal_caller("drill"), due->of, due->vault_id, "");
+  return done ? result<bool>(true) : done.error();
+}
+
+}  // namespace
+
+workflows::periodic_settings make_drill_schedule(const workflows::context& ctx,
+                                                 raft::stop_member stop) {
+  const auto reconcile = [&ctx, last_error = std::string()]() mutable {
+    const auto has_run = reconcile_drills(ctx);
+    const auto error = has_run ? "" : has_run.error().detail;
+    if (std::exchange(last_error, error) != error && !has_run)
+      ctx.log("warning", "Failed to run or clean up a drill: " + error);
+    return std::chrono::milliseconds(has_run && *has_run ? 100 : 10'000);
+  };
+  return {"drills", reconcile, std::move(stop)};
+}
+
+}  // namespace muster::drills

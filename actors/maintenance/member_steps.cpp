@@ -1,0 +1,132 @@
+#include "actors/maintenance/member_steps.hpp"
+
+#include "actors/host/process/detached_command.hpp"
+#include "actors/maintenance/readiness.hpp"
+#include "actors/workflows/members/evacuation.hpp"
+#include "actors/workflows/members/restoration.hpp"
+#include "schemas/intent.hpp"
+#include "schemas/witnesses.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/container_files.hpp"
+
+#include <unistd.h>
+
+namespace muster::maintenance {
+
+namespace {
+
+/// Identifies the server's current boot. The start time of init also changes if the server is
+/// itself a container.
+std::string current_boot() {
+  const auto id = storage::read_file("/proc/sys/kernel/random/boot_id", 64);
+  return (id ? *id : "") + instances::mark_of(1).value_or(instances::process_mark{}).since;
+}
+
+std::string attempt_of(const maintenance_plan& plan) {
+  return plan.uuid + " " + label_of(plan.turn.step) + " " + std::to_string(plan.turn.attempt);
+}
+
+host::detached_command command_of(const workflows::context& ctx, const maintenance_plan& plan) {
+  return {ctx.server().data_dir() + paths::maintenance, label_of(plan.turn.step), attempt_of(plan)};
+}
+
+failure command_failure(const host::detached_command& command,
+                        const result<std::optional<int>>& code, maintenance_plan& plan) {
+  plan.output = command.output();
+  return fail(errc::refused, (code ? "the command exited with code " + std::to_string(**code)
+                                   : code.error().detail) +
+                                 ". Its output is in " + command.log_path());
+}
+
+}  // namespace
+
+status member_steps::check(const state_view& s, const member& me, maintenance_turn& turn) const {
+  if (is_lost(me)) return fail(errc::busy, "the member is returning to service");
+  auto ready = check_healthy(ctx_, s, me);
+  if (ready) ready = check_can_spare(ctx_, s, me);
+  auto fresh = ready ? freshly_replicated(ctx_, s) : ready.error();
+  if (!fresh) return fresh.error();
+  turn.replicated = *std::move(fresh);
+  turn.evacuates = !me.is_witness && me.state == member_state::created;
+  return ok();
+}
+
+status member_steps::change_state(const state_view& s, const member& me,
+                                  const maintenance_plan& plan) {
+  if (!plan.turn.evacuates) return ok();
+  const bool evacuates = plan.turn.step == maintenance_step::evacuate;
+  const auto moving = fail(errc::busy, "instances are moving");
+  if (const auto own =
+          operation_run_ == attempt_of(plan) ? ctx_.server().ops().get(operation_) : std::nullopt) {
+    if (!own->has_ended()) return moving;
+    return own->now == node::op_status::success ? ok() : fail(errc::refused, own->error);
+  }
+  // After a restart, member_return.cpp continues the evacuation or the restore.
+  if (is_lost(me) || me.state == member_state::evacuating || me.state == member_state::restoring)
+    return moving;
+  if (me.state == (evacuates ? member_state::evacuated : member_state::created)) return ok();
+  const auto by = rpc::internal_caller("maintenance");
+  const auto begun =
+      evacuates ? workflows::evacuate(ctx_, by, me, hosting_members(s).size() == 1 ? "stop" : "")
+                : workflows::restore(ctx_, by, me, false);
+  if (!begun) return fail(errc::busy, begun.error().detail);
+  operation_ = begun->uuid;
+  operation_run_ = attempt_of(plan);
+  return moving;
+}
+
+status member_steps::run_command(const member& me, maintenance_plan& plan) const {
+  const auto command = command_of(ctx_, plan);
+  const auto code = plan.command.empty() ? std::optional(0)
+                                         : command.poll(plan.command, {"MUSTER_MEMBER=" + me.name});
+  if (code && !*code) return fail(errc::busy, "the command is running");
+  if (!code || **code != 0) return command_failure(command, code, plan);
+  const bool is_due = plan.reboots || ::access("/run/reboot-required", F_OK) == 0;
+  plan.turn.boot = is_due && !plan.reboot_command.empty() ? current_boot() : "";
+  return ok();
+}
+
+status member_steps::reboot(const member& me, maintenance_plan& plan) const {
+  constexpr int signal_code_base = 128;
+  if (plan.turn.boot != current_boot()) return ok();
+  // Another member may have failed while the command ran.
+  if (auto spared = check_can_spare(ctx_, *ctx_.server().local_view(), me); !spared) return spared;
+  const auto command = command_of(ctx_, plan);
+  const auto code = command.poll(plan.reboot_command, {"MUSTER_MEMBER=" + me.name});
+  // The shutdown may kill the command that has asked for it.
+  const bool has_failed = code ? code->value_or(0) != 0 && **code < signal_code_base
+                               : code.error().code != errc::unknown_outcome;
+  return has_failed ? command_failure(command, code, plan)
+                    : fail(errc::busy, "the server has not rebooted yet");
+}
+
+status member_steps::advance(const state_view& s, maintenance_plan& plan) {
+  const auto me = s.row<member>({}, {plan.turn.on.value}).value_or(member{});
+  const bool disrupts =
+      plan.turn.step == maintenance_step::command ||
+      (plan.turn.step == maintenance_step::reboot && plan.turn.boot == current_boot());
+  if (disrupts && !me.is_witness && me.state != member_state::evacuated) {
+    plan.turn.step = maintenance_step::check;
+    operation_run_.clear();
+    return fail(errc::busy, "somebody has restored the member, so it is evacuated again");
+  }
+  switch (plan.turn.step) {
+    case maintenance_step::check:
+      return check(s, me, plan.turn);
+    case maintenance_step::evacuate:
+    case maintenance_step::restore:
+      return change_state(s, me, plan);
+    case maintenance_step::command:
+      return run_command(me, plan);
+    case maintenance_step::reboot:
+      return reboot(me, plan);
+    case maintenance_step::health:
+      return check_healthy(ctx_, s, me);
+    case maintenance_step::replicas:
+      break;
+  }
+  return check_replicas_fresh(ctx_, s, plan.turn.replicated);
+}
+
+}  // namespace muster::maintenance

@@ -1,0 +1,17 @@
+#pragma once
+#include "actors/rpc/handlers.hpp"
+#include "actors/workflows/context.hpp"
+
+/// Prepares all members for an outage of the network or of the power. These functions block;
+/// `local` serves the calls to this member.
+namespace muster::maintenance {
+
+/// Sets `cluster.healing_suspended`, and waits until no member fences its instances.
+status suspend_failover(const workflows::context& ctx, const rpc::handlers& local,
+                        const rpc::caller& by);
+/// Stops all instances in the order of `boot.stop.priority`, and then all daemons. A failure on one
+/// member does not hold up the others, and is reported at the end.
+status shut_down_cluster(const workflows::context& ctx, const rpc::handlers& local,
+                         const rpc::caller& by);
+
+}  // namespace muster::maintenance

@@ -1,0 +1,9 @@
+#pragma once
+#include "actors/state/transaction.hpp"
+
+namespace muster::state {
+
+/// Stores the result of a drill, and raises or resolves its warning.
+outcome store_drill_result(transaction& tx, const requestor& who, drill_result row);
+
+}  // namespace muster::state

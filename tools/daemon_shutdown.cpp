@@ -1,0 +1,91 @@
+#include "actors/maintenance/calls.hpp"
+#include "actors/reconcile/instance_spec.hpp"
+#include "actors/state/healing_conditions.hpp"
+#include "storage/disk/resource_lock.hpp"
+#include "tools/daemon.hpp"
+#include "tools/log.hpp"
+#include "tools/service/host_shutdown.hpp"
+
+#include <caf/scoped_actor.hpp>
+
+#include <csignal>
+#include <unistd.h>
+
+/// Stops this member with its instances, alone or as part of the whole cluster.
+namespace muster::tools {
+
+/// Stops the instances, and then the daemon. On return, the member has closed its data directory.
+status daemon::shut_down() {
+  const storage::resource_lock alone(
+      "shutdown");  // a second request must not stop the daemon before its instances
+  fence_->stand_down();
+  auto ended = has_ended_instances_.exchange(true) ? ok() : end_instances();
+  if (!ended) log_error(ended.error().detail);
+  stop_node();
+  ::kill(::getpid(), SIGTERM);
+  return ended;
+}
+
+/// The instances remain recorded as running, so the next start of the daemon starts them.
+status daemon::end_instances(const std::set<object_id>* only) {
+  caf::anon_send_exit(instances_, caf::exit_reason::user_shutdown);
+  caf::scoped_actor waits{system_};
+  waits->wait_for(instances_);
+  const auto me = node_->acting();
+  if (!me) return ok();
+  std::vector<instances::container> here;
+  for (const auto& i : me->view->referring<instance>(by_id(table::member, me->self)))
+    if ((!only || only->contains(i.head.id)) && drivers_.processes->pid_of(i.head.id) != 0)
+      here.push_back(instances::container_of(*me->view, i, with_.data_dir));
+  return end_in_order(drivers_, here);
+}
+
+status daemon::prepare_cluster_shutdown() {
+  if (has_controllers_)
+    for (const auto& one : controllers_) caf::anon_send_exit(one, caf::exit_reason::user_shutdown);
+  fence_->stand_down();
+  return fence_->is_armed()
+             ? fail(errc::unavailable,
+                    "without a quorum, the fence may have killed protected instances")
+             : ok();
+}
+
+/// A member cannot go back to work after `prepare_cluster_shutdown`, so it finishes alone if the
+/// coordinator fails.
+void daemon::finish_shutdown_without(member_id coordinator) {
+  if (is_cluster_stopping_.exchange(true)) return;
+  std::thread([this, coordinator] {
+    const auto deadline = node::clock::now() + std::chrono::minutes(25);
+    while (node_->online().contains(coordinator) && node::clock::now() < deadline)
+      std::this_thread::sleep_for(std::chrono::milliseconds(200));
+    if (has_ended_instances_) return;
+    log_error(
+        "The member that coordinates the shutdown of the cluster is gone; this member shuts down "
+        "alone");
+    (void)shut_down().ok();  // it logs its error
+  }).detach();
+}
+
+void daemon::add_outage_call_handlers() {
+  namespace calls = maintenance::calls;
+  auto& to = api_->calls();
+  to.on<calls::confirm_suspension>([this](const rpc::incoming&, const auto&) -> status {
+    if (auto current = node_->wait_readable(); !current) return current;
+    fence_->look();
+    return fence_->is_armed() ? fail(errc::unavailable,
+                                     "the member has not given up its lease: repeat the command")
+                              : ok();
+  });
+  to.on<calls::prepare_shutdown>([this](const rpc::incoming&, const calls::prepare_shutdown& r) {
+    auto prepared = prepare_cluster_shutdown();
+    finish_shutdown_without(r.coordinator);
+    return prepared;
+  });
+  to.on<calls::stop_instances>([this](const rpc::incoming&, const calls::stop_instances& r) {
+    const std::set only(r.ids.begin(), r.ids.end());
+    return end_instances(&only);
+  });
+  to.on<calls::finish_shutdown>([this](const rpc::incoming&, const auto&) { return shut_down(); });
+}
+
+}  // namespace muster::tools

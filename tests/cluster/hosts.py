@@ -374,9 +374,9 @@ class Hosts(Cluster):
     network namespace."""
     has_image = True  # whether the new cluster gets the container image "tiny"
 
-    def __init__(self, count=3, env=None, host_type=Host):
+    def __init__(self, count=3, env=None, host_type=Host, folder=None):
         assert os.geteuid() == 0, "namespaces are made by root only"
-        super().__init__(0, env)
+        super().__init__(0, env, folder=folder)
         self.host_type, self.hosts, self.containers = host_type, [], []
         self.before = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
         self.outside = Namespace("outside", f"/proc/{os.getpid()}/task/{threading.get_native_id()}/ns/net")

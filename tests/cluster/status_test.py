@@ -83,7 +83,7 @@ class Status(unittest.TestCase):
             with open(os.path.join(ROOT, "docs/reference/api.md")) as f:
                 listed = set(re.findall(r"^\| `([a-z_.]+)` \|", f.read(), re.M))
             found = {"warnings" if name.startswith("warnings.") else name for name in fields(seen)}
-            elsewhere = ("failover", "failures", "image_copies", "replicas", "vaults", "uplinks", "bgp")  # there are none here
+            elsewhere = ("failover", "failures", "image_copies", "replicas", "vaults", "uplinks", "bgp", "drills")  # there are none here
             self.assertEqual({n for n in found if not n.startswith(elsewhere)}, {n for n in listed if not n.startswith(elsewhere)})
             client.done("PUT", "/1.0/warnings/" + seen["warnings"][0]["uuid"], {"status": "acknowledged"})
             wait_for(lambda: code(c[1]) == WELL)

@@ -9,7 +9,7 @@ import tempfile
 from ..cluster import PUBLIC_LINK, PUBLIC_LINK_6
 
 # The member's own state, and the files that the manual says are kept for a time.
-KEPT_FILES = re.compile(r"(raft|state|vault-cache|(.*/)?trash)(/|$)")
+KEPT_FILES = re.compile(r"(raft|state|maintenance|vault-cache|(.*/)?trash)(/|$)")
 PERMANENT_FILES = {
     "applied", "clock", "cluster.crt", "cluster.key", "data-dir", "guard", "identity", "incus.pid", "number", "running-clock", "server.crt", "server.key",
     "set-back", "unix.socket", "begun/old-ones-are-noted", "guestapi/sock", "made/pool-4", "storage-pools/default/.muster-pool"}

@@ -58,7 +58,8 @@ class ProcessWatch:
                         for volume, mount_point in re.findall(r"/custom/([0-9a-f-]{36})\S* (/\w+) rw", read_proc(pid, "mountinfo")):
                             yield f"volume {volume}", activity, mount_point == DATA_DIRECTORY
                 elif found := re.search(r"machine-monitor\0([^\0]*?/(n\d+)/[^\0]*?(i\d+)[^\0]*)", read_proc(pid, "cmdline")):
-                    yield f"instance {found[3]}", Activity(found[2], found[3], pid, found[1]), True
+                    if "/drill/" not in found[1]:  # the copy of a drill is sealed off
+                        yield f"instance {found[3]}", Activity(found[2], found[3], pid, found[1]), True
                 elif not status.startswith("Name:\tmuster"):  # muster's processes may still become monitors
                     self.host_processes.add(pid)
 

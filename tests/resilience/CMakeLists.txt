@@ -1,0 +1,15 @@
+# Drills, rolling maintenance, witnesses and planned outages.
+muster_server_test(resilience_drills_test drills_test)
+muster_server_test(resilience_maintenance_test maintenance_test TIER extended)
+muster_server_test(resilience_witness_test witness_test TIER extended)
+
+set(trials drill_trial maintenance_trial witness_trial shutdown_trial)
+foreach(module IN LISTS trials)
+  muster_server_test(resilience_${module} ${module} TIER long PROPERTIES TIMEOUT 3600 RUN_SERIAL TRUE FIXTURES_REQUIRED incus_client
+    ENVIRONMENT_MODIFICATION PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/tests/chaos)
+endforeach()
+# The process namespace ends QEMU when ctest kills the test.
+muster_add_test(resilience_watchdog_trial TIER long NEEDS packaging
+  COMMAND ${CMAKE_COMMAND} -E env --modify PYTHONPATH=path_list_prepend:${CMAKE_SOURCE_DIR}/tests/storage
+          unshare --pid --fork --kill-child --mount-proc python3 -m unittest -v watchdog_trial
+  PROPERTIES TIMEOUT 3600 RUN_SERIAL TRUE ENVIRONMENT_MODIFICATION PYTHONPATH=path_list_prepend:${CMAKE_SOURCE_DIR}/tests/guest)

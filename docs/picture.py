@@ -1,6 +1,6 @@
 """Draws what a program prints as a terminal:
 
-  tools/dev demo --once | sed '/^Try/,$d' | python3 docs/picture.py 'tools/dev demo' >docs/demo.svg"""
+  tools/dev demo --once | sed '/^Web UI/,$d' | python3 docs/picture.py 'tools/dev demo' >docs/demo.svg"""
 import html
 import sys
 import textwrap

@@ -4,6 +4,7 @@
 #include "actors/applications/health_checker.hpp"
 #include "actors/drills/drill_schedule.hpp"
 #include "actors/drills/local_drill.hpp"
+#include "actors/maintenance/boot_marks.hpp"
 #include "actors/maintenance/plan_runner.hpp"
 #include "actors/pools/volumes/server_folders.hpp"
 #include "actors/reconcile/periodic.hpp"
@@ -207,6 +208,7 @@ status daemon::start() {
     if (auto begun = node::find_identity(with_.data_dir); begun && !*begun)
       if (auto marked = storage::write_file_durably(init_mark(with_.data_dir), "", 0600); !marked)
         return marked;
+  is_cluster_stopping_ = maintenance::is_shutdown_unfinished(with_.data_dir);
   make_listeners();
   spawn_event_hub();
   publish_log_lines();
@@ -289,6 +291,11 @@ void daemon::ready() {
       (node_->address().empty() ? with_.data_dir + paths::unix_socket : node_->address());
   log_info(serves);
   tell_ready(serves);
+  if (maintenance::is_shutdown_unfinished(with_.data_dir)) {
+    log_info("Finishing the interrupted shutdown of the cluster on this member");
+    (void)shut_down().ok();  // it logs its error
+    return;
+  }
   workflows::drop_unfinished_backups(*work_);
   workflows::drop_expired_backups(*work_);
   settle_syslog();

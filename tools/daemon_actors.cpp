@@ -226,6 +226,7 @@ void daemon::spawn_instances() {
   k.drivers = drivers_;
   k.acting = [this] { return node_->acting(); };
   k.readable = [this]() -> status {
+    if (is_cluster_stopping_) return fail(errc::unavailable, "the cluster is shutting down");
     if (!rows_.wait_until(node::clock::now() + std::chrono::seconds(1),
                           [this] { return is_in_place_.load(); }))
       return fail(errc::unavailable,

@@ -1,3 +1,4 @@
+#include "actors/maintenance/boot_marks.hpp"
 #include "actors/maintenance/calls.hpp"
 #include "actors/reconcile/instance_spec.hpp"
 #include "actors/state/healing_conditions.hpp"
@@ -21,6 +22,7 @@ status daemon::shut_down() {
   fence_->stand_down();
   auto ended = has_ended_instances_.exchange(true) ? ok() : end_instances();
   if (!ended) log_error(ended.error().detail);
+  maintenance::mark_shutdown_finished(with_.data_dir);
   stop_node();
   ::kill(::getpid(), SIGTERM);
   return ended;
@@ -41,6 +43,8 @@ status daemon::end_instances(const std::set<object_id>* only) {
 }
 
 status daemon::prepare_cluster_shutdown() {
+  if (auto marked = maintenance::mark_shutdown_begun(with_.data_dir); !marked)
+    log_error(marked.error().detail);  // a full disk must not prevent the shutdown
   if (has_controllers_)
     for (const auto& one : controllers_) caf::anon_send_exit(one, caf::exit_reason::user_shutdown);
   fence_->stand_down();

@@ -1,11 +1,13 @@
 #include "actors/drills/boot_check.hpp"
 
 #include "actors/host/instance_devices/reservations.hpp"
+#include "actors/host/process/detached_command.hpp"
 #include "actors/host/qemu/agent_calls.hpp"
 #include "actors/instances/applications/probes.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
+#include "storage/disk/descriptor.hpp"
 
 #include <future>
 #include <thread>
@@ -15,8 +17,9 @@ namespace muster::drills {
 namespace {
 
 std::optional<health_check> check_for(const string_map& config, const std::string& requested) {
+  const auto health = value_in(config, "oci.healthcheck");
   for (const auto& text : {requested, value_in(config, "cluster.drill.check"),
-                           value_in(config, "oci.healthcheck"), value_in(config, "oci.readiness")})
+                           health == "none" ? "" : health, value_in(config, "oci.readiness")})
     if (!text.empty()) return health_check_of({{"oci.healthcheck", text}});
   return std::nullopt;
 }
@@ -29,10 +32,30 @@ status check_guest_is_up(const instances::container& copy) {
   return fail(errc::refused, "the guest has neither started the agent nor requested an address");
 }
 
+std::string log_of_copy(const instances::container& copy, const std::string& name) {
+  return instances::container_directory(copy.data_dir, copy.id) + "/" + name + ".log";
+}
+
+/// Keeps the end of the copy's logs as remarks, because the copy is about to be removed.
+failure fail_with_logs(rehearsal& drill, const std::string& reason) {
+  constexpr unsigned shown_bytes = 300;
+  for (const std::string name : {"console", "check"}) {
+    auto text = host::printable_tail(log_of_copy(drill.copy, name), shown_bytes);
+    std::ranges::replace(text, '\n', ' ');
+    text.erase(text.find_last_not_of(' ') + 1);
+    if (!text.empty())
+      drill.report.remarks.insert(drill.report.remarks.begin(), name + " output: " + text);
+  }
+  return fail(errc::refused, reason);
+}
+
 status run_check(const instances::instance_drivers& drivers, const instances::container& copy,
                  const health_check& check) {
+  const storage::descriptor output(::open(log_of_copy(copy, "check").c_str(),
+                                          O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC,
+                                          0600));
   if (!copy.is_machine || check.by == health_check::method::command)
-    return instances::probe_health(drivers, copy, check);
+    return instances::probe_health(drivers, copy, check, output.fd);
   if (copy.nics.empty())
     return fail(errc::refused, "the VM has no NIC on which a port could be checked");
   const auto& n = copy.nics.front();
@@ -77,14 +100,14 @@ status boot_and_check(rehearsal& drill, const std::string& requested) {
                                           : ok();
     if (auto wanted = drill.keep_going(); !wanted) return wanted;
     if (!drivers.processes->observe()[copy.id].is_running)
-      return fail(errc::refused, "the copy stopped by itself after its start");
+      return fail_with_logs(drill, "the copy stopped by itself after its start");
     const auto now = rpc::clock::now();
     if (passed && drill.report.up_ms == 0)
       drill.report.up_ms = static_cast<std::uint64_t>((now - began) / 1ms);
     if (passed && (check || now - started_at >= stable_after)) return ok();
     if (!passed && now >= deadline)
-      return fail(errc::refused, "the check did not pass within " + std::to_string(timeout_s) +
-                                     " s: " + passed.error().detail);
+      return fail_with_logs(drill, "the check did not pass within " + std::to_string(timeout_s) +
+                                       " s: " + passed.error().detail);
   }
 }
 

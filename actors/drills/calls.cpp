@@ -8,3 +8,4 @@ MUSTER_MESSAGE(drills::calls::run_drill, RunDrill, (of, Of), (vault, Vault), (ch
                (obstacle, Obstacle), (remarks, Remarks))
 MUSTER_MESSAGE(drills::calls::fetch_replica_list, FetchReplicaList, (of, Of), (on, On),
                (mark, Mark))
+MUSTER_MESSAGE(drills::calls::cancel_drill, CancelDrill)

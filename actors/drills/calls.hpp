@@ -14,6 +14,9 @@ struct run_drill {
   std::vector<std::string> remarks{};
 };
 
+/// Ends the drill that the same request has started.
+struct cancel_drill {};
+
 /// Asks an instance's owner for its list of the files that a plain-directory replica should have.
 struct fetch_replica_list {
   using reply = rpc::bulk;

@@ -4,6 +4,8 @@
 #include "actors/drills/sandbox.hpp"
 #include "actors/reconcile/member_tasks.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/drill_keys.hpp"
+#include "schemas/replica_policy.hpp"
 #include "storage/disk/resource_lock.hpp"
 #include "storage/instances/schedule.hpp"
 
@@ -41,9 +43,8 @@ std::optional<due_drill> next_due_drill(const state_view& s) {
   std::optional<due_drill> next;
   const auto consider = [&](const std::optional<vault>& from, std::uint64_t began_ms) {
     for (const auto& i : drilled_instances(s, from)) {
-      const auto last = s.row<drill_result>(
-          {i.head.id.value},
-          drill_result::id_of(from ? drill_kind::restore : drill_kind::failover));
+      const auto last = s.row<drill_result>({i.head.id.value},
+                                            drill_result_id(from ? from->head.id : object_id{}));
       const auto last_ms = last ? last->head.modified_ms : i.head.created_ms;
       if (last_ms < began_ms && (!next || last_ms < next->last_ms))
         next = {last_ms, key_of(i), from ? from->head.id : object_id{}};
@@ -56,15 +57,40 @@ std::optional<due_drill> next_due_drill(const state_view& s) {
   return next;
 }
 
+/// Returns whether the vault was deleted or the protection has ended, so that no drill could
+/// replace the result.
+bool is_obsolete(const state_view& s, const drill_result& r) {
+  if (r.kind == drill_kind::restore) return !s.row<vault>({}, drilled_vault(r));
+  return std::ranges::all_of(
+      s.referring<instance>(by_id(table::instance, object_id{r.head.project.value})),
+      [&](const instance& i) {
+        const auto policy = replica_policy_of(s, i);
+        return policy.count == 0 && policy.healing.empty();
+      });
+}
+
+status erase_obsolete_results(const workflows::context& ctx) {
+  constexpr std::uint64_t read_back_ms =
+      10'000;  // the member that has requested a drill reads its result
+  const auto s = ctx.server().local_view();
+  for (const auto& r : s->all<drill_result>())
+    if (r.head.modified_ms + read_back_ms < wall_ms() && is_obsolete(*s, r))
+      if (auto erased = reconcile::commit(ctx.server(), erase_object{key_of(r), r.head.modified});
+          !erased)
+        return erased;
+  return ok();
+}
+
 /// Returns whether a drill has run.
 result<bool> reconcile_drills(const workflows::context& ctx) {
   if (const auto idle = storage::resource_lock::if_free(sandbox_lock))
     if (auto removed = remove_sandboxes(ctx.server().data_dir()); !removed) return removed.error();
-  const auto due = workflows::is_leader_with_quorum(ctx)
-                       ? next_due_drill(*ctx.server().local_view())
-                       : std::nullopt;
+  if (!workflows::is_leader_with_quorum(ctx)) return false;
+  if (auto erased = erase_obsolete_results(ctx); !erased) return erased.error();
+  const auto due = next_due_drill(*ctx.server().local_view());
   if (!due) return false;
-  const auto done = drill(ctx, rpc::internal_caller("drill"), due->of, due->vault_id, "");
+  const auto done =
+      drill(ctx, rpc::internal_caller("drill"), due->of, due->vault_id, "", [] { return false; });
   return done ? result<bool>(true) : done.error();
 }
 

@@ -1,11 +1,15 @@
 #include "actors/drills/drills.hpp"
 
 #include "actors/drills/local_drill.hpp"
+#include "actors/state/healing_conditions.hpp"
 #include "actors/workflows/failover/assessment.hpp"
+#include "schemas/drill_keys.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
 #include "schemas/vault_plan.hpp"
+
+#include <future>
 
 namespace muster::drills {
 
@@ -37,10 +41,12 @@ result<member> choose_member(const workflows::context& ctx, const instance& i,
     const auto& best = verdict.replicas.front();
     const bool was_complete = std::ranges::count(i.seeded, best.on) != 0;
     if (best.data != failover::replica_freshness::current && !was_complete)
-      return fail(errc::busy, "no replica has completed its first sync");
+      return fail(errc::busy, "no replica is usable yet: " + best.problem());
     on = best.on;
     // For a replica that has lost its manifest, the copy reports a more exact error.
     if (best.data != failover::replica_freshness::none) request.obstacle = best.problem();
+    if (best.problem().empty() && verdict.is_protected && !fence::is_failover_suspended(*s))
+      return fail(errc::refused, "the instance cannot fail over: " + verdict.reason);
     if (best.problem().empty())
       request.remarks.push_back("no automatic failover, because " + verdict.reason);
   }
@@ -48,6 +54,25 @@ result<member> choose_member(const workflows::context& ctx, const instance& i,
   if (!online.contains(on)) return fail(errc::busy, m.name + " is offline");
   if (!may_receive(m)) return fail(errc::busy, m.name + " is evacuated");
   return m;
+}
+
+status run_on_member(const workflows::context& ctx, const rpc::caller& by, const member& on,
+                     const calls::run_drill& request, const std::function<bool()>& is_cancelled) {
+  const bool is_local = on.id() == ctx.server().self();
+  auto ran = std::async(std::launch::async, [&] {
+    return is_local ? drill_here(ctx, by, request)
+                    : ctx.peers().call(by, on, request, {drill_time_max + std::chrono::hours(1)});
+  });
+  while (ran.wait_for(std::chrono::milliseconds(500)) != std::future_status::ready) {
+    if (!is_cancelled()) continue;
+    if (is_local)
+      cancel_drill_of(by);
+    else
+      (void)ctx.peers()
+          .call(by, on, calls::cancel_drill{})
+          .ok();  // repeated until the drill has ended
+  }
+  return ran.get();
 }
 
 std::string rounded_duration(std::uint64_t ms) {
@@ -78,18 +103,14 @@ std::vector<instance> drilled_instances(const state_view& s, const std::optional
 }
 
 result<drill_result> drill(const workflows::context& ctx, const rpc::caller& by, const row_key& of,
-                           object_id vault_id, const std::string& check) {
+                           object_id vault_id, const std::string& check,
+                           const std::function<bool()>& is_cancelled) {
   calls::run_drill request{{of.project, of.id}, vault_id, check};
   const auto i = replicas::find_instance(ctx, request.of);
   if (!i) return i.error();
-  drill_result not_run{.kind = vault_id ? drill_kind::restore : drill_kind::failover};
-  not_run.head.project = {of.id.value};
+  auto not_run = new_drill_result(of.id, vault_id);
   const auto on = choose_member(ctx, *i, request);
-  const auto ran =
-      !on ? on.error()
-      : on->id() == ctx.server().self()
-          ? drill_here(ctx, by, request)
-          : ctx.peers().call(by, *on, request, {drill_time_max + std::chrono::hours(1)});
+  const auto ran = on ? run_on_member(ctx, by, *on, request, is_cancelled) : on.error();
   if (!ran) {
     if (!on && on.error().code != errc::busy) not_run.outcome = drill_outcome::failed;
     not_run.reason = (on ? on->name + " did not finish the drill: " : "") + ran.error().detail;
@@ -97,8 +118,7 @@ result<drill_result> drill(const workflows::context& ctx, const rpc::caller& by,
   }
   const auto now = ctx.server().read(node::freshness::strict);
   if (!now) return now.error();
-  const auto stored =
-      now->state->row<drill_result>(not_run.head.project, drill_result::id_of(not_run.kind));
+  const auto stored = now->state->row<drill_result>(not_run.head.project, not_run.head.id);
   return stored ? result<drill_result>(*stored) : fail(errc::not_found, "Instance not found");
 }
 

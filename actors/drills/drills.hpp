@@ -12,7 +12,8 @@ std::vector<instance> drilled_instances(const state_view& s, const std::optional
 /// @param vault_id unset for a failover drill
 /// @param check empty for the instance's own check
 result<drill_result> drill(const workflows::context& ctx, const rpc::caller& by, const row_key& of,
-                           object_id vault_id, const std::string& check);
+                           object_id vault_id, const std::string& check,
+                           const std::function<bool()>& is_cancelled);
 /// Returns a line such as "rehearsed 2 days ago: up in 6 s, 4 s behind".
 std::string summary_of(const drill_result& r, std::uint64_t now_ms);
 

@@ -10,6 +10,7 @@
 #include "actors/workflows/placement/loads.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/drill_keys.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/differences/tree_list.hpp"
 #include "storage/disk/disk_room.hpp"
@@ -24,6 +25,9 @@ namespace muster::drills {
 namespace {
 
 std::atomic<bool> is_daemon_stopping = false;
+std::atomic<std::size_t> cancelled_request = 0;
+
+std::size_t request_id(const rpc::caller& by) { return std::hash<std::string>{}(by.trace); }
 
 /// Checks that the copy fits into the free memory. A container without a limit gets one, so that
 /// its copy cannot displace real instances.
@@ -55,10 +59,12 @@ status check_still_wanted(const workflows::context& ctx, const instance& row,
 
 /// Returns `rehearsal::keep_going`. It looks at the cluster at most five times a second, and keeps
 /// returning its first error.
-std::function<status()> watch_for_interruption(const workflows::context& ctx, const instance& row,
-                                               const std::string& disk) {
-  return [&ctx, row, disk, online = ctx.online(), deadline = rpc::clock::now() + drill_time_max,
-          next = rpc::clock::time_point{}, last = ok()]() mutable {
+std::function<status()> watch_for_interruption(const workflows::context& ctx, const rpc::caller& by,
+                                               const instance& row, const std::string& disk) {
+  return [&ctx, row, disk, request = request_id(by), online = ctx.online(),
+          deadline = rpc::clock::now() + drill_time_max, next = rpc::clock::time_point{},
+          last = ok()]() mutable {
+    if (cancelled_request == request) last = fail(errc::busy, "the drill was cancelled");
     if (!last || rpc::clock::now() < next) return last;
     next = rpc::clock::now() + std::chrono::milliseconds(200);
     return last = next > deadline ? fail(errc::timed_out, "the drill has taken more than 12 hours")
@@ -76,7 +82,7 @@ status prepare_sandbox(rehearsal& drill, const calls::run_drill& request) {
   auto copy = done ? create_sandbox(*s, drill.row, drill.real, drill.report.remarks) : done.error();
   if (!copy) return copy.error();
   drill.copy = *std::move(copy);
-  return seal_network(*s, drill.row, drill.copy);
+  return seal_network(*s, drill.row, drill.copy, drill.report.remarks);
 }
 
 status copy_files(rehearsal& drill, object_id vault_id) {
@@ -87,19 +93,20 @@ status copy_files(rehearsal& drill, object_id vault_id) {
   return is_recreated ? copy_from_image(drill) : copy_from_replica(drill);
 }
 
-status rehearse(const workflows::context& ctx, const instance& row, const calls::run_drill& request,
-                drill_result& report) {
+status rehearse(const workflows::context& ctx, const rpc::caller& by, const instance& row,
+                const calls::run_drill& request, drill_result& report) {
   const storage::resource_lock alone(sandbox_lock, std::chrono::minutes(20));
   if (!alone) return fail(errc::busy, "another drill is still running");
   const auto& data_dir = ctx.server().data_dir();
   const auto real = instances::container_of(*ctx.server().local_view(), row, data_dir);
-  rehearsal drill{ctx,
-                  row,
-                  real,
-                  {},
-                  report,
-                  watch_for_interruption(
-                      ctx, row, sandbox_parent(*ctx.server().local_view(), data_dir, real.pool))};
+  rehearsal drill{
+      ctx,
+      row,
+      real,
+      {},
+      report,
+      watch_for_interruption(ctx, by, row,
+                             sandbox_parent(*ctx.server().local_view(), data_dir, real.pool))};
   auto done = prepare_sandbox(drill, request);
   if (done) done = copy_files(drill, request.vault);
   fault_point("drill.after_copy");
@@ -129,11 +136,10 @@ status drill_here(const workflows::context& ctx, const rpc::caller& by,
   constexpr std::size_t remarks_max = 20;
   const auto row = replicas::find_instance(ctx, request.of);
   if (!row) return row.error();
-  drill_result report{.kind = request.vault ? drill_kind::restore : drill_kind::failover,
-                      .on = ctx.server().self(),
-                      .remarks = request.remarks};
-  report.head.project = {row->head.id.value};
-  const auto done = rehearse(ctx, *row, request, report);
+  auto report = new_drill_result(row->head.id, request.vault);
+  report.on = ctx.server().self();
+  report.remarks = request.remarks;
+  const auto done = rehearse(ctx, by, *row, request, report);
   report.outcome = done                              ? drill_outcome::passed
                    : done.error().code == errc::busy ? drill_outcome::skipped
                                                      : drill_outcome::failed;
@@ -146,6 +152,8 @@ status drill_here(const workflows::context& ctx, const rpc::caller& by,
   return stored ? ok() : stored.error();
 }
 
+void cancel_drill_of(const rpc::caller& by) { cancelled_request = request_id(by); }
+
 void end_drills() {
   is_daemon_stopping = true;
   const storage::resource_lock ended(
@@ -155,6 +163,10 @@ void end_drills() {
 void add_call_handlers(rpc::handlers& to, const workflows::context& ctx) {
   to.on<calls::run_drill>([&ctx](const rpc::incoming& from, const calls::run_drill& r) {
     return drill_here(ctx, from.by, r);
+  });
+  to.on<calls::cancel_drill>([](const rpc::incoming& from, const calls::cancel_drill&) {
+    cancel_drill_of(from.by);
+    return ok();
   });
   to.on<calls::fetch_replica_list>(
       [&ctx](const rpc::incoming&, const calls::fetch_replica_list& r) {

@@ -49,7 +49,8 @@ status start_router(const std::string& sandbox, const instances::nic& n,
 
 }  // namespace
 
-status seal_network(const state_view& s, const instance& row, instances::container& copy) {
+status seal_network(const state_view& s, const instance& row, instances::container& copy,
+                    std::vector<std::string>& remarks) {
   constexpr std::size_t nics_max = 32;
   if (copy.nics.size() > nics_max)
     return fail(errc::busy, "a drill supports at most " + std::to_string(nics_max) + " NICs");
@@ -83,6 +84,9 @@ status seal_network(const state_view& s, const instance& row, instances::contain
                       : n.ipv6;
     sealed.own = n.type == instances::routed_type ? sealed.ipv4 + "/32" : n.own;
     sealed.gateway = n.gateway;
+    if ((value_in(device, "ipv4.address") + value_in(device, "ipv6.address")).find(',') !=
+        std::string::npos)
+      remarks.push_back("without the additional addresses of the NIC " + n.device);
     n = sealed;
     if (auto started = start_router(copy.data_dir, n, config); !started) return started;
   }

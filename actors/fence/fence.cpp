@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <thread>
+#include <unistd.h>
 
 namespace muster::fence {
 
@@ -103,7 +104,12 @@ void fence::configure_watchdog(const acting_member& me) {
         .write(set_config{
             {}, {}, me.self, {{watchdog_key, timeout_ms == 0 ? "" : std::to_string(timeout_ms)}}})
         .ok();
-  const auto error = path.empty() ? 0 : static_cast<int>(shared.error);
+  // The guard opens the device only while it guards instances.
+  const bool is_missing = !path.empty() && ::access(path.c_str(), F_OK) != 0;
+  const auto error = is_missing ? ENOENT
+                     : path.empty() || board_->containers().empty()
+                         ? 0
+                         : static_cast<int>(shared.error);
   const bool is_raised = state::is_raised(*me.view, state::watchdog_unavailable, me.self, {});
   if (error != 0 && !is_raised)
     (void)with_
@@ -225,6 +231,10 @@ milliseconds fence::turn() {
   const auto wanted = wanted_lease(*me->view);
   const auto noted = noted_lease(*me);
   if (wanted == 0 && noted == 0) {
+    if (state::is_raised(*me->view, state::watchdog_unavailable, me->self, {}))
+      (void)with_.write(settle_warning{state::watchdog_unavailable, me->self, {}})
+          .ok();  // or at the next look
+
     disarm_unneeded_guard();
     return idle;
   }

@@ -2,7 +2,7 @@ muster_library(muster_sysfs SOURCES tree.cpp device_survey.cpp LINKS muster_file
 muster_library(muster_host SOURCES net_interfaces.cpp background.cpp bridge_state.cpp machine.cpp personalities.cpp devices.cpp LINKS muster_storage muster_sysfs)
 
 muster_sources(sources process)
-muster_library(muster_process SOURCES ${sources} LINKS muster_box_requests)
+muster_library(muster_process SOURCES ${sources} LINKS muster_box_requests muster_files)
 
 muster_sources(sources net)
 muster_library(muster_host_net SOURCES ${sources} LINKS muster_process muster_files PkgConfig::MNL)

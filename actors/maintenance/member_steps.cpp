@@ -1,27 +1,20 @@
 #include "actors/maintenance/member_steps.hpp"
 
 #include "actors/host/process/detached_command.hpp"
+#include "actors/maintenance/boot_marks.hpp"
 #include "actors/maintenance/readiness.hpp"
 #include "actors/workflows/members/evacuation.hpp"
 #include "actors/workflows/members/restoration.hpp"
+#include "actors/workflows/rollouts/replica_spreading.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/witnesses.hpp"
 #include "storage/data_layout.hpp"
-#include "storage/identity.hpp"
-#include "storage/instances/container_files.hpp"
 
 #include <unistd.h>
 
 namespace muster::maintenance {
 
 namespace {
-
-/// Identifies the server's current boot. The start time of init also changes if the server is
-/// itself a container.
-std::string current_boot() {
-  const auto id = storage::read_file("/proc/sys/kernel/random/boot_id", 64);
-  return (id ? *id : "") + instances::mark_of(1).value_or(instances::process_mark{}).since;
-}
 
 std::string attempt_of(const maintenance_plan& plan) {
   return plan.uuid + " " + label_of(plan.turn.step) + " " + std::to_string(plan.turn.attempt);
@@ -76,10 +69,22 @@ status member_steps::change_state(const state_view& s, const member& me,
   return moving;
 }
 
+status member_steps::restore(const state_view& s, const member& me, const maintenance_plan& plan) {
+  if (auto restored = change_state(s, me, plan); !restored || !plan.turn.evacuates) return restored;
+  const auto spread = workflows::spread_replicas_again(ctx_);
+  return spread ? ok()
+                : fail(errc::busy, "applications are being spread: " + spread.error().detail);
+}
+
 status member_steps::run_command(const member& me, maintenance_plan& plan) const {
   const auto command = command_of(ctx_, plan);
-  const auto code = plan.command.empty() ? std::optional(0)
-                                         : command.poll(plan.command, {"MUSTER_MEMBER=" + me.name});
+  // The command of a cancelled plan must end first, even if this plan only reboots.
+  if (command.is_running()) return fail(errc::busy, "the command is running");
+  // The member passes this step again if somebody restores it before its reboot.
+  const bool has_run = !plan.turn.boot.empty();
+  const auto code = plan.command.empty() || has_run
+                        ? std::optional(0)
+                        : command.poll(plan.command, {"MUSTER_MEMBER=" + me.name});
   if (code && !*code) return fail(errc::busy, "the command is running");
   if (!code || **code != 0) return command_failure(command, code, plan);
   const bool is_due = plan.reboots || ::access("/run/reboot-required", F_OK) == 0;
@@ -115,8 +120,9 @@ status member_steps::advance(const state_view& s, maintenance_plan& plan) {
     case maintenance_step::check:
       return check(s, me, plan.turn);
     case maintenance_step::evacuate:
-    case maintenance_step::restore:
       return change_state(s, me, plan);
+    case maintenance_step::restore:
+      return restore(s, me, plan);
     case maintenance_step::command:
       return run_command(me, plan);
     case maintenance_step::reboot:

@@ -16,6 +16,7 @@ public:
 
 private:
   status check(const state_view& s, const member& me, maintenance_turn& turn) const;
+  status restore(const state_view& s, const member& me, const maintenance_plan& plan);
   status change_state(const state_view& s, const member& me, const maintenance_plan& plan);
   status run_command(const member& me, maintenance_plan& plan) const;
   status reboot(const member& me, maintenance_plan& plan) const;

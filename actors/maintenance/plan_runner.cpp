@@ -30,7 +30,7 @@ public:
   }
 
 private:
-  maintenance_plan supervised(const state_view& s, const maintenance_plan& plan) {
+  maintenance_plan supervised(const state_view& s, maintenance_plan plan) {
     if (!s.row<member>({}, {plan.turn.on.value}))
       return plan.state == maintenance_state::running
                  ? with_next_turn(s, plan, ctx_.server().self(), ctx_.online())
@@ -40,6 +40,8 @@ private:
     if (std::exchange(timed_turn_, turn) != turn) step_began_ = rpc::clock::now();
     if (rpc::clock::now() - step_began_ < std::chrono::seconds(plan.timeout_s)) return plan;
     timed_turn_ = {};
+    // A resumed plan asks for the reboot again, but keeps waiting for the same command.
+    if (plan.turn.step == maintenance_step::reboot) ++plan.turn.attempt;
     return with_failure(
         s, plan,
         "timed out after " + std::to_string(plan.timeout_s) + " s: " +

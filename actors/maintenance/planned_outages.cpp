@@ -24,7 +24,7 @@ public:
     rpc::run_in_parallel(to.size(), to.size(), [&] {
       return [&](std::size_t n) {
         const auto done =
-            to[n].id() == ctx_.server().self()
+            to[n].id() == self_
                 ? rpc::decode_reply<unit>(local_.serve({by_, {}, {}}, rpc::encode_call(request)))
             : online.contains(to[n].id()) ? ctx_.peers().call(by_, to[n], request, {timeout})
                                           : fail(errc::unavailable, "the member is offline");
@@ -44,6 +44,7 @@ private:
   const workflows::context& ctx_;
   const rpc::handlers& local_;
   rpc::caller by_;
+  member_id self_ = ctx_.server().self();  ///< a second coordinator may stop this member
   storage::shared_map<std::string, std::string> errors_;
 };
 
@@ -79,8 +80,9 @@ status shut_down_cluster(const workflows::context& ctx, const rpc::handlers& loc
   constexpr std::chrono::minutes ordered_time_max(4);
   ctx.log("info", "Shutting down the cluster; by " + events::describe_requestor(by.who));
   auto all = ctx.server().local_view()->all<member>();
+  const auto coordinator = ctx.server().self();
   member_calls members(ctx, local, by);
-  members.send(all, calls::prepare_shutdown{ctx.server().self()}, std::chrono::seconds(60));
+  members.send(all, calls::prepare_shutdown{coordinator}, std::chrono::seconds(60));
   // A battery does not last for ever: after a deadline, the members no longer wait for each other.
   const auto ordered_until = rpc::clock::now() + ordered_time_max;
   const auto stops = stops_in_order(*ctx.server().local_view());
@@ -92,7 +94,7 @@ status shut_down_cluster(const workflows::context& ctx, const rpc::handlers& loc
       late.ids.insert(late.ids.end(), group.ids.begin(), group.ids.end());
   members.send(all, late, stop_timeout);
   const auto self = std::partition(all.begin(), all.end(),
-                                   [&](const member& m) { return m.id() != ctx.server().self(); });
+                                   [&](const member& m) { return m.id() != coordinator; });
   members.send({all.begin(), self}, calls::finish_shutdown{}, stop_timeout);
   members.send({self, all.end()}, calls::finish_shutdown{}, stop_timeout);
   return members.outcome("The cluster was shut down, with errors on these members");

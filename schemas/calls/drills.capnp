@@ -6,3 +6,4 @@ $Cxx.namespace("muster::wire");
 
 struct RunDrill { of @0 :Rpc.ObjectRef; vault @1 :UInt64; check @2 :Text; obstacle @3 :Text; remarks @4 :List(Text); }
 struct FetchReplicaList { of @0 :Rpc.ObjectRef; on @1 :UInt64; mark @2 :Text; }
+struct CancelDrill {}

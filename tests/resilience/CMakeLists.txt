@@ -8,6 +8,7 @@ foreach(module IN LISTS trials)
   muster_server_test(resilience_${module} ${module} TIER long PROPERTIES TIMEOUT 3600 RUN_SERIAL TRUE FIXTURES_REQUIRED incus_client
     ENVIRONMENT_MODIFICATION PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/tests/chaos)
 endforeach()
+set_property(TEST resilience_maintenance_trial APPEND PROPERTY ENVIRONMENT_MODIFICATION MUSTER_INCUS=set:${CMAKE_SOURCE_DIR}/build/incus-client-7/incus)
 # The process namespace ends QEMU when ctest kills the test.
 muster_add_test(resilience_watchdog_trial TIER long NEEDS packaging
   COMMAND ${CMAKE_COMMAND} -E env --modify PYTHONPATH=path_list_prepend:${CMAKE_SOURCE_DIR}/tests/storage

@@ -35,6 +35,21 @@ class BtrfsDrills(drills_test.DrillCluster):
         muster(self.c[0], "replica", "sync", "--full", "web")
         self.expect("passed")
 
+    def test_each_vault_has_its_own_result_until_the_vault_is_deleted(self):
+        for name in ("good", "empty"):
+            muster(self.c[0], "vault", "create", name, "web", "--to", f"{self.c.folder}/{name}", "--every", "never", "--check", "never")
+        muster(self.c[0], "vault", "run", "good")
+        self.expect("failed", "has no backup", "--vault", "empty")
+        self.expect("passed", "", "--vault", "good")
+        self.assertIn("Restore drill failed", self.warning_types())
+        self.c.api.done("DELETE", "/1.0/vaults/empty")
+        wait_for(lambda: "Restore drill failed" not in self.warning_types(), 60, 0.5)
+
+    def test_failover_that_is_turned_off_fails_the_drill(self):
+        self.c.api.done("PATCH", "/1.0", {"config": {"cluster.healing_threshold": "0"}})
+        self.addCleanup(self.c.api.done, "PATCH", "/1.0", {"config": {"cluster.healing_threshold": "300"}})
+        self.expect("failed", "cannot fail over")
+
     def test_full_disk_skips_the_drill(self):
         target = self.target
         filler = f"{target.dir}/storage-pools/btrfs/filler"

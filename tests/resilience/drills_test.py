@@ -3,6 +3,7 @@ import contextlib
 import glob
 import os
 import pathlib
+import signal
 import socket
 import subprocess
 import unittest
@@ -94,7 +95,7 @@ class Drills(DrillCluster):
         self.assertEqual((self.web.find().pid, shell(self.c[0], "web", "cat /v/file")), (pid, "in the volume"))
         self.assertEqual(self.replica_file("file").read_text(), "in the volume\n")
         self.assertRegex(self.c[2].muster("status").stdout, r"1 of 1 passed; the oldest was rehearsed \d+ s ago: up in \d+ s, \d+ \w+ behind")
-        self.assertIn('muster_drill_passed{kind="failover",name="web",project="default"} 1', self.c.api.get("/1.0/metrics").body.decode())
+        self.assertIn('muster_drill_passed{kind="failover",name="web",project="default",vault=""} 1', self.c.api.get("/1.0/metrics").body.decode())
 
     def test_no_packet_of_the_copy_appears_on_any_link(self):
         send = f"ping -c1 -W5 -p PATTERN 10.95.0.1; for to in {OUTSIDE} 10.95.0.255 10.95.0.99 fd95::1; do ping -c1 -W1 -p PATTERN $to & done; wait"
@@ -120,6 +121,22 @@ class Drills(DrillCluster):
             shell(self.c[0], "web", script)
             muster(self.c[0], "replica", "sync", "web")
             self.expect(outcome, "did not pass within 2 s: port 80" if outcome == "failed" else "")
+
+    def test_ctrl_c_cancels_the_drill(self):
+        command = self.begin_endless_drill(self.c[0])
+        command.send_signal(signal.SIGINT)
+        self.assertEqual(command.wait(60), 1)
+        wait_for(lambda: "the drill was cancelled" in muster(self.c[0], "drill", "--list"), 60, 0.2)
+
+    def test_failed_check_reports_its_output(self):
+        self.c.api.done("PATCH", self.web.url(), {"config": {"cluster.drill.timeout": "5"}})
+        self.addCleanup(self.c.api.done, "PATCH", self.web.url(), {"config": {"cluster.drill.timeout": "120"}})
+        self.assertIn("check output: no database", self.expect("failed", "", "--check", "sh -c 'echo no database >&2; sleep 99'")["remarks"])
+
+    def test_protect_all_respects_the_key_of_a_project(self):
+        self.c.api.done("POST", "/1.0/projects", {"name": "p", "config": {"cluster.replicas": "0", "features.profiles": "false"}})
+        self.c.api.done("POST", "/1.0/instances?project=p", {"name": "z", "source": {"type": "none"}})
+        self.assertRegex(muster(self.c[0], "protect", "--all"), "p/z .* it has cluster.replicas=0")
 
     def test_target_without_the_network_fails(self):
         self.c[0].run("ip", "link", "add", "only-here", "up", "type", "bridge")

@@ -52,6 +52,17 @@ class Plans(unittest.TestCase):
         self.assertIn("cancelled", muster(self.c[0], "maintain", "cancel"))
         self.assertEqual((self.runs(), self.out_of_service()), ([first], []))
 
+    def test_reboot_waits_for_the_command_of_a_cancelled_plan_and_is_repeated_after_a_timeout(self):
+        self.begin("while [ -e runs -a ! -e go ]; do sleep 0.1; done", "--detach", "--members", "n3")
+        wait_for(self.runs, 60)
+        muster(self.c[0], "maintain", "cancel")
+        muster(self.c[0], "maintain", "--detach", "--members", "n3", "--timeout", "3", "--reboot",
+               "--reboot-command", f"sh -c 'echo reboot >>{self.directory}/runs'")
+        muster(self.c[0], "maintain", "show", "--wait", code=1)
+        self.assertEqual(self.runs(), ["n3"])
+        (self.directory / "go").touch()
+        wait_for(lambda: muster(self.c[0], "maintain", "resume", "--wait", code=1) and self.runs().count("reboot") == 2, 90)
+
     def test_no_member_is_taken_while_the_quorum_needs_it(self):
         self.assertIn("no shell runs the command", muster(self.c[0], "maintain", "--run", "true && false", code=1))
         self.c[2].kill()

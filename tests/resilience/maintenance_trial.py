@@ -9,7 +9,7 @@ import guest
 from applications import ApplicationCluster, asked
 from loopback import BIN, upload_image, wait_for
 from reboots import rebooting
-from resilience import NIC, launch_web, muster, plan_of, shell
+from resilience import NIC, WitnessCluster, launch_web, muster, plan_of, shell
 from vm_cluster import BIOS, BOOT_S, GUEST, WRITER
 
 REQUEST_TIMEOUT_S = 5
@@ -84,3 +84,14 @@ class MaintenanceTrial(unittest.TestCase):
             with self.maintenance(f"ln -sf {BIN}/{program} musterd-of-$MUSTER_MEMBER"):
                 pass
             self.assertEqual({(os.path.basename(os.readlink(f"/proc/{host.pid}/exe")), host.status()["level"]) for host in self.c.members}, {(program, level)})
+
+
+class TwoServers(unittest.TestCase):
+    def test_application_is_spread_over_both_servers_again(self):
+        with WitnessCluster() as c:
+            def locations():
+                return sorted(one["location"] for one in c.api.get("/1.0/instances?recursion=1").metadata if one["status"] == "Running")
+            c.api.done("POST", "/1.0/profiles", {"name": "shop", "config": {"application.image": "tiny", "application.replicas": "2"}})
+            wait_for(lambda: locations() == ["n1", "n2"], 60, 0.3)
+            muster(c[0], "maintain", "--no-reboot", "--run", "true")
+            self.assertEqual(locations(), ["n1", "n2"])

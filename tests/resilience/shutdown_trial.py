@@ -1,6 +1,7 @@
 """Shuts down a cluster that runs PostgreSQL in a protected container on each member."""
 import glob
 import re
+import subprocess
 import time
 import unittest
 
@@ -9,7 +10,7 @@ from clients import run_in
 from hosts import Hosts, run
 from loopback import put_image, wait_for
 from reboots import power_on_all
-from resilience import await_running, muster, shell
+from resilience import await_running, launch_web, muster, shell
 
 THRESHOLD_S = 5
 # The stop takes longer than the lease, so a member that still fenced would kill the database.
@@ -48,3 +49,21 @@ class ShutdownTrial(unittest.TestCase):
             for host in c.members:
                 self.assertEqual(await_running(c[0], f"db-{host.name}"), host.name)
                 self.assertEqual(run_in(c.api, f"db-{host.name}", "sh", "-c", databases.CHECK)[1].split(), ["t", "ok", "1"])
+
+    def test_killed_coordinator_finishes_its_shutdown_after_a_restart(self):
+        with Hosts(3) as c:
+            c.wait_voters(3)
+            for name, host, priority in (("early", c[1], "2"), ("late", c[0], "1")):
+                launch_web(c, name, host, config={"boot.stop.priority": priority})
+                shell(host, name, "sed -i '1i::shutdown:/bin/sh -c \"sleep 6; echo clean >>/stopped\"' /etc/inittab")
+                c.api.done("PUT", f"/1.0/instances/{name}/state", {"action": "restart", "force": True})
+            muster(c[0], "protect", "--all")
+            with subprocess.Popen(c[0].muster_command("shutdown", "--cluster")):
+                wait_for(lambda: c[1].run("pgrep", "-xf", "sleep 6", check=False), 60, 0.1)
+                c[0].kill()
+            c[0].start()
+            self.assertEqual([host.process.wait(90) for host in c.members], [0] * 3)
+            power_on_all(c.members)
+            for name in ("early", "late"):
+                await_running(c[0], name)
+                self.assertEqual(shell(c[0], name, "cat /stopped"), "clean")

@@ -12,7 +12,7 @@ from resilience import await_running, muster, shell, verdicts
 from storage_guests import ResettableGuest, enter_guest_network, guest_image
 
 THRESHOLD_S, WATCHDOG_S = 12, 25  # without the wait for the watchdog, the failover would come first
-GUARD = "$(pgrep -f 'container-guar[d]')"
+GUARD = "$(grep -ls 'container-guar[d]' /proc/[0-9]*/cmdline | cut -d/ -f3)"
 
 
 class MemberOnHost(Member):

@@ -198,7 +198,7 @@ BOOST_AUTO_TEST_CASE(each_missing_precondition_of_a_failover_is_reported_as_the_
        [](auto& w) { w.row.holders.clear(); }},
       {"n1 has not confirmed that it fences the instance",
        [](auto& w) { w.row.config.erase(fence::guarded_key); }},
-      {"n1 holds no lease: it was shut down on purpose, or is starting",
+      {"n1 holds no lease: it was shut down on purpose, is starting, or was lost while failover was suspended",
        [](auto& w) { w.set({}, {{fence::lease_key, ""}}); }}};
   for (const auto& [reason, change] : cases) {
     protected_world w;

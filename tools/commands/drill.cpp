@@ -4,6 +4,7 @@
 #include "tools/progress.hpp"
 #include "tools/status/drills.hpp"
 
+#include <csignal>
 #include <iostream>
 
 namespace muster::tools {
@@ -11,6 +12,16 @@ namespace muster::tools {
 namespace {
 
 constexpr const char* drills_route = "/1.0/cluster/drills";
+
+volatile std::sig_atomic_t is_drill_interrupted = 0;
+
+/// The first Ctrl-C cancels the drills, and the second ends the command.
+void catch_first_interrupt() {
+  struct sigaction action{};
+  action.sa_handler = [](int) { is_drill_interrupted = 1; };
+  action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
+  ::sigaction(SIGINT, &action, nullptr);
+}
 
 struct drill_options {
   std::string data_dir;
@@ -25,10 +36,15 @@ result<json_object> await_drills(const drill_options& with) {
     if (const auto words = parse_command_option("--check", check); !words) return words.error();
   auto operation =
       request_object(with.data_dir, "POST", drills_route, json_writer().value(with.request).take());
+  const auto url = operation ? "/1.0/operations/" + operation->text("id") : "";
+  catch_first_interrupt();
   for (progress_printer progress; operation && operation->number("status_code") < 200;) {
     progress.update(operation->object("metadata").text("progress"));
-    operation = request_object(with.data_dir, "GET",
-                               "/1.0/operations/" + operation->text("id") + "/wait?timeout=2");
+    operation = request_object(with.data_dir, "GET", url + "/wait?timeout=2");
+    if (is_drill_interrupted != 0) {
+      const auto cancelled = ask_member(with.data_dir, "DELETE", url, "");
+      return cancelled ? fail(errc::refused, "The drills were cancelled") : cancelled.error();
+    }
   }
   if (operation && operation->text("status") != "Success")
     return fail(errc::refused, "The drills were cancelled");

@@ -67,11 +67,15 @@ void add_shutdown(CLI::App& app, ended& how) {
       "shutdown", "Stop all instances in order, then musterd. They start with it again");
   add_data_dir(to, with->data_dir);
   to->add_flag("--cluster", with->is_cluster,
-               "Shut down all members, not only this server, as before a power outage");
+               "Shut down all members, not only this server, as before a power outage. The default "
+               "timeout is then 1500 s");
   to->add_option("--timeout", with->timeout_s, "Fail after this many seconds")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
-  to->callback([with, &how] { how = end_of(shut_down(*with)); });
+  to->callback([with, to, &how] {
+    if (with->is_cluster && to->count("--timeout") == 0) with->timeout_s = 1500;
+    how = end_of(shut_down(*with));
+  });
 }
 
 }  // namespace muster::tools

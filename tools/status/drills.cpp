@@ -9,9 +9,10 @@ namespace muster::tools {
 std::string drill_table(const json_object& response) {
   std::vector<std::vector<std::string>> rows{{"INSTANCE", "DRILL", "ON", "RESULT"}};
   for (const auto& r : response.objects("drills").value_or(std::vector<json_object>{})) {
-    rows.push_back({one_line(r.text("project") + "/" + r.text("name")), r.text("kind"),
-                    r.text("member").empty() ? "-" : one_line(r.text("member")),
-                    one_line(r.text("summary"))});
+    rows.push_back(
+        {one_line(r.text("project") + "/" + r.text("name")),
+         r.text("kind") + (r.text("vault").empty() ? "" : " from " + one_line(r.text("vault"))),
+         r.text("member").empty() ? "-" : one_line(r.text("member")), one_line(r.text("summary"))});
     for (const auto& remark : r.list("remarks").value_or(std::vector<std::string>{}))
       rows.push_back({"", "", "", "(" + one_line(remark) + ")"});
   }

@@ -95,7 +95,8 @@ std::string warnings_of(const json_object& seen) {
   for (const auto& w : all)
     if (!is_among_reasons(seen, w))
       text += "  " +
-              one_line(w.text("severity") + "  " + w.text("type") + ", " +
+              one_line(w.text("severity") + "  " + w.text("type") +
+                       ((w.text("location") + w.text("entity_url")).empty() ? "" : ", ") +
                        (w.text("location").empty() ? "" : w.text("location") + " ") +
                        w.text("entity_url") + ": " + w.text("last_message")) +
               (w.text("status") == "acknowledged" ? " (acknowledged)\n" : "\n");
@@ -126,7 +127,9 @@ std::string out_of_service(const json_object& seen) {
     if (m.text("status") == "Evacuated")
       text += "  " +
               one_line(m.text("name") + ": " + m.text("message") +
-                       ". To bring back its instances: incus cluster restore " + m.text("name")) +
+                       (m.flag("witness") ? ". To return it to service"
+                                          : ". To bring back its instances") +
+                       ": incus cluster restore " + m.text("name")) +
               "\n";
   return text;
 }

@@ -57,9 +57,15 @@ result<std::optional<int>> detached_command::poll(
   return std::optional<int>();
 }
 
-std::string detached_command::output() const {
-  constexpr off_t shown_bytes = 2048;
-  const storage::descriptor log(::open(log_path().c_str(), O_RDONLY | O_CLOEXEC));
+bool detached_command::is_running() const {
+  const storage::descriptor lock(::open((prefix_ + ".lock").c_str(), O_RDONLY | O_CLOEXEC));
+  return lock.fd >= 0 && ::flock(lock.fd, LOCK_EX | LOCK_NB) != 0;
+}
+
+std::string detached_command::output() const { return printable_tail(log_path(), 2048); }
+
+std::string printable_tail(const std::string& path, unsigned shown_bytes) {
+  const storage::descriptor log(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   std::string text(shown_bytes, '\0');
   const auto read = ::pread(log.fd, text.data(), text.size(),
                             std::max<off_t>(0, ::lseek(log.fd, 0, SEEK_END) - shown_bytes));

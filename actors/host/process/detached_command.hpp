@@ -20,6 +20,8 @@ public:
   /// @errors errc::unknown_outcome: the command ended without an exit code, as in a power failure
   [[nodiscard]] result<std::optional<int>> poll(const std::vector<std::string>& command,
                                                 const std::vector<std::string>& environment) const;
+  /// Returns whether this or an earlier execution is running.
+  [[nodiscard]] bool is_running() const;
   [[nodiscard]] std::string log_path() const { return prefix_ + ".log"; }
   /// Returns the last 2 KiB of the output, as printable ASCII.
   [[nodiscard]] std::string output() const;
@@ -29,5 +31,8 @@ private:
   std::string prefix_;
   std::string run_;
 };
+
+/// Returns the end of a log file as printable ASCII; empty if the file cannot be read.
+std::string printable_tail(const std::string& path, unsigned shown_bytes);
 
 }  // namespace muster::host

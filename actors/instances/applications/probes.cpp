@@ -43,7 +43,7 @@ status probe_port(pid_t init, const health_check& how, in_addr address) {
 }
 
 status probe_by_command(const instance_drivers& drivers, const container& c,
-                        const health_check& how) {
+                        const health_check& how, int output) {
   constexpr std::string_view of_environment = "environment.";
   exec_spec what{how.command,
                  {{"PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"},
@@ -55,7 +55,7 @@ status probe_by_command(const instance_drivers& drivers, const container& c,
   what.uid = static_cast<unsigned>(units::number(value_in(c.config, "oci.uid")).value_or(0));
   what.gid = static_cast<unsigned>(units::number(value_in(c.config, "oci.gid")).value_or(0));
   what.is_probe = true;
-  const auto helper = drivers.runtime_of(c).exec(c, what, {});
+  const auto helper = drivers.runtime_of(c).exec(c, what, {.out = output, .err = output});
   if (!helper) return helper.error();
   const auto running = mark_of(*helper);
   const bool is_late =
@@ -76,9 +76,10 @@ status probe_by_command(const instance_drivers& drivers, const container& c,
 
 }  // namespace
 
-status probe_health(const instance_drivers& drivers, const container& c, const health_check& how) {
+status probe_health(const instance_drivers& drivers, const container& c, const health_check& how,
+                    int output) {
   return how.by == health_check::method::command
-             ? probe_by_command(drivers, c, how)
+             ? probe_by_command(drivers, c, how, output)
              : probe_port(drivers.processes->pid_of(c.id), how, {htonl(INADDR_LOOPBACK)});
 }
 

@@ -1,4 +1,4 @@
-#include "actors/state/commands/maintenance.hpp"
+#include "actors/state/cluster/maintenance.hpp"
 
 #include "actors/state/handlers.hpp"
 #include "actors/state/spreads/warnings.hpp"

@@ -1,3 +1,4 @@
+#include "actors/state/cluster/maintenance.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "schemas/codec/levels.hpp"
@@ -28,6 +29,12 @@ outcome handle(transaction& tx, const requestor& who, const recover_cluster& b) 
   row->epoch_random = b.epoch_random;
   tx.put(*row);
   if (tx.level() >= levels::second) skip_numbers(tx);
+  if (auto plan = tx.only<maintenance_plan>(); plan && !plan->has_ended()) {
+    plan->state = maintenance_state::cancelled;
+    plan->message = "the cluster was recovered";
+    (void)store_maintenance_plan(tx, who,
+                                 *plan);  // cannot conflict with the record that was just read
+  }
   std::set<row_key> lost;  // the order of what is put is part of the digest
   for (const auto dead : b.dead)
     for (const auto& key : tx.referrers(by_id(table::member, dead), table::instance))

@@ -1,5 +1,5 @@
+#include "actors/state/cluster/maintenance.hpp"
 #include "actors/state/commands/drills.hpp"
-#include "actors/state/commands/maintenance.hpp"
 #include "actors/state/handlers.hpp"
 
 /// Commands with which members record what they have observed or done outside of the cluster state.

@@ -1,3 +1,4 @@
+#include "actors/state/commands/drills.hpp"
 #include "actors/state/commands/first_use.hpp"
 #include "actors/state/commands/notifications.hpp"
 #include "actors/state/commands/removal.hpp"
@@ -207,6 +208,8 @@ outcome handle(transaction& tx, const requestor& who, const erase_object& b) {
   const auto row = tx.get(b.key);
   if (!row) return missing(b.key.where);
   if (is_changed(*row, b.expected)) return changed_since();
+  if (const auto* drill = std::get_if<drill_result>(row.get()))
+    return erase_drill_result(tx, *drill);
   const auto& rules = rules_at(tx.level(), b.key.where);
   if (rules.may_erase)
     if (auto may = rules.may_erase(tx, *row); !may) return refuse(may.error());

@@ -21,9 +21,13 @@ protection_change plan_protection(const state_view& s, instance i, std::uint64_t
   const auto before = replica_policy_of(s, i);
   if (i.config.contains(replica_of_key) && before.healing.empty())
     return {.exemption = "it belongs to an application, whose profile decides"};
-  if (i.ephemeral && !is_named) return {.exemption = "it is ephemeral"};
+  if (i.ephemeral && !is_named && before.healing.empty()) return {.exemption = "it is ephemeral"};
   if (has_shared_root(s, i) || before.healing == "recreate") return {};
-  if (!is_named && value_in(expand(s, i).config, "cluster.replicas") == "0")
+  const auto in = s.row<project>({}, {i.head.project.value}).value_or(project{});
+  const bool is_configured =
+      !(value_in(expand(s, i).config, "cluster.replicas") + value_in(in.config, "cluster.replicas"))
+           .empty();
+  if (!is_named && is_configured && before.count == 0)
     return {.exemption = "it has cluster.replicas=0"};
   const auto count = replicas != 0 ? replicas : std::max<std::uint64_t>(before.count, 1);
   i.config["cluster.replicas"] = std::to_string(count);

@@ -149,7 +149,9 @@ std::string why_not_automatic(const state_view& s, const instance& i, const fact
 std::string why_not_fenced(const state_view& s, const instance& i) {
   const auto owner = s.row<member>({}, {i.owner.value}).value_or(member{});
   if (value_in(owner.own_config, fence::lease_key).empty())
-    return owner.name + " holds no lease: it was shut down on purpose, or is starting";
+    return owner.name +
+           " holds no lease: it was shut down on purpose, is starting, or was lost while failover "
+           "was suspended";
   return fence::may_be_healed(s, i) ? ""
                                     : owner.name + " has not confirmed that it fences the instance";
 }

@@ -2,6 +2,7 @@
 
 #include "actors/instances/applications/program_exit.hpp"
 #include "actors/workflows/rollouts/data_placement.hpp"
+#include "actors/workflows/rollouts/replica_spreading.hpp"
 #include "actors/workflows/rollouts/replica_steps.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
@@ -237,7 +238,8 @@ void rollout::observe_replicas(observation& seen) {
     r.is_member_offline = is_on_offline_member(seen.s, i) ||
                           (seen.policy.holds_exclusive_resources && seen.settings.replicas != 0 &&
                            (is_evacuated || has_lost_its_data(seen.s, seen.application, i)));
-    r.is_displaced = is_evacuated || was_stopped(seen.s, i);
+    r.is_displaced =
+        is_evacuated || was_stopped(seen.s, i) || i.config.contains(replica_displaced_key);
     r.is_broken = i.status == instance_status::error && !r.is_member_offline;
     r.is_retiring = i.config.contains(replica_leaves_key);
     if (is_on_offline_member(seen.s, i)) last_offline_[r.id] = now;

@@ -67,7 +67,7 @@ function showFailover(verdicts: Verdict[]): HTMLElement | null {
 function showDrills(all: Drill[]): HTMLElement {
   return el("div", {}, el("h2", {}, `${all.filter((d) => d.outcome === "passed").length} of ${all.length} drills passed`),
     table(["Instance", "Drill", "Result", "Remarks"], all.slice(0, replicasMax).map((d) =>
-      [el("a", { href: linkTo(d) }, d.name), d.kind, mark(d.outcome === "passed", d.summary), d.remarks.join("; ")])));
+      [el("a", { href: linkTo(d) }, d.name), d.vault ? `${d.kind} from ${d.vault}` : d.kind, mark(d.outcome === "passed", d.summary), d.remarks.join("; ")])));
 }
 
 /** Fetches the cluster overview, and shows the cluster's state in the page header. */

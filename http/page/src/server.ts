@@ -43,6 +43,7 @@ export interface Drill {
   name: string;
   project: string;
   kind: string;
+  vault: string;
   outcome: string;
   summary: string;
   remarks: string[];

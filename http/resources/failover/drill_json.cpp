@@ -3,6 +3,7 @@
 #include "actors/drills/drills.hpp"
 #include "http/routing/api.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/drill_keys.hpp"
 #include "schemas/projects.hpp"
 
 namespace muster::http {
@@ -18,6 +19,7 @@ void write_drills(json_writer& w, const state_view& s, std::vector<drill_result>
          s.referring<instance>(by_id(table::instance, object_id{r.head.project.value}))) {
       w.begin_object().field("name", i.name).field("project", project_name(s, i.head.project));
       w.field("kind", label_of(r.kind)).field("outcome", label_of(r.outcome));
+      w.field("vault", s.row<vault>({}, drilled_vault(r)).value_or(vault{}).name);
       w.field("member", s.row<member>({}, {r.on.value}).value_or(member{}).name);
       w.field("at", render::time(r.head.modified_ms))
           .field("passed_at", render::time_or_zero(r.passed_ms));

@@ -30,7 +30,8 @@ status run_drills(const workflows::context& ctx, const rpc::caller& by,
   for (const auto& i : all) {
     if (h.is_cancelled()) return fail(errc::refused, "The remaining drills were cancelled");
     publish("Drilling " + i.name);
-    const auto done = drills::drill(ctx, by, key_of(i), vault_id, check);
+    const auto done =
+        drills::drill(ctx, by, key_of(i), vault_id, check, [&] { return h.is_cancelled(); });
     if (done)
       results.push_back(*done);
     else if (done.error().code != errc::not_found || all.size() == 1)

@@ -8,6 +8,7 @@
 #include "http/resources/cluster/member_status.hpp"
 #include "http/resources/vaults/vault_json.hpp"
 #include "schemas/basic/text_rules.hpp"
+#include "schemas/drill_keys.hpp"
 #include "schemas/net/uplink_config.hpp"
 #include "schemas/projects.hpp"
 
@@ -170,6 +171,7 @@ void write_drill_metrics(metric_page& page, api& a, const state_view& s,
     for (const auto& i :
          s.referring<instance>(by_id(table::instance, object_id{r.head.project.value})))
       if (i.owner == a.server().self() &&
+          (!drilled_vault(r) || s.row<vault>({}, drilled_vault(r))) &&
           (only_project.empty() || project_name(s, i.head.project) == only_project))
         all.emplace_back(i, r);
   const auto write = [&](bool only_passed, std::uint64_t (*value_of)(const drill_result&)) {
@@ -177,7 +179,8 @@ void write_drill_metrics(metric_page& page, api& a, const state_view& s,
       if (!only_passed || r.outcome == drill_outcome::passed)
         page.line({{"kind", label_of(r.kind)},
                    {"name", i.name},
-                   {"project", project_name(s, i.head.project)}},
+                   {"project", project_name(s, i.head.project)},
+                   {"vault", s.row<vault>({}, drilled_vault(r)).value_or(vault{}).name}},
                   value_of(r));
   };
   page.begin({"muster_drill_passed", gauge,

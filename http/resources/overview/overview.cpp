@@ -17,6 +17,7 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/box/container.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/texts/version.hpp"
@@ -340,7 +341,7 @@ private:
       s.actual_address = part->second.text("address");
     }
     for (const auto& i : state_->referring<instance>(by_id(table::member, m.id())))
-      if (i.status == instance_status::error && s.without_files++ == 0) {
+      if (i.status == instance_status::error && !awaits_promotion(i) && s.without_files++ == 0) {
         const auto in = project_name(*state_, i.head.project);
         s.one_without_files = i.name + (in == default_project ? "" : " --project " + in);
         const auto pool = root_pool_of(expand(*state_, i).devices);

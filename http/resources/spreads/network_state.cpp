@@ -11,6 +11,7 @@
 #include "http/resources/spreads/visible_networks.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <unistd.h>
 
@@ -122,6 +123,7 @@ const networks::network_driver* lender_of(const network& n) {
 /// Returns the leases that this server has given out.
 reports::dhcp_leases own_leases(api& a, const network& n) {
   reports::dhcp_leases own;
+  if (is_witness(*a.server().local_view(), a.server().self())) return own;
   const auto location = a.server().is_clustered() ? a.server().name() : std::string("none");
   if (const auto* lender = lender_of(n))
     for (const auto& l : lender->leases(a.server().data_dir(), n))

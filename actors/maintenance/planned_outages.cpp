@@ -28,7 +28,13 @@ public:
                 ? rpc::decode_reply<unit>(local_.serve({by_, {}, {}}, rpc::encode_call(request)))
             : online.contains(to[n].id()) ? ctx_.peers().call(by_, to[n], request, {timeout})
                                           : fail(errc::unavailable, "the member is offline");
-        if (!done && !errors_.find(to[n].name)) errors_.put(to[n].name, done.error().detail);
+        // At the last call all instances have stopped, and a member that misses the call finishes
+        // alone.
+        const bool is_gone =
+            std::is_same_v<Request, calls::finish_shutdown> && !done &&
+            (done.error().code == errc::unavailable || done.error().code == errc::unknown_outcome);
+        if (!done && !is_gone && !errors_.find(to[n].name))
+          errors_.put(to[n].name, done.error().detail);
       };
     });
   }
@@ -92,7 +98,7 @@ status shut_down_cluster(const workflows::context& ctx, const rpc::handlers& loc
       members.send(all, group, stop_timeout);
     else
       late.ids.insert(late.ids.end(), group.ids.begin(), group.ids.end());
-  members.send(all, late, stop_timeout);
+  if (!late.ids.empty()) members.send(all, late, stop_timeout);
   const auto self = std::partition(all.begin(), all.end(),
                                    [&](const member& m) { return m.id() != coordinator; });
   members.send({all.begin(), self}, calls::finish_shutdown{}, stop_timeout);

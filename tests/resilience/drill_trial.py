@@ -4,8 +4,9 @@ import os
 import unittest
 
 import drills_test
+from hosts import Hosts
 from loopback import wait_for
-from resilience import LAN, drill, drill_leftovers, muster, shell
+from resilience import LAN, await_running, drill, drill_leftovers, launch_web, muster, shell
 from vm_cluster import BIOS, VmCluster
 
 
@@ -84,6 +85,16 @@ class BtrfsDrills(drills_test.DrillCluster):
         for path in glob.glob(f"{target.root}{target.dir}/storage-pools/btrfs/images/*") + glob.glob(f"{target.dir}/images/*"):
             os.rename(path, path + "-lost")
         self.expect("failed", "base image")
+
+
+class Protection(unittest.TestCase):
+    def test_protect_all_is_enough_for_a_failover(self):
+        with Hosts(3) as c:
+            launch_web(c, "web", c[0])
+            muster(c[0], "protect", "--all")
+            c[0].power_off()
+            await_running(c[1], "web", away_from="n1")
+            self.assertEqual(shell(c[1], "web", "cat /www/index.html"), "data of web")
 
 
 class VmDrills(unittest.TestCase):

@@ -7,7 +7,7 @@ import unittest
 
 import databases
 from clients import run_in
-from hosts import Hosts, run
+from hosts import Hosts, in_parallel, run
 from loopback import put_image, wait_for
 from reboots import power_on_all
 from resilience import await_running, launch_web, muster, shell
@@ -67,3 +67,12 @@ class ShutdownTrial(unittest.TestCase):
             for name in ("early", "late"):
                 await_running(c[0], name)
                 self.assertEqual(shell(c[0], name, "cat /stopped"), "clean")
+
+    def test_all_members_may_ask_for_the_shutdown_at_once(self):
+        with Hosts(3) as c:
+            launch_web(c, "web", c[2])
+            for _ in range(5):
+                in_parallel(lambda host: muster(host, "shutdown", "--cluster"), c.members)
+                self.assertEqual([host.process.wait(60) for host in c.members], [0] * 3)
+                power_on_all(c.members)
+                await_running(c[0], "web")

@@ -31,7 +31,7 @@ status daemon::shut_down() {
 /// The instances remain recorded as running, so the next start of the daemon starts them.
 status daemon::end_instances(const std::set<object_id>* only) {
   caf::anon_send_exit(instances_, caf::exit_reason::user_shutdown);
-  caf::scoped_actor waits{system_};
+  const caf::scoped_actor waits{system_};
   waits->wait_for(instances_);
   const auto me = node_->acting();
   if (!me) return ok();

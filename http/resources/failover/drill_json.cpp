@@ -10,8 +10,8 @@ namespace muster::http {
 
 void write_drills(json_writer& w, const state_view& s, std::vector<drill_result> all,
                   std::size_t count_max) {
-  std::ranges::stable_partition(
-      all, [](const drill_result& r) { return r.outcome == drill_outcome::failed; });
+  std::stable_partition(all.begin(), all.end(),
+                        [](const drill_result& r) { return r.outcome == drill_outcome::failed; });
   all.resize(std::min(all.size(), count_max));
   w.begin_array();
   for (const auto& r : all)

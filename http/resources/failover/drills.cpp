@@ -1,6 +1,7 @@
 #include "actors/drills/drills.hpp"
 
 #include "actors/drills/local_drill.hpp"
+#include "actors/node/node.hpp"
 #include "http/message/envelope.hpp"
 #include "http/resources/failover/drill_json.hpp"
 #include "http/resources/failover/selection.hpp"

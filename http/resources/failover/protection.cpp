@@ -1,3 +1,4 @@
+#include "actors/node/node.hpp"
 #include "actors/workflows/failover/protection_plan.hpp"
 #include "http/message/envelope.hpp"
 #include "http/resources/failover/selection.hpp"

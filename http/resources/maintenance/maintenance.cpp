@@ -1,5 +1,6 @@
 #include "actors/maintenance/plan_changes.hpp"
 #include "actors/maintenance/planned_outages.hpp"
+#include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/healing_conditions.hpp"
 #include "http/message/envelope.hpp"

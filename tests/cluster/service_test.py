@@ -93,7 +93,9 @@ class Service(unittest.TestCase):
             self.assertEqual(s.muster("ready", "--wait", "20").returncode, 0)
         done = servers[0].muster("init", "--address", f"lo:{servers[0].port}")
         self.assertEqual((done.returncode, done.stderr), (0, ""))
-        self.assertRegex(done.stdout, "^.*Next.*`muster token NAME`.*\nTo use the incus client here, run: export INCUS_DIR=.*/n1\n$")
+        self.assertRegex(done.stdout, "^.*Next.*`muster token NAME`.*\n"
+                         "The pool .*\n  incus storage create data btrfs .*\n  incus profile device set default root pool=data\n"
+                         "To use the incus client here, run: export INCUS_DIR=.*/n1\n$")
         token = servers[0].muster("token", "n2").stdout.strip()
         done = servers[1].muster("join", token, "--address", f"127.0.0.1:{servers[1].port}", timeout=60)
         self.assertEqual((done.returncode, done.stderr), (0, ""))

@@ -196,7 +196,8 @@ std::vector<host_device> device_survey::devices() const {
   for (const auto& address : names_in(root_ + "/sys/bus/pci/devices"))
     if (!hex_digits_in(root_ + "/sys/bus/pci/devices/" + address + "/class").starts_with("0604"))
       all.push_back(read_pci(address));
-  std::ranges::stable_partition(all, [](const host_device& one) { return one.kind != "pci"; });
+  std::stable_partition(all.begin(), all.end(),
+                        [](const host_device& one) { return one.kind != "pci"; });
   all.resize(std::min(all.size(), devices_max));
   for (auto& one : all) one.host_use = host_use_of(one);
   return all;

@@ -89,6 +89,11 @@ class House(unittest.TestCase):
         self.assertIn("storage/threads/published.hpp", declaring)
         self.assertLessEqual(len(declaring), 40, declaring)
 
+    def test_sources_avoid_the_ranges_that_clang_14_cannot_compile(self):
+        """`tools/dev demo` builds with clang, which CI does not run."""
+        returns_a_view = r"std::(views::|ranges::((stable_)?partition|unique|remove(_if)?|equal_range|rotate|search(_n)?|find_end|subrange)\b)"
+        self.assertEqual([path for path, text in sources() if re.search(returns_a_view, text)], [])
+
     def test_the_checks_see_what_is_wrong(self):
         self.assertTrue(wrong_include("storage/x.cpp", '#include "actors/raft/log.hpp"'))
         self.assertTrue(wrong_include("http/x.cpp", "#include <rocksdb/db.h>"))

@@ -6,6 +6,7 @@
 #include "storage/instances/vm_files.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <chrono>
 #include <filesystem>
 #include <fstream>

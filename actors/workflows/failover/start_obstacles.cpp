@@ -263,11 +263,12 @@ scheduler::placement rank_targets(const state_view& s, const instance& i, const 
   auto hardware = device_request_of(s, i);
   for (auto& [name, device] : hardware.devices) device["required"] = "true";
   if (!hardware.devices.empty())
-    std::ranges::stable_partition(ranked.verdicts, [&](const scheduler::verdict& one) {
-      return state::device_pool(s, one.id, state::device_usage::starting, i.head.id)
-          .take(hardware)
-          .ok();
-    });
+    std::stable_partition(
+        ranked.verdicts.begin(), ranked.verdicts.end(), [&](const scheduler::verdict& one) {
+          return state::device_pool(s, one.id, state::device_usage::starting, i.head.id)
+              .take(hardware)
+              .ok();
+        });
   std::stable_partition(ranked.verdicts.begin(), ranked.verdicts.end(),
                         [](const scheduler::verdict& one) { return one.rejected_by.empty(); });
   const bool has_target = !ranked.verdicts.empty() && ranked.verdicts.front().rejected_by.empty();

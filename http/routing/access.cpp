@@ -2,6 +2,7 @@
 #include "actors/rpc/forwarding.hpp"
 #include "http/identity/oidc_logins.hpp"
 #include "http/routing/api.hpp"
+#include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/wall_clock.hpp"

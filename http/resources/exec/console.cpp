@@ -18,7 +18,7 @@ namespace muster::http {
 
 namespace {
 
-constexpr const char* instance_not_found = "Instance not found";
+constexpr const char* console_instance_missing = "Instance not found";
 constexpr const char* no_screen = "VGA console is only supported by virtual machines";
 constexpr const char* showing = "Showing console";
 constexpr auto disconnect_timeout = std::chrono::seconds(5);
@@ -89,7 +89,7 @@ response open_console(api& a, const request& r) {
   const auto type = body->text("type", "console");
   if (type != "console" && type != "vga" && !type.empty())
     return error(400, "Unknown console type \"" + type + "\"");
-  return at_owner(a, r, instance_not_found, [&](const state_view& s, const instance& i) {
+  return at_owner(a, r, console_instance_missing, [&](const state_view& s, const instance& i) {
     if (type == "vga" && !is_machine(i)) return error(400, no_screen);
     if (i.wanted == power::frozen) return error(400, "Instance is frozen");
     if (a.drivers().processes->pid_of(i.head.id) == 0) return error(400, "Instance is not running");
@@ -99,7 +99,7 @@ response open_console(api& a, const request& r) {
 }
 
 response show_log(api& a, const request& r) {
-  return at_owner(a, r, instance_not_found, [&](const state_view&, const instance& i) {
+  return at_owner(a, r, console_instance_missing, [&](const state_view&, const instance& i) {
     if (r.parameter("type") == "vga") {
       if (!is_machine(i)) return error(400, no_screen);
       if (a.drivers().processes->pid_of(i.head.id) == 0)
@@ -115,7 +115,7 @@ response show_log(api& a, const request& r) {
 }
 
 response clear_console_log(api& a, const request& r) {
-  return at_owner(a, r, instance_not_found, [&](const state_view&, const instance& i) {
+  return at_owner(a, r, console_instance_missing, [&](const state_view&, const instance& i) {
     for (const char* file : {console_log_before, console_log}) clear_log(a, i, file);
     if (!is_application(i.config)) return empty_sync();
     return answer_of(

@@ -1,5 +1,4 @@
 #pragma once
-#include "actors/node/node.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/workflows/networks/applied_changes.hpp"
 #include "http/resources/resources.hpp"

@@ -1,5 +1,6 @@
 #include "actors/state/networks/peers.hpp"
 
+#include "actors/node/node.hpp"
 #include "http/resources/networks/named_objects.hpp"
 #include "schemas/config_key.hpp"
 

@@ -20,7 +20,9 @@ struct Instance { dataDir @0 :Text; id @1 :UInt64; cluster @2 :Text; uuid @3 :Te
   shownName @6 :Text; image @7 :Text; tree @8 :Text; config @9 :List(Records.Pair); pool @10 :Text; nics @11 :List(Nic);
   disks @12 :List(Disk); proxies @13 :List(Proxy); reservations @14 :List(Reservation); bounds @15 :List(DiskBound);
   imageRootAt @16 :UInt64; relatedImages @17 :List(Text); architecture @18 :Text; isEphemeral @19 :Bool; diskSize @20 :UInt64;
-  isMachine @21 :Bool; drives @22 :List(Records.Device); bootPriorities @23 :List(Records.Pair); hostDevices @24 :List(Records.Device); }
+  isMachine @21 :Bool; drives @22 :List(Records.Device); bootPriorities @23 :List(Records.Pair); hostDevices @24 :List(Records.Device);
+  nicModels @25 :List(Records.Pair); tpm @26 :Text; generationId @27 :Text; cpuModel @28 :Text; isCpuModelConfigured @29 :Bool;
+  hasOldMembers @30 :Bool; }
 struct RsyncOptions { firstId @0 :UInt32; withAttributes @1 :Bool; withDeletions @2 :Bool; isCompressed @3 :Bool; isSeeded @4 :Bool; }
 
 struct OnInstance { target @0 :Instance; }
@@ -28,7 +30,9 @@ struct Stop { target @0 :Instance; force @1 :Bool; timeoutS @2 :UInt32; }
 struct Exec { target @0 :Instance; command @1 :List(Text); environment @2 :List(Records.Pair); cwd @3 :Text; uid @4 :UInt32;
   gid @5 :UInt32; withTerminal @6 :Bool; isProbe @7 :Bool; }
 struct RenewRoot { target @0 :Instance; oldImage @1 :Text; oldTree @2 :Text; imageVolumes @3 :List(Text); }
-struct CopyRoot { target @0 :Instance; from @1 :Text; to @2 :Text; into @3 :Text; volumes @4 :List(Records.Pair); }
+struct CopyRoot { target @0 :Instance; from @1 :Text; to @2 :Text; into @3 :Text; volumes @4 :List(Records.Pair); withMemory @5 :Bool; }
+struct StageDiskParts { target @0 :Instance; reader @1 :Text; to @2 :Text; volumes @3 :List(Records.Pair); }
+struct ProbeCpu { accelerator @0 :Text; }
 struct DropTrees { target @0 :Instance; trees @1 :List(Text); }
 struct Publish { target @0 :Instance; compression @1 :Text; metadata @2 :Text; isSnapshot @3 :Bool; }
 struct Backup { target @0 :Instance; tree @1 :Text; index @2 :Text; config @3 :Text; metadata @4 :Text; compression @5 :Text;
@@ -53,7 +57,7 @@ struct Umoci { arguments @0 :List(Text); directory @1 :Text; blobs @2 :Text; byt
 struct PackBundle { root @0 :Text; metadata @1 :Text; config @2 :Text; directories @3 :List(Text); }
 struct Restic { target @0 :Instance; arguments @1 :List(Text); environment @2 :List(Records.Pair); texts @3 :List(Records.Pair);
   secrets @4 :List(Records.Pair); sources @5 :List(Records.Pair); destinations @6 :List(Records.Pair); lower @7 :Text; newRoot @8 :Text;
-  written @9 :Text; isSparse @10 :Bool; discardsOutput @11 :Bool; }
+  written @9 :Text; isSparse @10 :Bool; discardsOutput @11 :Bool; disks @12 :List(Text); }
 struct CopyDirectory { from @0 :Text; to @1 :Text; }
 struct ServeDirectory { directory @0 :Text; }
 struct Measure { directories @0 :List(Text); }
@@ -102,6 +106,7 @@ struct Request {
     copyReplica @52 :CopyReplica; endFileSessions @53 :EndFileSessions; sendChanges @54 :SendChanges; receiveChanges @55 :ReceiveChanges;
     listMirror @56 :ListMirror; seedSnapshots @57 :SeedSnapshots; printUnlisted @58 :PrintUnlisted; extendList @59 :ExtendList;
     openMirror @60 :OpenMirror; promoteMirror @61 :PromoteMirror; promoteVolumes @62 :PromoteVolumes; offerTrees @63 :OfferTrees;
-    sendTreeChanges @64 :SendTreeChanges; receiveTreeChanges @65 :ReceiveTreeChanges;
+    sendTreeChanges @64 :SendTreeChanges; receiveTreeChanges @65 :ReceiveTreeChanges; stopStateful @66 :OnInstance;
+    startStateful @67 :OnInstance; stageDiskParts @68 :StageDiskParts; probeCpu @69 :ProbeCpu;
   }
 }

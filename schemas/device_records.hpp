@@ -25,13 +25,25 @@ struct host_device {
   F(kind, Kind), F(address, Address), F(vendor_id, VendorId), F(product_id, ProductId), \
       F(serial, Serial), F(number, Number), F(iommu_group, IommuGroup), F(host_use, HostUse)
 
+/// The processor that KVM can give to the VMs of a member, in QEMU's names. Empty without KVM.
+struct host_cpu {
+  std::string vendor{};
+  std::vector<std::string> flags{};
+  /// Maps CPU models to the comma-separated flags that the member lacks for them. Omits models for
+  /// which many flags are missing.
+  string_map models{};
+  bool operator==(const host_cpu&) const = default;
+};
+#define FIELDS_host_cpu(F) F(vendor, Vendor), F(flags, Flags), F(models, Models)
+
 /// The devices of a member. head.id is the member id.
 struct device_report {
   static constexpr table where = table::device_report;
   record_head head;
   std::vector<host_device> devices;
+  host_cpu cpu{};
   bool operator==(const device_report&) const = default;
 };
-#define FIELDS_device_report(F) F(devices, Devices)
+#define FIELDS_device_report(F) F(devices, Devices), F(cpu, Cpu, sixth, 1)
 
 }  // namespace muster

@@ -19,8 +19,8 @@ inline const char* label_of(drill_outcome outcome) {
   return names[static_cast<std::size_t>(outcome)];
 }
 
-/// An instance's last drill of one kind. head.project is the instance's id, and head.modified_ms is
-/// the time of the drill.
+/// An instance's last drill of one kind, and of each vault. head.project is the instance's id, and
+/// head.modified_ms is the time of the drill.
 struct drill_result {
   static constexpr table where = table::drill_result;
   static object_id id_of(drill_kind kind) { return {static_cast<std::uint64_t>(kind) + 1}; }

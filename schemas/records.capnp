@@ -340,7 +340,8 @@ struct HostDevice {
   iommuGroup @6 :Text;
   hostUse @7 :Text;
 }
-struct DeviceReport { devices @0 :List(HostDevice); }
+struct HostCpu { vendor @0 :Text; flags @1 :List(Text); models @2 :List(Pair); }
+struct DeviceReport { devices @0 :List(HostDevice); cpu @1 :HostCpu; }
 struct HostReport {
   addresses @0 :List(Text);
   routes @1 :List(Text);

@@ -517,7 +517,8 @@ struct leftover {
 /// What records have inside.
 #define OWN_PARTS(P) P(row_key) P(member_key) P(part) P(spread) P(image_origin) P(requestor)
 #define ALL_PARTS(P) \
-  OWN_PARTS(P) NETWORK_PARTS(P) P(evacuation_step) P(host_device) P(scoped_role) P(maintenance_turn)
+  OWN_PARTS(P)       \
+  NETWORK_PARTS(P) P(evacuation_step) P(host_device) P(host_cpu) P(scoped_role) P(maintenance_turn)
 /// All records, in the order of `table`: name, name in records.capnp, first format that has it.
 #define ALL_RECORDS(R)                                \
   R(counters, Counters, first)                        \

@@ -239,6 +239,7 @@ status copy_from_vault(rehearsal& drill, const vault& from) {
   drill.copy.image = instances::no_image;  // a backup contains the files of the image
   box::restic into{.target = drill.copy, .new_root = volumes_in(drill) + "/own"};
   std::vector<std::string> restored{"/rootfs"};
+  if (drill.copy.is_machine) into.disks.push_back(into.new_root + "/rootfs/root.img");
   auto bytes = saved->root_bytes;
   for (const auto& attached : volumes_of(*drill.ctx.server().local_view(), drill.row))
     for (const auto& v : saved->volumes) {
@@ -253,6 +254,7 @@ status copy_from_vault(rehearsal& drill, const vault& from) {
           reported_by_restic);
       restored.push_back("/" + v.folder());
       bytes += v.bytes;
+      if (!v.row.content.empty()) into.disks.push_back(into.destinations[v.folder()] + "/disk");
     }
   const auto how = layout_in_sandbox(drill.copy);
   auto done = how ? check_disk_space(drill, bytes) : how.error();

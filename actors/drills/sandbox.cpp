@@ -45,7 +45,8 @@ void leave_out_host_resources(const device_map& devices, instances::container& c
                   [&name = name](const instances::disk& d) { return d.device == name; });
   }
   std::erase_if(copy.config, [&](const auto& item) {
-    const bool is_left_out = item.first.starts_with("raw.") || item.first == "nvidia.runtime";
+    const bool is_left_out = item.first.starts_with("raw.") || item.first == "nvidia.runtime" ||
+                             item.first == "limits.memory.hugepages";
     if (is_left_out) remarks.push_back("without " + item.first);
     return is_left_out;
   });
@@ -93,6 +94,9 @@ result<instances::container> create_sandbox(const state_view& s, const instance&
   auto copy = real;
   copy.data_dir = sandbox_parent(s, real.data_dir, real.pool) + paths::drill;
   copy.pool = "default";
+  copy.config.erase(
+      "migration.stateful");  // the copy never moves, and may use the whole CPU of this host
+
   copy.tree = "tree-" + row.uuid;
   leave_out_host_resources(expand(s, row).devices, copy, remarks);
   const auto pool = paths::pool(copy.data_dir, copy.pool);

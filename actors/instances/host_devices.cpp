@@ -1,11 +1,17 @@
 #include "actors/instances/host_devices.hpp"
 
 #include "actors/host/device_survey.hpp"
+#include "actors/host/process/box_client.hpp"
+#include "actors/host/qemu/qemu.hpp"
 #include "actors/state/device_claims.hpp"
 #include "actors/state/device_pool.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/json/json_reader.hpp"
 #include "storage/disk/resource_lock.hpp"
+#include "storage/threads/shared_map.hpp"
+
+#include <filesystem>
 
 namespace muster::instances {
 
@@ -32,6 +38,28 @@ std::vector<host_device> survey_devices(const state_view& s, member_id self,
   return all;
 }
 
+/// Returns the processor that KVM offers, and asks QEMU again only after QEMU has been replaced.
+/// After a failure, `last` stays in force, so that the baseline does not rise above what this
+/// member supports.
+host_cpu survey_cpu(const instances_settings& with, const host_cpu& last) {
+  static storage::shared_map<std::filesystem::file_time_type, std::optional<host_cpu>> known;
+  std::error_code missing;
+  const auto installed = std::filesystem::last_write_time(vms::qemu_program, missing);
+  if (missing || !std::filesystem::exists("/dev/kvm", missing) || !vms::check_qemu()) return {};
+  const auto earlier = known.get(installed);
+  if (earlier && !earlier->vendor.empty()) return *earlier;
+  const auto text = box::output_of(box::probe_cpu{"kvm"}, std::chrono::seconds(30));
+  const auto json = text ? json_object::parse(*text) : text.error();
+  host_cpu cpu;
+  if (json)
+    cpu = {json->text("vendor"), json->list("flags").value_or(cpu.flags),
+           json->map("models").value_or(cpu.models)};
+  else if (!earlier)
+    with.log("Cannot find out which CPUs KVM offers: " + json.error().detail);
+  known.put(installed, cpu);
+  return json ? cpu : last;
+}
+
 /// An older survey must not overwrite a newer survey, nor the survey that a start is about to use.
 storage::resource_lock lock_device_report(const instances_settings& with) {
   return storage::resource_lock(with.data_dir + " device report");
@@ -42,9 +70,9 @@ status report_devices(const instances_settings& with, const device_request& star
   if (!me) return not_an_active_member();
   device_report report{{}, survey_devices(*me->view, me->self, starting)};
   report.head.id = {me->self.value};
-  if (me->view->row<device_report>({}, report.head.id).value_or(device_report{}).devices ==
-      report.devices)
-    return ok();
+  const auto last = me->view->row<device_report>({}, report.head.id).value_or(device_report{});
+  report.cpu = survey_cpu(with, last.cpu);
+  if (last.devices == report.devices && last.cpu == report.cpu) return ok();
   const auto written = with.write(report_host{report}, {}, "devices");
   return written ? ok() : status(written.error());
 }

@@ -66,6 +66,8 @@ struct start {
   /// The start follows a move or an evacuation, and is skipped if a user has stopped the instance
   /// in the meantime.
   bool is_resumption = false;
+  /// Whether a VM continues from its saved memory. If unset, the VM does so if it can.
+  std::optional<bool> is_stateful{};
 };
 struct stop {
   bool force = false;
@@ -73,6 +75,7 @@ struct stop {
   bool keeps_record = false;  ///< keeps an ephemeral instance, which is to run again later
   /// The stop is part of a restart or a move, so the desired state stays "running".
   bool is_temporary = false;
+  bool is_stateful = false;  ///< saves the memory of a VM
 };
 struct restart {
   bool force = false;
@@ -88,9 +91,11 @@ struct publish {
 };
 struct snapshot {
   instance_snapshot made;
+  bool is_stateful = false;
 };
 struct restore {
   instance_snapshot from;
+  bool is_stateful = false;
 };
 struct back_up {
   /// The backup request. The directories of the instance and its snapshots are not filled in yet.

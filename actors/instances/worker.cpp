@@ -10,6 +10,7 @@
 #include "actors/instances/shared_orders.hpp"
 #include "actors/instances/snapshots/keeping.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
+#include "actors/instances/snapshots/vm_memory.hpp"
 #include "actors/instances/transfer/carrying.hpp"
 #include "actors/instances/transfer/remaking.hpp"
 #include "actors/instances/vms/vm_warnings.hpp"
@@ -115,13 +116,17 @@ public:
     if (cancels_start)
       if (auto cancelled = cancel_start_after_move(); !cancelled) return cancelled;
     if (is_stopped) return ok();
+    if (auto can = how.is_stateful ? vms::check_can_save_memory(box_, false) : ok(); !can)
+      return can;
     const auto is_restart = std::holds_alternative<orders::restart>(what_.what);
     const auto resume = is_restart ? power::running : intent_of(row_);
     if (auto wanted = want(power::stopped, ends_intent ? power::stopped : resume); !wanted)
       return wanted;
     if (!is_running)  // it was to be tried again
       return has_files ? report(instance_status::stopped, action) : ok();
-    auto stopped = drivers().runtime_of(box_).stop(box_, how.force, how.timeout_s);
+    auto stopped = how.is_stateful
+                       ? vms::stop_with_memory(subject_)
+                       : drivers().runtime_of(box_).stop(box_, how.force, how.timeout_s);
     set_restart_pending(is_restart && !stopped);
     if (!stopped) {
       // A move goes on by force, and must still know that the instance was paused.
@@ -167,8 +172,13 @@ public:
     (void)with_.fetch_image(images_, row_.image_fingerprint).ok();  // a copy may do without
     return drivers().store->publish(box_, *how.image);
   }
-  status operator()(const orders::snapshot& how) { return take_snapshot(subject_, how.made); }
-  status operator()(const orders::restore& how) { return restore_snapshot(subject_, how.from); }
+  status operator()(const orders::snapshot& how) {
+    return take_snapshot(subject_, how.made, how.is_stateful);
+  }
+  status operator()(const orders::restore& how) {
+    auto restored = restore_snapshot(subject_, how.from, how.is_stateful);
+    return restored && how.is_stateful ? resume_restored() : restored;
+  }
   status operator()(const orders::back_up& how) { return back_up(subject_, how); }
   status operator()(const orders::delete_files& how) { return drop_kept(subject_, how.what); }
   status operator()(const orders::maintain&) { return tend(subject_); }
@@ -249,6 +259,15 @@ public:
   }
 
 private:
+  /// Starts a VM from the memory of the snapshot that was just restored.
+  status resume_restored() {
+    auto done = want(power::stopped);
+    if (done) done = vms::record_saved_state(subject_, true);
+    if (done) done = report(instance_status::stopped, "");
+    const order next{what_.key, orders::start{false, true}, what_.who, what_.trace};
+    return done ? work(with_, next).run() : done;
+  }
+
   /// An instance whose monitor was killed counts as stopped, although its processes still run.
   /// They must be gone before an operation relies on that, for example to move the instance.
   status end_orphaned_init() {
@@ -353,7 +372,10 @@ private:
     if (auto has = take_addresses(); !has) return has;
     if (auto ruled = with_.await_nic_rules(row_); !ruled) return ruled;
     set_restart_pending(false);
-    auto started = drivers().runtime_of(box_).start(box_);
+    const auto* asked = std::get_if<orders::start>(&what_.what);
+    auto started = box_.is_machine
+                       ? vms::start_or_resume(subject_, asked ? asked->is_stateful : false)
+                       : drivers().containers->start(box_);
     if (started && box_.is_machine) vms::report_emulation(with_, *me, box_);
     return started;
   }

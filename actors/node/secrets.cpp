@@ -59,25 +59,6 @@ std::uint64_t random_number() {
   return number;
 }
 
-std::string base64(std::string_view bytes) {
-  std::string text(4 * ((bytes.size() + 2) / 3) + 1, '\0');
-  const int n = EVP_EncodeBlock(u8(text), u8(bytes), length(bytes));
-  text.resize(static_cast<std::size_t>(n));
-  return text;
-}
-
-result<std::string> unbase64(std::string_view text) {
-  while (!text.empty() && (text.back() == '\n' || text.back() == '\r' || text.back() == ' '))
-    text.remove_suffix(1);
-  std::string bytes(3 * text.size() / 4 + 1, '\0');
-  const int n = text.size() % 4 ? -1 : EVP_DecodeBlock(u8(bytes), u8(text), length(text));
-  if (n < 0) return fail(errc::bad_request, "not base64");
-  bytes.resize(static_cast<std::size_t>(n));
-  for (auto tail = text; tail.ends_with('='); tail.remove_suffix(1))
-    if (!bytes.empty()) bytes.pop_back();
-  return bytes;
-}
-
 std::string seal(std::string_view secret, std::string_view key_pem) {
   const auto key = derive_key(key_pem);
   const auto nonce = random_bytes(nonce_bytes);

@@ -1,6 +1,7 @@
 #pragma once
 #include "schemas/basic/result.hpp"
 #include "schemas/basic/strong.hpp"
+#include "storage/disk/base64.hpp"
 
 #include <string>
 #include <string_view>
@@ -12,9 +13,8 @@ std::string random_bytes(std::size_t count);
 /// Lower hex of `count` random bytes.
 std::string random_hex(std::size_t count);
 std::uint64_t random_number();
-std::string base64(std::string_view bytes);
-/// @errors errc::bad_request if it is not base64.
-result<std::string> unbase64(std::string_view text);
+using storage::base64;
+using storage::unbase64;
 
 /// AES-256-GCM under a key derived from `key_pem` (HKDF-SHA-256), base64. Every member can open it.
 std::string seal(std::string_view secret, std::string_view key_pem);

@@ -7,6 +7,7 @@
 #include "actors/host/qemu/running_vm.hpp"
 #include "actors/reconcile/application_addresses.hpp"
 #include "actors/reconcile/passthrough_spec.hpp"
+#include "actors/reconcile/vm_spec.hpp"
 #include "actors/state/networks/leases.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/volumes.hpp"
@@ -379,12 +380,16 @@ std::vector<disk_bound> bounds_of(const device_map& devices, const container& c)
 void make_machine(const state_view& state, const instance& row, const device_map& devices,
                   container& c) {
   c.is_machine = true;
+  c.generation_id = vms::generation_id_of(row);
+  c.has_old_members = state.only<cluster>().value_or(cluster{}).level < levels::sixth;
   c.host_devices = claimed_host_devices(state, row);
   c.disk_size = 0;
   c.bounds.clear();
   const auto home = home_of(state, row.head.project, "storage.volumes");
   for (const auto& [name, device] : devices) {
     c.boot_priorities[name] = value_in(device, "boot.priority");
+    if (value_in(device, "type") == "tpm") c.tpm = name;
+    if (value_in(device, "type") == "nic") c.nic_models[name] = value_in(device, "io.bus");
     if (value_in(device, "type") != "disk") continue;
     auto& drive = c.drives[name] = device;
     if (const auto v = state::find_volume(state, home, value_in(device, "pool"), row.owner,

@@ -7,6 +7,7 @@
 #include "actors/state/networks/network_checks.hpp"
 #include "actors/state/networks/uplink_checks.hpp"
 #include "actors/state/restrictions/redaction.hpp"
+#include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -193,6 +194,25 @@ status check_vlan_of(const state_view& s, const instance_change& i, const std::s
   return ok();
 }
 
+/// Returns why a VM cannot have a disk that has a mount point.
+std::string share_obstacle(const state_view& s, const instance& i, const string_map& device) {
+  if (const auto bus = value_in(device, "io.bus");
+      !bus.empty() && bus != "auto" && bus != "virtiofs")
+    return "A directory is shared by virtiofs: unset \"io.bus\", or \"path\" for a block disk";
+  for (const char* key :
+       {"limits.read", "limits.write", "limits.max", "io.cache", "propagation", "raw.mount.options",
+        "boot.priority", "initial.uid", "initial.gid", "initial.mode"})
+    if (!value_in(device, key).empty())
+      return "Directories of virtual machines do not support " + in_quotes(key);
+  if (!value_in(device, "pool").empty()) return {};
+  if (!value_in(device, "source").starts_with('/'))
+    return "Virtual machines can only mount volumes and directories of the server";
+  if (const auto in = s.row<project>({}, {i.head.project.value}); in && is_restricted(*in))
+    return "A restricted project cannot share a directory of the server with a virtual machine, "
+           "whose root would act as the server's root: use a volume";
+  return {};
+}
+
 /// Returns why a VM cannot have the device; empty if the device is supported.
 std::string vm_device_obstacle(const state_view& s, const instance& i, const string_map& device) {
   const auto type = value_in(device, "type");
@@ -207,6 +227,9 @@ std::string vm_device_obstacle(const state_view& s, const instance& i, const str
       return "Virtual machines do not support NICs of type " + how + " yet: use a bridge";
   }
   const auto source = value_in(device, "source");
+  if (value_in(device, "io.bus") == "virtiofs" &&
+      (source.empty() || value_in(device, "path").empty()))
+    return "Only a shared directory can use virtiofs";
   if (type != "disk" || source.empty()) return {};
   const auto all = volumes_named(s, home_of(s, i.head.project, "storage.volumes"),
                                  value_in(device, "pool"), source);
@@ -214,8 +237,12 @@ std::string vm_device_obstacle(const state_view& s, const instance& i, const str
     return v.content.empty() && (!i.owner || is_usable_on(s, v, i.owner));
   });
   if (!is_directory && value_in(device, "path").empty()) return {};
-  return "Directories cannot be shared with virtual machines yet: attach a volume of type block or "
-         "iso, without a \"path\"";
+  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+    return "Directories cannot be shared with virtual machines until all members are upgraded";
+  if (value_in(device, "path").empty()) return "A file system volume needs a \"path\"";
+  if (!is_directory && std::ranges::any_of(all, [](const volume& v) { return !v.content.empty(); }))
+    return "A volume of type block or iso cannot have a \"path\"";
+  return share_obstacle(s, i, device);
 }
 
 failure promotion_required(const std::string& what, const instance& kept) {
@@ -317,8 +344,9 @@ status check_type_supports_device(const state_view& s, const instance& i, const 
                                   const string_map& device) {
   if (const auto why = is_machine(i) ? vm_device_obstacle(s, i, device) : ""; !why.empty())
     return bad_device(name, why);
-  if (!is_machine(i) && value_in(device, "type") == "pci")
-    return bad_device(name, "only virtual machines support devices of type pci");
+  if (const auto type = value_in(device, "type");
+      !is_machine(i) && (type == "pci" || type == "tpm"))
+    return bad_device(name, "only virtual machines support devices of type " + type);
   if (!is_machine(i) && value_in(device, "type") == "disk" && value_in(device, "path").empty())
     return bad_device(name, "containers only support file system disks, each with a \"path\"");
   return ok();

@@ -9,8 +9,11 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/instances/vm_files.hpp"
 
 #include <algorithm>
+#include <filesystem>
+#include <sstream>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -129,7 +132,8 @@ result<std::string> repository::run(restic_arguments words, box::restic w,
   if (const auto plan = plan_of(of_); plan && plan->bytes_per_second != 0 && words[0] != "restore")
     for (const char* option : {"--limit-upload=", "--limit-download="})
       words.push_back(option + std::to_string(plan->bytes_per_second >> 10));
-  words.insert(words.end(), {"--quiet", "--cleanup-cache"});
+  if (words[0] != "diff") words.emplace_back("--quiet");  // it would hide the differences
+  words.emplace_back("--cleanup-cache");
   w.arguments = std::move(words);
   auto output = box::external_output(w, restic_idle_timeout(), keep_going_, said);
   if (const auto wanted = !output && keep_going_ ? keep_going_() : ok(); !wanted) {
@@ -164,7 +168,8 @@ status repository::open() const {
 }
 
 saving_outcome repository::save(const box::restic& shown, const saved_backup& what,
-                                const restic_arguments& excluded) const {
+                                const restic_arguments& excluded,
+                                const std::optional<std::string>& parent) const {
   restic_arguments words{"backup",
                          ".",
                          "--json",
@@ -178,6 +183,9 @@ saving_outcome repository::save(const box::restic& shown, const saved_backup& wh
   for (const auto& v : what.volumes) words.push_back(tag_of("volume", v.origin + "/" + v.shown));
   for (const auto& pattern : excluded)
     words.push_back(std::string("--exclude=") + box::restic_files + pattern);
+  if (parent)
+    words.insert(words.end(), {parent->empty() ? "--force" : "--parent=" + *parent,
+                               "--ignore-inode", "--ignore-ctime"});
   saving_outcome out{.time_ms = what.time_ms != 0 ? what.time_ms : wall_ms()};
   if (what.time_ms != 0)
     words.push_back("--time=" + node::rfc3339(what.time_ms).substr(0, 19).replace(10, 1, " "));
@@ -197,7 +205,33 @@ saving_outcome repository::save(const box::restic& shown, const saved_backup& wh
   }
   if (!done) out.error = done.error().detail;
   if (done && out.id.empty()) out.error = "restic did not report the id of the new backup";
+  if (out.error.empty() && parent && !parent->empty())
+    if (const auto same = check_parts_unchanged(*parent, out.id); !same)
+      out.error = same.error().detail;
   return out;
+}
+
+/// A part's name includes its digest, so a part whose content has changed is a placeholder that
+/// restic has read.
+status repository::check_parts_unchanged(const std::string& parent, const std::string& id) const {
+  const auto text = run({"diff", "--json", parent, id});
+  if (!text) return text.error();
+  std::istringstream lines(*text);
+  bool is_complete = false;
+  for (std::string line; std::getline(lines, line);) {
+    const auto change = json_object::parse(line);
+    if (!change) continue;
+    is_complete = change->text("message_type") == "statistics";
+    const std::filesystem::path path = change->text("path");
+    if (change->text("modifier").find('M') != line.npos &&
+        path.parent_path().extension() == instances::vms::parts_suffix &&
+        path.filename().string().find('-') != line.npos)
+      return fail(errc::corrupt, "restic did not take " + path.string() +
+                                     " from the previous backup: run the backup again");
+  }
+  return is_complete ? ok()
+                     : fail(errc::unavailable,
+                            "restic did not compare the backup with the previous backup");
 }
 
 result<std::vector<saved_backup>> repository::list() const {

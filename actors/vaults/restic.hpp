@@ -56,8 +56,11 @@ public:
   /// @param shown the files to expose to restic
   /// @param what the backup's metadata, without an id; a time of 0 means the current time
   /// @param excluded patterns of the paths to leave out of the backup
+  /// @param parent set if the files include disk parts: the backup that has the content of the
+  /// placeholders, or empty
   [[nodiscard]] saving_outcome save(const box::restic& shown, const saved_backup& what,
-                                    const std::vector<std::string>& excluded = {}) const;
+                                    const std::vector<std::string>& excluded = {},
+                                    const std::optional<std::string>& parent = {}) const;
   /// Lists the backups, the newest first.
   [[nodiscard]] result<std::vector<saved_backup>> list() const;
   [[nodiscard]] result<std::string> read(const std::string& id, const std::string& file) const;
@@ -77,6 +80,8 @@ public:
   [[nodiscard]] status prune(const std::vector<std::string>& flawed) const;
 
 private:
+  [[nodiscard]] status check_parts_unchanged(const std::string& parent,
+                                             const std::string& id) const;
   result<std::string> run(std::vector<std::string> words, box::restic w = {},
                           std::string* said = nullptr) const;
 

@@ -108,6 +108,7 @@ public:
       staged_.push_back({v.row, place, *std::move(held)});
       into_.destinations[v.from.folder()] = place.files();
       paths.push_back("/" + v.from.folder());
+      if (!v.row.content.empty()) into_.disks.push_back(volumes::disk_in(place));
     }
     if (plan_.next) {
       auto begun = staging_directory::begin(ctx_.server().data_dir(), plan_.root.pool);
@@ -116,11 +117,10 @@ public:
       into_.target = plan_.root;
       into_.new_root = stage_->path() + "/own";
       paths.emplace_back("/rootfs");
+      if (is_machine(*plan_.next)) into_.disks.push_back(into_.new_root + "/rootfs/root.img");
     }
     if (auto done = repo.restore(id, into_, paths); !done) return done;
-    for (const auto& one : staged_)
-      if (!one.row.content.empty()) punch_holes(volumes::disk_in(one.place));
-    if (plan_.next && is_machine(*plan_.next)) punch_holes(into_.new_root + "/rootfs/root.img");
+    for (const auto& disk : into_.disks) punch_holes(disk);
     fault_point("vault.after_files");
     return ok();
   }

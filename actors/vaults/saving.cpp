@@ -1,27 +1,39 @@
 #include "actors/vaults/saving.hpp"
 
 #include "actors/host/process/box_client.hpp"
+#include "actors/host/tree.hpp"
 #include "actors/instances/vms/vm_disks.hpp"
 #include "actors/node/recovery/restore.hpp"
 #include "actors/node/runtime.hpp"
+#include "actors/vaults/backup_chain.hpp"
 #include "actors/vaults/saved_record.hpp"
 #include "actors/workflows/staging_directory.hpp"
 #include "actors/workflows/volumes/stable_copy.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/basic/fault_point.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/disk/resource_lock.hpp"
 #include "storage/instances/replica_store.hpp"
+#include "storage/instances/vm_files.hpp"
 #include "storage/sizes/counted_folder.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <sys/stat.h>
 
 namespace muster::workflows {
 
 namespace {
+
+std::string volume_layout(const saved_record& of) {
+  std::string text;
+  for (const auto& v : of.volumes) text += v.row.uuid + " " + v.folder() + "\n";
+  return text;
+}
 
 /// Takes point-in-time copies of the files to back up, and collects the options that expose the
 /// copies to restic.
@@ -30,26 +42,35 @@ public:
   stable_copies(const context& ctx, saved_record of) : record(std::move(of)), ctx_(ctx) {}
 
   /// Copies the files of an instance or volume that this member owns. Containers that use the
-  /// volumes are paused for the copy. VMs are not paused, because QEMU copies their disks.
+  /// volumes are paused for the copy. A VM is paused only for its shared directories, because QEMU
+  /// copies its disks.
   status capture_own(const caller& by, const row_key& what) {
     std::vector<row_key> still;
     if (record.it) still.push_back(what);
     for (const auto& user : current_users())
       if (std::find(still.begin(), still.end(), user) == still.end()) still.push_back(user);
-    if (still.empty()) return copy_own(what, still);
+    if (still.empty()) return copy_own(what, still, false);
     // The queued command works on its own copy of this object, because it may outlive this call.
     const auto self = std::make_shared<stable_copies>(*this);
-    auto done = ctx_.order(
-        by, still.front(),
-        instances::orders::run_frozen{[self, what, still] { return self->copy_own(what, still); },
-                                      {still.begin() + 1, still.end()},
-                                      std::ranges::any_of(record.volumes, [](const auto& v) {
-                                        return v.row.content.empty();
-                                      })});
+    const auto copy = [&](bool is_frozen, bool only_directories) {
+      return ctx_.order(by, still.front(),
+                        instances::orders::run_frozen{[self, what, still, only_directories] {
+                                                        return self->copy_own(what, still,
+                                                                              only_directories);
+                                                      },
+                                                      {still.begin() + 1, still.end()},
+                                                      is_frozen});
+    };
+    const bool has_directories =
+        std::ranges::any_of(record.volumes, [](const auto& v) { return v.row.content.empty(); });
+    const bool is_vm = record.it && is_machine(*record.it);
+    auto done = is_vm && has_directories ? copy(true, true) : ok();
+    if (done) done = copy(has_directories && !is_vm, false);
     if (!done) return done;
     record = self->record;
     shown = self->shown;
     stages_ = self->stages_;
+    chain = self->chain;
     return ok();
   }
 
@@ -82,7 +103,8 @@ public:
 
   saved_record record;
   box::restic shown;
-  std::uint64_t time_ms = 0;  ///< the time of the copied data; 0: the current time
+  std::optional<backup_chain> chain;  ///< set if the disks of a running VM are saved in parts
+  std::uint64_t time_ms = 0;          ///< the time of the copied data; 0: the current time
 
 private:
   [[nodiscard]] std::vector<row_key> current_users() const {
@@ -134,18 +156,40 @@ private:
     return ok();
   }
 
+  /// Returns false if the disks have to be copied as whole files, which may take less space.
+  bool stage_parts(const instances::container& c, const std::string& to,
+                   const box::name_pairs& volumes) {
+    if (!chain) return false;
+    const auto staged = box::run_into(box::stage_disk_parts{c, chain->reader, to, volumes},
+                                      std::chrono::minutes(2));
+    if (staged) {
+      expose_root(c, to, false);
+      return true;
+    }
+    ctx_.log("warning", "The backup of " + in_quotes(c.host_name) +
+                            " reads its whole disks: " + staged.error().detail);
+    chain.reset();
+    std::error_code reported_by_the_copy;
+    std::filesystem::remove_all(to, reported_by_the_copy);
+    for (const auto& [from, files] : volumes)
+      std::filesystem::remove_all(files, reported_by_the_copy);
+    return false;
+  }
+
   /// Copies the instance's and the volumes' files while the instances in `still` are paused. Reads
   /// the records again, because they may have changed while the backup was queued.
-  status copy_own(const row_key& what, const std::vector<row_key>& still) {
+  status copy_own(const row_key& what, const std::vector<row_key>& still, bool only_directories) {
     const auto s = ctx_.server().local_view();
     auto now = record_to_save(*s, what, ctx_.server().data_dir());
-    if (!now || now->volumes.size() != record.volumes.size())
+    if (!now || now->volumes.size() != record.volumes.size() ||
+        ((chain || !shown.sources.empty()) && volume_layout(*now) != volume_layout(record)))
       return fail(errc::changed, "the instance was changed while its backup was queued");
     record = *std::move(now);
     vm_volumes later;
     for (const auto& v : record.volumes)
-      if (auto copied = copy_volume(v, still, later); !copied) return copied;
-    if (!record.it) return ok();
+      if (!shown.sources.contains(v.folder()) && (!only_directories || v.row.content.empty()))
+        if (auto copied = copy_volume(v, still, later); !copied) return copied;
+    if (!record.it || only_directories) return ok();
     auto c = instances::container_of(*s, *record.it, ctx_.server().data_dir());
     c.pool = instances::pool_of(c.data_dir, c.id);
     const auto who =
@@ -156,6 +200,7 @@ private:
       if (auto there = ctx_.drivers().store->provide_unpacked_image(c, c.id); !there) return there;
     const auto to = stage_in(c.pool);
     if (!to) return to.error();
+    if (stage_parts(c, *to + "/parts", later.copies)) return ok();
     auto kept = later.copies.empty() ? ctx_.drivers().store->copy_files(c, "own", {}, *to)
                                      : instances::vms::copy_disks(c, "own", *to, later.copies);
     if (!kept) return kept;
@@ -189,14 +234,30 @@ status check_wanted(const context& ctx, const vault& v, const row_key& what) {
 /// Adds to the saved record what a restore needs for planning: the sizes of the files, and the
 /// excluded paths.
 void describe_files(stable_copies& files, const vault_plan& plan) {
-  const auto bytes_of = [](const std::string& directory) {
-    return directory.empty() ? 0 : storage::allocated_bytes(directory);
+  const auto bytes_of = [&](const std::string& directory) {
+    auto bytes = directory.empty() ? 0 : storage::allocated_bytes(directory);
+    // The placeholders of unchanged disk parts occupy nothing.
+    for (const char* disk : {instances::vms::root_name, "/disk"})
+      if (files.chain && !directory.empty())
+        bytes = std::max(
+            bytes, host::number_in(directory + disk + instances::vms::parts_suffix + "/allocated"));
+    return bytes;
   };
   files.record.root_bytes =
       bytes_of(value_in(files.shown.sources, "rootfs")) + bytes_of(files.shown.lower);
   for (auto& v : files.record.volumes)
     v.bytes = bytes_of(value_in(files.shown.sources, v.folder()));
   if (files.record.it && !is_machine(*files.record.it)) files.record.excluded = plan.excluded;
+}
+
+/// With disk parts, restic judges all files by their size and modification time, which is not
+/// enough for the files of a shared directory.
+bool is_saved_in_parts(const context& ctx, const state_view& s, const saved_record& of) {
+  if (!of.it || !is_machine(*of.it) || of.it->owner != ctx.server().self()) return false;
+  const auto c = instances::container_of(s, *of.it, ctx.server().data_dir());
+  return !c.has_old_members && units::flag(value_in(c.config, "backups.incremental")) != false &&
+         instances::vms::qemu_of(c) &&
+         std::ranges::none_of(of.volumes, [](const auto& v) { return v.row.content.empty(); });
 }
 
 result<saving_outcome> save_subject(const context& ctx, const vault_job& job, const vault& v,
@@ -220,7 +281,18 @@ result<saving_outcome> save_subject(const context& ctx, const vault_job& job, co
   if (!i && it->owner != ctx.server().self())
     return fail(errc::changed,
                 "the instance or volume was moved to another member during the backup");
+  const repository repo(ctx.server().data_dir(), v, [&] {
+    const auto wanted = job.check();
+    return wanted ? check_wanted(ctx, v, what) : wanted;
+  });
   stable_copies files(ctx, *std::move(record));
+  if (is_saved_in_parts(ctx, s, files.record)) {
+    auto chain = backup_chain::open(
+        repo, v, instances::container_directory(ctx.server().data_dir(), what.id),
+        volume_layout(files.record));
+    if (!chain) return chain.error();
+    files.chain = *std::move(chain);
+  }
   const auto kept = it->owner == ctx.server().self() ? files.capture_own(job.by(), what)
                                                      : files.capture_replica(*i, after_ms);
   if (!kept) return kept.error();
@@ -232,13 +304,14 @@ result<saving_outcome> save_subject(const context& ctx, const vault_job& job, co
     if (one.key.project == what.project) beside += one.name + "\n";
   const auto below = inode_of_directory(files.shown.lower);
   const auto owner = s.row<member>({}, {it->owner.value}).value_or(member{}).name;
-  const repository repo(ctx.server().data_dir(), v, [&] {
-    const auto wanted = job.check();
-    return wanted ? check_wanted(ctx, v, what) : wanted;
-  });
+
   saved_backup label{{}, files.time_ms, it->name, it->shown, owner, cluster_of(s), {}};
   if (i) label.volumes = files.record.contained();
-  auto out = repo.save(files.shown, label, files.record.excluded_in_backup());
+  auto out = repo.save(files.shown, label, files.record.excluded_in_backup(),
+                       files.chain ? std::optional(files.chain->parent) : std::nullopt);
+  if (const auto linked = files.chain ? files.chain->advance(out) : ok(); !linked)
+    ctx.log("warning", "The next backup of " + it->shown +
+                           " may read its whole disks: " + linked.error().detail);
   if (out.error.empty() && below != inode_of_directory(files.shown.lower))
     out.error = "the instance's image was deleted during the backup";
   return out;

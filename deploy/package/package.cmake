@@ -112,7 +112,7 @@ set(CPACK_DEBIAN_MUSTER_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_MUSTER_PACKAGE_DEPENDS "adduser, ca-certificates, lxc, mount, uidmap, iproute2, netbase, nftables, dnsmasq-base, dnsmasq-utils, xz-utils, squashfs-tools-ng, rsync")
 set(CPACK_DEBIAN_MUSTER_PACKAGE_RECOMMENDS "btrfs-progs, apparmor, lxcfs, fuse3, iputils-ping, keepalived, wireguard-tools, restic, skopeo, umoci, tini")
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")  # virtual machines run only there
-  string(APPEND CPACK_DEBIAN_MUSTER_PACKAGE_RECOMMENDS ", qemu-system-x86, qemu-utils, ovmf, lzop")
+  string(APPEND CPACK_DEBIAN_MUSTER_PACKAGE_RECOMMENDS ", qemu-system-x86, qemu-utils, ovmf, swtpm, virtiofsd | qemu-system-common (<< 1:8), lzop")
 endif()
 set(CPACK_DEBIAN_MUSTER_PACKAGE_SUGGESTS "incus-client, muster-incusd, lego, nsd, openssh-client, wireguard-go, lvm2, thin-provisioning-tools, ceph-common")
 set(CPACK_COMPONENT_MUSTER_DESCRIPTION "control plane for containers on a cluster of servers

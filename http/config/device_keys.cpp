@@ -10,6 +10,7 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/keys/vm_device_models.hpp"
 #include "schemas/net/address.hpp"
 #include "schemas/net/names.hpp"
 #include "schemas/network_kinds.hpp"
@@ -48,8 +49,10 @@ bool is_host_interface_name(std::string_view v) {
 }
 
 bool is_bus(std::string_view v) {
-  return values::is_one_of(v, {"virtio-scsi", "virtio-blk", "nvme"});
+  return find_model(vm_disk_models, v) != nullptr || v == "auto" || v == "virtiofs";
 }
+
+bool is_nic_model(std::string_view v) { return find_model(vm_nic_models, v) != nullptr; }
 bool is_cache(std::string_view v) { return values::is_one_of(v, {"none", "writeback", "unsafe"}); }
 bool is_disk_rate(std::string_view v) { return instances::disk_rate_of(v).has_value(); }
 
@@ -153,9 +156,9 @@ status check_device(const std::string& name, const string_map& device) {
   const auto of =
       std::find_if(all.begin(), all.end(), [&](const key_table& k) { return k.kind == type; });
   if (of == all.end())
-    return bad(
-        "Unsupported device type \"" + type +
-        "\": use disk, nic, proxy, gpu, pci, usb, unix-char, unix-block, unix-hotplug or none");
+    return bad("Unsupported device type \"" + type +
+               "\": use disk, nic, proxy, gpu, pci, usb, tpm, unix-char, unix-block, unix-hotplug "
+               "or none");
   for (const auto& [key, value] : device) {
     if (key == "type" || key.starts_with("user.") || value.empty()) continue;
     const auto* known = find_key(of->keys, key);
@@ -214,6 +217,13 @@ constexpr config_key nic_table[] = {
      guarded,
      "Name of the host-side interface"},
     {"hwaddr", values::mac, acts, harmless, allowed, "MAC address"},
+    {"io.bus",
+     {"string", is_nic_model},
+     start,
+     harmless,
+     allowed,
+     "Model of the NIC in virtual machines: virtio, e1000, e1000e, pcnet, rtl8139 or vmxnet3. "
+     "Unset: by hardware.devices"},
     {"ipv4.address",
      {"string", is_address4},
      acts,
@@ -332,8 +342,9 @@ constexpr config_key disk_table[] = {
      start,
      harmless,
      allowed,
-     "Bus of the disk in virtual machines: virtio-scsi, virtio-blk or nvme",
-     "virtio-scsi"},
+     "Bus of the disk in virtual machines: virtio-scsi, virtio-blk, nvme, sata, usb, lsi, megasas, "
+     "mptsas or pvscsi; virtiofs for a directory; auto: by hardware.devices",
+     "auto"},
     {"io.cache",
      {"string", is_cache},
      start,
@@ -359,7 +370,8 @@ constexpr config_key disk_table[] = {
      acts,
      harmless,
      allowed,
-     "Mount point in the instance: / for the root disk; other disks of virtual machines have none"},
+     "Mount point in the instance: / for the root disk; other block disks of virtual machines have "
+     "none"},
     {"pool", values::any, acts, harmless, allowed, "Storage pool that contains the volume"},
     {"propagation",
      {"string", is_propagation},
@@ -459,12 +471,22 @@ const std::vector<key_table>& device_keys() {
       {"devices", "gpu", passthrough_keys("gpu")},
       {"devices", "pci", passthrough_keys("pci")},
       {"devices", "usb", passthrough_keys("usb")},
+      {"devices",
+       "tpm",
+       {{"path", values::any, none, harmless, allowed, "Path of the TPM in an Incus container"},
+        {"pathrm", values::any, none, harmless, allowed,
+         "Path of the resource manager in an Incus container"}}},
       {"devices", "none", {}},
   };
   return all;
 }
 
 namespace {
+
+bool is_unknown_to_earlier_releases(const string_map& device) {
+  return is_passthrough(device) || value_in(device, "type") == "tpm" ||
+         !values::is_one_of(value_in(device, "io.bus"), {"", "virtio-scsi", "virtio-blk", "nvme"});
+}
 
 /// Checks that the addresses of a NIC with IP filtering are known: they must be set on the NIC, or
 /// assigned by a network of this cluster.
@@ -530,7 +552,8 @@ status check_pools_and_networks(const state_view& s, project_id of, const device
     if (const auto which = value_in(device, "network"); !which.empty())
       if (const auto row = find_network(s, of, which); !row || row->across.is_pending)
         return missing("network", which);
-    if (is_passthrough(device) && s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+    if (is_unknown_to_earlier_releases(device) &&
+        s.only<cluster>().value_or(cluster{}).level < levels::sixth)
       return fail(errc::unavailable, "Members of an earlier version do not support the device " +
                                          in_quotes(name) + ": upgrade them first");
     if (auto good = check_filtered(s, of, name, device); !good) return good;
@@ -543,6 +566,9 @@ status check_pools_and_networks(const state_view& s, project_id of, const device
 }
 
 status check_disk_paths(const device_map& devices) {
+  if (std::ranges::count_if(
+          devices, [](const auto& named) { return value_in(named.second, "type") == "tpm"; }) > 1)
+    return fail(errc::bad_request, "Invalid devices: An instance can have only one TPM");
   std::set<std::string> taken;
   for (const auto& [name, device] : devices)
     for (const std::string key : {"name", "host_name"})

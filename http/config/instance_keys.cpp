@@ -83,7 +83,8 @@ status check_instance_config(const string_map& config) {
 status check_keys_of_kind(const string_map& config, bool of_machine) {
   constexpr std::array of_containers{"limits.hugepages.",
                                      "limits.kernel.",
-                                     "limits.memory.",
+                                     "limits.memory.enforce",
+                                     "limits.memory.swap",
                                      "limits.processes",
                                      "linux.",
                                      "nvidia.",
@@ -95,7 +96,9 @@ status check_keys_of_kind(const string_map& config, bool of_machine) {
                                      "security.privileged",
                                      "security.syscalls.",
                                      "oci."};
-  constexpr std::array of_machines{"raw.qemu", "security.csm", "security.secureboot"};
+  constexpr std::array of_machines{
+      "backups.incremental", "hardware.",          "limits.memory.hugepages", "raw.qemu",
+      "security.csm",        "security.secureboot"};
   for (const auto& [key, value] : config) {
     const auto is_it = [&name = key](const char* start) { return name.starts_with(start); };
     if (!value.empty() && key.starts_with("application."))

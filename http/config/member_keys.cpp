@@ -1,5 +1,6 @@
 #include "http/config/member_keys.hpp"
 
+#include "actors/host/qemu/cpu_baseline.hpp"
 #include "schemas/basic/limits.hpp"
 
 namespace muster::http {
@@ -30,8 +31,10 @@ const std::vector<config_key>& member_keys() {
 const std::vector<config_key>& group_keys() {
   using namespace key_columns;
   static const std::vector<config_key> all{
-      {"instances.vm.cpu.", values::any, none, harmless, denied,
-       "CPU model of virtual machines of the group"},
+      {"instances.vm.cpu.", values::any, start, harmless, denied,
+       "CPU of the group's virtual machines that have migration.stateful. x86_64.baseline: a model "
+       "of QEMU; x86_64.flags: a list such as avx2,-pcid, or auto. Unset: computed from the "
+       "members"},
       {"user.", values::any, acts, secret, denied, "Free-form user keys"}};
   return all;
 }
@@ -53,6 +56,11 @@ status check_group_key(const std::string& key, const std::string& value) {
   const auto* known = find_key(group_keys(), key);
   const bool is_whole =
       key.starts_with("user.") || key.ends_with(".baseline") || key.ends_with(".flags");
+  if (known && is_whole && !value.empty() && !key.starts_with("user.") &&
+      !(key.ends_with(".flags") ? instances::vms::is_cpu_flag_list(value)
+                                : instances::vms::is_cpu_name(value)))
+    return bad("Invalid value for " + key +
+               ": use the names that `qemu-system-x86_64 -cpu help` lists");
   if (known && is_whole) return ok();
   return bad("Invalid cluster group configuration key \"" + key + "\"");
 }

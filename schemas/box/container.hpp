@@ -123,6 +123,15 @@ struct container {
   /// The host devices that a VM has claimed. Each has a "kind" and an "address", and a USB device
   /// also has a "number": see `host_device`.
   device_map host_devices{};
+  string_map nic_models{};  ///< `io.bus` of a VM's NICs, by device
+  std::string tpm{};        ///< the name of a VM's TPM device
+  std::string
+      generation_id{};  ///< the UUID that tells a guest that its disks have gone back in time
+  /// The CPU of a VM that can be live-migrated, as MODEL,+FLAG,-FLAG. Set only for a start.
+  std::string cpu_model{};
+  bool is_cpu_model_configured =
+      false;  ///< the model was chosen by an operator, and also applies under emulation
+  bool has_old_members = false;  ///< the VM may move to a member that runs an earlier release
 };
 
 /// How a container's root file system is stored: as an overlay on its image, or as a full copy. The

@@ -27,7 +27,9 @@ MUSTER_STRUCT(instances::container, (data_dir, DataDir), (id, Id), (cluster, Clu
               (image_root_at, ImageRootAt), (related_images, RelatedImages),
               (architecture, Architecture), (is_ephemeral, IsEphemeral), (disk_size, DiskSize),
               (is_machine, IsMachine), (drives, Drives), (boot_priorities, BootPriorities),
-              (host_devices, HostDevices))
+              (host_devices, HostDevices), (nic_models, NicModels), (tpm, Tpm),
+              (generation_id, GenerationId), (cpu_model, CpuModel),
+              (is_cpu_model_configured, IsCpuModelConfigured), (has_old_members, HasOldMembers))
 MUSTER_STRUCT(box::rsync_options, (first_id, FirstId), (with_attributes, WithAttributes),
               (with_deletions, WithDeletions), (is_compressed, IsCompressed), (is_seeded, IsSeeded))
 
@@ -48,7 +50,7 @@ MUSTER_ALTERNATIVE(box::create_root, CreateRoot, (target, Target))
 MUSTER_ALTERNATIVE(box::renew_root, RenewRoot, (target, Target), (old_image, OldImage),
                    (old_tree, OldTree), (image_volumes, ImageVolumes))
 MUSTER_ALTERNATIVE(box::copy_root, CopyRoot, (target, Target), (from, From), (to, To), (into, Into),
-                   (volumes, Volumes))
+                   (volumes, Volumes), (with_memory, WithMemory))
 MUSTER_ALTERNATIVE(box::drop_trees, DropTrees, (target, Target), (trees, Trees))
 MUSTER_ALTERNATIVE(box::publish, Publish, (target, Target), (compression, Compression),
                    (metadata, Metadata), (is_snapshot, IsSnapshot))
@@ -65,6 +67,11 @@ MUSTER_ALTERNATIVE(box::rsync_keep, RsyncKeep, (target, Target), (to, To), (is_l
 MUSTER_ALTERNATIVE(box::prepare_live_move, PrepareLiveMove, (target, Target), (to, To),
                    (volumes, Volumes))
 MUSTER_ALTERNATIVE(box::begin_incoming, BeginIncoming, (target, Target))
+MUSTER_ALTERNATIVE(box::stop_stateful, StopStateful, (target, Target))
+MUSTER_ALTERNATIVE(box::start_stateful, StartStateful, (target, Target))
+MUSTER_ALTERNATIVE(box::stage_disk_parts, StageDiskParts, (target, Target), (reader, Reader),
+                   (to, To), (volumes, Volumes))
+MUSTER_ALTERNATIVE(box::probe_cpu, ProbeCpu, (accelerator, Accelerator))
 MUSTER_ALTERNATIVE(box::container_guard, ContainerGuard, (data_dir, DataDir))
 MUSTER_ALTERNATIVE(box::probe_kvm, ProbeKvm, (data_dir, DataDir))
 MUSTER_ALTERNATIVE(box::sweep_trash, SweepTrash, (data_dir, DataDir))
@@ -84,7 +91,7 @@ MUSTER_ALTERNATIVE(box::restic, Restic, (target, Target), (arguments, Arguments)
                    (environment, Environment), (texts, Texts), (secrets, Secrets),
                    (sources, Sources), (destinations, Destinations), (lower, Lower),
                    (new_root, NewRoot), (written, Written), (is_sparse, IsSparse),
-                   (discards_output, DiscardsOutput))
+                   (discards_output, DiscardsOutput), (disks, Disks))
 MUSTER_ALTERNATIVE(box::copy_directory, CopyDirectory, (from, From), (to, To))
 MUSTER_ALTERNATIVE(box::serve_directory, ServeDirectory, (directory, Directory))
 MUSTER_ALTERNATIVE(box::measure, Measure, (directories, Directories))

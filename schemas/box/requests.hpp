@@ -81,6 +81,7 @@ struct copy_root {
   std::string to{};
   std::string into{};
   name_pairs volumes{};
+  bool with_memory = false;  ///< also saves the memory of a running VM
 };
 /// Moves trees to the trash, except the one that the instance runs from.
 struct drop_trees {
@@ -149,6 +150,18 @@ struct prepare_live_move {
 };
 /// Starts a QEMU that waits for a live migration.
 using begin_incoming = instance_command<struct begin_incoming_name>;
+/// Saves a VM's memory among its files, and stops the VM.
+using stop_stateful = instance_command<struct stop_stateful_name>;
+/// Starts a VM from its saved memory.
+using start_stateful = instance_command<struct start_stateful_name>;
+/// Prepares an incremental backup of a running VM in the new directory `to`, and of `volumes` as in
+/// `copy_root`: see tools/box/qemu/disk_parts.hpp.
+struct stage_disk_parts {
+  instances::container target{};
+  std::string reader{};  ///< identifies the series of backups
+  std::string to{};
+  name_pairs volumes{};
+};
 
 // --- The host.
 
@@ -157,6 +170,11 @@ struct container_guard {
 };
 struct probe_kvm {
   std::string data_dir{};
+};
+/// Prints the processor that QEMU can offer with an accelerator, as JSON with the fields of
+/// `host_cpu`.
+struct probe_cpu {
+  std::string accelerator{};
 };
 struct sweep_trash {
   std::string data_dir{};
@@ -221,6 +239,7 @@ struct restic {
   std::string written{};      ///< another directory that restic writes to
   bool is_sparse = false;     ///< zeros in written files become holes
   bool discards_output = false;
+  std::vector<std::string> disks{};  ///< restored VM disks, which the backup may hold in parts
 };
 
 // --- Plain directories, such as volumes and unpacked images.
@@ -369,7 +388,8 @@ using request = std::variant<
     pack_directories, unpack_directory, rsync_send_directory, rsync_receive_directory, begin_sync,
     send_sync, receive_sync, open_sync, drop_parts, copy_replica, end_file_sessions, send_changes,
     receive_changes, list_mirror, seed_snapshots, print_unlisted, extend_list, open_mirror,
-    promote_mirror, promote_volumes, offer_trees, send_tree_changes, receive_tree_changes>;
+    promote_mirror, promote_volumes, offer_trees, send_tree_changes, receive_tree_changes,
+    stop_stateful, start_stateful, stage_disk_parts, probe_cpu>;
 
 std::string encode(const request& what);
 /// @errors errc::corrupt

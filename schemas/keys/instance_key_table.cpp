@@ -49,6 +49,8 @@ bool is_process_count(std::string_view v) { return units::number(v, 1 << 22).val
 bool is_shutdown(std::string_view v) {
   return values::is_one_of(v, {"stop", "stateful-stop", "force-stop"});
 }
+bool is_device_family(std::string_view v) { return values::is_one_of(v, {"virtio", "emulated"}); }
+
 bool is_enforcement(std::string_view v) { return values::is_one_of(v, {"hard", "soft"}); }
 bool is_swap(std::string_view v) { return values::is_flag(v) || values::is_size(v); }
 /// Returns whether `v` is a valid CPU allowance, such as "50%" or "25ms/100ms".
@@ -158,6 +160,10 @@ constexpr config_key instance_table[] = {
      allowed,
      "Profile key: seconds after which a new replica that does not serve fails the rollout",
      "120"},
+    {"backups.incremental", values::flag, acts, harmless, allowed,
+     "Whether a vault reads only the changed parts of a running virtual machine's disks. If false, "
+     "each disk is read and stored as one file",
+     "true"},
     {"boot.autorestart", values::flag, acts, harmless, allowed,
      "Whether the instance is restarted when it exits, up to ten times a minute. Application "
      "containers restart with increasing delays. Without this key, only failed application "
@@ -232,6 +238,15 @@ constexpr config_key instance_table[] = {
      "2d"},
     {"environment.", values::any, start, secret, allowed,
      "Environment variables of the instance's processes"},
+    {"hardware.devices",
+     {"string", is_device_family},
+     start,
+     harmless,
+     allowed,
+     "Default disks, NICs and screen of a virtual machine: virtio, or emulated for SATA, e1000 and "
+     "VGA. Unset: emulated if image.os names Windows"},
+    {"hardware.watchdog", values::flag, start, harmless, allowed,
+     "Whether a virtual machine has a watchdog timer, which resets a guest that hangs", "false"},
     {"image.", values::any, acts, secret, allowed, "Properties of the instance's image"},
     {"limits.cpu",
      {"string", is_cpus},
@@ -279,6 +294,9 @@ constexpr config_key instance_table[] = {
      allowed,
      "hard, or soft: the limit applies only when the host is short of memory",
      "hard"},
+    {"limits.memory.hugepages", values::flag, start, harmless, guarded,
+     "Whether the memory of a virtual machine consists of the host's reserved 2 MiB pages",
+     "false"},
     {"limits.memory.swap",
      {"string", is_swap},
      acts,
@@ -308,7 +326,8 @@ constexpr config_key instance_table[] = {
     {"migration.incremental.memory.iterations", values::count, none, harmless, allowed,
      "Maximum number of memory transfer iterations", "10"},
     {"migration.stateful", values::flag, start, harmless, allowed,
-     "Whether a virtual machine keeps running while it moves to another member (live migration)",
+     "Whether a virtual machine keeps running while it moves to another member (live migration), "
+     "and can be stopped or snapshotted with its memory",
      "false"},
     {"nvidia.driver.capabilities", values::any, start, harmless, guarded,
      "NVIDIA driver capabilities that the instance needs", "compute,utility"},

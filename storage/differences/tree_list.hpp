@@ -18,6 +18,16 @@ struct file_stamp {
   bool operator==(const file_stamp&) const = default;
 };
 
+/// The `inode` of a stamp that a file's writer has given out: see `tracked_file`.
+inline constexpr std::uint64_t tracked_inode = UINT64_MAX;
+
+/// A part of a file; by default, all of it.
+struct byte_range {
+  std::uint64_t begin = 0;
+  std::uint64_t end = UINT64_MAX;
+};
+using byte_ranges = std::vector<byte_range>;  ///< in ascending order
+
 struct listed_block {
   std::uint64_t number = 0;
   std::uint64_t digest = 0;

@@ -60,7 +60,8 @@ std::optional<std::vector<std::string>> current_names(int directory, const struc
 /// Compares a file with its digests in `listed`, and writes a step for each changed block.
 /// @param writer returns the stream to write a step to, or null to discard the step
 status write_changed_blocks(int fd, listed_file& listed, const scan_options& how,
-                            const std::function<frame_writer*()>& writer) {
+                            const std::function<frame_writer*()>& writer,
+                            const byte_ranges& only = {byte_range{}}) {
   status keep_going = ok();
   const auto differs = [&](std::uint64_t at, std::uint64_t size, std::string_view content) {
     auto* to = writer();
@@ -68,7 +69,7 @@ status write_changed_blocks(int fd, listed_file& listed, const scan_options& how
     if (to && !content.empty()) write_step(*to, step::bytes).number(at).text(content);
   };
   if (compare_blocks(fd, listed, how.seed,
-                     {differs, [&] { return (keep_going = how.keep_going()).ok(); }}))
+                     {differs, [&] { return (keep_going = how.keep_going()).ok(); }}, only))
     return ok();
   return keep_going
              ? fail(errc::refused, std::string("cannot read a file: ") + std::strerror(errno))
@@ -174,6 +175,8 @@ private:
       return ok();
     }
     if (it.fd < 0 || ::fstat(it.fd, &about) != 0) return unreadable(name);
+    if (!tree_.tracked.empty() && tree_.tracked.contains(path_of(name)))
+      return scan_tracked(it.fd, about, name, listed);
     if (has_hard_links(about)) return scan_linked(it.fd, about, name, listed);
     if ((listed.facts.mode & S_IFMT) != (about.st_mode & S_IFMT) || !listed.first_name.empty())
       listed = {};
@@ -181,6 +184,22 @@ private:
     if (!S_ISDIR(about.st_mode)) return scan_other(it.fd, about, name, listed);
     open_path_.push_back({step::directory, name});
     return scan_directory(it.fd, about, listed);
+  }
+
+  status scan_tracked(int fd, const struct stat& about, const std::string& name,
+                      listed_file& listed) {
+    const auto& file = tree_.tracked.at(path_of(name));
+    if (const file_stamp next{tracked_inode, file.version};
+        std::exchange(listed.stamp, next) == next)
+      return ok();
+    has_read_ = true;
+    const auto facts = metadata_of(fd, about);
+    if (!facts) return unreadable(name);
+    open_path_.push_back({listed.facts.mode == 0 ? step::new_file : step::file, name, facts->size});
+    if (std::exchange(listed.facts, *facts) != *facts) writer();
+    auto done = write_changed_blocks(file.fd, listed, how_, [&] { return writer(); }, file.changed);
+    leave(listed);
+    return done;
   }
 
   status scan_other(int fd, const struct stat& about, const std::string& name,
@@ -266,6 +285,7 @@ void count_below(int above, const std::string& name, const listed_file& listed, 
                  unread_estimate& all) {
   constexpr std::uint64_t sector = 512;
   static const listed_file unknown;
+  if (listed.stamp.inode == tracked_inode) return;
   struct stat about{};
   if (::fstatat(above, name.c_str(), &about, AT_SYMLINK_NOFOLLOW) != 0 ||
       listed.stamp != stamp_of(about)) {

@@ -5,10 +5,20 @@
 /// Timestamps select the files to read, and digests select the blocks to report.
 namespace muster::storage {
 
+/// A file whose writer knows what has changed since the version that is listed, such as the disk of
+/// a running VM.
+struct tracked_file {
+  std::uint64_t version =
+      0;  ///< is stored in the file's stamp; a file whose listed version is the same is not read
+  int fd = -1;  ///< has the content of the changed ranges
+  byte_ranges changed{};
+};
+
 struct scan_root {
   std::string name;  ///< the name of the directory tree in the `tree_list`
   std::string directory;
   bool is_final = false;  ///< the directory tree is immutable, so it is scanned only once
+  std::map<std::string, tracked_file> tracked{};  ///< by path within the tree
 };
 
 struct scan_options {

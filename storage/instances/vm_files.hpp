@@ -13,6 +13,15 @@ namespace muster::instances::vms {
 
 /// The file name of the root disk among a VM's files.
 constexpr const char* root_name = "/root.img";
+/// The file among a VM's files in which swtpm keeps the TPM's permanent state.
+constexpr const char* tpm_state_name = "tpm/tpm2-00.permall";
+/// The directory among a VM's files with the memory that belongs to these disks. The VM removes the
+/// directory before it runs.
+constexpr const char* saved_state_name = "/state";
+/// Prefix of the files in the run directory that say how each replica or vault last read the disks.
+constexpr const char* disk_read_prefix = "read.";
+/// Suffix of the directory that replaces a disk in an incremental backup.
+constexpr const char* parts_suffix = ".parts";
 /// The run directory within the instance's directory. It holds the sockets, CD-ROMs, hardware
 /// description and log of the last run.
 constexpr const char* run_name = "/machine";
@@ -22,7 +31,8 @@ constexpr const char* incoming_name = "/arrived-machine";
 /// the run directory of the arriving VM (`incoming_name`).
 constexpr const char* precopy_directory_name = "/ahead";
 
-/// Marker in the run directory: QEMU mirrors the disk for the holder of the instance's lock.
+/// Marker in the run directory: QEMU copies or exports a disk for the holder of the instance's
+/// lock.
 constexpr const char* mirrored_name = "/mirrored";
 /// A marker file in the run directory. It says that QEMU has unplugged a device since the recorded
 /// hardware was last compared with QEMU's.
@@ -52,6 +62,12 @@ inline bool has_unplugged(const std::string& directory) {
   return path_exists(directory + run_name + unplugged_name);
 }
 inline bool is_halted(const std::string& directory) { return path_exists(directory + halted_name); }
+
+/// Returns the file that lists the disk parts in the last backup by `reader`. The list of a backup
+/// in progress has the suffix ".next".
+inline std::string parts_list_of(const std::string& directory, const std::string& reader) {
+  return directory + run_name + "/parts." + reader;
+}
 
 /// Returns a failure for the action `what`, with the text of errno.
 failure errno_failure(const std::string& what);

@@ -40,6 +40,19 @@ def apt_sources() -> list[str]:
     return sources
 
 
+def newest_packages(directory: Path, component: str) -> list[str]:
+    """Returns the options with which apt reads the backports of Debian 12, or a later release itself."""
+    suite = "bookworm-backports" if release() == "bookworm" else release()
+    mirror = next(line.split()[1] for line in apt_sources() if line.split()[2] == release())
+    (directory / "lists/partial").mkdir(parents=True)
+    (directory / "sources.list").write_text(f"deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] {mirror} {suite} {component}\n")
+    settings = {"Dir::Etc::SourceList": directory / "sources.list", "Dir::Etc::SourceParts": "-", "Dir::State::Lists": directory / "lists",
+                "Dir::Cache": directory, "APT::Sandbox::User": "root"}
+    options = [f"-o{key}={value}" for key, value in settings.items()]
+    output("apt-get", *options, "update")
+    return options
+
+
 def bootstrap(root: Path, packages: Iterable[str], *options: str) -> None:
     """Runs mmdebstrap in its own mount and PID namespace, so that an interrupted run leaves no mount or process behind."""
     proxies = [line for line in output("apt-config", "dump").splitlines() if line.startswith("Acquire::")

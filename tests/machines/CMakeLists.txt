@@ -21,3 +21,17 @@ muster_server_test(live_moves_test_all live_moves_test TIER long PROPERTIES RUN_
 set_tests_properties(vm_devices_test live_moves_test vm_devices_test_all live_moves_test_all
   PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest" TIMEOUT 1800)
 set_tests_properties(vms_test adopt_inputs_test adopt_test adopt_test_rest moves_test PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest" TIMEOUT 900 COST 100)
+
+muster_server_test(vm_features_test vm_features_test TIER extended PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest" TIMEOUT 900)
+
+# The trials with stock guests run with the installed QEMU, and with the newest QEMU of the host's release.
+set(newest_qemu ${CMAKE_SOURCE_DIR}/build/guest/qemu)
+set(with_guests ${CMAKE_COMMAND} -E env --modify PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/tests/guest)
+muster_add_test(newest_qemu TIER long COMMAND ${with_guests} ./stock_guests.py qemu ${newest_qemu} PROPERTIES FIXTURES_SETUP newest_qemu TIMEOUT 900)
+foreach(trial stock_guests_trial bitmaps_trial)
+  muster_add_test(vm_${trial} TIER long NEEDS test_programs COMMAND ${with_guests} python3 -m unittest -v ${trial})
+  muster_add_test(vm_${trial}_newest TIER long NEEDS test_programs
+    COMMAND ${with_guests} MUSTER_TEST_QEMU=${newest_qemu} python3 -m unittest -v ${trial})
+  set_tests_properties(vm_${trial} vm_${trial}_newest
+    PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest;newest_qemu" RUN_SERIAL TRUE TIMEOUT 3600)
+endforeach()

@@ -4,15 +4,17 @@ import gzip
 import io
 import lzma
 import os
+import socket
 import struct
 import subprocess
 import tarfile
 import unittest
 import zipfile
+from pathlib import Path
 
 from adopt_test import vma
 from incus_test import Incus
-from loopback import upload_image
+from loopback import upload_image, wait_for
 from vm_cluster import VmCluster
 
 DISK = bytes(510) + b"\x55\xaa" + os.urandom(1 << 16).ljust((1 << 20) - 512, b"\0")
@@ -147,7 +149,7 @@ class AdoptInputs(unittest.TestCase):
             tar.add(self.write("app.ovf", (OVF % "app.vmdk").encode()), "app.ovf")
             tar.add(self.convert("app.vmdk", "-O", "vmdk", "-o", "subformat=streamOptimized"), "app.vmdk")
         said = self.adopt(tar.name, "--network", "lan", "--yes")
-        self.assertRegex(said, "(?s)VmxNet3.*USB controller")
+        self.assertRegex(said, "(?s)io.bus=vmxnet3.*USB controller")
         shown = self.cluster.shown("My-appliance")
         self.assertEqual([shown["config"].get(key) for key in ("limits.cpu", "limits.memory", "security.csm")], ["2", "3072MiB", None])
         self.assertEqual(shown["devices"]["eth0"]["hwaddr"], "00:50:56:00:00:01")
@@ -190,6 +192,28 @@ class AdoptInputs(unittest.TestCase):
         said += self.adopt(self.container_backup("lxc.mount.entry: first\nlxc.mount.entry: second\n[older]\n", "[RULES]\nIN DROP -dport 22\n"))
         for named in ("win10", "pvscsi", "ssd=1", "vmxnet3", "entry: first", "entry: second", "[older]", "IN DROP", "gains device eth0"):
             self.assertIn(named, said)
+
+    def test_a_windows_backup_keeps_its_device_models_uefi_variables_and_tpm(self) -> None:
+        state = self.write("tpm.raw", bytes(4 << 20))
+        with subprocess.Popen(["swtpm", "socket", "--tpm2", "--tpmstate", f"backend-uri=file://{state}", "--flags", "not-need-init,startup-clear",
+                               "--ctrl", f"type=unixio,path={state}.socket"]) as swtpm, socket.socket(socket.AF_UNIX) as control:
+            self.addCleanup(swtpm.kill)
+            wait_for(lambda: control.connect_ex(f"{state}.socket") == 0)
+            control.sendall(b"\0\0\0\3")  # CMD_SHUTDOWN
+            swtpm.wait(60)
+        tpm, variables = Path(state).read_bytes(), Path("/usr/share/OVMF/OVMF_VARS_4M.ms.fd").read_bytes()[:-4] + b"mark"
+        config = ("name: office\nostype: win11\nbios: ovmf\nmemory: 128\nscsihw: virtio-scsi-single\nsata0: t:d0\nscsi0: t:d1\n"
+                  "efidisk0: t:d2,efitype=4m,pre-enrolled-keys=1\ntpmstate0: t:d3,version=v2.0\nnet0: e1000e=02:00:00:00:00:08,bridge=lan\n")
+        disks = {"drive-efidisk0": variables, "drive-sata0": DISK, "drive-scsi0": DISK, "drive-tpmstate0-backup": tpm}
+        self.assertNotIn("left out", self.adopt(self.write("office.vma", vma(config, disks)), "--yes"))
+        tree, = Path(self.cluster[0].dir).glob(f"containers/i*[0-9]/tree-{self.cluster.shown('office')['config']['volatile.uuid']}")
+        self.assertTrue((tree / "OVMF_VARS_4M.ms.fd").read_bytes() == variables)
+        self.assertIn((tree / "tpm/tpm2-00.permall").read_bytes()[1000:] or b"too short", tpm)
+        self.incus("start", "office")
+        self.addCleanup(self.incus, "stop", "-f", "office")
+        has = self.cluster.shown("office", "/state")["hardware"]
+        self.assertEqual({name: one["bus"] for name, one in has["devices"].items()}, {"root": "sata", "scsi0": "virtio-scsi", "eth0": "e1000e"})
+        self.assertTrue(has["tpm"])
 
     def test_the_preview_refuses_the_same_invalid_options_as_the_import(self) -> None:
         self.incus("project", "create", "full", "-c", "limits.instances=0", "-c", "features.profiles=false")

@@ -17,7 +17,7 @@ import tempfile
 
 MIB = 1 << 20
 BOOT_MIB, ROOT_MIB = 31, 96
-MODULES = "virtio_pci virtio_scsi virtio_blk sd_mod sr_mod isofs virtio_console virtio_net virtio_balloon ext4 button evdev"
+MODULES = "virtio_pci virtio_scsi virtio_blk sd_mod sr_mod isofs virtio_console virtio_net virtio_balloon ext4 virtiofs button evdev"
 KERNEL_LINE = "console=ttyS0 quiet mitigations=off panic=-1 cryptomgr.notests no_timer_check"
 
 INITRD_INIT = """#!/bin/busybox sh
@@ -68,14 +68,14 @@ def put(path: str, text: str) -> None:
     os.chmod(path, 0o755)
 
 
-def fetch_kernel(work: str) -> str:
+def fetch_kernel(work: str, package: str = "linux-image-cloud-amd64") -> str:
     """Downloads and unpacks the kernel without installing it, so that the host's kernel is unchanged."""
     for is_first in (True, False):
-        said = subprocess.run(["apt-cache", "depends", "linux-image-cloud-amd64"], capture_output=True, text=True).stdout
+        said = subprocess.run(["apt-cache", "depends", package], capture_output=True, text=True).stdout
         name = re.search(r"Depends: (linux-image-\S+)", said)
         if name and subprocess.run(["apt-get", "-qq", "-o", "APT::Sandbox::User=root", "download", name[1]], cwd=work).returncode == 0:
             break
-        assert is_first, "apt gives no linux-image-cloud-amd64"
+        assert is_first, f"apt gives no {package}"
         run("apt-get", "-qq", "update")
     run("dpkg-deb", "-x", glob.glob(f"{work}/linux-image-*.deb")[0], f"{work}/kernel")
     return f"{work}/kernel"
@@ -87,7 +87,7 @@ def read_module(path: str) -> bytes:
         return f.read()
 
 
-def modules_in_order(kernel: str) -> list[str]:
+def modules_in_order(kernel: str, modules: str) -> list[str]:
     known = {os.path.basename(p).split(".")[0].replace("-", "_"): p for p in glob.glob(f"{kernel}/**/modules/**/*.ko*", recursive=True)}
     order: list[str] = []
 
@@ -98,46 +98,46 @@ def modules_in_order(kernel: str) -> list[str]:
             for other in needs[1].decode().split(",") if needs else []:
                 add(other)
             order.append(path)
-    for name in ["crc32c_generic", *MODULES.split()]:
+    for name in ["crc32c_generic", *modules.split()]:
         add(name)
     return order
 
 
-def make_initrd(work: str, kernel: str) -> str:
+def make_initrd(work: str, kernel: str, modules: str) -> str:
     tree = f"{work}/first"
     for directory in ("bin", "dev", "root", "modules"):
         os.makedirs(f"{tree}/{directory}")
     shutil.copy("/bin/busybox", f"{tree}/bin")
     put(f"{tree}/init", INITRD_INIT)
-    for n, path in enumerate(modules_in_order(kernel)):
+    for n, path in enumerate(modules_in_order(kernel, modules)):
         with open(f"{tree}/modules/{n:02}.ko", "wb") as f:
             f.write(read_module(path))
     run("sh", "-c", "find . | busybox cpio -o -H newc >../initrd 2>/dev/null", cwd=tree)
     return f"{work}/initrd"
 
 
-def make_boot(work: str, kernel: str) -> str:
+def make_boot(work: str, kernel: str, modules: str = MODULES) -> str:
     boot, tree = f"{work}/boot.img", f"{work}/boot"
     put(f"{tree}/syslinux.cfg", f"default linux\nlabel linux\nkernel vmlinuz\nappend initrd=initrd {KERNEL_LINE}\n")
     put(f"{tree}/loader/entries/linux.conf", f"linux /vmlinuz\ninitrd /initrd\noptions {KERNEL_LINE}\n")
     os.makedirs(f"{tree}/EFI/BOOT")
     shutil.copy("/usr/lib/systemd/boot/efi/systemd-bootx64.efi", f"{tree}/EFI/BOOT/BOOTX64.EFI")
     shutil.copy(glob.glob(f"{kernel}/boot/vmlinuz-*")[0], f"{tree}/vmlinuz")
-    shutil.copy(make_initrd(work, kernel), tree)
+    shutil.copy(make_initrd(work, kernel, modules), tree)
     run("mformat", "-C", "-i", boot, "-T", str(BOOT_MIB * 2048), "-h", "64", "-s", "32", "-H", "2048", "-c", "8", "::")
     run("syslinux", "--install", boot)
     run("mcopy", "-s", "-i", boot, *glob.glob(f"{tree}/*"), "::")
     return boot
 
 
-def make_root(work: str) -> str:
+def make_root(work: str, files: dict[str, str] = FILES) -> str:
     tree = f"{work}/root"
     for directory in ("bin", "sbin", "dev", "proc", "sys", "run", "root", "mnt", "tmp", "var/log", "var/run"):
         os.makedirs(f"{tree}/{directory}")
     shutil.copy("/bin/busybox", f"{tree}/bin")
     for name in set(run("/bin/busybox", "--list").split()) - {"busybox"}:
         os.symlink("/bin/busybox", f"{tree}/{'sbin' if name == 'init' else 'bin'}/{name}")
-    for name, text in FILES.items():
+    for name, text in files.items():
         put(f"{tree}/{name}", text)
     run("mke2fs", "-q", "-t", "ext4", "-b", "4096", "-d", tree, f"{work}/root.img", f"{ROOT_MIB}M")
     return f"{work}/root.img"
@@ -148,9 +148,10 @@ def make_disk(path: str, boot: str, root: str) -> None:
         return struct.pack("<B3sB3sII", flag, b"\xfe\xff\xff", kind, b"\xfe\xff\xff", first_mib * 2048, mib * 2048)
     with open("/usr/lib/syslinux/mbr/mbr.bin", "rb") as f:
         first = f.read().ljust(440, b"\0") + b"tiny\0\0"
+    root_mib = os.path.getsize(root) // MIB
     with open(path, "wb") as disk:
-        disk.write((first + partition(0x80, 0xef, 1, BOOT_MIB) + partition(0, 0x83, 1 + BOOT_MIB, ROOT_MIB)).ljust(510, b"\0") + b"\x55\xaa")
-        disk.truncate((1 + BOOT_MIB + ROOT_MIB) * MIB)
+        disk.write((first + partition(0x80, 0xef, 1, BOOT_MIB) + partition(0, 0x83, 1 + BOOT_MIB, root_mib)).ljust(510, b"\0") + b"\x55\xaa")
+        disk.truncate((1 + BOOT_MIB + root_mib) * MIB)
     for part, at in ((boot, 1), (root, 1 + BOOT_MIB)):
         run("dd", f"if={part}", f"of={path}", "bs=4096", f"seek={at * MIB // 4096}", "conv=notrunc,sparse", "status=none")
 

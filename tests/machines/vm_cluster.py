@@ -20,13 +20,24 @@ WRITER = """n=$(tail -n 1 /lines | cut -d' ' -f1)
 while :; do n=$((n + 1)); read -r up _ </proc/uptime; echo $n $up >>/lines; sync /lines; echo tick $n >/dev/ttyS0; usleep 20000; done"""
 
 
-def ask_qemu(run: str, command: str) -> Any:
+def ask_qemu(run: str, command: str, **arguments: Any) -> Any:
     """Sends a command to the QEMU whose sockets are in the directory `run`."""
     with socket.socket(socket.AF_UNIX) as s:
         s.settimeout(30)
         s.connect(f"{run}/screen")
-        s.sendall(json.dumps({"execute": "qmp_capabilities"}).encode() + json.dumps({"execute": command, "id": 1}).encode())
+        s.sendall(json.dumps({"execute": "qmp_capabilities"}).encode() + json.dumps({"execute": command, "arguments": arguments, "id": 1}).encode())
         return next(said["return"] for said in map(json.loads, s.makefile()) if "id" in said)
+
+
+class QemuHost(Host):
+    """Uses the QEMU packages that are unpacked in $MUSTER_TEST_QEMU, if that is set."""
+
+    def boot(self) -> Host:
+        super().boot()
+        if root := os.environ.get("MUSTER_TEST_QEMU"):
+            for path in ("bin/qemu-system-x86_64", "bin/qemu-img", "lib/x86_64-linux-gnu/qemu", "share/qemu", "share/seabios"):
+                self.run("mount", "--bind", f"{root}/usr/{path}", f"/usr/{path}")
+        return self
 
 
 class VmCluster(Hosts):
@@ -34,7 +45,7 @@ class VmCluster(Hosts):
 
     def __init__(self, count: int = 3) -> None:
         image = guest.make(GUEST)
-        super().__init__(count)
+        super().__init__(count, host_type=QemuHost)
         try:
             self.wait_voters(count if count > 2 else 1)
             self.incus = Incus(self.folder, self[0].dir)
@@ -78,6 +89,43 @@ class VmCluster(Hosts):
     def qemu_proc(self, name: str) -> str:
         """Returns the directory in /proc of the VM's QEMU process."""
         return f"{self.owner(name).root}/proc/{self.shown(name, '/state')['pid']}"
+
+    def directory(self, name: str) -> str:
+        """Returns the directory of a running VM."""
+        return self.owner(name).root + os.path.dirname(os.path.dirname(os.readlink(f"{self.qemu_proc(name)}/fd/2")))
+
+    def qemu(self, name: str, command: str, /, **arguments: Any) -> Any:
+        run = os.open(f"{self.directory(name)}/machine", os.O_PATH)
+        try:
+            return ask_qemu(f"/proc/self/fd/{run}", command, **arguments)
+        finally:
+            os.close(run)
+
+    def muster(self, *arguments: str) -> str:
+        done = self[0].muster(*arguments, timeout=900)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
+
+    def refusal(self, *arguments: str) -> str:
+        done = self.incus.run(*arguments, given="")
+        assert done.returncode != 0, f"incus {arguments} has succeeded"
+        return done.stderr
+
+    def create_vault(self) -> None:
+        os.mkdir(f"{self.folder}/vault")
+        self.muster("vault", "create", "nas", "--to", f"{self.folder}/vault", "--every", "never", "--check", "never")
+
+    def sync_replica(self, name: str) -> None:
+        wait_for(lambda: self[0].muster("replica", "sync", name, timeout=600).returncode == 0, 120, 0.5)
+
+    def disk_and_replica(self, name: str) -> list[str]:
+        """Returns the paths of the root disk of a running VM, and of the cluster's only replica."""
+        return glob.glob(f"{self.directory(name)}/*/root.img") + glob.glob(f"{self.folder}/*/**/replicas/*/*/files/root.img", recursive=True)
+
+    def disk_read(self, name: str, reader: str) -> dict[str, Any]:
+        """Returns how the VM's only "replica" or "vault" last read the disks."""
+        read, = (value for key, value in self.shown(name, "/state")["disk_reads"].items() if key.startswith(reader))
+        return read
 
     def running_on(self) -> list[str]:
         """Returns the members on which QEMU itself reports a running VM."""

@@ -45,19 +45,6 @@ def guest_image():
         return images.systemd_image(CACHE / debian.release(), debian.output("dpkg-deb", "--field", build_package(Path(name)), "Depends").strip())
 
 
-def newest_packages(directory, component):
-    """Returns the options with which apt reads the backports of Debian 12, or a later release itself."""
-    suite = "bookworm-backports" if debian.release() == "bookworm" else debian.release()
-    mirror = next(line.split()[1] for line in debian.apt_sources() if line.split()[2] == debian.release())
-    (directory / "lists/partial").mkdir(parents=True)
-    (directory / "sources.list").write_text(f"deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] {mirror} {suite} {component}\n")
-    settings = {"Dir::Etc::SourceList": directory / "sources.list", "Dir::Etc::SourceParts": "-", "Dir::State::Lists": directory / "lists",
-                "Dir::Cache": directory, "APT::Sandbox::User": "root"}
-    options = [f"-o{key}={value}" for key, value in settings.items()]
-    debian.output("apt-get", *options, "update")
-    return options
-
-
 def image_with_kernel(name, kernel_package, apt_options):
     """Returns the guest image with another kernel, whose files are in the image's directory "root"."""
     def create(image):
@@ -80,7 +67,7 @@ def image_with_kernel(name, kernel_package, apt_options):
 
 def newer_kernel():
     """Returns the guest image with the newest kernel for this release, and that kernel's modules by their path in the guest."""
-    image = image_with_kernel("newer-kernel", "linux-image-cloud-amd64", lambda image: newest_packages(image, "main"))
+    image = image_with_kernel("newer-kernel", "linux-image-cloud-amd64", lambda image: debian.newest_packages(image, "main"))
     return image, {"/usr/lib/modules": image / "root/usr/lib/modules"}
 
 

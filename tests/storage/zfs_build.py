@@ -5,12 +5,11 @@ import shutil
 from pathlib import Path
 
 import debian
-from storage_guests import newest_packages
 
 
 def download(directory: Path) -> None:
     """Unpacks the packages from contrib. Debian 12 has a usable version only in its backports."""
-    options = newest_packages(directory, "contrib")
+    options = debian.newest_packages(directory, "contrib")
     libraries = re.findall(r"Depends: (lib\w+linux)", debian.output("apt-cache", *options, "depends", "zfsutils-linux"))
     debian.output("env", "-C", directory, "apt-get", *options, "download", "zfs-dkms", "zfsutils-linux", *libraries)
     for package in directory.glob("*.deb"):

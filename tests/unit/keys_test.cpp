@@ -104,7 +104,7 @@ BOOST_AUTO_TEST_CASE(devices_that_would_do_nothing_are_refused) {
   for (const string_map& bad :
        {string_map{},
         {{"type", "proxy"}},
-        {{"type", "tpm"}},
+        {{"type", "infiniband"}},
         {{"type", "pci"}},
         {{"type", "pci"}, {"address", "../01:00.0"}},
         {{"type", "gpu"}, {"gputype", "mig"}},
@@ -136,7 +136,7 @@ BOOST_AUTO_TEST_CASE(values_that_an_older_version_took_block_nothing) {
   instance old;
   old.name = "d1";
   old.config = {{"limits.memory", "lots"}, {"security.privileged", "perhaps"}};
-  old.devices = {{"g", {{"type", "tpm"}}}};
+  old.devices = {{"g", {{"type", "infiniband"}}}};
   auto next = old;
   next.config["user.new"] = "1";
   BOOST_TEST(check_instance(nothing, &old, next).ok());

@@ -3,11 +3,15 @@
 #include "tools/box/qemu/hotplug.hpp"
 #include "tools/box/qemu/kvm_probe.hpp"
 #include "actors/scheduler/scheduler_core.hpp"
+#include "actors/host/qemu/command_line.hpp"
+#include "actors/host/qemu/cpu_pinning.hpp"
 
 #include <boost/test/unit_test.hpp>
 
 #include <sys/socket.h>
 #include <unistd.h>
+#include <future>
+#include <sys/prctl.h>
 
 using namespace muster;
 using namespace muster::instances::vms;
@@ -147,7 +151,7 @@ BOOST_AUTO_TEST_CASE(live_migration_is_refused_for_writable_host_files_and_nvme_
 BOOST_AUTO_TEST_CASE(the_mtu_of_a_nic_is_a_json_number_as_qemu_10_requires) {
   auto c = a_machine();
   c.nics[0].mtu = "1442";
-  const auto json = argument::object("", nic_device(vm_devices_of(c).at("eth0"))).json;
+  const auto json = argument::object("", nic_device("eth0", vm_devices_of(c).at("eth0"), {})).json;
   BOOST_TEST(json.find(R"("host_mtu":1442)") != std::string::npos, json);
 }
 
@@ -163,6 +167,42 @@ BOOST_AUTO_TEST_CASE(kvm_probe_uses_the_machine_type_and_cpu_model_of_the_real_v
       BOOST_TEST(value_of(probe_arguments(real), option) ==
                  value_of(arguments_for(real, c), option));
   }
+}
+
+BOOST_AUTO_TEST_CASE(windows_gets_emulated_devices_hyper_v_and_local_time) {
+  auto c = a_machine({{"image.os", "Windows Server"}});
+  const auto planned = plan_hardware(c, with_kvm, true).value();
+  BOOST_TEST(planned.devices.at("root").model().name == "sata");
+  BOOST_TEST(planned.devices.at("eth0").model().name == "e1000");
+  std::string line;
+  for (const auto& word : arguments_for(planned.base, c)) line += word + " ";
+  for (const char* part : {"host,hv-relaxed=on", "hv-stimer=on", "base=localtime", "usb-tablet"})
+    BOOST_TEST(line.find(part) != line.npos, part);
+  c.config["hardware.devices"] = "virtio";
+  BOOST_TEST(vm_devices_of(c).at("root").model().name == "virtio-scsi");
+  BOOST_TEST(pending_changes(planned, c, 0).at("devices.eth0.io.bus") == at_next_start);
+}
+
+BOOST_AUTO_TEST_CASE(a_cluster_with_old_members_builds_only_devices_that_they_know) {
+  auto c = a_machine({{"image.os", "Windows"}});
+  c.has_old_members = true;
+  c.generation_id = "an id";
+  for (const auto& word : arguments_for(plan_hardware(c, with_kvm, true).value().base, c))
+    for (const char* part : {"xhci", "9p", "vmgenid", "qga", "memfd", "hv-"})
+      BOOST_TEST(word.find(part) == word.npos, word);
+}
+
+BOOST_AUTO_TEST_CASE(a_vcpu_thread_is_pinned_and_released) {
+  const auto [before, pinned, released, cpu] = std::async(std::launch::async, [] {
+    ::prctl(PR_SET_NAME, "CPU 0/KVM");
+    const auto pin = [](const std::set<std::uint64_t>& cpus) {
+      return pin_vcpus(::getpid(), cpus) ? vcpu_affinities(::getpid()).at("0") : "failed";
+    };
+    const auto own = static_cast<std::uint64_t>(::sched_getcpu());
+    return std::tuple{pin({}), pin({own, own + 1}), pin({}), own};
+  }).get();
+  BOOST_TEST(pinned == std::to_string(cpu));
+  BOOST_TEST(released == before);
 }
 
 BOOST_AUTO_TEST_CASE(vms_are_placed_on_members_with_kvm) {

@@ -19,6 +19,7 @@ struct disk_file {
   std::shared_ptr<storage::descriptor> unpacked{};
   /// The name of the original file, for messages.
   std::string name{};
+  std::string bus{};
 };
 
 /// Decompresses a disk image if needed, checks it, and returns its properties.
@@ -33,8 +34,6 @@ status write_sparse(archive* from, int to, const std::string& work_dir);
 std::string instance_name_for(const std::string& text);
 /// Sets the VM's configuration keys for UEFI or BIOS firmware. `--firmware` overrides `is_uefi`.
 void set_firmware(const adopt_context& with, bool is_uefi, import_plan& one);
-/// Notes in the plan that a disk controller or NIC model will be replaced by virtio.
-void list_replaced_hardware(const std::string& what, bool is_disk, import_plan& one);
 
 /// A disk of a new VM. The first disk of a VM is its root disk, and the others become block
 /// volumes.

@@ -5,6 +5,7 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/passthrough.hpp"
+#include "storage/instances/vm_files.hpp"
 
 #include <cstring>
 #include <fcntl.h>
@@ -45,13 +46,14 @@ std::string device_obstacle(const import_plan& of, const std::string& name,
     return why.find(before) == std::string::npos ? why
                                                  : why.substr(why.find(before) + before.size());
   }
-  if (of.type != machine_type) return {};
   const auto type = value_in(device, "type");
+  if (of.type != machine_type)
+    return type == "tpm" && !of.type.empty() ? "containers have no TPM" : "";
   const auto how = value_in(device, "nictype");
-  const bool is_directory =
-      !value_in(device, "source").empty() && !value_in(device, "path").empty();
+  if (type == "tpm" && !of.files.contains(instances::vms::tpm_state_name))
+    return "the state of its TPM cannot be imported: add a new device of type tpm";
   const bool is_other = type.starts_with("unix-") || how == "macvlan" || how == "physical";
-  return is_directory || is_other ? "virtual machines have no such device yet" : "";
+  return is_other ? "virtual machines have no such device yet" : "";
 }
 
 void drop_unsupported_device(const adopt_context& with, import_plan& of, const std::string& name,
@@ -61,7 +63,7 @@ void drop_unsupported_device(const adopt_context& with, import_plan& of, const s
   if (type == "nic" && !with.network.empty()) {
     std::erase_if(device, [&](const auto& item) {
       const auto& key = item.first;
-      if (key == "type" || key == "name" || key == "hwaddr") return false;
+      if (key == "type" || key == "name" || key == "hwaddr" || key == "io.bus") return false;
       if (key != "network" && key != "nictype" && key != "parent")
         of.left_out.push_back("of device " + name + ": " + key + ", because of --network");
       return true;
@@ -92,6 +94,11 @@ import_plan read_import_plan(const json_object& shown, const std::string& type) 
                   shown.devices("devices").value_or(device_map{}),
                   shown.list("profiles").value_or(std::vector<std::string>{})};
   one.architecture = shown.text("architecture");
+  // Incus, which alone sets a vsock id, gives virtio devices to Windows too.
+  if (type == machine_type &&
+      text_rules::lower(value_in(one.config, "image.os")).find("windows") != std::string::npos &&
+      one.config.contains("volatile.vsock_id"))
+    one.config.try_emplace("hardware.devices", "virtio");
   for (auto [name, device] : shown.devices("expanded_devices").value_or(one.devices))
     if (const auto made_up = value_in(one.config, "volatile." + name + ".hwaddr");
         !made_up.empty() && value_in(device, "type") == "nic") {

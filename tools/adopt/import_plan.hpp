@@ -37,6 +37,7 @@ struct import_plan {
   std::vector<std::string> left_out{};  ///< what will not be imported, each with the reason
   std::string architecture{};
   std::vector<std::string> gained{};  ///< devices that a profile of this cluster adds
+  string_map files{};                 ///< a VM's UEFI variables and TPM state, by file name
 };
 
 /// Builds an import plan from an instance, snapshot or profile as the API shows it. The plan keeps

@@ -4,6 +4,7 @@
 #include "storage/identity.hpp"
 #include "storage/images/tarball.hpp"
 #include "tools/adopt/archives.hpp"
+#include "tools/adopt/source_hardware.hpp"
 #include "tools/adopt/vmware.hpp"
 
 #include <archive.h>
@@ -105,6 +106,7 @@ public:
     for (const auto& id : disk_ids_) {
       auto disk = find_disk(id);
       if (!disk) return disk.error();
+      disk->bus = value_in(controllers_, value_in(parents_, id));
       disks.push_back(*std::move(disk));
     }
     put_boot_disk_first(disks);
@@ -113,6 +115,7 @@ public:
         with_,
         firmware.empty() ? !disks.empty() && disks[0].has_efi == true : firmware.starts_with("efi"),
         one_);
+    for (auto& disk : disks) disk.bus = bus_for_controller(disk.bus, disk.name, one_);
     return adopt_vm(with_, one_, disks);
   }
 
@@ -135,6 +138,8 @@ private:
       if (text_rules::lower(xml_value(*os, "osType")).starts_with("arm"))
         return fail(errc::bad_request, "Cannot adopt " + with_.what +
                                            ": its architecture is ARM, and VMs run on x86_64 only");
+    for (const auto* os : elements_named(system, "OperatingSystemSection"))
+      set_guest_system(xml_value(*os, "osType") + xml_value(*os, "OSType"), one_);
     const auto configuration = default_configuration();
     std::set<std::string> of_other_options;
     for (const char* kind : {"Item", "StorageItem", "EthernetPortItem"})
@@ -203,8 +208,9 @@ private:
         one_.left_out.push_back("that the NIC " + title + " is disconnected: it will be connected");
     } else if (type == "17" || type == "31") {
       add_disk(disk_id_of(item));
+      parents_[disk_id_of(item)] = xml_value(item, "Parent");
     } else if (type == "5" || type == "6" || type == "20") {
-      list_replaced_hardware("the controller " + title + " " + model, true, one_);
+      controllers_[xml_value(item, "InstanceID")] = model.empty() ? title : model;
     } else {
       one_.left_out.push_back("device " + title + " of resource type " + type);
     }
@@ -251,6 +257,8 @@ private:
   const std::string file_;
   const xml_node& envelope_;
   import_plan one_;
+  string_map controllers_;             ///< the models of the disk controllers, by item id
+  string_map parents_;                 ///< the item id of the controller, by disk id
   std::vector<std::string> disk_ids_;  ///< the VM's disks, in the order of the hardware items
 };
 

@@ -2,8 +2,10 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/net/address.hpp"
+#include "storage/instances/vm_files.hpp"
 #include "tools/adopt/attributes.hpp"
 #include "tools/adopt/disks.hpp"
+#include "tools/adopt/source_hardware.hpp"
 #include "tools/adopt/vma.hpp"
 
 #include <deque>
@@ -122,8 +124,7 @@ void add_interface(const adopt_context& with, import_plan& to, const std::string
       nic["hwaddr"] = text_rules::lower(extract_key(options, name));
       if (name != "hwaddr" && name != "macaddr") model = name;
     }
-  if (!model.empty() && model != "virtio")
-    list_replaced_hardware("the model " + model + " of " + key, false, to);
+
   for (const auto& [theirs, ours] : {std::pair{"name", "name"}, {"tag", "vlan"}, {"mtu", "mtu"}})
     if (const auto set = extract_key(options, theirs);
         !set.empty() && (set != "1" || ours != std::string("mtu")))
@@ -141,6 +142,7 @@ void add_interface(const adopt_context& with, import_plan& to, const std::string
                                ? ": the container's own network configuration applies"
                                : ""));
   to.devices["eth" + key.substr(3)] = nic;
+  set_nic_model("eth" + key.substr(3), model, to);
 }
 
 /// Converts the settings that containers and VMs share, and lists the remaining keys of `config` as
@@ -158,9 +160,7 @@ void convert_common_settings(const adopt_context& with, string_map config, impor
   if (extract_key(config, "protection") == "1") to.config["security.protection.delete"] = "true";
   if (const auto arch = extract_key(config, "arch"); !arch.empty())
     to.architecture = architectures::kernel_name(arch);
-  if (const auto os = extract_key(config, "ostype"); os.starts_with('w'))
-    to.left_out.push_back("ostype: " + os +
-                          ": Windows gets no Hyper-V features, and a clock in UTC");
+  config.erase("ostype");
   const std::set<std::string> about_the_backup{"digest", "meta", "parent", "lock"};
   for (const auto& [key, value] : config)
     if (key.starts_with("net") && units::number(key.substr(3)))
@@ -186,12 +186,39 @@ vm_disk convert_drive(const vma_disk& disk, string_map& config, import_plan& to)
   auto options = options_in(extract_key(config, key));
   options.erase("size");
   list_unused_options(key, options, to);
-  const auto controller = config.contains("scsihw") ? config["scsihw"] : "lsi";
-  if (!key.starts_with("virtio") && !key.starts_with("scsi"))
-    list_replaced_hardware("the bus of " + key, true, to);
-  if (key.starts_with("scsi") && !controller.starts_with("virtio"))
-    list_replaced_hardware("the controller " + controller + " of " + key, true, to);
-  return {key, disk.bytes, key.starts_with("virtio") ? "virtio-blk" : ""};
+  auto controller = key.starts_with("scsi") ? value_in(config, "scsihw")
+                                            : key.substr(0, key.find_first_of("0123456789"));
+  // Proxmox's default is lsi. Linux has drivers for virtio, which is much faster.
+  if (controller.empty() && to.config.contains("image.os")) controller = "lsi";
+  if (controller.empty())
+    to.left_out.push_back("the default controller lsi of " + key +
+                          ": it becomes virtio; --bus lsi keeps it");
+  return {key, disk.bytes, bus_for_controller(controller, key, to)};
+}
+
+/// Returns the archive's EFI disk and TPM state, if the VM can use them, each with the function
+/// that converts it.
+std::map<unsigned, status (*)(int, import_plan&)> plan_state_disks(const vma_header& in,
+                                                                   string_map& config,
+                                                                   import_plan& to) {
+  std::map<unsigned, status (*)(int, import_plan&)> all;
+  for (const auto& [number, disk] : in.disks) {
+    const auto key = disk.name.substr(disk.name.find('-') + 1);
+    const auto options =
+        options_in(value_in(config, key.starts_with("tpmstate0") ? "tpmstate0" : key));
+    if (key == "efidisk0" && value_in(options, "efitype") == "4m" &&
+        !to.config.contains("security.csm")) {
+      if (value_in(options, "pre-enrolled-keys") == "1") to.config["security.secureboot"] = "true";
+      all[number] = keep_efi_disk;
+      config.erase(key);
+    } else if (key.starts_with("tpmstate0") && value_in(options, "version") == "v2.0") {
+      to.devices["tpm"] = {{"type", "tpm"}};
+      to.files[instances::vms::tpm_state_name] = "";
+      all[number] = keep_tpm_state;
+      config.erase("tpmstate0");
+    }
+  }
+  return all;
 }
 
 /// Removes a numeric key from `config` and returns its value, or 1 by default. A value that is not
@@ -252,6 +279,8 @@ status adopt_proxmox_vm(const adopt_context& with) {
   one.config["limits.cpu"] =
       std::to_string(convert_count(config, "cores") * convert_count(config, "sockets"));
   set_firmware(with, extract_key(config, "bios") == "ovmf", one);
+  set_guest_system(value_in(config, "ostype"), one);
+  const auto state_disks = plan_state_disks(*in, config, one);
   std::vector<vm_disk> drives;
   drives.reserve(order.size());
   for (const auto number : order) drives.push_back(convert_drive(disks.disks[number], config, one));
@@ -260,13 +289,17 @@ status adopt_proxmox_vm(const adopt_context& with) {
   if (auto may = plan_vm(with, one, drives); !may || !with.is_confirmed) return may;
   std::deque<storage::descriptor> held;
   std::vector<int> files;
+  for (const auto& [number, keep] : state_disks) order.push_back(number);
   for (const auto number : order) {
     const auto file = scratch_file(with);
     if (!file) return file.error();
     files.push_back(in->disks[number].to = held.emplace_back(*file).fd);
   }
   std::cout << "reading its disks" << std::endl;
-  const auto read = read_vma_disks(from->get(), *in);
+  auto read = read_vma_disks(from->get(), *in);
+  one.files.clear();
+  for (const auto& [number, keep] : state_disks)
+    if (read) read = keep(in->disks[number].to, one);
   return read ? import_vm(with, one, drives, files) : read;
 }
 

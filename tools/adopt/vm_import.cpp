@@ -21,10 +21,12 @@ std::string volume_path(const adopt_context& with, const string_map& device) {
 }
 
 status upload_disk(const adopt_context& with, const std::string& target, const std::string& index,
-                   const char* name, int disk) {
+                   const char* name, int disk, const string_map& files = {}) {
   return with.local_server.upload(target + in_project(with.project), [&](int to) {
     auto out = storage::image_writer::begin(to, "lz4");
     auto written = out ? out->add_file("backup/index.yaml", index) : out.error();
+    for (const auto& [file, content] : files)
+      if (written) written = out->add_file("backup/virtual-machine/" + file, content);
     if (written) written = out->add_disk(name, disk);
     return written ? out->finish() : written;
   });
@@ -63,11 +65,6 @@ void set_firmware(const adopt_context& with, bool is_uefi, import_plan& one) {
     one.config["security.csm"] = "true";
 }
 
-void list_replaced_hardware(const std::string& what, bool is_disk, import_plan& one) {
-  one.left_out.push_back(what + ": it becomes virtio, for which the guest needs a driver" +
-                         (is_disk ? "; without one use --bus nvme" : ""));
-}
-
 status plan_vm(const adopt_context& with, import_plan& one, const std::vector<vm_disk>& disks) {
   auto& root = one.devices["root"];
   root = {{"type", "disk"}, {"path", "/"}, {"pool", ""}, {"size", std::to_string(disks[0].bytes)}};
@@ -81,11 +78,17 @@ status plan_vm(const adopt_context& with, import_plan& one, const std::vector<vm
   checked.devices["root"]["size"] = std::to_string(bytes);
   const auto pool = value_in(one.devices["root"], "pool");
   auto free = ok();
+  int free_sata_ports = 5;
   for (std::size_t n = 1; n < disks.size(); ++n) {
     auto& device = one.devices[disks[n].device];
     device = {{"type", "disk"}, {"pool", pool}, {"source", one.name + "-" + disks[n].device}};
-    if (const auto bus = with.bus.empty() ? disks[n].bus : with.bus; !bus.empty())
-      device["io.bus"] = bus;
+    auto bus = with.bus.empty() ? disks[n].bus : with.bus;
+    if (bus == "sata" && free_sata_ports-- <= 0) {
+      bus = "nvme";
+      one.left_out.push_back("the bus of " + disks[n].device +
+                             ": it becomes NVMe, because all SATA ports are taken");
+    }
+    if (!bus.empty()) device["io.bus"] = bus;
     if (with.local_server.show(volume_path(with, device)))
       free = fail(errc::conflict, "Pool " + pool + " has a volume " + device["source"] +
                                       " already: delete it, or choose another --name");
@@ -103,8 +106,8 @@ status import_vm(const adopt_context& with, const import_plan& one,
     if (done = import_volume(with, one, disks[n], files[n]); done)
       made.push_back(one.devices.at(disks[n].device));
   if (done)
-    done =
-        upload_disk(with, "/1.0/instances", index_of(one), "backup/virtual-machine.img", files[0]);
+    done = upload_disk(with, "/1.0/instances", index_of(one), "backup/virtual-machine.img",
+                       files[0], one.files);
   if (done || done.error().code == errc::unknown_outcome) return done;
   for (const auto& device : made)
     if (const auto gone = with.local_server.request_and_wait("DELETE", volume_path(with, device));
@@ -123,7 +126,7 @@ status adopt_vm(const adopt_context& with, import_plan one, const std::vector<di
   std::vector<vm_disk> disks;
   disks.reserve(files.size());
   for (const auto& file : files)
-    disks.push_back({"disk" + std::to_string(disks.size()), file.bytes});
+    disks.push_back({"disk" + std::to_string(disks.size()), file.bytes, file.bus});
   auto may = plan_vm(with, one, disks);
   for (std::size_t n = 0; files.size() > 1 && n < files.size(); ++n)
     print("    " + (n == 0 ? "root" : disks[n].device) +

@@ -3,6 +3,7 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/texts/saved_text.hpp"
 #include "storage/identity.hpp"
+#include "tools/adopt/source_hardware.hpp"
 
 #include <sstream>
 
@@ -49,7 +50,7 @@ std::vector<std::string> vmx_devices(const string_map& config, const std::string
 }
 
 status add_vmx_device(const adopt_context& with, const std::string& name, string_map device,
-                      import_plan& to, std::vector<disk_file>& disks) {
+                      const string_map& settings, import_plan& to, std::vector<disk_file>& disks) {
   const auto file = extract_key(device, "filename");
   const auto model = extract_key(device, "virtualdev");
   if (name.starts_with("ethernet")) {
@@ -64,9 +65,15 @@ status add_vmx_device(const adopt_context& with, const std::string& name, string
     auto disk = disk_beside(with, with.what, file, to);
     if (!disk) return disk.error();
     disks.push_back(*std::move(disk));
-    list_replaced_hardware("the controller of " + name, true, to);
+    const auto controller = value_in(settings, name.substr(0, name.find(':')) + ".virtualdev");
+    disks.back().bus = bus_for_controller(
+        controller.empty() ? name.substr(0, name.find_first_of("0123456789")) : controller, name,
+        to);
   } else {
-    if (!name.starts_with("pcibridge"))
+    const bool is_controller =
+        name.find(':') == name.npos &&
+        (name.starts_with("scsi") || name.starts_with("sata") || name.starts_with("nvme"));
+    if (!name.starts_with("pcibridge") && !is_controller)
       to.left_out.push_back("device " + name + " " + model + file);
     return ok();
   }
@@ -96,9 +103,7 @@ void add_described_nic(import_plan& to, const std::string& network, const std::s
   auto& nic =
       to.devices[name] = {{"type", "nic"}, {"network", instance_name_for(network).substr(0, 15)}};
   if (!hwaddr.empty()) nic["hwaddr"] = text_rules::lower(hwaddr);
-  if (text_rules::lower(model).find("virtio") == std::string::npos)
-    list_replaced_hardware("the model " + (model.empty() ? "" : model + " ") + "of " + name, false,
-                           to);
+  set_nic_model(name, model, to);
 }
 
 status adopt_vmx(const adopt_context& with) {
@@ -114,12 +119,15 @@ status adopt_vmx(const adopt_context& with) {
   if (config.contains("memsize"))
     one.config["limits.memory"] = extract_key(config, "memsize") + "MiB";
   set_firmware(with, text_rules::lower(extract_key(config, "firmware")) == "efi", one);
+  if (set_guest_system(value_in(config, "guestos"), one)) config.erase("guestos");
+  const auto settings = config;
   std::vector<disk_file> disks;
   const auto boot_order = text_rules::lower(extract_key(config, "bios.hddorder"));
   for (const auto& device : vmx_devices(config, boot_order.substr(0, boot_order.find(','))))
     if (const auto own = extract_vmx_device(config, device);
         text_rules::lower(value_in(own, "present")) == "true")
-      if (auto added = add_vmx_device(with, device, own, one, disks); !added) return added;
+      if (auto added = add_vmx_device(with, device, own, settings, one, disks); !added)
+        return added;
   if (boot_order.empty()) put_boot_disk_first(disks);
   for (const char* about_file : {".encoding", "config.version", "virtualhw.version"})
     config.erase(about_file);

@@ -13,7 +13,7 @@ constexpr std::size_t descriptor_bytes_max = 1U << 20;
 /// directory as that file.
 result<disk_file> disk_beside(const adopt_context& with, const std::filesystem::path& descriptor,
                               const std::string& name, import_plan& of);
-/// Adds a NIC on `network` to the plan. If its model is not virtio, notes that it will be replaced.
+/// Adds a NIC on `network` to the plan.
 void add_described_nic(import_plan& to, const std::string& network, const std::string& hwaddr,
                        const std::string& model);
 

@@ -31,6 +31,23 @@ unsigned number_in(const std::string& text) {
   ::_exit(code);
 }
 
+/// Returns the PATH that the guest's init has given to the agent, followed by the usual directories
+/// that it omits.
+std::string guest_path() {
+  const char* own = std::getenv("PATH");
+  std::string path = own ? own : "";
+  std::string usual = instances::vms::default_path;
+  for (const std::string extra : {"/snap/bin", "/run/current-system/sw/bin"})
+    if (::access(extra.c_str(), X_OK) == 0) usual += ":" + extra;
+  for (std::size_t at = 0; at < usual.size();) {
+    const auto directory = usual.substr(at, usual.find(':', at) - at);
+    if ((":" + path + ":").find(":" + directory + ":") == path.npos)
+      path += (path.empty() ? "" : ":") + directory;
+    at += directory.size() + 1;
+  }
+  return path;
+}
+
 /// Sets up the user, directory and environment in the child process, and executes the command.
 /// @param words the strings of a `message_type::command` message
 /// @param own the descriptors for standard input, output and error
@@ -55,6 +72,7 @@ unsigned number_in(const std::string& text) {
     exit_with_error("user " + words[0], not_run);
   if (::chdir(words[2].c_str()) != 0 && (words[2] != "/root" || ::chdir("/") != 0))
     exit_with_error(words[2], not_run);
+  const auto path = guest_path();
   ::clearenv();
   std::vector<char*> command;
   for (std::size_t i = first_variable; i < words.size(); ++i)
@@ -63,6 +81,9 @@ unsigned number_in(const std::string& text) {
     else
       command.push_back(words[i].data());
   if (command.empty()) ::_exit(not_run);
+  if (const char* given = std::getenv("PATH");
+      given && std::string_view(given) == instances::vms::default_path)
+    ::setenv("PATH", path.c_str(), 1);
   command.push_back(nullptr);
   ::execvp(command[0], command.data());
   exit_with_error(command[0], errno == ENOENT ? not_found : not_run);

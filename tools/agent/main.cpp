@@ -71,6 +71,10 @@ void serve(int line) {
   if (request->what == message_type::state) (void)storage::write_all(line, facts());
   if (request->what == message_type::freeze) freeze_file_systems(line);
   if (request->what == message_type::wake) online_hotplugged_hardware();
+  if (request->what == message_type::mount)
+    send_message(line, message_type::ended, mount_shares(request->content, true));
+  if (request->what == message_type::unmount)
+    send_message(line, message_type::ended, unmount_shares(request->content));
 }
 
 void open_channel(channels& all, std::uint32_t channel) {
@@ -102,6 +106,9 @@ int run() {
   const auto directory = std::filesystem::read_symlink("/proc/self/exe", none).parent_path();
   ::umask(022);
   write_template_files(directory);
+  // Mount before the services start that wait for the agent. The host repeats the request, and logs
+  // the errors.
+  mount_shares(text_of(directory / instances::vms::first_mounts_name), false);
   // Memory that was hot-plugged before a reboot is present at boot, and may still be offline.
   if (::fork() == 0) {
     online_hotplugged_hardware();

@@ -11,6 +11,11 @@ void run_command(int line, const std::string& request);
 std::string facts();
 /// Freezes the guest's file systems until the connection `line` ends, for at most 30 seconds.
 void freeze_file_systems(int line);
+/// These two functions act on the directories of a `message_type::mount` message, and return their
+/// errors.
+/// @param waits whether to wait for devices that the kernel has not detected yet
+std::string mount_shares(const std::string& request, bool waits);
+std::string unmount_shares(const std::string& request);
 /// Brings hot-plugged CPUs and memory online.
 void online_hotplugged_hardware();
 /// Writes the files that the image's templates define. Their contents are read from `directory`.

@@ -24,7 +24,9 @@
 #include "tools/box/lxc/container_commands.hpp"
 #include "tools/box/oci/registry_commands.hpp"
 #include "tools/box/oci/shared_files.hpp"
+#include "tools/box/qemu/cpu_probe.hpp"
 #include "tools/box/qemu/disk_files.hpp"
+#include "tools/box/qemu/disk_parts.hpp"
 #include "tools/box/qemu/kvm_probe.hpp"
 #include "tools/box/qemu/lifecycle.hpp"
 #include "tools/box/qemu/monitor.hpp"
@@ -208,6 +210,10 @@ status handle(const box::prepare_live_move& r) {
   return owning(r.target, [&](layout) { return vms::prepare_live_move_files(r); });
 }
 status handle(const box::begin_incoming& r) { return locked(r.target, vms::begin_incoming); }
+status handle(const box::stop_stateful& r) { return locked(r.target, vms::stop_vm_stateful); }
+status handle(const box::start_stateful& r) { return locked(r.target, vms::start_vm_stateful); }
+status handle(const box::stage_disk_parts& r) { return vms::stage_disk_parts(r); }
+status handle(const box::probe_cpu& r) { return vms::print_host_cpu(r.accelerator); }
 
 int handle(const box::container_guard& r) { return fence::keep_guard(r.data_dir); }
 status handle(const box::probe_kvm& r) {
@@ -224,7 +230,13 @@ status handle(const box::unpack_image& r) { return unpack(r); }
 status handle(const box::skopeo& r) { return run_skopeo(r); }
 status handle(const box::umoci& r) { return run_umoci(r); }
 status handle(const box::pack_bundle& r) { return instances::pack_bundle(r); }
-status handle(const box::restic& r) { return run_restic(r); }
+status handle(const box::restic& r) {
+  return run_restic(r, [&]() -> status {
+    for (const auto& disk : r.disks)
+      if (auto joined = vms::join_disk_parts(disk); !joined) return joined;
+    return ok();
+  });
+}
 
 status handle(const box::copy_directory& r) { return copy_tree(r.from, r.to, report_progress); }
 status handle(const box::serve_directory& r) { return serve_folder(r.directory); }

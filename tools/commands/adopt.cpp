@@ -87,8 +87,9 @@ void add_adopt(CLI::App& app, ended& how) {
   to->add_option("--firmware", w.firmware, "Use this firmware for a VM, not the detected one")
       ->check(CLI::IsMember({"bios", "uefi"}));
   to->add_option("--bus", w.bus,
-                 "Attach a VM's disks to this bus. Use nvme if the guest lacks virtio drivers")
-      ->check(CLI::IsMember({"virtio-scsi", "virtio-blk", "nvme"}));
+                 "Attach a VM's disks to this bus. Use sata if the guest lacks virtio drivers")
+      ->check(CLI::IsMember({"virtio-scsi", "virtio-blk", "nvme", "sata", "usb", "lsi", "megasas",
+                             "mptsas", "pvscsi"}));
   to->add_option("-c,--config", with->config, "Set KEY=VALUE on each instance")
       ->allow_extra_args(false);
   to->add_option("--work-dir", w.work_dir, "Unpack disks in this directory")->capture_default_str();

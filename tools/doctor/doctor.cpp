@@ -3,6 +3,7 @@
 #include "schemas/json/json_writer.hpp"
 #include "tools/doctor/findings.hpp"
 #include "tools/doctor/gather.hpp"
+#include "tools/doctor/vm_checks.hpp"
 
 #include <algorithm>
 #include <iomanip>
@@ -52,9 +53,18 @@ void print_text(const findings& all, bool shows_all) {
             << (shows_all ? "\n" : " (--all also lists the passed checks and the versions)\n");
 }
 
+int print_findings(const findings& all, const options& with) {
+  if (with.as_json)
+    print_json(all);
+  else
+    print_text(all, with.shows_all || with.checks_vms);
+  return exit_code(all);
+}
+
 }  // namespace
 
 int run(const options& with) {
+  if (with.checks_vms) return print_findings(check_vms(with.data_dir), with);
   auto seen = gather_host();
   if (const auto gathered = gather_cluster(with.data_dir, with.address, with.token, seen);
       !gathered) {
@@ -63,11 +73,7 @@ int run(const options& with) {
   }
   auto all = evaluate_host(seen);
   std::ranges::move(evaluate_cluster(seen), std::back_inserter(all));
-  if (with.as_json)
-    print_json(all);
-  else
-    print_text(all, with.shows_all);
-  return exit_code(all);
+  return print_findings(all, with);
 }
 
 }  // namespace muster::doctor

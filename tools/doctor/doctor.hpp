@@ -9,6 +9,7 @@ struct options {
   std::string token;
   bool as_json = false;
   bool shows_all = false;
+  bool checks_vms = false;
 };
 
 /// Runs all checks and prints the findings. Returns the exit code that docs/how-to/doctor.md

@@ -50,10 +50,12 @@ std::vector<program> programs_for(const std::string& architecture) {
       {"umoci", "--version", "umoci", false, "OCI images"},
       {"/usr/bin/tini-static", "--version", "tini", false, "application containers"}};
   if (architecture == architectures::of_virtual_machines)
-    all.insert(all.end(), {{"/usr/bin/qemu-system-x86_64", "--version", "qemu-system-x86", false,
-                            "virtual machines"},
-                           {"qemu-img", "--version", "qemu-utils", false, "virtual machines"},
-                           {"/usr/share/OVMF", nullptr, "ovmf", false, "virtual machines"}});
+    all.insert(
+        all.end(),
+        {{"/usr/bin/qemu-system-x86_64", "--version", "qemu-system-x86", false, "virtual machines"},
+         {"qemu-img", "--version", "qemu-utils", false, "virtual machines"},
+         {"/usr/bin/swtpm", "--version", "swtpm", false, "TPMs of virtual machines"},
+         {"/usr/share/OVMF", nullptr, "ovmf", false, "virtual machines"}});
   return all;
 }
 

@@ -22,13 +22,17 @@ void set_socket_timeout(int line, int seconds) {
     ::setsockopt(line, SOL_SOCKET, which, &timeout, sizeof timeout);
 }
 
-result<int> connect_to_agent(const container& c) {
+result<int> connect_to_agent(const container& c, message_type what) {
   const auto directory = container_directory(c.data_dir, c.id);
   const auto reached = connect_to_unix_socket(directory + run_name, "agent");
   storage::descriptor line(reached ? *reached : -1);
   set_socket_timeout(line.fd, 5);
-  if (char first = 0; ::read(line.fd, &first, 1) != 1 || first != agent_is_there)
+  char first = 0;
+  if (::read(line.fd, &first, 1) != 1)
     return fail(errc::unavailable, "VM agent isn't currently running");
+  if (first == qemu_agent_is_there && what == message_type::files)
+    return fail(errc::bad_request,
+                "File transfers need muster-agent, and the guest runs only qemu-guest-agent");
   set_socket_timeout(line.fd, 0);
   return std::exchange(line.fd, -1);
 }
@@ -36,7 +40,7 @@ result<int> connect_to_agent(const container& c) {
 }  // namespace
 
 result<int> call_agent(const container& c, message_type what, std::string_view content) {
-  auto line = connect_to_agent(c);
+  auto line = connect_to_agent(c, what);
   if (line) send_message(*line, what, content);  // a failed send is detected by the next read
   return line;
 }
@@ -73,7 +77,12 @@ result<int> freeze_guest(const container& c) {
   if (!called) return called;
   storage::descriptor line(*called);
   set_socket_timeout(line.fd, frozen_within_s);
-  if (char frozen = 0; ::read(line.fd, &frozen, 1) == 1) return std::exchange(line.fd, -1);
+  char frozen = 0;
+  const auto received = ::read(line.fd, &frozen, 1);
+  if (received == 1) return std::exchange(line.fd, -1);
+  if (received == 0)
+    return fail(errc::timed_out,
+                "the VM agent failed to freeze the file systems: see incus info --show-log");
   return fail(errc::timed_out, "the VM agent did not freeze the file systems within " +
                                    std::to_string(frozen_within_s) + " s");
 }

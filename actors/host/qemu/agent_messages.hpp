@@ -18,6 +18,10 @@ enum class message_type : char {
   /// Tests the agent. The agent responds by closing the connection, as it does for any unknown
   /// message type.
   ping = 'p',
+  /// These two mount and unmount shared directories. Each directory is a tag, a path and "ro" or
+  /// "rw". The answer is an `ended` message with the errors.
+  mount = 'm',
+  unmount = 'u',
   /// Runs a command; carries user, group, directory, terminal, variable count, variables and
   /// command.
   command = 'c',
@@ -37,6 +41,13 @@ struct message {
 
 /// The first byte that the monitor sends on a connection that it has forwarded to the agent.
 constexpr char agent_is_there = '+';
+/// The first byte if the monitor translates the requests for qemu-guest-agent instead.
+constexpr char qemu_agent_is_there = 'q';
+/// The PATH of a command for which the user has chosen none. Agents put the guest's own PATH first.
+constexpr const char* default_path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+/// A file beside the agent, with the content of a `mount` message for the directories that are
+/// shared from the start.
+constexpr const char* first_mounts_name = "first-mounts";
 /// A file on the agent's CD-ROM that lists files which the agent writes into the guest once after
 /// each start of the VM. It holds an id that is unique to this start, and then for each file: path,
 /// whether to write it only if missing, user, group, mode and content.

@@ -13,10 +13,12 @@ namespace {
 constexpr std::pair<const char*, const char*> next_start_attributes[]{
     {"kind", "source"},       {"source", "source"},          {"volume", "source"},
     {"bus", "io.bus"},        {"cache", "io.cache"},         {"hwaddr", "hwaddr"},
-    {"readonly", "readonly"}, {"priority", "boot.priority"}, {"mtu", "mtu"}};
+    {"readonly", "readonly"}, {"priority", "boot.priority"}, {"mtu", "mtu"},
+    {"path", "path"},         {"directory", "source"},       {"recursive", "recursive"}};
 
 bool has_same_type(const vm_device& a, const vm_device& b) {
-  return (a.kind() == "nic") == (b.kind() == "nic");
+  return (a.kind() == "nic") == (b.kind() == "nic") &&
+         (a.kind() == "share") == (b.kind() == "share");
 }
 
 /// Returns the device keys whose new values wait for the next start.
@@ -67,7 +69,14 @@ void add_base_hardware_changes(const base_hardware& running, const container& c,
   }
   const auto& next = planned->base;
   if (next.raw != running.raw) to["raw.qemu"] = at_next_start;
-  if (next.processor != running.processor) to["migration.stateful"] = at_next_start;
+  if ((next.processor == "host") != (running.processor == "host"))
+    to["migration.stateful"] = at_next_start;
+  if (next.has_tpm != running.has_tpm)
+    to[c.tpm.empty() ? "tpm" : device_subject(c.tpm)] = at_next_start;
+  if (next.has_watchdog != running.has_watchdog) to["hardware.watchdog"] = at_next_start;
+  if (next.has_huge_pages != running.has_huge_pages) to["limits.memory.hugepages"] = at_next_start;
+  if (next.lacks_virtio != running.lacks_virtio) to["hardware.devices"] = at_next_start;
+  if (next.is_windows != running.is_windows) to["image.os"] = at_next_start;
   if (next.firmware == running.firmware) return;
   const bool is_bios = next.firmware == "bios" || running.firmware == "bios";
   to[is_bios ? "security.csm" : "security.secureboot"] = at_next_start;
@@ -134,6 +143,7 @@ std::string live_move_obstacle(const hardware& has, const container& c) {
     if (name.starts_with('/') || one.slot == absent_slot) continue;
     const auto device = "its device " + in_quotes(name);
     if (one.is_host_device()) return device + " is hardware of this server";
+    if (one.kind() == "share") return device + " is a shared directory";
     const auto next = wanted.find(name);
     if (next == wanted.end() || one.is_leaving)
       return "the guest was asked to release " + device + " and has not done so";

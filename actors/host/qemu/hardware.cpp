@@ -1,5 +1,7 @@
 #include "actors/host/qemu/hardware.hpp"
 
+#include "schemas/basic/quotes.hpp"
+#include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 
 #include <algorithm>
@@ -17,8 +19,52 @@ constexpr std::uint64_t ports_max = 64;
 
 bool is_root(const string_map& device) { return value_in(device, "path") == "/"; }
 
-bool takes_port(const vm_device& one) {
-  return one.kind() == "nic" || value_in(one.attributes, "bus") != "virtio-scsi";
+bool is_windows(const string_map& config) {
+  return text_rules::lower(value_in(config, "image.os")).find("windows") != std::string::npos;
+}
+
+bool lacks_virtio(const container& c) {
+  const auto chosen = value_in(c.config, "hardware.devices");
+  return chosen.empty() ? is_windows(c.config) && !c.has_old_members : chosen == "emulated";
+}
+
+vm_device make_share(const container& c, const std::string& name, const string_map& device) {
+  vm_device one;
+  one.attributes = {{"kind", "share"},
+                    {"source", value_in(device, "pool") + "/" + value_in(device, "source")}};
+  if (const auto at = std::ranges::find(c.disks, name, &disk::device); at != c.disks.end()) {
+    one.attributes.insert({{"path", at->path}, {"directory", at->directory}});
+    if (at->is_read_only) one.attributes["readonly"] = "true";
+    if (at->is_recursive) one.attributes["recursive"] = "true";
+  }
+  return one;
+}
+
+std::string bus_of_disk(const container& c, const string_map& device, bool is_cdrom) {
+  auto bus = value_in(device, "io.bus");
+  // These two buses have no CD-ROM drives.
+  if (is_cdrom && (bus == "virtio-blk" || bus == "nvme")) bus.clear();
+  if (!bus.empty() && bus != "auto") return bus;
+  if (!lacks_virtio(c)) return "virtio-scsi";
+  return !is_cdrom && units::is_true(value_in(device, "readonly")) ? "usb" : "sata";
+}
+
+/// Returns the slots that a device may take, in order of preference.
+std::vector<std::uint64_t> candidate_slots(const base_hardware& base, const vm_device& one) {
+  constexpr std::uint64_t scsi_max = 255;
+  constexpr std::uint64_t sata_max = 5;
+  const auto range = [](std::uint64_t first, std::uint64_t last, bool is_descending) {
+    std::vector<std::uint64_t> all;
+    for (auto slot = first; slot <= last; ++slot)
+      all.push_back(is_descending ? first + last - slot : slot);
+    return all;
+  };
+  // NICs take slots upwards and disks downwards, so that a new disk never renames a NIC.
+  if (one.place() == vm_place::pci) return range(first_free_port, base.ports, one.kind() != "nic");
+  // The tablet and the host's USB devices take the first ports.
+  if (one.place() == vm_place::usb) return range(2, usb_ports, true);
+  if (one.kind() == "root") return {0};
+  return range(1, one.place() == vm_place::sata ? sata_max : scsi_max, false);
 }
 
 /// Splits a line into words as a shell does. Returns nothing if a quote is not closed.
@@ -54,7 +100,7 @@ vm_device make_disk_device(const container& c, const std::string& name, const st
   one.attributes = {{"kind", is_root(device) ? "root"
                              : is_cdrom      ? "cdrom"
                                              : "disk"},
-                    {"bus", is_cdrom ? "virtio-scsi" : set("io.bus", "virtio-scsi")},
+                    {"bus", bus_of_disk(c, device, is_cdrom)},
                     {"cache", set("io.cache", "writeback")},
                     {"source", is_root(device) ? "" : value_in(device, "pool") + "/" + source}};
   if (is_cdrom || units::is_true(value_in(device, "readonly"))) one.attributes["readonly"] = "true";
@@ -67,7 +113,7 @@ vm_device make_disk_device(const container& c, const std::string& name, const st
   return one;
 }
 
-vm_device make_nic_device(const nic& n) {
+vm_device make_nic_device(const container& c, const nic& n) {
   vm_device one;
   one.attributes = {{"kind", "nic"},
                     {"hwaddr", n.hwaddr},
@@ -78,11 +124,14 @@ vm_device make_nic_device(const nic& n) {
   one.limits = {
       {"ingress", n.ingress}, {"egress", n.egress}, {"filter", n.filter}, {"queue", n.queue}};
   if (!n.bridge_mtu.empty()) one.limits["bridge_mtu"] = n.bridge_mtu;
+  auto model = value_in(c.nic_models, n.device);
+  if (model.empty()) model = lacks_virtio(c) ? "e1000" : "virtio";
+  if (model != "virtio") one.attributes["bus"] = model;
   return one;
 }
 
-vm_device make_builtin_cdrom() {
-  return {{{"kind", "cdrom"}, {"bus", "virtio-scsi"}, {"readonly", "true"}}, {}};
+vm_device make_builtin_cdrom(const char* bus) {
+  return {{{"kind", "cdrom"}, {"bus", bus}, {"readonly", "true"}}, {}};
 }
 
 /// Sets the boot order by `boot.priority`. The default is the root disk, other disks, then NICs.
@@ -91,7 +140,8 @@ void assign_boot_order(const container& c, vm_device_map& all) {
   for (const auto& [name, one] : all) {
     const auto set = units::number(value_in(c.boot_priorities, name), 1U << 31);
     const auto priority = set.value_or(one.kind() == "root" ? 1 : 0);
-    if (!name.starts_with('/') && !one.is_host_device() && (set || one.kind() != "nic"))
+    if (!name.starts_with('/') && !one.is_host_device() && one.kind() != "share" &&
+        (set || one.kind() != "nic"))
       order.emplace_back(-static_cast<std::int64_t>(priority), one.kind() == "nic", name);
   }
   std::sort(order.begin(), order.end());
@@ -115,6 +165,37 @@ result<std::string> firmware_of(const container& c, const std::vector<std::strin
   return std::string("secure");
 }
 
+std::string processor_of(const container& c, bool has_kvm) {
+  const bool moves = units::is_true(value_in(c.config, "migration.stateful"));
+  // An emulated VM gets Nehalem, because UEFI hangs at a reboot with the CPU model `max`.
+  if (!has_kvm) return moves && c.is_cpu_model_configured ? c.cpu_model : "Nehalem";
+  if (!moves) return "host";
+  // Members of earlier releases do not report their processors.
+  return (c.cpu_model.empty() ? "Westmere" : c.cpu_model + ",kvm-pv-unhalt=on") + ",enforce=on";
+}
+
+bool is_share(const string_map& device) {
+  return !is_root(device) && !value_in(device, "path").empty();
+}
+
+void plan_features(const container& c, base_hardware& b) {
+  constexpr std::uint64_t queues_max = 8;
+  const auto is_on = [&](const char* key) { return units::is_true(value_in(c.config, key)); };
+  b.has_tpm = !c.tpm.empty();
+  b.has_watchdog = is_on("hardware.watchdog");
+  b.has_huge_pages = is_on("limits.memory.hugepages");
+  b.lacks_virtio = lacks_virtio(c);
+  b.is_basic = c.has_old_members && !b.lacks_virtio;
+  if (b.is_basic) return;
+  b.queues = std::clamp<std::uint64_t>(b.cpus, 2, queues_max);
+  b.generation_id = c.generation_id;
+  b.is_windows = is_windows(c.config);
+  // A live migration reads all memory, which would allocate the unused pages of shared memory.
+  b.has_shared_memory =
+      !is_on("migration.stateful") ||
+      std::ranges::any_of(c.drives, [](const auto& named) { return is_share(named.second); });
+}
+
 result<base_hardware> plan_base_hardware(const container& c, const host_facts& on) {
   // The most memory that can be hot-plugged. It is limited because small processors address only
   // 512 GiB.
@@ -129,14 +210,16 @@ result<base_hardware> plan_base_hardware(const container& c, const host_facts& o
   b.firmware = *std::move(firmware);
   b.has_kvm = on.has_kvm;
   b.has_screen = on.has_screens;
-  // An emulated VM gets Nehalem, because UEFI hangs at a reboot with the CPU model `max`. A VM that
-  // can be live-migrated gets a model that every member supports.
-  const bool moves = units::is_true(value_in(c.config, "migration.stateful"));
-  b.processor = !on.has_kvm ? "Nehalem" : moves ? "Westmere,enforce=on" : "host";
+  b.processor = processor_of(c, on.has_kvm);
+  if (on.has_kvm) b.cpu_vendor = on.cpu_vendor;
   b.cpus = cpus_of(c.config);
   b.cpus_max = std::max(b.cpus, std::clamp<std::uint64_t>(on.cpus, 2, 64));
   b.mib = b.first_mib = mib_of(c.config, on.memory_bytes);
   b.most_mib = b.mib + std::clamp(on.memory_bytes / mebibyte, room_mib_min, room_mib_max);
+  plan_features(c, b);
+  if (b.has_huge_pages && b.mib % 2 != 0)
+    return fail(errc::bad_request,
+                "with limits.memory.hugepages, limits.memory must be a multiple of 2 MiB");
   return b;
 }
 
@@ -177,24 +260,38 @@ vm_device_map vm_devices_of(const container& c) {
   vm_device_map all;
   for (const auto& [name, device] : c.drives)
     if (!value_in(device, "pool").empty() || value_in(device, "source").starts_with('/'))
-      all[name] = make_disk_device(c, name, device);
-  for (const auto& n : c.nics) all[n.device] = make_nic_device(n);
+      all[name] = (is_share(device) ? make_share : make_disk_device)(c, name, device);
+  for (const auto& n : c.nics) all[n.device] = make_nic_device(c, n);
   for (const auto& [name, attributes] : c.host_devices) all[name].attributes = attributes;
   for (auto& [name, one] : all) one.attributes["priority"] = value_in(c.boot_priorities, name);
   return all;
 }
 
+const vm_device_model& vm_device::model() const {
+  const auto bus = value_in(attributes, "bus");
+  if (const auto* found =
+          kind() == "nic" ? find_model(vm_nic_models, bus) : find_model(vm_disk_models, bus))
+    return *found;
+  return kind() == "nic" ? vm_nic_models[0] : vm_disk_models[0];
+}
+
+status check_device_model(const vm_device& one) {
+  if (one.place() == vm_place::sata && one.is_read_only() && one.kind() != "cdrom")
+    return fail(errc::bad_request, "a SATA disk cannot be read-only: set io.bus=usb");
+  return ok();
+}
+
 status find_slot(const hardware& there, vm_device& one) {
   if (one.kind() == "usb") return ok();  // QEMU chooses a port of the USB controller
-  constexpr std::uint64_t scsi_max = 255;
-  const bool is_port = takes_port(one);
-  // NICs take slots upwards and disks downwards, so that a new disk never renames a NIC.
-  for (std::uint64_t n = 0; n <= (is_port ? there.base.ports - first_free_port : scsi_max); ++n) {
-    one.slot = !is_port ? n : one.kind() == "nic" ? first_free_port + n : there.base.ports - n;
-    if (is_slot_free(there, one) && (is_port || (n == 0) == (one.kind() == "root"))) return ok();
+  for (const auto slot : candidate_slots(there.base, one)) {
+    one.slot = slot;
+    if (is_slot_free(there, one)) return ok();
   }
   return fail(errc::refused,
-              "the VM has no free slot for the device: restart it to get more slots");
+              one.place() == vm_place::pci
+                  ? "the VM has no free slot for the device: restart it to get more slots"
+                  : "the bus " + std::string(one.model().name) +
+                        " has no free slot: choose another io.bus");
 }
 
 result<hardware> plan_hardware(const container& c, const host_facts& on, bool has_agent) {
@@ -202,14 +299,24 @@ result<hardware> plan_hardware(const container& c, const host_facts& on, bool ha
   if (!base) return base.error();
   hardware all{*std::move(base), {}};
   auto devices = vm_devices_of(c);
-  if (has_agent) devices[agent_part] = make_builtin_cdrom();
-  if (wants_cloud_init(c)) devices[cloud_init_part] = make_builtin_cdrom();
+  if (has_agent) devices[agent_part] = make_builtin_cdrom("virtio-scsi");
+  if (wants_cloud_init(c))
+    devices[cloud_init_part] = make_builtin_cdrom(lacks_virtio(c) ? "sata" : "virtio-scsi");
   assign_boot_order(c, devices);
-  const auto on_ports = static_cast<std::uint64_t>(std::count_if(
-      devices.begin(), devices.end(), [](const auto& p) { return takes_port(p.second); }));
+  const auto on_ports =
+      static_cast<std::uint64_t>(std::count_if(devices.begin(), devices.end(), [](const auto& p) {
+        return p.second.place() == vm_place::pci;
+      }));
   all.base.ports = std::min(ports_max, first_free_port - 1 + on_ports + spare_ports);
   for (auto& [name, one] : devices) {
-    if (!find_slot(all, one)) return fail(errc::bad_request, "the VM has too many devices");
+    auto fits = check_device_model(one);
+    if (fits) fits = find_slot(all, one);
+    if (!fits && one.place() == vm_place::pci)
+      return fail(errc::bad_request, "the VM has too many devices");
+    if (one.kind() == "root" && one.model().is_legacy && all.base.firmware != "bios")
+      fits = fail(errc::bad_request, "UEFI cannot boot from this controller: set io.bus=sata");
+    if (!fits)
+      return fail(errc::bad_request, "device " + in_quotes(name) + ": " + fits.error().detail);
     all.devices[name] = one;
   }
   return all;
@@ -217,64 +324,12 @@ result<hardware> plan_hardware(const container& c, const host_facts& on, bool ha
 
 bool is_slot_free(const hardware& there, const vm_device& one) {
   return std::none_of(there.devices.begin(), there.devices.end(), [&](const auto& p) {
-    return takes_port(p.second) == takes_port(one) && p.second.slot == one.slot;
+    return p.second.place() == one.place() && p.second.slot == one.slot;
   });
 }
 
 std::string next_hwaddr_key(const std::string& device) {
   return "volatile." + device + ".hwaddr.next";
-}
-
-std::vector<std::string> arguments_for(const base_hardware& of, const container& c) {
-  using std::to_string;
-  std::vector<std::string> all{"-S", "-nodefaults", "-no-user-config"};
-  const auto add = [&](const char* option, const std::string& value) {
-    all.insert(all.end(), {option, value});
-  };
-  add("-name", c.host_name);
-  add("-uuid", c.uuid);
-  // Announce the NoCloud data source by SMBIOS, because the guest may not have loaded its CD-ROM
-  // driver yet when cloud-init decides whether to run.
-  if (wants_cloud_init(c)) add("-smbios", "type=1,serial=ds=nocloud");
-  add("-display", "none");
-  add("-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny");
-  // The machine type is versioned, so that members with a later QEMU build the same VM.
-  add("-machine", std::string("pc-q35-7.2,smm=") + (of.firmware == "secure" ? "on" : "off") +
-                      (of.firmware == "bios" ? "" : ",pflash0=code,pflash1=variables"));
-  if (of.firmware == "secure") add("-global", "driver=cfi.pflash01,property=secure,value=on");
-  add("-global", "ICH9-LPC.disable_s3=1");
-  add("-global", "ICH9-LPC.disable_s4=1");
-  // Emulation uses a single thread: with one thread per vCPU, QEMU 7.2 aborts if a vCPU is added
-  // while its translation cache is nearly full.
-  add("-accel", of.has_kvm ? "kvm" : "tcg,tb-size=128,thread=single");
-  add("-cpu", of.processor);
-  add("-smp", "1,sockets=1,threads=1,cores=" + to_string(of.cpus_max) +
-                  ",maxcpus=" + to_string(of.cpus_max));
-  // An emulated VM gets 8 KiB of extra memory, because QEMU 7.2 misses writes during a live
-  // migration if the memory size is a multiple of 256 KiB.
-  const auto kib = (of.first_mib << 10) + (of.has_kvm ? 0 : 8);
-  add("-m", to_string(kib) + "K,slots=" + to_string(memory_slots) +
-                ",maxmem=" + to_string(of.most_mib) + "M");
-  add("-action", "panic=shutdown");
-  for (std::uint64_t n = 0; n < of.ports; ++n)
-    add("-device", "pcie-root-port,id=port" + to_string(n + 1) + ",chassis=" + to_string(n + 1) +
-                       ",addr=" + to_string(1 + n / 8) + "." + to_string(n % 8) +
-                       (n % 8 == 0 ? ",multifunction=on" : ""));
-  add("-device", "virtio-balloon-pci,free-page-reporting=on,bus=port1,addr=0.0,multifunction=on");
-  add("-device", "virtio-rng-pci,bus=port1,addr=0.1");
-  add("-device", "virtio-serial-pci,id=serial,max_ports=2,bus=port1,addr=0.2");
-  add("-device",
-      "virtserialport,bus=serial.0,id=agent,chardev=agent,name=org.linuxcontainers.incus");
-  add("-device", "virtio-scsi-pci,id=scsi,num_queues=" +
-                     to_string(std::min<std::uint64_t>(of.cpus_max, 4)) + ",bus=port2");
-  if (of.has_screen) {
-    add("-device", "virtio-tablet-pci,bus=port1,addr=0.3");
-    add("-device", "virtio-vga,bus=port3");
-    // No TCP port: clients are passed to QEMU as descriptors.
-    add("-spice", "port=0,disable-ticketing=on");
-  }
-  all.insert(all.end(), of.raw.begin(), of.raw.end());
-  return all;
 }
 
 std::string firmware_code(const base_hardware& of) {

@@ -1,8 +1,13 @@
 #pragma once
 #include "schemas/box/container.hpp"
+#include "schemas/keys/vm_device_models.hpp"
 
 /// Derives the hardware of a virtual machine from its configuration. Does no I/O.
 namespace muster::instances::vms {
+
+/// QEMU keeps a versioned machine type the same in later releases, so an upgrade of QEMU changes no
+/// guest's hardware.
+constexpr const char* pinned_machine_type = "pc-q35-7.2";
 
 /// The hardware of a VM other than its disks and NICs. Only `cpus`, `mib` and `added_mib` change
 /// while the VM runs; the other fields stay the same even across live migrations.
@@ -19,17 +24,37 @@ struct base_hardware {
   std::uint64_t cpus = 1;
   std::uint64_t mib = 0;  ///< the memory that the guest may use; the balloon device takes the rest
   std::vector<std::uint64_t> added_mib{};  ///< sizes of hot-plugged memory modules
+  std::string machine = pinned_machine_type;
+  /// Whether the VM lacks the devices that earlier releases cannot build: the USB controller, the
+  /// config share, the port for qemu-guest-agent and the generation id.
+  bool is_basic = true;
+  std::string cpu_vendor{};  ///< with KVM, the vendor of the host on which the VM booted
+  std::uint64_t queues = 1;  ///< of each virtio NIC and virtio-blk disk
+  std::string generation_id{};
+  bool is_windows = false;
+  bool lacks_virtio = false;       ///< the screen and the pointer need no virtio driver
+  bool has_shared_memory = false;  ///< virtiofsd can map the guest's memory
+  bool has_huge_pages = false;
+  bool has_tpm = false;
+  bool has_watchdog = false;
 };
 
-/// A disk, a NIC or a host device of a VM.
+/// A disk, a NIC, a shared directory or a host device of a VM.
 struct vm_device {
   /// The attributes that define the device and where it is connected: see `class_of_attribute`.
   string_map attributes;
   string_map limits;         ///< the device's filters, rate limits and sizes
-  std::uint64_t slot = 0;    ///< the device's PCI Express port, or its id on the SCSI bus
+  std::uint64_t slot = 0;    ///< the device's port, or its id on the SCSI bus
   std::uint64_t boot = 0;    ///< position in the boot order, from 1; 0: not bootable
   bool is_leaving = false;   ///< the guest was asked to release the device, and may still do so
   bool is_connected = true;  ///< false if the host side of a NIC has to be set up again
+  std::string
+      io_engine{};  ///< how this host serves the device: io_uring or threads, vhost-net or qemu
+  /// Returns the model of a disk or NIC.
+  [[nodiscard]] const vm_device_model& model() const;
+  [[nodiscard]] vm_place place() const {
+    return is_host_device() || kind() == "share" ? vm_place::pci : model().place;
+  }
   [[nodiscard]] std::string kind() const { return value_in(attributes, "kind"); }
   [[nodiscard]] bool is_host_device() const { return kind() == "pci" || kind() == "usb"; }
   [[nodiscard]] bool is_read_only() const { return attributes.contains("readonly"); }
@@ -52,9 +77,11 @@ struct host_facts {
   bool has_screens = false;
   std::uint64_t cpus = 1;
   std::uint64_t memory_bytes = 0;
+  std::string_view cpu_vendor{};
 };
 
 constexpr std::uint64_t memory_slots = 16;
+constexpr std::uint64_t usb_ports = 15;  ///< the most that QEMU supports
 /// The placeholder slot of a disk with `required=false` whose source is missing, so that the disk
 /// is not attached.
 constexpr std::uint64_t absent_slot = 999;
@@ -70,7 +97,10 @@ bool wants_cloud_init(const container& c);
 
 /// Returns the VM's disks and NICs, without slots.
 vm_device_map vm_devices_of(const container& c);
-/// Assigns the device `one` a slot (a PCI Express port or a SCSI id) that no device in the hardware
+/// Checks that QEMU can build the device.
+/// @errors errc::bad_request
+status check_device_model(const vm_device& one);
+/// Assigns the device `one` a slot that no device in the hardware
 /// `there` uses.
 /// @errors errc::refused: all slots are taken
 status find_slot(const hardware& there, vm_device& one);
@@ -84,9 +114,6 @@ bool is_slot_free(const hardware& there, const vm_device& one);
 /// NICs in its `container` struct keep the MAC addresses that the guest currently uses.
 std::string next_hwaddr_key(const std::string& device);
 
-/// Returns QEMU's arguments, except those for descriptors. The VM begins paused, with one CPU and
-/// no disks or NICs.
-std::vector<std::string> arguments_for(const base_hardware& of, const container& c);
 /// These two functions return the file names of Debian's OVMF code and variables; empty for a BIOS.
 std::string firmware_code(const base_hardware& of);
 std::string firmware_variables(const base_hardware& of);

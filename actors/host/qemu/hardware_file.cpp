@@ -13,15 +13,33 @@ namespace {
 constexpr std::pair<const char*, std::uint64_t base_hardware::*> hardware_numbers[]{
     {"ports", &base_hardware::ports},         {"cpus_max", &base_hardware::cpus_max},
     {"first_mib", &base_hardware::first_mib}, {"most_mib", &base_hardware::most_mib},
-    {"cpus", &base_hardware::cpus},           {"mib", &base_hardware::mib}};
+    {"cpus", &base_hardware::cpus},           {"mib", &base_hardware::mib},
+    {"queues", &base_hardware::queues}};
+constexpr std::pair<const char*, bool base_hardware::*> hardware_flags[]{
+    {"kvm", &base_hardware::has_kvm},
+    {"screen", &base_hardware::has_screen},
+    {"basic", &base_hardware::is_basic},
+    {"windows", &base_hardware::is_windows},
+    {"lacks_virtio", &base_hardware::lacks_virtio},
+    {"shared_memory", &base_hardware::has_shared_memory},
+    {"huge_pages", &base_hardware::has_huge_pages},
+    {"tpm", &base_hardware::has_tpm},
+    {"watchdog", &base_hardware::has_watchdog}};
+constexpr std::pair<const char*, std::string base_hardware::*> hardware_texts[]{
+    {"processor", &base_hardware::processor},
+    {"firmware", &base_hardware::firmware},
+    {"machine", &base_hardware::machine},
+    {"cpu_vendor", &base_hardware::cpu_vendor},
+    {"generation_id", &base_hardware::generation_id}};
 
 }  // namespace
 
 status store_hardware(const std::string& directory, const hardware& of) {
   const auto& b = of.base;
   json_writer w;
-  w.begin_object().field("kvm", b.has_kvm).field("screen", b.has_screen).field("raw", b.raw);
-  w.field("processor", b.processor).field("firmware", b.firmware);
+  w.begin_object().field("raw", b.raw);
+  for (const auto& [name, flag] : hardware_flags) w.field(name, b.*flag);
+  for (const auto& [name, text] : hardware_texts) w.field(name, b.*text);
   for (const auto& [name, number] : hardware_numbers) w.field(name, b.*number);
   w.field("failed", of.failed).key("added_mib").begin_array();
   for (const auto mib : b.added_mib) w.value(std::to_string(mib));
@@ -29,7 +47,7 @@ status store_hardware(const std::string& directory, const hardware& of) {
   for (const auto& [name, one] : of.devices) {
     w.begin_object().field("name", name).field("fixed", one.attributes).field("loose", one.limits);
     w.field("slot", one.slot).field("boot", one.boot).field("leaving", one.is_leaving);
-    w.field("disconnected", !one.is_connected).end_object();
+    w.field("disconnected", !one.is_connected).field("io_engine", one.io_engine).end_object();
   }
   return storage::write_passing_file(directory + hardware_name, w.end_array().end_object().take());
 }
@@ -40,13 +58,13 @@ result<hardware> load_hardware(const std::string& directory) {
   if (!json) return json.error();
   hardware all;
   auto& b = all.base;
-  b.has_kvm = json->flag("kvm");
-  b.has_screen = json->flag("screen");
+  // Fields that an earlier release did not write keep their defaults.
+  for (const auto& [name, flag] : hardware_flags) b.*flag = json->flag(name, b.*flag);
+  for (const auto& [name, value] : hardware_texts) b.*value = json->text(name, b.*value);
   b.raw = json->list("raw").value_or(std::vector<std::string>{});
-  b.processor = json->text("processor");
-  b.firmware = json->text("firmware");
+
   for (const auto& [name, number] : hardware_numbers)
-    b.*number = static_cast<std::uint64_t>(json->number(name));
+    if (json->has(name)) b.*number = static_cast<std::uint64_t>(json->number(name));
   for (const auto& mib : json->list("added_mib").value_or(std::vector<std::string>{}))
     b.added_mib.push_back(units::number(mib).value_or(0));
   for (const auto& one : json->objects("parts").value_or(std::vector<json_object>{}))
@@ -55,7 +73,8 @@ result<hardware> load_hardware(const std::string& directory) {
                                      static_cast<std::uint64_t>(one.number("slot")),
                                      static_cast<std::uint64_t>(one.number("boot")),
                                      one.flag("leaving"),
-                                     !one.flag("disconnected")};
+                                     !one.flag("disconnected"),
+                                     one.text("io_engine")};
   all.failed = json->map("failed").value_or(string_map{});
   return all;
 }

@@ -2,16 +2,21 @@
 
 #include "actors/host/limits/cgroups.hpp"
 #include "actors/host/process/process.hpp"
+#include "actors/host/tree.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/basic/units.hpp"
 #include "storage/disk/write_all.hpp"
 #include "storage/instances/vm_files.hpp"
 
 #include <csignal>
 #include <cstring>
 #include <fcntl.h>
+#include <fstream>
 #include <grp.h>
 #include <sched.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/utsname.h>
 
 namespace muster::instances::vms {
@@ -32,10 +37,44 @@ status check_qemu() {
     return fail(errc::refused, "virtual machines run on x86_64 only");
   if (::geteuid() != 0)
     return fail(errc::refused, "virtual machines need root: this server runs as an ordinary user");
-  if (path_exists(qemu_program) && host::has_program("qemu-img") && path_exists(firmware_directory))
-    return ok();
-  return fail(errc::refused,
-              "QEMU is missing: install the Debian packages qemu-system-x86, qemu-utils and ovmf");
+  if (!path_exists(qemu_program) || !host::has_program("qemu-img"))
+    return fail(
+        errc::refused,
+        "QEMU is missing: install the Debian packages qemu-system-x86, qemu-utils and ovmf");
+  if (!path_exists(firmware_directory))
+    return fail(errc::refused, "UEFI firmware (OVMF) is missing: install the Debian package ovmf");
+  return ok();
+}
+
+std::string virtiofsd_program() {
+  for (const char* path : {"/usr/libexec/virtiofsd", qemu_virtiofsd})
+    if (path_exists(path)) return path;
+  return {};
+}
+
+status check_host_provides(const container& c) {
+  if (!c.tpm.empty() && ::access(swtpm_program, X_OK) != 0)
+    return fail(errc::refused, "the device " + in_quotes(c.tpm) +
+                                   " needs swtpm: install the Debian package swtpm");
+  for (const auto& [name, one] : vm_devices_of(c))
+    if (one.kind() == "share" && virtiofsd_program().empty())
+      return fail(errc::refused, "the device " + in_quotes(name) +
+                                     " needs virtiofsd: install the Debian package virtiofsd");
+  if (!units::is_true(value_in(c.config, "limits.memory.hugepages"))) return ok();
+  const std::string pool = "/sys/kernel/mm/hugepages/hugepages-2048kB/";
+  const auto free = host::number_in(pool + "free_hugepages");
+  const auto unreserved = free - std::min(free, host::number_in(pool + "resv_hugepages"));
+  const auto needed = mib_of(c.config, memory_total_bytes()) / 2;
+  if (needed <= unreserved) return ok();
+  return fail(errc::refused, "the VM needs " + std::to_string(needed) +
+                                 " huge pages of 2 MiB, and " + std::to_string(unreserved) +
+                                 " are free: raise the sysctl vm.nr_hugepages");
+}
+
+bool has_io_uring() {
+  // A kernel that allows the call rejects only its null argument.
+  return host::number_in("/proc/sys/kernel/io_uring_disabled") == 0 &&
+         ::syscall(SYS_io_uring_setup, 1, nullptr) < 0 && errno == EFAULT;
 }
 
 std::string qemu_version() {
@@ -50,11 +89,18 @@ std::string qemu_version() {
 }
 
 host_facts inspect_host() {
+  static const auto vendor = [] {
+    std::ifstream cpus("/proc/cpuinfo");
+    for (std::string line; std::getline(cpus, line);)
+      if (line.starts_with("vendor_id")) return line.substr(line.find(':') + 2);
+    return std::string();
+  }();
   const std::string modules = "/usr/lib/x86_64-linux-gnu/qemu/";
   return {true,
           path_exists(modules + "ui-spice-core.so") &&
               path_exists(modules + "hw-display-virtio-vga.so"),
-          static_cast<std::uint64_t>(::sysconf(_SC_NPROCESSORS_ONLN)), memory_total_bytes()};
+          static_cast<std::uint64_t>(::sysconf(_SC_NPROCESSORS_ONLN)), memory_total_bytes(),
+          vendor};
 }
 
 unsigned user_of(object_id machine) {

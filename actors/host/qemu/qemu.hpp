@@ -5,11 +5,21 @@
 namespace muster::instances::vms {
 
 constexpr const char* qemu_program = "/usr/bin/qemu-system-x86_64";
+constexpr const char* swtpm_program = "/usr/bin/swtpm";
+/// The virtiofsd that is part of QEMU 7.2. Its successor has other options.
+constexpr const char* qemu_virtiofsd = "/usr/lib/qemu/virtiofsd";
 constexpr const char* firmware_directory = "/usr/share/OVMF/";
 
 /// Checks that this host can run VMs.
 /// @errors errc::refused says what to install
 status check_qemu();
+/// Checks that this host has the programs and huge pages that the VM needs for a start.
+/// @errors errc::refused says what to install or to reserve
+status check_host_provides(const container& c);
+/// Returns the path of virtiofsd; empty if it is not installed.
+std::string virtiofsd_program();
+/// Returns whether the kernel allows io_uring to unprivileged processes.
+bool has_io_uring();
 /// Returns a version such as "7.2.15"; empty if QEMU is not installed.
 std::string qemu_version();
 /// Returns the virtualization capabilities of this server. `has_kvm` is always true in the result,

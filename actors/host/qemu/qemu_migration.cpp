@@ -29,15 +29,6 @@ private:
   std::chrono::steady_clock::time_point since_;
 };
 
-std::string job_of(const std::string& node) {
-  return node == root_node ? mirror_job : mirror_job + ("-" + node);
-}
-
-std::vector<json_object> list_of(const result<json_object>& answer) {
-  return answer ? answer->objects("return").value_or(std::vector<json_object>{})
-                : std::vector<json_object>{};
-}
-
 /// Returns the QEMU job that mirrors the node.
 /// @errors errc::not_found: there is no such job
 result<json_object> query_mirror_job(qmp& of, const std::string& node) {
@@ -55,14 +46,31 @@ result<bool> has_mirror_status(const result<json_object>& job, const char* wante
   return job->text("status") == wanted;
 }
 
-/// Pauses an emulated VM that has hot-plugged memory modules. During a live migration, QEMU 7.2
-/// misses writes to memory blocks whose size is a multiple of 256 KiB, which the modules' size is:
-/// see `arguments_for`.
+status wait_for_job(qmp& to, const std::string& node, const char* wanted,
+                    const progress& keep_going) {
+  stall_detector copied;
+  const auto is_reached = [&]() -> result<bool> {
+    const auto job = query_mirror_job(to, node);
+    auto is_so = has_mirror_status(job, wanted);
+    if (!is_so || *is_so) return is_so;
+    auto may = copied.check(job->number("current-progress"));
+    if (may) may = keep_going();
+    return may ? result<bool>(false) : may.error();
+  };
+  return wait_until(is_reached, copy_time_max, "copying the VM's disk timed out after one day");
+}
+
+/// Pauses an emulated VM that has huge pages or hot-plugged memory modules. During a live
+/// migration, QEMU 7.2 misses writes to memory blocks whose size is a multiple of 256 KiB, as
+/// theirs is: see `arguments_for`.
 status stop_if_writes_are_missed(qmp& of) {
   const auto kvm = of.query("query-kvm");
   const auto modules = kvm ? of.query("query-memory-devices") : kvm;
   if (!modules) return modules.error();
-  const bool has_any = !modules->objects("return").value_or(std::vector<json_object>{}).empty();
+  const auto sizes = of.query("query-memory-size-summary");
+  if (!sizes) return sizes.error();
+  const bool has_any =
+      !list_of(modules).empty() || sizes->object("return").number("base-memory") % (256 << 10) == 0;
   return has_any && !kvm->object("return").flag("enabled") ? of.execute("stop") : ok();
 }
 
@@ -89,6 +97,10 @@ status wait_for_memory(qmp& of, const char* wanted, const progress& keep_going) 
 
 }  // namespace
 
+std::string job_of(const std::string& node) {
+  return node == root_node ? mirror_job : mirror_job + ("-" + node);
+}
+
 std::string copy_node_of(const std::string& node) {
   return node == root_node ? "copy" : "copy-" + node;
 }
@@ -110,17 +122,7 @@ status begin_mirrors(qmp& to, const std::vector<std::string>& nodes, const progr
                                                {"sync", "full"},
                                                {"copy-mode", "write-blocking"},
                                                {"auto-dismiss", false}});
-    stall_detector copied;
-    const auto is_in_sync = [&]() -> result<bool> {
-      const auto job = query_mirror_job(to, node);
-      auto is_ready = has_mirror_status(job, "ready");
-      if (!is_ready || *is_ready) return is_ready;
-      auto may = copied.check(job->number("current-progress"));
-      if (may) may = keep_going();
-      return may ? result<bool>(false) : may.error();
-    };
-    if (done)
-      done = wait_until(is_in_sync, copy_time_max, "copying the VM's disk timed out after one day");
+    if (done) done = wait_for_job(to, node, "ready", keep_going);
     if (!done) return done;
   }
   return ok();
@@ -142,6 +144,22 @@ status end_mirrors(qmp& to, const std::vector<std::string>& nodes) {
     if (!ended) return ended;
   }
   return ok();
+}
+
+status finish_backup_job(qmp& to, const std::string& node, const progress& keep_going) {
+  auto done = wait_for_job(to, node, "concluded", keep_going);
+  if (done) done = to.execute("job-dismiss", {{"id", job_of(node)}});
+  return done ? to.execute("blockdev-del", {{"node-name", copy_node_of(node)}}) : done;
+}
+
+status start_nbd_server(qmp& to, const std::string& directory) {
+  const auto listens = listen_on_unix_socket(directory, "disk");
+  if (!listens) return listens.error();
+  if (auto passed = to.pass_descriptor("disk", storage::descriptor(*listens).fd); !passed)
+    return passed;
+  return to.execute(
+      "nbd-server-start",
+      {argument::object("addr", {{"type", "fd"}, argument::object("data", {{"str", "disk"}})})});
 }
 
 status set_migration_options(qmp& with) {
@@ -182,6 +200,7 @@ void cancel_copies(qmp& of) {
   for (const auto& job : jobs)
     (void)of.execute("block-job-cancel", {{"device", job.text("id")}, {"force", true}}).ok();
   (void)of.execute("migrate_cancel").ok();
+  (void)of.execute("nbd-server-stop").ok();
   (void)wait_until(is_over, 20s, "").ok();
   for (const auto& job : jobs) (void)of.execute("job-dismiss", {{"id", job.text("id")}}).ok();
   for (const auto& node : list_of(of.query("query-named-block-nodes", {{"flat", true}})))

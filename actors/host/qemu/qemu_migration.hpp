@@ -8,6 +8,8 @@ namespace muster::instances::vms {
 constexpr const char* root_node = "root";
 /// Returns the name of the block node that a disk's node is copied to.
 std::string copy_node_of(const std::string& node);
+/// Returns the id of the QEMU job that copies a disk's node.
+std::string job_of(const std::string& node);
 /// Returns the size of a block node.
 result<std::uint64_t> node_bytes(qmp& of, const std::string& node);
 
@@ -24,9 +26,14 @@ status end_mirrors(qmp& to, const std::vector<std::string>& nodes);
 /// switchover. After a success, the guest does not resume by itself.
 status send_memory(qmp& to, int socket, const std::vector<std::string>& nodes,
                    const progress& keep_going);
+/// Waits for the backup job of a node, and closes the copy.
+status finish_backup_job(qmp& to, const std::string& node, const progress& keep_going);
+/// Starts QEMU's NBD server on the socket "disk" in the run directory. Never export the node of a
+/// guest's disk: QEMU 7.2 aborts when a client leaves a node that is in an I/O thread.
+status start_nbd_server(qmp& to, const std::string& directory);
 /// Sets QEMU's migration options, which must match on source and target.
 status set_migration_options(qmp& with);
-/// Cancels all disk mirrors and any migration.
+/// Cancels all disk copies and any migration, and stops the NBD server.
 void cancel_copies(qmp& of);
 /// Cancels all copies and resumes the VM in that directory.
 status cancel_copies_and_resume(const std::string& directory);

@@ -50,6 +50,32 @@ argument argument::object(const char* called, const arguments& fields) {
   return raw(called, w.end_object().take());
 }
 
+argument argument::list(const char* called, const arguments& items) {
+  json_writer w;
+  w.begin_array();
+  for (const auto& one : items) w.raw(one.json);
+  return raw(called, w.end_array().take());
+}
+
+arguments file_node(const std::string& node, int fd, std::uint64_t set, const std::string& cache,
+                    const std::string& io_engine) {
+  struct stat about{};
+  return {
+      {"driver", ::fstat(fd, &about) == 0 && S_ISBLK(about.st_mode) ? "host_device" : "file"},
+      {"node-name", node},
+      {"filename", "/dev/fdset/" + std::to_string(set)},
+      {"read-only", (::fcntl(fd, F_GETFL) & O_ACCMODE) == O_RDONLY},
+      {"discard", "unmap"},
+      {"aio", io_engine},
+      {"drop-cache", false},
+      argument::object("cache", {{"direct", cache == "none"}, {"no-flush", cache == "unsafe"}})};
+}
+
+std::vector<json_object> list_of(const result<json_object>& answer) {
+  return answer ? answer->objects("return").value_or(std::vector<json_object>{})
+                : std::vector<json_object>{};
+}
+
 qmp::qmp(std::string of, const char* socket) : directory_(std::move(of)) {
   if (const auto fd = connect_to_unix_socket(directory_, socket)) line_.fd = *fd;
 }
@@ -106,20 +132,12 @@ result<std::string> qmp::query_status(const char* command) {
   return answer->object("return").text("status");
 }
 
-status qmp::add_file(const std::string& node, int fd, const std::string& cache) {
-  struct stat about{};
-  if (::fstat(fd, &about) != 0) return errno_failure("stat a disk");
+status qmp::add_file(const std::string& node, int fd, const std::string& cache,
+                     const std::string& io_engine) {
   const auto added = query("add-fd", {}, fd);
   if (!added) return added.error();
   const auto set = static_cast<std::uint64_t>(added->object("return").number("fdset-id"));
-  auto made = execute(
-      "blockdev-add",
-      {{"driver", S_ISBLK(about.st_mode) ? "host_device" : "file"},
-       {"node-name", node},
-       {"filename", "/dev/fdset/" + std::to_string(set)},
-       {"read-only", (::fcntl(fd, F_GETFL) & O_ACCMODE) == O_RDONLY},
-       {"discard", "unmap"},
-       argument::object("cache", {{"direct", cache == "none"}, {"no-flush", cache == "unsafe"}})});
+  auto made = execute("blockdev-add", file_node(node, fd, set, cache, io_engine));
   (void)execute("remove-fd", {{"fdset-id", set}}).ok();  // the node has its own descriptor
   return made;
 }

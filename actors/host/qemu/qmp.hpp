@@ -14,12 +14,21 @@ struct argument {
   argument(const char* called, bool flag) : name(called), json(flag ? "true" : "false") {}
   argument(const char* called, std::uint64_t n) : name(called), json(std::to_string(n)) {}
   static argument object(const char* called, const std::vector<argument>& fields);
+  /// Returns an array of the values of `items`, whose names are ignored.
+  static argument list(const char* called, const std::vector<argument>& items);
   static argument raw(const char* called, std::string json);
 
   const char* name;
   std::string json;
 };
 using arguments = std::vector<argument>;
+
+/// Returns the options of a raw block node for the open file `fd`, which is in QEMU's descriptor
+/// set `set`.
+arguments file_node(const std::string& node, int fd, std::uint64_t set, const std::string& cache,
+                    const std::string& io_engine);
+/// Returns the objects of a reply that is a list; none if the command has failed.
+std::vector<json_object> list_of(const result<json_object>& answer);
 
 /// A QMP client. Each QMP socket of a VM serves one client at a time, and other clients wait. The
 /// socket named "qmp" is reserved for the process that holds the instance's lock.
@@ -44,7 +53,8 @@ public:
 
   /// Adds a raw block node for an open file, which QEMU could not open itself.
   /// @param cache none, writeback or unsafe
-  status add_file(const std::string& node, int fd, const std::string& cache = "writeback");
+  status add_file(const std::string& node, int fd, const std::string& cache = "writeback",
+                  const std::string& io_engine = "threads");
 
 private:
   result<json_object> next_answer();

@@ -97,6 +97,9 @@ status confirm_incoming(const std::string& directory) {
                          "timed out waiting for the rest of the VM's memory");
   // Stop the NBD server, because a disk may have only one writer.
   if (done) done = to.execute("nbd-server-stop");
+  for (const auto& node : list_of(to.query("query-named-block-nodes", {{"flat", true}})))
+    if (const auto name = node.text("node-name"); done && name.starts_with(copy_node_of(root_node)))
+      done = to.execute("blockdev-del", {{"node-name", name}});
   return done ? storage::write_passing_file(dir + whole_name, "") : done;
 }
 
@@ -135,7 +138,8 @@ bool writes_to(const container& c, const std::string& volume) {
 bool has_open(const container& c, const std::string& volume) {
   const auto has = running_hardware(c);
   return has && std::ranges::any_of(has->devices, [&](const auto& one) {
-           return value_in(one.second.attributes, "volume") == volume;
+           return value_in(one.second.attributes, "volume") == volume ||
+                  value_in(one.second.attributes, "directory") == volume;
          });
 }
 

@@ -3,6 +3,7 @@
 #include "actors/host/instance_devices/reservations.hpp"
 #include "actors/host/limits/cgroups.hpp"
 #include "actors/host/qemu/agent_calls.hpp"
+#include "actors/host/qemu/cpu_pinning.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/running_vm.hpp"
 #include "schemas/basic/units.hpp"
@@ -38,7 +39,17 @@ status qemu_runtime::start(const container& c) {
 status qemu_runtime::limit(const container& c) {
   if (processes().pid_of(c.id) == 0) return ok();
   reserve(c);
-  return apply_cgroup_limits(c.data_dir, c.id, all_limits(cgroup_limits_only(c)));
+  const auto limited = apply_cgroup_limits(c.data_dir, c.id, all_limits(cgroup_limits_only(c)));
+  const auto pinned = units::cpu_set(value_in(c.config, "limits.cpu"));
+  return limited
+             ? vms::pin_vcpus(processes().pid_of(c.id), pinned.value_or(std::set<std::uint64_t>{}))
+             : limited;
+}
+
+status qemu_runtime::apply_devices(const container& c) {
+  auto applied = box_runtime::apply_devices(c);
+  (void)limit(c).ok();  // pins new vCPUs; the next reconcile reports rejected limits
+  return applied;
 }
 
 bool qemu_runtime::has_devices(const container& c) const {

@@ -11,6 +11,7 @@ public:
   [[nodiscard]] std::pair<std::string, std::string> program() const override;
   status start(const container& c) override;
   status limit(const container& c) override;
+  status apply_devices(const container& c) override;
   [[nodiscard]] bool has_devices(const container& c) const override;
   result<int> files(const container& c) override;
 };

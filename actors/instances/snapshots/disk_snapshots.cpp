@@ -7,6 +7,7 @@
 #include "actors/instances/vms/vm_warnings.hpp"
 #include "actors/pools/volumes/shared_volumes.hpp"
 #include "actors/pools/volumes/volume_upkeep.hpp"
+#include "actors/reconcile/vm_spec.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -50,7 +51,9 @@ public:
     auto done = of_.with.drivers.store->check_pool(of_.box.pool);
     for (const auto& v : volumes_in_use(*me->view, of_))
       if (done && v.row.content == "block" && !v.is_shared) done = add_volume(*me->view, v);
-    if (done) done = copy_disks(of_.box, snapshot_tree(made_), {}, copies_);
+    if (done)
+      done = copy_disks(of_.box, snapshot_tree(made_), {}, copies_,
+                        made_.was.config.contains(snapshot_stateful_key));
     const auto copy = load_copy_outcome(container_directory(of_.box.data_dir, of_.box.id));
     if (copy && me->view->only<cluster>().value_or(cluster{}).level >= levels::sixth)
       made_.was.config[snapshot_frozen_key] = copy->is_frozen ? "true" : "false";

@@ -3,6 +3,8 @@
 #include "actors/instances/shared/root_disks.hpp"
 #include "actors/instances/snapshots/disk_snapshots.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
+#include "actors/instances/snapshots/vm_memory.hpp"
+#include "actors/reconcile/vm_spec.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "storage/data_layout.hpp"
@@ -12,6 +14,7 @@
 #include "storage/identity.hpp"
 #include "storage/instances/arrivals.hpp"
 #include "storage/instances/trash.hpp"
+#include "storage/instances/vm_files.hpp"
 #include "storage/owners/settled_clock.hpp"
 
 #include <algorithm>
@@ -43,8 +46,9 @@ status start_again(const subject& of) {
   if (!me) return fail(errc::unavailable, not_acting);
   const auto row = me->view->row<instance>(of.row.head.project, of.row.head.id);
   if (!row) return fail(errc::not_found, "Instance not found");
-  const auto c = container_of(*me->view, *row, of.with.data_dir);
-  auto started = of.with.drivers.runtime_of(c).start(c);
+  auto c = container_of(*me->view, *row, of.with.data_dir);
+  auto started = vms::choose_cpu(*me->view, *row, c);
+  if (started) started = of.with.drivers.runtime_of(c).start(c);
   return started ? told(of, instance_status::running) : started;
 }
 
@@ -106,9 +110,11 @@ status share_tree(const subject& of, const std::string& tree) {
             : fail(errc::unavailable, not_acting);
 }
 
-status take_snapshot(const subject& of, instance_snapshot made) {
+status take_snapshot(const subject& of, instance_snapshot made, bool with_memory) {
+  if (auto can = with_memory ? vms::check_can_save_memory(of.box, true) : ok(); !can) return can;
   made.was = of.row;
   made.was.head = {};
+  if (with_memory) made.was.config[vms::snapshot_stateful_key] = "true";
   if (of.box.is_machine) return vms::snapshot_disks(of, std::move(made));
   const auto tree = snapshot_tree(made);
   if (auto copied = of.with.drivers.store->copy_files(of.box, tree); !copied) {
@@ -122,7 +128,11 @@ status take_snapshot(const subject& of, instance_snapshot made) {
   return done ? ok() : status(done.error());
 }
 
-status restore_snapshot(const subject& of, const instance_snapshot& from) {
+status restore_snapshot(const subject& of, const instance_snapshot& from, bool with_memory) {
+  if (with_memory &&
+      (!from.was.config.contains(vms::snapshot_stateful_key) ||
+       !vms::path_exists(vms::files_of(of.box, snapshot_tree(from)) + vms::saved_state_name)))
+    return fail(errc::bad_request, "Stateful snapshot restore requested but snapshot is stateless");
   const auto me = of.with.acting();
   if (!me) return fail(errc::unavailable, not_acting);
   if (!me->view->row<instance_snapshot>(from.head.project, from.head.id))
@@ -148,7 +158,7 @@ status restore_snapshot(const subject& of, const instance_snapshot& from) {
   // wanted, and begins once its record is known.
   if (!done && done.error().code == errc::unknown_outcome)
     if (auto fresh = of.with.readable(); !fresh) return done.error();
-  const auto started = runs ? start_again(of) : ok();
+  const auto started = runs && !(with_memory && done) ? start_again(of) : ok();
   if (is_refused(done)) (void)drivers.store->drop(of.box, {tree}).ok();
   if (!done) return done.error();
   if (const auto who = load_container_identity(container_directory(of.with.data_dir, of.box.id)))

@@ -21,9 +21,11 @@ bool has_same_files(const instance& now, const instance& before);
 /// @errors errc::changed: they are others by now
 result<instance> source_now(const subject& of, const instance& asked, bool takes_own);
 
-status take_snapshot(const subject& of, instance_snapshot made);
+status take_snapshot(const subject& of, instance_snapshot made, bool with_memory = false);
 /// If the instance runs, it runs again afterwards.
-status restore_snapshot(const subject& of, const instance_snapshot& from);
+/// @param with_memory the VM stays stopped, and its next start continues from the memory in the
+/// snapshot
+status restore_snapshot(const subject& of, const instance_snapshot& from, bool with_memory);
 status back_up(const subject& of, const orders::back_up& how);
 /// `backup_request::ready` becomes its tree.
 status take_ready(const container& c, const std::string& folder);

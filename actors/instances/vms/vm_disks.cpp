@@ -13,8 +13,9 @@ status check_kvm(const std::string& data_dir) {
 }
 
 status copy_disks(const container& c, const std::string& to, const std::string& into,
-                  const box::name_pairs& volumes) {
-  return box::run_into(box::copy_root{c, {}, to, into, volumes}, std::chrono::minutes(2));
+                  const box::name_pairs& volumes, bool with_memory) {
+  return box::run_into(box::copy_root{c, {}, to, into, volumes, with_memory},
+                       std::chrono::minutes(2));
 }
 
 result<container_lock> lock_volume(const std::string& directory, const std::string& name) {

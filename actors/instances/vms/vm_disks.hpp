@@ -14,7 +14,7 @@ status check_kvm(const std::string& data_dir = {});
 /// must hold the volumes' locks.
 /// @param to if empty, only the volumes are copied
 status copy_disks(const container& c, const std::string& to, const std::string& into,
-                  const box::name_pairs& volumes);
+                  const box::name_pairs& volumes, bool with_memory = false);
 /// Locks a volume from within an operation on an instance. Whoever holds the volume's lock may be
 /// waiting for that same operation, so the wait times out after 30 s to avoid a deadlock.
 /// @errors errc::timed_out

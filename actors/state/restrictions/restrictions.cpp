@@ -14,6 +14,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/keys/instance_key_table.hpp"
+#include "schemas/keys/vm_device_models.hpp"
 #include "schemas/passthrough.hpp"
 #include "schemas/projects.hpp"
 
@@ -84,7 +85,7 @@ std::string refused_key(const project& p, const std::string& key, const std::str
                         std::uint32_t level) {
   const std::string low_level = "Use of low-level config is forbidden";
   if (value.empty() || is_free(key, level)) return {};
-  if (level >= levels::fifth && key == "raw.qemu")
+  if (level >= levels::fifth && (key == "raw.qemu" || key == "limits.memory.hugepages"))
     return restriction(p, "restricted.virtual-machines.lowlevel", "") == "allow" ? "" : low_level;
   if (key == "security.idmap.isolated") {
     const bool must = restriction(p, "restricted.containers.privilege", "") == "isolated";
@@ -165,7 +166,10 @@ std::string refused_device(const state_view& s, const project& p, const string_m
                            std::uint32_t level) {
   const auto type = value_in(device, "type");
   if (type == "proxy") return refused_proxy(p, device);
-  if (type == "none") return {};
+  if (type == "none" || (type == "tpm" && level >= levels::sixth)) return {};
+  if (const auto bus = value_in(device, "io.bus");
+      is_legacy_model(bus) && restriction(p, "restricted.virtual-machines.lowlevel", "") != "allow")
+    return "io.bus=" + bus + " needs restricted.virtual-machines.lowlevel=allow";
   if (type == "nic") return refused_nic(s, p, device, level);
   if (type == "disk") return refused_disk(p, device, level);
   const bool is_known = type == "unix-char" || type == "unix-block" ||

@@ -25,6 +25,8 @@ constexpr std::pair<std::string_view, volatile_scope> known_volatile_keys[]{
     {"placement", volatile_scope::instance_only},
     {"rebalance.", volatile_scope::instance_only},
     {"snapshot.frozen", volatile_scope::instance_only},
+    {"snapshot.stateful", volatile_scope::instance_only},
+    {"vm.saved_state", volatile_scope::instance_only},
     {"uuid", volatile_scope::instance_only},
     {"uuid.generation", volatile_scope::instance_only},
     {"apply_quota", volatile_scope::none},

@@ -3,6 +3,8 @@
 #include "actors/host/instance_devices/proxy_address.hpp"
 #include "actors/host/personalities.hpp"
 #include "actors/host/qemu/qemu.hpp"
+#include "actors/host/qemu/running_vm.hpp"
+#include "actors/reconcile/vm_spec.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/projects.hpp"
@@ -88,7 +90,12 @@ std::string host_obstacle(const workflows::context& ctx, const state_view& s, in
       std::ranges::count(host::supported_architectures(), i.architecture) == 0)
     return "it cannot run the architecture " + i.architecture;
   i.owner = ctx.server().self();
-  const auto box = instances::container_of(s, i, ctx.server().data_dir());
+  auto box = instances::container_of(s, i, ctx.server().data_dir());
+  if (is_machine(i) && !instances::vms::qemu_of(box)) {
+    auto provided = instances::vms::check_host_provides(box);
+    if (provided) provided = instances::vms::choose_cpu(s, i, box);
+    if (!provided) return provided.error().detail;
+  }
   for (const auto& device : box.nics)
     if (auto why = nic_obstacle(s, i, device); !why.empty()) return why;
   for (const auto& device : box.disks)

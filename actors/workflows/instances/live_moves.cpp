@@ -1,12 +1,14 @@
 #include "actors/workflows/instances/live_moves.hpp"
 
 #include "actors/host/process/box_client.hpp"
+#include "actors/host/qemu/cpu_baseline.hpp"
 #include "actors/host/qemu/hardware_file.hpp"
 #include "actors/host/qemu/qemu_migration.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/instances/vms/vm_disks.hpp"
 #include "actors/link/pump.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/reconcile/vm_spec.hpp"
 #include "actors/replicas/base_images.hpp"
 #include "actors/workflows/calls.hpp"
 #include "actors/workflows/failover/host_checks.hpp"
@@ -53,6 +55,7 @@ public:
                   "The instance cannot be moved while it runs, as " + may.error().detail);
     const auto has = machines::load_hardware(directory_ + machines::run_name);
     if (!has) return has.error();
+    if (auto fits = check_cpu(has->base); !fits) return fits;
     nodes_ = machines::writable_nodes(*has);
     auto done = volumes_.plan(row_, *has);
     if (done) done = volumes_.send();
@@ -75,6 +78,20 @@ private:
     return ctx_.peers().call(by_, to_, calls::advance_live_move{rpc::ref_of(row_), next, expected},
                              {std::chrono::seconds(next == live_step::begin ? 90 : 30)});
   }
+  /// Refuses an incompatible target before anything is copied.
+  [[nodiscard]] status check_cpu(const machines::base_hardware& has) const {
+    const auto s = ctx_.server().local_view();
+    const auto vendor = machines::cpu_of_member(*s, row_.owner).vendor;
+    const auto why = has.has_kvm ? machines::cpu_obstacle(has.processor, vendor,
+                                                          machines::cpu_of_member(*s, to_.id()))
+                                 : "";
+    return why.empty()
+               ? ok()
+               : fail(errc::bad_request, "Cannot move " + in_quotes(row_.name) + " live to " +
+                                             in_quotes(to_.name) + ": " + why +
+                                             ". Stop the instance first, or choose another member");
+  }
+
   [[nodiscard]] bool is_online() const { return ctx_.online().contains(to_.id()); }
   [[nodiscard]] std::optional<instance> current_record() const {
     return ctx_.server().local_view()->row<instance>(row_.head.project, row_.head.id);

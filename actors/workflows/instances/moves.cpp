@@ -321,6 +321,13 @@ status shut_down_or_kill(const context& ctx, const caller& by, const instance& i
 
 }  // namespace
 
+status stop_with_memory(const context& ctx, const caller& by, const instance& i) {
+  const auto noted = edit_config(ctx, by, key_of(i), {{was_running_key, stopped_from(i)}});
+  return noted ? ctx.order(by, key_of(i),
+                           instances::orders::stop{.keeps_record = true, .is_stateful = true})
+               : noted;
+}
+
 status stop_for_move(const context& ctx, const caller& by, const instance& i, bool force) {
   // An instance that is not meant to run may still be running, if an earlier stop was interrupted.
   const bool is_wanted = intent_of(i) != power::stopped;

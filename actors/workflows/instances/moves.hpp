@@ -54,6 +54,8 @@ status request_relocation(const context& ctx, const caller& by, const instance& 
 /// Stops the instance on this member, and records that it was running. Idempotent. Blocks the
 /// calling thread.
 status stop_for_move(const context& ctx, const caller& by, const instance& i, bool force);
+/// Like `stop_for_move`, but saves the memory of a running VM.
+status stop_with_memory(const context& ctx, const caller& by, const instance& i);
 /// Starts the instance on this member unless it is already running. It may be running if an earlier
 /// attempt was killed after requesting the start. Blocks the calling thread.
 status ensure_running(const context& ctx, const caller& by, const instance& i);

@@ -17,7 +17,7 @@ namespace muster::workflows {
 namespace {
 
 /// The evacuation modes that move or stop an instance. Only VMs with `migration.stateful` move
-/// while they run. No mode saves the memory of an instance that is stopped.
+/// while they run.
 constexpr std::string_view moving_modes[]{"auto", "migrate", "live-migrate", "refresh-migrate"};
 constexpr std::string_view stopping_modes[]{"stop", "stateful-stop", "force-stop"};
 
@@ -60,7 +60,9 @@ bool has_movable_disks(const state_view& s, const instance& i) {
   const auto devices = expand(s, i).devices;
   return wants_live_move(s, i) && std::ranges::none_of(devices, [](const auto& device) {
            const auto source = value_in(device.second, "source");
-           return is_passthrough(device.second) ||
+           const bool is_shared_directory =
+               !source.empty() && !value_in(device.second, "path").empty();
+           return is_passthrough(device.second) || is_shared_directory ||
                   (source.starts_with('/') && !source.ends_with(".iso"));
          });
 }

@@ -114,8 +114,20 @@ private:
     }
     if (!i || i->owner != self_ || policy.is_live_only) return;
     report_progress(operation_, "Stopping \"" + i->name + "\"");
+    if (try_stateful_stop(*i)) return;
     if (const auto down = stop_for_move(ctx_, by_, *i, step.force); !down)
       set_error(*i, down.error().detail);
+  }
+
+  /// Returns whether the mode "stateful-stop" has stopped a VM. The reason for a failure becomes a
+  /// warning.
+  bool try_stateful_stop(const instance& i) {
+    if (!is_machine(i) || ctx_.drivers().processes->pid_of(i.head.id) == 0 ||
+        evacuation_mode_of(*ctx_.server().local_view(), i, mode_) != "stateful-stop")
+      return false;
+    const auto done = stop_with_memory(ctx_, by_, i);
+    if (!done) set_error(i, "it was shut down instead. " + done.error().detail);
+    return done.ok();
   }
 
   /// Moves the instance to its planned target, and tries other members if the move fails.

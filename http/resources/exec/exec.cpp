@@ -46,7 +46,7 @@ status check_words(const instances::exec_spec& what) {
 /// As Incus: only root has a home that is known.
 void complete(instances::exec_spec& what, const instance& in) {
   auto& all = what.environment;
-  all.try_emplace("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
+  all.try_emplace("PATH", instances::vms::default_path);
   if (what.uid == 0) {
     all.try_emplace("HOME", "/root");
     all.try_emplace("USER", "root");

@@ -4,10 +4,14 @@
 #include "actors/host/limits/cgroups.hpp"
 #include "actors/host/qemu/agent_calls.hpp"
 #include "actors/host/qemu/changes.hpp"
+#include "actors/host/qemu/command_line.hpp"
+#include "actors/host/qemu/cpu_pinning.hpp"
 #include "actors/host/qemu/hardware.hpp"
+#include "actors/host/tree.hpp"
 #include "actors/instances/vms/vm_disks.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "schemas/basic/text_rules.hpp"
+#include "schemas/json/json_reader.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/vm_files.hpp"
 
@@ -23,6 +27,7 @@ struct guest_facts {
   std::uint64_t memory_total = 0;
   std::map<std::string, host::net_interface> interfaces;
   string_map system;
+  std::string agent = "muster-agent";
 };
 
 /// Parses the lines that tools/agent/facts.cpp writes. Unprintable characters are replaced, because
@@ -37,6 +42,7 @@ guest_facts read_guest_facts(std::string text) {
     std::string what;
     std::string name;
     words >> what;
+    if (what == "qemu-guest-agent") all.agent = what;
     if (what == "processes") words >> all.processes;
     if (what == "memory") words >> all.memory_used >> all.memory_total;
     if (what == "system" && words >> name >> std::ws) std::getline(words, all.system[name]);
@@ -64,6 +70,48 @@ void add_assigned_addresses(const instances::container& c, guest_facts& to) {
                                           : n.ipv4.substr(0, n.ipv4.find(','));
     if (!address.empty()) one.addresses.push_back({"inet", address, "", "global"});
   }
+}
+
+void write_device_paths(json_writer& w, const instances::vms::hardware& has) {
+  w.key("devices").begin_object();
+  for (const auto& [name, one] : has.devices) {
+    if (name.starts_with('/') || one.is_host_device() || one.slot == instances::vms::absent_slot)
+      continue;
+    const auto bus = one.kind() == "share" ? "virtiofs" : one.model().name;
+    w.key(name).begin_object().field("bus", bus);
+    // A VM that an earlier release started has no recorded engine, and no I/O threads.
+    if (!one.io_engine.empty()) {
+      w.field("engine", one.io_engine).field("io_thread", bus.starts_with("virtio-"));
+      w.field("queues", bus == "virtio-scsi"        ? scsi_queues(has.base)
+                        : bus.starts_with("virtio") ? has.base.queues
+                                                    : 1);
+    }
+    w.end_object();
+  }
+  w.end_object();
+}
+
+/// Writes the hardware that the running QEMU was given, and how replicas and vaults last read its
+/// disks.
+void write_hardware(json_writer& w, const instances::container& c, pid_t qemu,
+                    const guest_facts& guest) {
+  namespace vms = instances::vms;
+  const auto has = vms::running_hardware(c);
+  if (!has) return;
+  const auto& b = has->base;
+  w.key("hardware").begin_object().field("accelerator", b.has_kvm ? "kvm" : "emulation");
+  w.field("machine", b.machine).field("cpu", b.processor).field("agent", guest.agent);
+  w.field("cpu_affinity", vms::vcpu_affinities(qemu)).field("huge_pages", b.has_huge_pages);
+  w.field("hyper_v", b.is_windows && b.has_kvm).field("tpm", b.has_tpm);
+  w.field("watchdog", b.has_watchdog);
+  write_device_paths(w, *has);
+  w.end_object().key("disk_reads").begin_object();
+  const auto run = instances::container_directory(c.data_dir, c.id) + vms::run_name + "/";
+  for (const auto& name : host::names_in(run))
+    if (name.starts_with(vms::disk_read_prefix) && std::ranges::count(name, '.') == 1)
+      if (const auto read = json_object::parse(host::text_in(run + name)))
+        w.key(name.substr(name.find('.') + 1)).raw(read->json());
+  w.end_object();
 }
 
 void write_guest_network(json_writer& w, const instances::container& c, const guest_facts& of) {
@@ -99,6 +147,9 @@ void write_vm_state(json_writer& w, const instances::container& c,
   const auto u = use.value_or(instances::usage{});
   if (use && guest.processes < 0) {
     add_assigned_addresses(c, guest);
+    guest.agent = "none";
+  }
+  if (use && guest.memory_total == 0) {
     guest.memory_used = u.memory_bytes;
     guest.memory_total = machines::mib_of(c.config, instances::memory_total_bytes()) << 20;
   }
@@ -119,6 +170,7 @@ void write_vm_state(json_writer& w, const instances::container& c,
   w.field("pid", std::int64_t{u.pid}).field("processes", use ? guest.processes : 0);
   w.key("cpu").begin_object().field("usage", u.cpu_ns);
   w.field("allocated_time", use ? machines::cpus_of(c.config) * second_ns : 0).end_object();
+  write_hardware(w, c, u.pid, guest);
   w.field("pending_changes", machines::pending_changes_of(c));
   w.field("started_at", render::time_or_zero(u.started_ms)).key("os_info");
   if (guest.system.empty())

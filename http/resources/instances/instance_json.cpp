@@ -8,6 +8,7 @@
 #include "actors/instances/instances_actor.hpp"
 #include "actors/instances/interface_cache.hpp"
 #include "actors/node/node.hpp"
+#include "actors/reconcile/vm_spec.hpp"
 #include "actors/rpc/parallel.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
@@ -73,12 +74,6 @@ std::string network_of(const instances::container& box, const instances::usage& 
 
 }  // namespace
 
-/// Another one whenever its files are not what they have become, but those of another time.
-std::string generation_of(const instance& row) {
-  if (row.tree.empty() || row.tree == "tree-" + row.uuid) return row.uuid;  // its first files
-  return shaped_as_uuid(sha256_hex(row.uuid + row.tree));
-}
-
 void write_config(json_writer& w, const char* name, const instance& row, const string_map& config,
                   const std::string& cloud_init) {
   const std::pair<std::string_view, std::string> noted[] = {
@@ -89,7 +84,7 @@ void write_config(json_writer& w, const char* name, const instance& row, const s
       {"volatile.container.oci", is_application(row.config) ? "true" : ""},
       {"volatile.last_state.power", row.wanted != power::stopped ? "RUNNING" : ""},
       {"volatile.uuid", row.uuid},
-      {"volatile.uuid.generation", generation_of(row)}};
+      {"volatile.uuid.generation", instances::vms::generation_id_of(row)}};
   w.key(name).begin_object();
   for (const auto& [key, value] : config)
     if (!key.starts_with("volatile.") ||
@@ -161,7 +156,7 @@ std::string whole(const state_view& s, const instance& row, bool is_owner_online
   w.field("devices", row.devices);
   w.field("ephemeral", row.ephemeral)
       .field("profiles", row.profiles)
-      .field("stateful", row.stateful);
+      .field("stateful", instances::vms::has_saved_state(row));
   w.field("description", row.description).field("created_at", render::time(row.head.created_ms));
   write_config(w, "expanded_config", row, with_interfaces(s, row, all.devices, all.config),
                cloud_init);

@@ -33,9 +33,6 @@ std::map<object_id, std::string> states(api& a, const std::vector<instance>& row
 std::string writable(const instance& row);
 std::string url(const state_view& s, const instance& row);
 
-/// Returns the value that is shown as volatile.uuid.generation.
-std::string generation_of(const instance& row);
-
 }  // namespace instance_json
 
 }  // namespace muster::http

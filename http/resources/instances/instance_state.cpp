@@ -41,7 +41,10 @@ result<action> read_action(const json_object& body) {
   if (auto good = body.good(); !good) return good.error();
   auto act = action_of(wanted, force, timeout_s);
   if (!act) return fail(errc::bad_request, "Unknown action: '" + wanted + "'");
-  if (is_stateful) return fail(errc::bad_request, "Stateful stop and start are not supported");
+  if (auto* stop = std::get_if<orders::stop>(&act->what))
+    stop->is_stateful = is_stateful;
+  else if (is_stateful && wanted != "start")
+    return fail(errc::bad_request, "Only a stop or a start can be stateful");
   return *std::move(act);
 }
 
@@ -64,6 +67,9 @@ response change_state(api& a, const request& r, const std::string& name) {
   if (on && !allows_starts(*on) && wanted != "stop")
     return error(403, "Cluster member is evacuated");
   if (auto there = a.passed_to_owner(r, s, *i)) return *std::move(there);
+  if (body->flag("stateful") && !is_machine(*i))
+    return error(400, "Stateful stop and start are not supported for containers");
+  if (wanted == "start") act->what = orders::start{false, body->flag("stateful")};
   if (wanted == "start" && i->status == instance_status::frozen) act->what = orders::unfreeze{};
   return begin_instance_operation(
       a, s, *i, act->description, "", "",

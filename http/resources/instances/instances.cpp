@@ -1,6 +1,7 @@
 #include "actors/host/qemu/hardware.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/reconcile/vm_spec.hpp"
 #include "actors/rpc/parallel.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
@@ -207,7 +208,7 @@ status check_root_stays(const state_view& s, const instance& now, const instance
 /// --refresh` does. The UUID in it is not the client's choice, and is ignored.
 bool is_config_of_another(const instance& now, const string_map& config) {
   const auto generation = value_in(config, "volatile.uuid.generation");
-  return !generation.empty() && generation != instance_json::generation_of(now);
+  return !generation.empty() && generation != instances::vms::generation_id_of(now);
 }
 
 /// PUT gives all, PATCH gives some.
@@ -301,7 +302,7 @@ response update_instance(api& a, const request& r, const state_view& s, const in
                  "A snapshot is restored with its configuration: leave out \"disk_only\", and set "
                  "the keys again afterwards");
   if (auto from = (*body)->text("restore"); !from.empty())
-    return restore_instance_from(a, r, s, i, std::move(from));
+    return restore_instance_from(a, r, s, i, std::move(from), (*body)->flag("stateful"));
   const auto gathered = gather_attached_volumes(a, r, s, i, **body);
   if (!gathered) return error(gathered.error());
   const bool is_running = a.drivers().processes->pid_of(i.head.id) != 0;

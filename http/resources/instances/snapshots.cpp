@@ -41,9 +41,10 @@ result<instance_snapshot> read_snapshot(const state_view& s, const instance& i,
   made.home = i.head.project;
   made.uuid = node::make_uuid({0});
   made.name = body.text("name");
-  if (body.flag("stateful"))
+  if (body.flag("stateful") && !is_machine(i))
     return fail(errc::bad_request,
-                "Stateful snapshots are not supported: leave out --stateful to keep the files");
+                "Stateful snapshots are not supported for containers: leave out --stateful to keep "
+                "the files");
   if (auto good = apply_expiry(s, body, manual_snapshot_lifetime(config), made); !good)
     return good.error();
   if (auto good = body.good(); !good) return good.error();
@@ -69,10 +70,11 @@ response create_snapshot(api& a, const request& r) {
     auto made = read_snapshot(s, i, *body);
     if (!made) return error(made.error());
     auto url = state::path_of(s, *made);
-    return begin_instance_operation(a, s, i, "Snapshotting instance", "instances_snapshots",
-                                    std::move(url), [&a, r, i, made = *std::move(made)] {
-                                      return a.order(r, key_of(i), orders::snapshot{made});
-                                    });
+    return begin_instance_operation(
+        a, s, i, "Snapshotting instance", "instances_snapshots", std::move(url),
+        [&a, r, i, what = orders::snapshot{*std::move(made), body->flag("stateful")}] {
+          return a.order(r, key_of(i), what);
+        });
   });
 }
 
@@ -164,7 +166,7 @@ response change_snapshot(api& a, const request& r) {
 }  // namespace
 
 response restore_instance_from(api& a, const request& r, const state_view& s, const instance& i,
-                               std::string name) {
+                               std::string name, bool is_stateful) {
   if (name.starts_with(i.name + "/")) name.erase(0, i.name.size() + 1);
   const auto from = find_snapshot(s, i, name);
   if (!from) return no_snapshot();
@@ -173,9 +175,11 @@ response restore_instance_from(api& a, const request& r, const state_view& s, co
   if (auto good = check_instance(s, &i, next); !good) return error(good.error());
   if (auto may = state::check_wish(s, api::requestor_of(r), &now, next); !may)
     return error(may.error());
-  return begin_instance_operation(
-      a, s, i, "Restoring snapshot", "instances_snapshots", {},
-      [&a, r, i, from = *from] { return a.order(r, key_of(i), orders::restore{from}); });
+  return begin_instance_operation(a, s, i, "Restoring snapshot", "instances_snapshots", {},
+                                  [&a, r, i, from = *from, is_stateful] {
+                                    return a.order(r, key_of(i),
+                                                   orders::restore{from, is_stateful});
+                                  });
 }
 
 void add_snapshot_routes(router& routes, api& a) {

@@ -1,5 +1,6 @@
 #include "http/resources/instances/snapshots_json.hpp"
 
+#include "actors/reconcile/vm_spec.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "schemas/expanded.hpp"
@@ -19,7 +20,8 @@ std::string snapshot(const state_view& s, const instance_snapshot& of) {
   instance_json::write_config(w, "expanded_config", was, all.config);
   w.field("expanded_devices", all.devices);
   w.field("last_used_at", render::time_or_zero(was.last_used_ms)).field("name", of.name);
-  w.field("profiles", was.profiles).field("stateful", false).field("size", -1);
+  w.field("profiles", was.profiles);
+  w.field("stateful", was.config.contains(instances::vms::snapshot_stateful_key)).field("size", -1);
   return w.end_object().take();
 }
 

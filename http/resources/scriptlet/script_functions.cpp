@@ -1,6 +1,7 @@
 #include "http/resources/scriptlet/script_functions.hpp"
 
 #include "actors/node/node.hpp"
+#include "actors/reconcile/vm_spec.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/projects.hpp"
@@ -65,7 +66,9 @@ std::string script_functions::request() const {
   json_writer w;
   w.begin_object().field("architecture", i.architecture);
   w.field("config", whole_.config).field("devices", whole_.devices);
-  w.field("ephemeral", i.ephemeral).field("profiles", i.profiles).field("stateful", i.stateful);
+  w.field("ephemeral", i.ephemeral)
+      .field("profiles", i.profiles)
+      .field("stateful", instances::vms::has_saved_state(i));
   w.field("description", i.description).field("name", i.name).key("source").raw(about_.source);
   w.field("type", i.type).field("start", about_.start).field("reason", about_.reason);
   return w.field("project", project_name(state_, i.head.project)).end_object().take();

@@ -1,5 +1,6 @@
 #include "http/resources/sql/sql_tables.hpp"
 
+#include "actors/reconcile/vm_spec.hpp"
 #include "actors/state/groups.hpp"
 
 #include <algorithm>
@@ -155,8 +156,9 @@ void fill_projects(filling& db, const state_view& s) {
   adder config(db, "INSERT INTO instances_config VALUES (?, ?, ?)");
   for (const auto& i : s.all<instance>()) {
     instances.add(i.head.id.value, i.owner.value, i.name, i.architecture, i.type,
-                  number(i.ephemeral), seconds(i.head.created_ms), number(i.stateful),
-                  seconds(i.last_used_ms), i.description, i.head.project.value);
+                  number(i.ephemeral), seconds(i.head.created_ms),
+                  number(instances::vms::has_saved_state(i)), seconds(i.last_used_ms),
+                  i.description, i.head.project.value);
     for (const auto& [key, value] : i.config) config.add(i.head.id.value, key, value);
   }
 }

@@ -85,7 +85,7 @@ status expose_files(const box::restic& request) {
 
 }  // namespace
 
-status run_restic(const box::restic& request) {
+status run_restic(const box::restic& request, const std::function<status()>& afterwards) {
   if (auto begun = create_restic_namespace(); !begun) return begun;
   if (auto exposed = expose_files(request); !exposed) return exposed;
   external_program restic{
@@ -100,6 +100,7 @@ status run_restic(const box::restic& request) {
   std::optional<sparse_writes> sparse;
   if (request.is_sparse) sparse.emplace();
   auto done = run_external(std::move(restic));
+  if (done) done = afterwards();
   for (const auto& disk : disks)
     if (done) done = disk.sync();
   return done;

@@ -11,6 +11,7 @@
 #include "storage/subvolumes/readonly_snapshot.hpp"
 #include "tools/box/files/copy_tree.hpp"
 #include "tools/box/qemu/hotplug.hpp"
+#include "tools/box/qemu/saved_state.hpp"
 
 #include <deque>
 #include <fcntl.h>
@@ -42,10 +43,14 @@ struct disk_copy {
 
 class running_copy {
 public:
-  running_copy(const container& c, const progress_callback& report)
-      : c_(c), report_(report), directory_(container_directory(c.data_dir, c.id)) {}
+  running_copy(const container& c, bool with_memory, const progress_callback& report)
+      : c_(c),
+        with_memory_(with_memory),
+        report_(report),
+        directory_(container_directory(c.data_dir, c.id)) {}
 
   status add_root(const std::string& to, bool may_snapshot) {
+    tree_ = to;
     if (may_snapshot && storage::inspect_subvolume(own_tree())) {
       subvolume_ = to;
       return ok();
@@ -73,7 +78,10 @@ public:
   status run() {
     if (disks_.empty() && subvolume_.empty()) return ok();
     auto done = mirrored_.empty() ? ok() : start_mirrors();
-    if (done) done = cut_over();
+    // A guest that was frozen in its saved memory would stay frozen after a restore.
+    if (done)
+      done = with_memory_ ? finish_while_paused()
+                          : while_guest_is_frozen(c_, [this] { return finish_while_paused(); });
     if (!done && !mirrored_.empty()) cancel_copies(qemu_);
     ::unlink((directory_ + run_name + mirrored_name).c_str());
     for (const auto& one : disks_) {
@@ -111,7 +119,11 @@ private:
     for (const auto& one : disks_)
       if (one.is_cloned && ::ioctl(one.to.fd, FICLONE, one.from.fd) != 0)
         return errno_failure("write " + one.path);
-    return end_mirrors(qemu_, mirrored_);
+    auto done = end_mirrors(qemu_, mirrored_);
+    // The UEFI variables and the TPM's state may have changed while the disk was copied.
+    if (done && subvolume_.empty() && !tree_.empty())
+      done = copy_auxiliary_files(files_of(c_), files_in(tree_));
+    return done && with_memory_ ? save_state(c_, qemu_, files_in(tree_) + saved_state_name) : done;
   }
 
   /// Finishes the copies. With several disks, the guest is paused meanwhile, because a file system
@@ -120,7 +132,10 @@ private:
   status finish_while_paused() {
     const auto state = qemu_.query_status("query-status");
     if (!state) return state.error();
-    if (*state != "running" || disks_.size() + (subvolume_.empty() ? 0 : 1) == 1)
+    // QEMU reopens the disks after a migration only when the guest resumes.
+    if (with_memory_ && *state != "running")
+      return fail(errc::refused, "The instance is paused: resume it before a stateful snapshot");
+    if (*state != "running" || (!with_memory_ && disks_.size() + (subvolume_.empty() ? 0 : 1) == 1))
       return finish_copies();
     auto done = storage::write_passing_file(directory_ + halted_name, halted_to_send);
     if (done) done = qemu_.execute("stop");
@@ -130,36 +145,16 @@ private:
     return done ? resumed : done;
   }
 
-  status cut_over() {
-    const auto frozen =
-        is_halted(directory_) ? fail(errc::busy, "the instance is paused") : freeze_guest(c_);
-    const storage::descriptor line(frozen ? *frozen : -1);
-    if (auto done = finish_while_paused(); !done) return done;
-    const auto held = frozen ? check_still_frozen(line.fd) : status(frozen.error());
-    if (!held)
-      std::ofstream(directory_ + run_name + "/qemu.log", std::ios::app)
-          << "A copy was made without freezing the file systems: " << held.error().detail << "\n";
-    const bool is_fault = !held && held.error().code == errc::timed_out;
-    return store_copy_outcome(directory_, {held.ok(), is_fault, held ? "" : held.error().detail});
-  }
-
   const container& c_;
+  const bool with_memory_;
   const progress_callback& report_;
   const std::string directory_;
   qmp qemu_{directory_ + run_name};
   std::string subvolume_;  ///< the root disk's copy, if it is a btrfs snapshot
+  std::string tree_;       ///< the copy of the VM's own files; empty if only volumes are copied
   std::deque<disk_copy> disks_;
   std::vector<std::string> mirrored_;
 };
-
-/// Returns the QEMU block node through which the guest writes to a volume; empty if there is none.
-std::string writing_node(const hardware& has, const std::string& volume) {
-  for (const auto& [name, one] : has.devices)
-    if (value_in(one.attributes, "volume") == volume && !one.is_read_only() &&
-        one.slot != absent_slot)
-      return backend_id_of(name, one);
-  return {};
-}
 
 }  // namespace
 
@@ -184,7 +179,7 @@ status copy_idle_volumes(const box::name_pairs& volumes, const progress_callback
 }
 
 status copy_running_disks(const container& c, const std::string& to, const box::name_pairs& volumes,
-                          const progress_callback& report) {
+                          bool with_memory, const progress_callback& report) {
   const auto has = load_hardware(container_directory(c.data_dir, c.id) + run_name);
   if (!has) return has.error();
   box::name_pairs idle;
@@ -192,7 +187,7 @@ status copy_running_disks(const container& c, const std::string& to, const box::
   for (const auto& one : volumes)
     (writing_node(*has, one.first).empty() ? idle : written).push_back(one);
   const auto attempt = [&](bool may_snapshot) {
-    running_copy copy(c, report);
+    running_copy copy(c, with_memory, report);
     auto added = to.empty() ? ok() : copy.add_root(to, may_snapshot);
     for (const auto& [from, files] : written) {
       ::mkdir(files.c_str(), 0711);
@@ -207,6 +202,28 @@ status copy_running_disks(const container& c, const std::string& to, const box::
   if (!done && done.error().code == errc::conflict) done = attempt(false);
   if (!done || to.empty()) return done;
   return storage::sync_directory(std::filesystem::path(to).parent_path());
+}
+
+status while_guest_is_frozen(const container& c, const std::function<status()>& work) {
+  const auto directory = container_directory(c.data_dir, c.id);
+  const auto frozen =
+      is_halted(directory) ? fail(errc::busy, "the instance is paused") : freeze_guest(c);
+  const storage::descriptor line(frozen ? *frozen : -1);
+  if (auto done = work(); !done) return done;
+  const auto held = frozen ? check_still_frozen(line.fd) : status(frozen.error());
+  if (!held)
+    std::ofstream(directory + run_name + "/qemu.log", std::ios::app)
+        << "A copy was made without freezing the file systems: " << held.error().detail << "\n";
+  const bool is_fault = !held && held.error().code == errc::timed_out;
+  return store_copy_outcome(directory, {held.ok(), is_fault, held ? "" : held.error().detail});
+}
+
+std::string writing_node(const hardware& has, const std::string& volume) {
+  for (const auto& [name, one] : has.devices)
+    if (value_in(one.attributes, "volume") == volume && !one.is_read_only() &&
+        one.slot != absent_slot)
+      return backend_id_of(name, one);
+  return {};
 }
 
 }  // namespace muster::instances::vms

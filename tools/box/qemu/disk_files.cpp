@@ -27,7 +27,8 @@ constexpr std::size_t small_files_max = 1000;
 
 bool is_auxiliary_file(const std::string& name) {
   constexpr std::string_view templates = "templates/";
-  return name == "metadata.yaml" || name == "OVMF_VARS_4M.fd" || name == "OVMF_VARS_4M.ms.fd" ||
+  return name == "metadata.yaml" || name == tpm_state_name || name == "OVMF_VARS_4M.fd" ||
+         name == "OVMF_VARS_4M.ms.fd" ||
          (name.starts_with(templates) && is_template_name(name.substr(templates.size())));
 }
 
@@ -36,7 +37,7 @@ bool is_auxiliary_file(const std::string& name) {
 string_map auxiliary_files(const std::string& tree) {
   string_map all;
   std::error_code failed;
-  for (const std::string below : {"", "templates/"})
+  for (const std::string below : {"", "templates/", "tpm/"})
     for (const auto& entry : fs::directory_iterator(tree + "/" + below, failed))
       if (const auto name = below + entry.path().filename().string();
           is_auxiliary_file(name) && fs::is_regular_file(entry.symlink_status(failed)))
@@ -47,7 +48,11 @@ string_map auxiliary_files(const std::string& tree) {
 
 status write_auxiliary_file(const std::string& tree, const std::string& name,
                             const std::string& content) {
-  if (name.find('/') != std::string::npos) ::mkdir((tree + "/templates").c_str(), 0700);
+  if (const auto slash = name.find('/'); slash != name.npos)
+    ::mkdir((tree + "/" + name.substr(0, slash)).c_str(), 0700);
+  if (const auto there = storage::read_file(tree + "/" + name, small_bytes_max);
+      there && *there == content)
+    return ok();
   return storage::write_file_durably(tree + "/" + name, content);
 }
 

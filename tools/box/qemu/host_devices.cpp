@@ -23,14 +23,15 @@ status plug_pci_device(const hotplug_context& w, const std::string& id, const vm
   return ok();
 }
 
-/// Adds the USB controller with the first USB device.
+/// Adds the USB controller to a VM with `base_hardware::is_basic`.
 status add_usb_controller(qmp& to) {
-  constexpr std::uint64_t ports = 15;  // the most that QEMU supports
   if (to.query("qom-get", {{"path", "/machine/peripheral/usb"}, {"property", "realized"}}))
     return ok();
-  return to.execute(
-      "device_add",
-      {{"driver", "qemu-xhci"}, {"id", "usb"}, {"bus", "port4"}, {"p2", ports}, {"p3", ports}});
+  return to.execute("device_add", {{"driver", "qemu-xhci"},
+                                   {"id", "usb"},
+                                   {"bus", "port4"},
+                                   {"p2", usb_ports},
+                                   {"p3", usb_ports}});
 }
 
 status plug_usb_device(const hotplug_context& w, const std::string& id, const vm_device& one) {

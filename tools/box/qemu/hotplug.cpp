@@ -2,6 +2,7 @@
 
 #include "actors/host/instance_devices/device_rules.hpp"
 #include "actors/host/limits/rates.hpp"
+#include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/qemu_migration.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
@@ -10,8 +11,10 @@
 #include "storage/instances/vm_files.hpp"
 #include "tools/box/qemu/cdroms.hpp"
 #include "tools/box/qemu/host_devices.hpp"
+#include "tools/box/qemu/shares.hpp"
 #include "tools/box/qemu/taps.hpp"
 
+#include <deque>
 #include <fcntl.h>
 #include <linux/openat2.h>
 #include <numeric>
@@ -29,72 +32,111 @@ status with_device_name(const std::string& name, const status& how) {
   return how ? how : fail(how.error().code, "device \"" + name + "\": " + how.error().detail);
 }
 
-/// Opens a disk's host path. Symbolic links cannot leave the directory that the project may access.
-int open_host_disk(const disk& d, int flags) {
-  if (d.below.empty() || d.below == "/") return ::open(d.host_path.c_str(), flags);
-  const storage::descriptor above(::open(d.below.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
-  open_how how{static_cast<std::uint64_t>(flags), 0, RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
-  const auto rest = "." + d.host_path.substr(d.below.size());
-  return static_cast<int>(::syscall(SYS_openat2, above.fd, rest.c_str(), &how, sizeof how));
-}
-
 status apply_disk_rate_limits(qmp& to, const std::string& name, const vm_device& one) {
   const auto read = disk_rate_of(value_in(one.limits, "read")).value_or(disk_rate{});
   const auto write = disk_rate_of(value_in(one.limits, "write")).value_or(disk_rate{});
   const std::uint64_t none = 0;
   const bool is_virtio = value_in(one.attributes, "bus") == "virtio-blk";
-  return to.execute("block_set_io_throttle", {{"id", "dev-" + backend_id_of(name, one) +
-                                                         (is_virtio ? "/virtio-backend" : "")},
-                                              {"bps", none},
-                                              {"iops", none},
-                                              {"bps_rd", read.bytes},
-                                              {"bps_wr", write.bytes},
-                                              {"iops_rd", read.operations},
-                                              {"iops_wr", write.operations}});
-}
-
-/// Returns the `device_add` arguments of a disk. Guests find it as /dev/disk/by-id/…incus_NAME.
-arguments disk_device(const std::string& name, const vm_device& one) {
-  constexpr std::size_t serial_max = 20;
-  const auto bus = value_in(one.attributes, "bus");
-  const auto known_as = "incus_" + name.substr(name.starts_with('/') ? 1 : 0);
-  if (bus != "virtio-scsi")
-    return {{"driver", bus == "nvme" ? "nvme" : "virtio-blk-pci"},
-            {"bus", "port" + std::to_string(one.slot)},
-            {"serial", known_as.substr(0, serial_max)}};
-  return {{"driver", one.kind() == "cdrom" ? "scsi-cd" : "scsi-hd"},
-          {"bus", "scsi.0"},
-          {"scsi-id", one.slot},
-          {"device_id", known_as}};
-}
-
-/// Adds the block node or tap that backs a device, and returns the `device_add` arguments.
-result<arguments> add_backing(const hotplug_context& w, const std::string& name,
-                              const vm_device& one) {
-  const auto id = backend_id_of(name, one);
-  const auto* n = find_device(w.c.nics, name);
-  const auto own_file = one.kind() == "root" ? w.tree + root_name : cdrom_path(w.directory, name);
-  const auto opened = n ? open_tap(w.c, *n) : open_disk(w.c, name, one, own_file);
-  if (!opened) return opened.error();
-  const storage::descriptor file(*opened);
-  auto added = n ? w.to.pass_descriptor(id, file.fd)
-                 : w.to.add_file(id, file.fd, value_in(one.attributes, "cache"));
-  if (added && n) added = w.to.execute("netdev_add", {{"type", "tap"}, {"id", id}, {"fd", id}});
-  if (!added) return added.error();
-  auto all = n ? nic_device(one) : disk_device(name, one);
-  all.emplace_back(n ? "netdev" : "drive", id);
-  return all;
+  return to.execute("block_set_io_throttle",
+                    {{"id", drive_id_of(name, one) + (is_virtio ? "/virtio-backend" : "")},
+                     {"bps", none},
+                     {"iops", none},
+                     {"bps_rd", read.bytes},
+                     {"bps_wr", write.bytes},
+                     {"iops_rd", read.operations},
+                     {"iops_wr", write.operations}});
 }
 
 status drop_backing(qmp& to, const std::string& name, const vm_device& one) {
+  const auto id = backend_id_of(name, one);
   if (one.is_host_device()) return ok();
-  if (one.kind() == "nic") return to.execute("netdev_del", {{"id", backend_id_of(name, one)}});
-  // QEMU releases the block node shortly after its device is gone.
-  return wait_until(
-      [&]() -> result<bool> {
-        return to.execute("blockdev-del", {{"node-name", backend_id_of(name, one)}}).ok();
-      },
-      5s, "timed out waiting for QEMU to release the disk");
+  if (one.kind() == "nic") return to.execute("netdev_del", {{"id", id}});
+  // QEMU releases the back end shortly after its device is gone.
+  const auto is_removed = [&]() -> result<bool> {
+    return (one.kind() == "share" ? to.execute("chardev-remove", {{"id", id}})
+                                  : to.execute("blockdev-del", {{"node-name", id}}))
+        .ok();
+  };
+  auto done = wait_until(is_removed, 5s, "timed out waiting for QEMU to release the disk");
+  // A VM that an earlier release started has no such thread.
+  if (const auto thread = io_thread_of(name, one); done && !thread.empty())
+    (void)to.execute("object-del", {{"id", thread}}).ok();
+  return done;
+}
+
+/// Passes descriptors to QEMU, and returns their names as a list for `netdev_add`.
+result<std::string> pass_all(qmp& to, const std::string& prefix,
+                             const std::deque<storage::descriptor>& all) {
+  std::string names;
+  for (std::size_t n = 0; n < all.size(); ++n) {
+    if (auto passed = to.pass_descriptor(prefix + std::to_string(n), all[n].fd); !passed)
+      return passed.error();
+    names += (n == 0 ? "" : ":") + prefix + std::to_string(n);
+  }
+  return names;
+}
+
+status plug_nic(const hotplug_context& w, const nic& n, vm_device& one) {
+  std::deque<storage::descriptor> queues;
+  if (auto opened = open_tap(w.c, n, nic_queues(one, w.base), queues); !opened) return opened;
+  std::deque<storage::descriptor> workers;
+  bool has_vhost = one.model().name == "virtio" && !w.base.is_basic;
+  while (has_vhost && workers.size() < queues.size())
+    has_vhost = workers.emplace_back(::open("/dev/vhost-net", O_RDWR | O_CLOEXEC)).fd >= 0;
+  one.io_engine = has_vhost ? "vhost-net" : "qemu";
+  const auto taps = pass_all(w.to, "tap", queues);
+  const auto vhosts = taps && has_vhost ? pass_all(w.to, "vhost", workers) : taps;
+  if (!vhosts) return vhosts.error();
+  arguments backend{{"type", "tap"}, {"id", backend_id_of(n.device, one)}, {"fds", *taps}};
+  if (has_vhost)
+    backend.insert(backend.end(), {{"vhost", true}, {"vhostforce", true}, {"vhostfds", *vhosts}});
+  if (auto added = w.to.execute("netdev_add", backend); !added) return added;
+  auto added = w.to.execute("device_add", nic_device(n.device, one, w.base));
+  if (!added) (void)drop_backing(w.to, n.device, one).ok();
+  return added;
+}
+
+status add_drive(const hotplug_context& w, const std::string& name, const vm_device& one) {
+  const auto thread = io_thread_of(name, one);
+  const auto id = "dev-" + backend_id_of(name, one);
+  auto done = thread.empty()
+                  ? ok()
+                  : w.to.execute("object-add", {{"qom-type", "iothread"}, {"id", thread}});
+  if (one.model().is_scsi_controller)
+    done = w.to.execute("device_add", controller_device(name, one));
+  if (!done) return done;
+  done = w.to.execute("device_add", disk_device(name, one, w.base));
+  if (done && one.place() == vm_place::usb)
+    done = w.to.execute(
+        "qom-set",
+        {{"path", "/machine/peripheral/" + id}, {"property", "attached"}, {"value", true}});
+  if (!done && one.model().is_scsi_controller) (void)w.to.execute("device_del", {{"id", id}}).ok();
+  return done;
+}
+
+status plug_disk(const hotplug_context& w, const std::string& name, vm_device& one) {
+  const auto opened = open_disk(
+      w.c, name, one, one.kind() == "root" ? w.tree + root_name : cdrom_path(w.directory, name));
+  if (!opened) return opened.error();
+  const storage::descriptor file(*opened);
+  if (one.place() == vm_place::sata)
+    return fail(errc::refused,
+                "a SATA disk cannot be added while the VM runs: stop the VM, or set io.bus=usb");
+  if (one.place() == vm_place::usb && w.base.is_basic)
+    return fail(errc::refused, "the VM was started without support for USB disks: stop it first");
+  one.io_engine = disk_io_engine();
+  if (auto added = w.to.add_file(backend_id_of(name, one), file.fd,
+                                 value_in(one.attributes, "cache"), one.io_engine);
+      !added)
+    return added;
+  auto added = add_drive(w, name, one);
+  if (!added) (void)drop_backing(w.to, name, one).ok();
+  return added;
+}
+
+status apply_initial_rates(qmp& to, const std::string& name, const vm_device& one) {
+  const bool has_rates = !(value_in(one.limits, "read") + value_in(one.limits, "write")).empty();
+  return has_rates && one.slot != absent_slot ? apply_disk_rate_limits(to, name, one) : ok();
 }
 
 result<bool> has_device(qmp& to, const std::string& id) {
@@ -118,10 +160,12 @@ status request_unplug(qmp& to, const std::string& id, std::chrono::seconds timeo
                     "the guest did not release the device: stop the instance first");
 }
 
-status add_memory(qmp& to, std::size_t number, std::uint64_t mib) {
+status add_memory(qmp& to, const base_hardware& has, std::size_t number, std::uint64_t mib) {
   const auto id = "memory" + std::to_string(number);
-  auto added = to.execute("object-add",
-                          {{"qom-type", "memory-backend-ram"}, {"id", id}, {"size", mib << 20}});
+  auto added = to.execute("object-add", {{"qom-type", has.has_shared_memory ? "memory-backend-memfd"
+                                                                            : "memory-backend-ram"},
+                                         {"id", id},
+                                         {"size", mib << 20}});
   if (!added) return added;
   added = to.execute("device_add", {{"driver", "pc-dimm"}, {"id", "dev-" + id}, {"memdev", id}});
   if (!added) (void)to.execute("object-del", {{"id", id}}).ok();
@@ -130,15 +174,20 @@ status add_memory(qmp& to, std::size_t number, std::uint64_t mib) {
 
 }  // namespace
 
-arguments nic_device(const vm_device& one) {
-  arguments all{{"driver", "virtio-net-pci"},
-                {"bus", "port" + std::to_string(one.slot)},
-                {"mac", value_in(one.attributes, "hwaddr")}};
-  if (one.boot == 0) all.emplace_back("romfile", "");
-  if (const auto mtu = units::number(value_in(one.attributes, "mtu")))
-    all.emplace_back("host_mtu", *mtu);
-  return all;
+int open_host_disk(const disk& d, int flags) {
+  if (d.below.empty() || d.below == "/") return ::open(d.host_path.c_str(), flags);
+  const storage::descriptor above(::open(d.below.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  open_how how{static_cast<std::uint64_t>(flags), 0, RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
+  const auto rest = "." + d.host_path.substr(d.below.size());
+  return static_cast<int>(::syscall(SYS_openat2, above.fd, rest.c_str(), &how, sizeof how));
 }
+
+bool may_be_absent(const container& c, const std::string& name, const failure& why) {
+  const auto* d = find_device(c.disks, name);
+  return why.code == errc::not_found && d && !d->is_required;
+}
+
+std::string disk_io_engine() { return has_io_uring() ? "io_uring" : "threads"; }
 
 nic with_running_mtu(nic n, const vm_device& running) {
   if (n.type == "veth") n.mtu = value_in(running.attributes, "mtu");
@@ -168,19 +217,13 @@ result<int> open_disk(const container& c, const std::string& name, const vm_devi
 
 status plug_device(const hotplug_context& w, const std::string& name, vm_device& one) {
   if (one.is_host_device()) return plug_host_device(w, name, one);
-  auto device = one.slot == absent_slot ? fail(errc::not_found, "") : add_backing(w, name, one);
-  const auto* d = find_device(w.c.disks, name);
-  if (!device && device.error().code == errc::not_found && d && !d->is_required)
-    return one.slot = absent_slot, ok();
-  if (!device) return fail(errc::refused, device.error().detail);
-  device->emplace_back("id", "dev-" + backend_id_of(name, one));
-  if (one.boot != 0) device->emplace_back("bootindex", one.boot);
-  if (auto added = w.to.execute("device_add", *device); !added) {
-    (void)drop_backing(w.to, name, one).ok();
-    return added;
-  }
-  const bool has_rates = !(value_in(one.limits, "read") + value_in(one.limits, "write")).empty();
-  return has_rates ? apply_disk_rate_limits(w.to, name, one) : ok();
+  if (const auto* n = find_device(w.c.nics, name)) return plug_nic(w, *n, one);
+  if (one.slot == absent_slot) return ok();
+  const auto added = one.kind() == "share" ? plug_share(w, name, one) : plug_disk(w, name, one);
+  if (!added && !may_be_absent(w.c, name, added.error()))
+    return fail(errc::refused, added.error().detail);
+  if (!added) one.slot = absent_slot;
+  return apply_initial_rates(w.to, name, one);
 }
 
 status set_cpus(qmp& to, std::uint64_t& has, std::uint64_t wanted, std::chrono::seconds timeout) {
@@ -206,12 +249,15 @@ status set_cpus(qmp& to, std::uint64_t& has, std::uint64_t wanted, std::chrono::
 
 status set_memory(qmp& to, base_hardware& has, std::uint64_t mib) {
   constexpr std::uint64_t module_mib = 128;  // the unit in which Linux adds memory
+  if (has.has_huge_pages)
+    return fail(errc::refused,
+                "the memory of a running VM with huge pages cannot be changed: stop it first");
   const auto there = std::accumulate(has.added_mib.begin(), has.added_mib.end(), has.first_mib);
   if (mib > there) {
     const auto more = (mib - there + module_mib - 1) / module_mib * module_mib;
     if (there + more > has.most_mib || has.added_mib.size() == memory_slots)
       return fail(errc::refused, "the running VM has no free memory slot: stop it first");
-    if (auto added = add_memory(to, has.added_mib.size(), more); !added) return added;
+    if (auto added = add_memory(to, has, has.added_mib.size(), more); !added) return added;
     has.added_mib.push_back(more);
   }
   // A new memory module may be larger than requested, and the balloon does not take the excess. If
@@ -247,12 +293,18 @@ status unplug_device(const hotplug_context& w, const std::string& name, vm_devic
                      std::chrono::seconds timeout) {
   if (one.kind() == "root")
     return fail(errc::refused, "the root disk can only be changed while the instance is stopped");
+  if (one.place() == vm_place::sata)
+    return fail(errc::refused,
+                "a SATA disk cannot be removed while the VM runs: stop the instance first");
   // Refuse while the guest is paused: an unplug request cannot be withdrawn, so the guest would
   // still release the device when it resumes.
-  if (value_in(one.attributes, "bus") != "virtio-scsi" && one.kind() != "usb" &&
+  if (one.place() == vm_place::pci && one.kind() != "usb" &&
       is_halted(container_directory(w.c.data_dir, w.c.id)))
     return fail(errc::refused,
                 "a paused guest cannot release the device: resume the instance first");
+  if (auto unmounted = ask_guest_about_shares(w.directory, message_type::unmount, {{name, one}});
+      !unmounted)
+    return unmounted;
   const auto out = request_unplug(w.to, "dev-" + backend_id_of(name, one), timeout);
   if (!out && out.error().code == errc::timed_out) one.is_leaving = true;
   return out ? release_backing(w, name, one) : out;
@@ -287,9 +339,12 @@ status assemble(const hotplug_context& w, hardware& all) {
   std::uint64_t cpus = 1;
   if (auto set = set_cpus(w.to, cpus, all.base.cpus, 0s); !set) return set;
   for (std::size_t n = 0; n < all.base.added_mib.size(); ++n)
-    if (auto added = add_memory(w.to, n, all.base.added_mib[n]); !added) return added;
+    if (auto added = add_memory(w.to, all.base, n, all.base.added_mib[n]); !added) return added;
   for (auto& [name, one] : all.devices)
-    if (auto in = plug_device(w, name, one); !in) return with_device_name(name, in);
+    if (auto in = one.place() == vm_place::sata ? apply_initial_rates(w.to, name, one)
+                                                : plug_device(w, name, one);
+        !in)
+      return with_device_name(name, in);
   return ok();
 }
 

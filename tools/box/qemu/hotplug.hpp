@@ -2,6 +2,7 @@
 #include "actors/host/qemu/hardware.hpp"
 #include "actors/host/qemu/qmp.hpp"
 #include "actors/host/qemu/running_vm.hpp"
+#include "tools/box/qemu/device_options.hpp"
 
 #include <algorithm>
 
@@ -15,6 +16,7 @@ struct hotplug_context {
   std::string directory;  ///< the VM's run directory
   std::string tree;       ///< the directory with the VM's files
   qmp& to;
+  const base_hardware& base;
 };
 
 /// Adds all hardware to a VM that has not started yet, and leaves its NICs unconnected. Missing
@@ -34,8 +36,12 @@ const Device* find_device(const std::vector<Device>& all, const std::string& nam
 /// @param own_file the path of the root disk or of a generated CD-ROM
 result<int> open_disk(const container& c, const std::string& name, const vm_device& one,
                       const std::string& own_file);
-/// Returns the arguments of `device_add` for a NIC, except for its id and its tap.
-arguments nic_device(const vm_device& one);
+/// Opens a disk's host path. Symbolic links cannot leave the directory that the project may access.
+int open_host_disk(const disk& d, int flags);
+/// Returns whether the error means that the source of a disk with `required=false` is missing.
+bool may_be_absent(const container& c, const std::string& name, const failure& why);
+/// Returns the value of QEMU's option `aio` for this host.
+std::string disk_io_engine();
 /// Returns `n`. For a bridged NIC, the MTU is replaced by the MTU that the running guest uses.
 nic with_running_mtu(nic n, const vm_device& running);
 

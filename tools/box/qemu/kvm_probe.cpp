@@ -1,9 +1,11 @@
 #include "tools/box/qemu/kvm_probe.hpp"
 
 #include "actors/host/process/process.hpp"
+#include "actors/host/qemu/command_line.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/disk/sha256.hpp"
 #include "storage/disk/write_all.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/vm_files.hpp"
@@ -26,6 +28,7 @@ base_hardware probe_hardware(const base_hardware& like) {
   base_hardware b;
   b.has_kvm = true;
   b.processor = like.processor;
+  b.is_windows = like.is_windows;
   b.firmware = like.firmware == "secure" ? "secure" : "uefi";
   b.ports = 3;
   b.cpus_max = 2;
@@ -84,7 +87,7 @@ std::string boot_with_kvm(const base_hardware& like) {
 std::string cached_probe(const base_hardware& like, bool retries_at_once) {
   constexpr std::time_t retry_after_s = 60;
   const auto path = "/run/muster-kvm." + probe_hardware(like).firmware + "." +
-                    like.processor.substr(0, like.processor.find(','));
+                    sha256_hex(like.processor).substr(0, 16) + (like.is_windows ? ".windows" : "");
   const storage::descriptor file(
       ::open(path.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
   ::flock(file.fd, LOCK_EX);

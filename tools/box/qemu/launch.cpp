@@ -1,9 +1,15 @@
 #include "actors/host/limits/cgroups.hpp"
+#include "actors/host/qemu/command_line.hpp"
 #include "actors/host/qemu/qemu.hpp"
+#include "actors/host/qemu/running_vm.hpp"
+#include "actors/host/tree.hpp"
+#include "schemas/basic/quotes.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "tools/box/qemu/cdroms.hpp"
+#include "tools/box/qemu/hotplug.hpp"
 #include "tools/box/qemu/monitor.hpp"
 
 #include <deque>
@@ -25,6 +31,7 @@ struct launch_resources {
   std::vector<int> qemu;
   /// The monitor's sockets: console, agent, events, console listener, agent listener.
   std::vector<int> monitor;
+  std::vector<int> swtpm;  ///< swtpm's control socket and state directory; empty without a TPM
   std::vector<std::string> words;
 
   /// Adds a descriptor for QEMU to inherit, and returns the number that it will have in QEMU.
@@ -45,7 +52,7 @@ status add_sockets(launch_resources& to, const std::string& directory) {
     to.monitor.push_back(to.held.emplace_back(ends[0]).fd);
     to.add("-chardev", "socket,id=" + name + ",fd=" + to.to_qemu(ends[1]));
   }
-  for (const std::string name : {"console", "agent", "qmp", "screen"}) {
+  for (const std::string name : {"console", "agent", "qmp", "screen", "qga"}) {
     const auto fd = listen_on_unix_socket(directory, name);
     if (!fd) return fd.error();
     if (name == "console" || name == "agent")
@@ -79,6 +86,61 @@ status add_firmware(launch_resources& to, const base_hardware& of, const std::st
   return ok();
 }
 
+status add_tpm(launch_resources& to, const container& c, const std::string& tree) {
+  const std::filesystem::path state = tree + "/" + tpm_state_name;
+  const auto directory = state.parent_path();
+  ::mkdir(directory.c_str(), 0700);
+  const int fd =
+      to.held
+          .emplace_back(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC))
+          .fd;
+  if (fd < 0 || ::fchown(fd, user_of(c.id), 0) != 0)
+    return errno_failure("create " + directory.string());
+  // The files of a copy or a restored backup belong to another user.
+  for (const auto& name : host::names_in(directory))
+    if (::fchownat(fd, name.c_str(), user_of(c.id), 0, AT_SYMLINK_NOFOLLOW) != 0)
+      return errno_failure("change the owner of " + state.string());
+  int ends[2];
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+    return errno_failure("create a socket");
+  to.swtpm = {to.held.emplace_back(ends[0]).fd, fd};
+  to.add("-chardev", "socket,id=tpm,fd=" + to.to_qemu(ends[1]));
+  to.add("-tpmdev", "emulator,id=tpm,chardev=tpm");
+  return ok();
+}
+
+status add_config_share(launch_resources& to, const container& c, const std::string& directory) {
+  const auto share = open_config_share(c, directory);
+  if (!share) return share.error();
+  to.add("-fsdev", "local,id=config,security_model=none,readonly=on,path=/proc/self/fd/" +
+                       to.to_qemu(*share) + "/.");
+  return ok();
+}
+
+/// SATA disks must be on the command line, because QEMU cannot add them later.
+status add_sata_disks(launch_resources& to, const container& c, hardware& of,
+                      const std::string& directory, const std::string& tree) {
+  for (auto& [name, one] : of.devices) {
+    if (one.place() != vm_place::sata || one.slot == absent_slot) continue;
+    const auto file = open_disk(
+        c, name, one, one.kind() == "root" ? tree + root_name : cdrom_path(directory, name));
+    if (!file && may_be_absent(c, name, file.error())) {
+      one.slot = absent_slot;
+      continue;
+    }
+    if (!file) return fail(errc::refused, "device " + in_quotes(name) + ": " + file.error().detail);
+    const auto set = one.slot + 1;
+    one.io_engine = disk_io_engine();
+    to.add("-add-fd", "set=" + std::to_string(set) + ",fd=" + to.to_qemu(*file));
+    to.add("-blockdev",
+           argument::object("", file_node(backend_id_of(name, one), *file, set,
+                                          value_in(one.attributes, "cache"), one.io_engine))
+               .json);
+    to.add("-device", argument::object("", disk_device(name, one, of.base)).json);
+  }
+  return ok();
+}
+
 /// Copies the parent's CPUs and memory nodes, because a new cpuset cgroup has none.
 void inherit_cpus(const std::filesystem::path& group) {
   for (const char* file : {"cpuset.cpus", "cpuset.mems"}) {
@@ -88,9 +150,37 @@ void inherit_cpus(const std::filesystem::path& group) {
   }
 }
 
-/// Moves this process into the instance's own cgroups, which are laid out like those that liblxc
-/// creates. In musterd's cgroups, the process might be killed when the musterd service stops.
-/// @param which "monitor" or "container"
+[[noreturn]] void become_monitor(const container& c, const launch_resources& all, int log,
+                                 int reported, bool is_incoming) {
+  ::setsid();
+  const int nothing = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
+  ::dup2(nothing, STDIN_FILENO);
+  for (const int fd : {STDOUT_FILENO, STDERR_FILENO}) ::dup2(log, fd);
+  const pid_t qemu = ::fork();
+  if (qemu == 0) {
+    join_cgroups(c, "container");
+    // VFIO locks all memory of the guest. If the limit stays, QEMU reports that it cannot.
+    if (const rlimit unlimited{RLIM_INFINITY, RLIM_INFINITY}; !c.host_devices.empty())
+      ::setrlimit(RLIMIT_MEMLOCK, &unlimited);
+    exec_unprivileged(all.words, user_of(c.id), all.qemu);
+  }
+  if (!all.swtpm.empty() && ::fork() == 0) {
+    join_cgroups(c, "container");
+    exec_unprivileged({swtpm_program, "socket", "--tpm2", "--terminate", "--ctrl",
+                       "type=unixio,clientfd=3", "--tpmstate", "dir=/proc/self/fd/4,mode=0600"},
+                      user_of(c.id), all.swtpm);
+  }
+  join_cgroups(c, "monitor");
+  if (qemu < 0 || ::write(reported, &qemu, sizeof qemu) < 0) ::_exit(1);
+  close_other_descriptors(all.monitor);
+  ::execl("/proc/self/exe", "muster-box", monitor_word,
+          container_directory(c.data_dir, c.id).c_str(), std::to_string(qemu).c_str(),
+          is_incoming ? "incoming" : "here", nullptr);
+  ::_exit(1);
+}
+
+}  // namespace
+
 void join_cgroups(const container& c, const char* which) {
   namespace fs = std::filesystem;
   std::vector<fs::path> tops{"/sys/fs/cgroup"};
@@ -111,39 +201,19 @@ void join_cgroups(const container& c, const char* which) {
   }
 }
 
-[[noreturn]] void become_monitor(const container& c, const launch_resources& all, int log,
-                                 int reported, bool is_incoming) {
-  ::setsid();
-  const int nothing = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
-  ::dup2(nothing, STDIN_FILENO);
-  for (const int fd : {STDOUT_FILENO, STDERR_FILENO}) ::dup2(log, fd);
-  const pid_t qemu = ::fork();
-  if (qemu == 0) {
-    join_cgroups(c, "container");
-    // VFIO locks all memory of the guest. If the limit stays, QEMU reports that it cannot.
-    if (const rlimit unlimited{RLIM_INFINITY, RLIM_INFINITY}; !c.host_devices.empty())
-      ::setrlimit(RLIMIT_MEMLOCK, &unlimited);
-    exec_unprivileged(all.words, user_of(c.id), all.qemu);
-  }
-  join_cgroups(c, "monitor");
-  if (qemu < 0 || ::write(reported, &qemu, sizeof qemu) < 0) ::_exit(1);
-  close_other_descriptors(all.monitor);
-  ::execl("/proc/self/exe", "muster-box", monitor_word,
-          container_directory(c.data_dir, c.id).c_str(), std::to_string(qemu).c_str(),
-          is_incoming ? "incoming" : "here", nullptr);
-  ::_exit(1);
-}
-
-}  // namespace
-
-result<pid_t> launch(const container& c, const base_hardware& of, const std::string& directory,
+result<pid_t> launch(const container& c, hardware& of, const std::string& directory,
                      const std::string& tree, bool is_incoming) {
   launch_resources all;
   all.words = {qemu_program};
-  if (auto added = add_sockets(all, directory); !added) return added.error();
-  if (auto added = add_firmware(all, of, tree); !added) return added.error();
+  auto added = check_host_provides(c);
+  if (added) added = add_sockets(all, directory);
+  if (added) added = add_firmware(all, of.base, tree);
+  if (added && of.base.has_tpm) added = add_tpm(all, c, tree);
+  if (added && !of.base.is_basic) added = add_config_share(all, c, directory);
+  if (added) added = add_sata_disks(all, c, of, directory, tree);
+  if (!added) return added.error();
   if (is_incoming) all.add("-incoming", "defer");
-  for (auto& word : arguments_for(of, c)) all.words.push_back(std::move(word));
+  for (auto& word : arguments_for(of.base, c)) all.words.push_back(std::move(word));
   const storage::descriptor log(
       ::open((directory + "/qemu.log").c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600));
   int ends[2];

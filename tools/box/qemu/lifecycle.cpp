@@ -18,6 +18,7 @@
 #include "tools/box/qemu/kvm_probe.hpp"
 #include "tools/box/qemu/monitor.hpp"
 #include "tools/box/qemu/reconfiguration.hpp"
+#include "tools/box/qemu/saved_state.hpp"
 #include "tools/box/qemu/taps.hpp"
 
 #include <algorithm>
@@ -71,11 +72,8 @@ status check_root_size(const container& c) {
                                      " MiB: set the root disk to at least that size");
 }
 
-status boot(const container& c) {
-  const auto directory = directory_of(c);
-  const auto dir = directory + run_name;
-  const auto tree = files_of(c);
-  if (auto there = check_qemu(); !there) return there;
+/// Plans the hardware for a boot, and creates the CD-ROMs in the run directory.
+result<hardware> prepare_boot(const container& c, const std::string& run) {
   auto host = inspect_host();
   const auto with_kvm = plan_hardware(c, host, false);
   const auto has_kvm = with_kvm ? choose_kvm(with_kvm->base, c.data_dir) : with_kvm.error();
@@ -83,17 +81,27 @@ status boot(const container& c) {
   host.has_kvm = *has_kvm;
   auto all = plan_hardware(c, host, !agent_program().empty());
   if (!all) return all.error();
-  if (auto fits = check_root_size(c); !fits) return fits;
-  if (auto grown = grow_root(tree, root_bytes_of(c.drives)); !grown) return grown;
+  auto done = check_root_size(c);
+  if (done) done = grow_root(files_of(c), root_bytes_of(c.drives));
+  if (done) done = make_cdroms(c, *all, run);
+  return done ? all : done.error();
+}
+
+status run_qemu(const container& c, bool from_memory) {
+  const auto directory = directory_of(c);
+  const auto dir = directory + run_name;
+  const auto tree = files_of(c);
+  if (auto there = check_qemu(); !there) return there;
   remove_directory(dir);
   if (::mkdir(dir.c_str(), 0700) != 0) return errno_failure("create " + dir);
+  const auto held = hold_volumes(c);
+  auto all = from_memory ? load_saved_hardware(c, dir) : prepare_boot(c, dir);
+  if (!all) return all.error();
   for (const char* log : {"/console.log", "/console.log.1"}) ::unlink((directory + log).c_str());
   auto done =
       store_start_mark(directory, tree_name(c, layout::copy), shutdown_patience_s(c.config));
-  if (done) done = make_cdroms(c, *all, dir);
   if (!done) return done;
-  const auto held = hold_volumes(c);
-  const auto qemu = launch(c, all->base, dir, tree, false);
+  const auto qemu = launch(c, *all, dir, tree, from_memory);
   if (!qemu) return qemu.error();
   done = store_run_mark(directory, *qemu);
   qmp to(dir);
@@ -103,10 +111,12 @@ status boot(const container& c) {
     ::kill(*qemu, SIGKILL);
     return answers ? done : answers;
   }
-  done = assemble({c, dir, tree, to}, *all);
+  done = assemble({c, dir, tree, to, all->base}, *all);
   if (done) done = store_hardware(dir, *all);
   if (done) done = connect_all(c);
-  if (done) done = to.execute("system_reset");  // lets the firmware see the added devices
+  // The reset lets the firmware see the added devices.
+  if (done) done = from_memory ? load_saved_memory(c, to) : to.execute("system_reset");
+  if (done) done = discard_saved_state(c);
   return done ? to.execute("cont") : done;
 }
 
@@ -148,21 +158,6 @@ status take_over(const container& c, const process_mark& qemu) {
   return ok();
 }
 
-/// Identifies the contents of a disk by its size and its first MiB, where an ISO image has its
-/// label and its time of creation.
-result<std::string> content_fingerprint(const container& c, const std::string& name,
-                                        const vm_device& one) {
-  auto cached = one;
-  cached.attributes.erase("cache");
-  const auto opened = open_disk(c, name, cached, "");
-  if (!opened)
-    return fail(errc::refused, "device " + in_quotes(name) + ": " + opened.error().detail);
-  const storage::descriptor file(*opened);
-  std::string head(1U << 20, '\0');
-  head.resize(storage::read_at(file.fd, 0, head.data(), head.size()).value_or(0));
-  return std::to_string(::lseek(file.fd, 0, SEEK_END)) + " " + sha256_hex(head);
-}
-
 /// Adapts a device of a VM that is arriving by live migration to this member's volumes and
 /// host-side settings. The attributes that the guest sees do not change.
 status localize(const container& c, const std::string& name, vm_device& one, const vm_device& here,
@@ -180,11 +175,10 @@ status localize(const container& c, const std::string& name, vm_device& one, con
   if (one.kind() == "disk" && !one.is_read_only())
     return fail(errc::refused,
                 "the disk of the device " + in_quotes(name) + " was not transferred");
-  if (mark.empty()) return ok();
-  const auto own = content_fingerprint(c, name, one);
-  if (!own || *own == mark) return own ? ok() : status(own.error());
-  return fail(errc::refused, "the source of the device " + in_quotes(name) +
-                                 " has different contents on this member: rename or detach it");
+  auto same = check_fingerprint(c, name, one, mark);
+  return same || same.error().code != errc::changed
+             ? same
+             : fail(errc::refused, same.error().detail + " on this member: rename or detach it");
 }
 
 /// Connects the NICs and proxy devices of an incoming VM as a test, so that a failure aborts the
@@ -208,8 +202,7 @@ result<hardware> load_incoming_hardware(const container& c, const std::string& t
   remove_directory(tree + precopy_directory_name);
   auto all = load_hardware(directory);
   if (!all) return all;
-  if (const auto kvm = all->base.has_kvm ? probe_kvm(all->base, c.data_dir) : ok(); !kvm)
-    return fail(errc::refused, "the VM runs with KVM, but on this member " + kvm.error().detail);
+  if (const auto kvm = check_accelerator(c, all->base); !kvm) return kvm.error();
   const auto here = vm_devices_of(c);
   const auto moved = moved_volumes_in(directory);
   all->failed.clear();
@@ -223,19 +216,25 @@ result<hardware> load_incoming_hardware(const container& c, const std::string& t
   return all;
 }
 
-status start_migration_listeners(qmp& to, const std::string& directory, const hardware& all) {
-  const auto listens = listen_on_unix_socket(directory, "disk");
-  if (!listens) return listens.error();
-  const storage::descriptor listener(*listens);
-  if (auto passed = to.pass_descriptor("disk", listener.fd); !passed) return passed;
-  auto open = to.execute(
-      "nbd-server-start",
-      {argument::object("addr", {{"type", "fd"}, argument::object("data", {{"str", "disk"}})})});
-  for (const auto& node : writable_nodes(all))
-    if (open)
-      open = to.execute("block-export-add",
-                        {{"type", "nbd"}, {"id", node}, {"node-name", node}, {"writable", true}});
-  return open ? set_migration_options(to) : open;
+/// Exports each writable disk through a second block node: see `start_nbd_server`.
+status start_migration_listeners(const hotplug_context& w, const hardware& all) {
+  auto done = start_nbd_server(w.to, w.directory);
+  const auto nodes = writable_nodes(all);
+  for (const auto& [name, one] : all.devices) {
+    const auto node = backend_id_of(name, one);
+    if (!done || std::ranges::count(nodes, node) == 0) continue;
+    const auto file = open_disk(w.c, name, one, w.tree + root_name);
+    if (!file) return file.error();
+    done = w.to.add_file(copy_node_of(node), storage::descriptor(*file).fd,
+                         value_in(one.attributes, "cache"));
+    if (done)
+      done = w.to.execute("block-export-add", {{"type", "nbd"},
+                                               {"id", node},
+                                               {"name", node},
+                                               {"node-name", copy_node_of(node)},
+                                               {"writable", true}});
+  }
+  return done ? set_migration_options(w.to) : done;
 }
 
 }  // namespace
@@ -251,7 +250,7 @@ status start_vm(const container& c) {
   if (!come && qemu_of(c)) return fail(errc::refused, "The instance is already running");
   if (!come) kill_incoming(directory_of(c));
   auto runs = come ? ok() : kill_leftover_processes(c);
-  if (runs) runs = come ? take_over(c, *come) : boot(c);
+  if (runs) runs = come ? take_over(c, *come) : run_qemu(c, false);
   if (runs) return runs;
   kill_incoming(directory_of(c));
   (void)kill_leftover_processes(c).ok();
@@ -277,6 +276,44 @@ status stop_vm(const box::stop& request) {
   return kill_leftover_processes(request.target);
 }
 
+status start_vm_stateful(const container& c) {
+  if (auto own = check_own_files(c); !own) return own;
+  if (qemu_of(c)) return fail(errc::refused, "The instance is already running");
+  kill_incoming(directory_of(c));
+  auto runs = kill_leftover_processes(c);
+  if (runs) runs = run_qemu(c, true);
+  if (runs) return runs;
+  (void)kill_leftover_processes(c).ok();
+  return fail(errc::refused,
+              "Cannot resume " + in_quotes(c.host_name) + ": " + runs.error().detail +
+                  ". To discard the saved memory and boot, use incus start --stateless");
+}
+
+/// The state gets its name only after QEMU has ended, so no state exists that the guest has run
+/// beyond.
+status stop_vm_stateful(const container& c) {
+  const auto directory = directory_of(c);
+  const auto saved = files_of(c) + saved_state_name;
+  if (const auto why = storage::read_file(directory + halted_name); why && *why != halted_by_pause)
+    return fail(errc::busy, "an interrupted move of the instance is being rolled back; try again");
+  auto done = discard_saved_state(c);
+  if (done) done = storage::write_passing_file(directory + halted_name, halted_to_send);
+  if (done) {
+    qmp qemu(directory + run_name);
+    cancel_copies(qemu);
+    done = qemu.execute("stop");
+    if (done) done = save_state(c, qemu, saved + ".new");
+  }
+  if (!done) {
+    (void)cancel_copies_and_resume(directory).ok();  // the monitor tries again
+    return done;
+  }
+  done = kill_leftover_processes(c);
+  if (done && ::rename((saved + ".new").c_str(), saved.c_str()) != 0)
+    return errno_failure("create " + saved);
+  return done ? storage::sync_directory(files_of(c)) : done;
+}
+
 status clean_up_vm(const container& c) { return qemu_of(c) ? ok() : kill_leftover_processes(c); }
 
 status pause_vm(const container& c) {
@@ -299,21 +336,11 @@ status reconfigure_vm(const container& c) {
   if (!has) return has.error();
   const auto held = hold_volumes(c);
   qmp to(directory);
-  const auto fitted = apply_configuration({c, directory, files_of(c), to}, *has);
+  // QEMU aborts if a disk is resized while an interrupted sync still uses its bitmap.
+  if (path_exists(directory + mirrored_name)) cancel_copies(to);
+  const auto fitted = apply_configuration({c, directory, files_of(c), to, has->base}, *has);
   const auto noted = store_hardware(directory, *has);
   return fitted ? noted : fitted;
-}
-
-status mark_read_only_disks(const container& c, hardware& all) {
-  for (auto& [name, one] : all.devices) {
-    if (name.starts_with('/') || !one.is_read_only() || one.slot == absent_slot ||
-        one.kind() == "root")
-      continue;
-    const auto mark = content_fingerprint(c, name, one);
-    if (!mark) return mark.error();
-    one.limits["content"] = *mark;
-  }
-  return ok();
 }
 
 status begin_incoming(const container& c) {
@@ -323,7 +350,7 @@ status begin_incoming(const container& c) {
   if (auto there = check_qemu(); !there) return there;
   kill_incoming(directory);
   auto all = load_incoming_hardware(c, tree, dir);
-  const auto qemu = all ? launch(c, all->base, dir, tree, true) : all.error();
+  const auto qemu = all ? launch(c, *all, dir, tree, true) : all.error();
   auto done = qemu ? ok() : status(qemu.error());
   if (done)
     done = storage::write_passing_file(
@@ -332,10 +359,10 @@ status begin_incoming(const container& c) {
                                 file_identity(tree + root_name));
   if (done) {
     qmp to(dir);
-    done = assemble({c, dir, tree, to}, *all);
+    done = assemble({c, dir, tree, to, all->base}, *all);
     if (done) done = store_hardware(dir, *all);
     if (done) done = try_connections(c);
-    if (done) done = start_migration_listeners(to, dir, *all);
+    if (done) done = start_migration_listeners({c, dir, tree, to, all->base}, *all);
   }
   if (!done) abandon_incoming(c.data_dir, c.id);
   return done;

@@ -13,15 +13,15 @@ status check_own_files(const container& c);
 /// Starts a VM. Resumes it if it has arrived completely by a live move, and boots it otherwise.
 status start_vm(const container& c);
 status stop_vm(const box::stop& request);
+/// These two functions stop and start a VM with its memory. After a failure, the VM is as it was.
+status stop_vm_stateful(const container& c);
+status start_vm_stateful(const container& c);
 /// Cleans up after a VM that has stopped.
 status clean_up_vm(const container& c);
 status pause_vm(const container& c);
 status resume_vm(const container& c);
 status reconfigure_vm(const container& c);
 
-/// Records a fingerprint of each read-only disk in `all`, so that the target of a live migration
-/// can check that its own copy of the disk is the same.
-status mark_read_only_disks(const container& c, hardware& all);
 /// Starts a QEMU that waits for the disks and the memory of a live move. The VM's hardware
 /// description and empty disks must already have arrived.
 status begin_incoming(const container& c);

@@ -4,6 +4,7 @@
 #include "actors/host/qemu/agent_channels.hpp"
 #include "actors/host/qemu/agent_messages.hpp"
 #include "actors/host/qemu/hardware_file.hpp"
+#include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/qemu_migration.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -12,13 +13,18 @@
 #include "storage/instances/container_files.hpp"
 #include "storage/instances/exit_causes.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "tools/box/qemu/qga_bridge.hpp"
+#include "tools/box/qemu/shares.hpp"
 
 #include <csignal>
 #include <fcntl.h>
+#include <set>
+#include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 
 namespace muster::instances::vms {
 
@@ -68,10 +74,11 @@ public:
         if (word.what == channels::kind::greeting) {
           agent_.reset(word.channel);
           greeted_ms_ = steady_ms();
+          mount_in_guest();
         }
       if (all[1].revents != 0 || all[5].revents != 0) forward_console();
       if (all[2].revents != 0 || all[0].revents != 0) read_qmp_events();
-      if (all[0].revents != 0) return host::wait_for_end(qemu_);
+      if (all[0].revents != 0) return wait_for_children();
       if (all[3].revents != 0) accept_console_client();
       if (all[4].revents != 0) accept_agent_client();
       if (signalfd_siginfo one{}; all[6].revents != 0 && ::read(signals, &one, sizeof one) > 0)
@@ -97,6 +104,45 @@ private:
     if (!written) (void)storage::write_all(STDERR_FILENO, written.error().detail + "\n");
   }
 
+  /// Runs `work` in a child process, in which `client` is the descriptor 3.
+  void in_child(int client, const std::function<void()>& work) {
+    constexpr std::size_t children_max = 16;
+    reap_children();
+    const pid_t child = children_.size() < children_max ? ::fork() : -1;
+    if (child > 0) children_.insert(child);
+    if (child != 0) return;
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    close_other_descriptors({client});
+    work();
+    ::_exit(0);
+  }
+
+  void reap_children() {
+    std::erase_if(children_, [](pid_t child) { return ::waitpid(child, nullptr, WNOHANG) != 0; });
+  }
+
+  /// Also waits for swtpm, which must have left the VM's cgroup and files when the monitor exits.
+  [[nodiscard]] int wait_for_children() const {
+    const int code = host::wait_for_end(qemu_);
+    for (const pid_t child : children_) ::kill(child, SIGKILL);
+    (void)wait_until([]() -> result<bool> { return ::waitpid(-1, nullptr, WNOHANG) < 0; },
+                     std::chrono::seconds(1), "")
+        .ok();  // the others are killed when this process exits
+    return code;
+  }
+
+  /// Includes the directories that were added after the start, in case the guest has rebooted.
+  void mount_in_guest() {
+    const auto has = load_hardware(directory_ + run_name);
+    if (!has || mount_request(has->devices).empty()) return;
+    in_child(STDIN_FILENO, [&] {
+      if (const auto done =
+              ask_guest_about_shares(directory_ + run_name, message_type::mount, has->devices);
+          !done)
+        (void)storage::write_all(STDERR_FILENO, done.error().detail + "\n");
+    });
+  }
+
   void press_power_button() const {
     if (halt_reason() == halted_by_pause) send_qmp_command("cont");
     send_qmp_command("system_powerdown");
@@ -112,8 +158,15 @@ private:
       // After the guest resets or closes the virtio port, the session with the agent is dropped.
       // The port may be open again by now, in which case the running agent answers the `hello`
       // frame that starts a new session.
+      const auto port = event == "VSERPORT_CHANGE" ? said->object("data").text("id") : "";
       const bool has_gone =
-          event == "RESET" || (event == "VSERPORT_CHANGE" && !said->object("data").flag("open"));
+          event == "RESET" || (port == "agent" && !said->object("data").flag("open"));
+      if (port == "qga") has_qga_ = said->object("data").flag("open");
+      // Some guests ignore the power button, such as Windows at its login screen.
+      if (event == "POWERDOWN" && has_qga_)
+        in_child(STDIN_FILENO, [this] { shut_down_through_qga(directory_ + run_name); });
+      if (event == "WATCHDOG")
+        (void)storage::write_all(STDERR_FILENO, "the watchdog has reset the guest\n");
       const bool has_started = event == "RESUME" && !std::exchange(has_begun_, true);
       const bool has_come = has_started && is_incoming_;
       if (has_started) write_pid_file();
@@ -199,6 +252,12 @@ private:
 
   void accept_agent_client() {
     storage::descriptor client(::accept4(agent_listener, nullptr, nullptr, SOCK_CLOEXEC));
+    if (!agent_.has_session() && has_qga_)
+      return in_child(client.fd, [this] {
+        constexpr int connection = 3;
+        if (::write(connection, &qemu_agent_is_there, 1) == 1)
+          serve_through_qga(directory_ + run_name, connection);
+      });
     if (!agent_.has_session() || agent_.is_full() ||
         ::send(client.fd, &agent_is_there, 1, MSG_DONTWAIT | MSG_NOSIGNAL) != 1)
       return;
@@ -230,6 +289,7 @@ private:
   /// Cleans up after a start, snapshot or move whose process was killed.
   void clean_up_interrupted_work() {
     looked_ms_ = steady_ms();
+    reap_children();
     // Truncate qemu.log when it is too large, because a guest can make QEMU log errors.
     if (::lseek(STDERR_FILENO, 0, SEEK_END) > log_bytes_max) (void)!::ftruncate(STDERR_FILENO, 0);
     if (struct stat about{}; !has_begun_) {
@@ -254,6 +314,8 @@ private:
   const std::uint64_t began_ms_ = steady_ms();
   std::uint64_t looked_ms_ = began_ms_;
   bool has_begun_ = false;
+  bool has_qga_ = false;  ///< qemu-guest-agent has opened its port
+  std::set<pid_t> children_;
   bool waits_for_space_ = false;
   bool is_balloon_due_ = false;
   std::uint64_t greeted_ms_ = 0;

@@ -5,6 +5,7 @@
 #include "actors/host/qemu/changes.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "tools/box/qemu/shares.hpp"
 #include "tools/box/qemu/taps.hpp"
 
 namespace muster::instances::vms {
@@ -94,7 +95,9 @@ private:
       if (wanted == wanted_.end() || (one.kind() == "nic") != nics) continue;
       const auto next = with_live_attributes(one, wanted->second);
       if (next == one && one.is_connected) continue;
-      const auto done = nics ? update_nic(name, one, next) : apply_disk_settings(w_, name, next);
+      const auto done = nics                    ? update_nic(name, one, next)
+                        : one.kind() == "share" ? mount(name, one)
+                                                : apply_disk_settings(w_, name, next);
       if (done) one.limits = next.limits;
       record_device(name, done);
     }
@@ -116,6 +119,12 @@ private:
     return done && is_other_network ? toggle_link(w_.to, name, one) : done;
   }
 
+  status mount(const std::string& name, vm_device& one) const {
+    auto done = ask_guest_about_shares(w_.directory, message_type::mount, {{name, one}});
+    one.is_connected = done.ok();
+    return done;
+  }
+
   status remove(const std::string& name) {
     auto gone =
         unplug_device(w_, name, has_.devices.at(name), release_timeout(device_subject(name)));
@@ -126,6 +135,7 @@ private:
   status add(const std::string& name, vm_device one) {
     if (one.kind() == "root")
       return fail(errc::refused, "the root disk can only be changed while the instance is stopped");
+    if (auto valid = check_device_model(one); !valid) return valid;
     if (auto found = find_slot(has_, one); !found) return found;
     const auto old = released_.find(name);
     if (old != released_.end() && old->second.attributes == one.attributes &&
@@ -138,7 +148,7 @@ private:
     if (auto plugged = plug_device(w_, name, one); !plugged) return plugged;
     if (one.slot == absent_slot) one.attributes = wanted_.at(name).attributes;
     const auto* n = find_device(w_.c.nics, name);
-    auto connected = n ? connect_tap(w_.c, *n) : ok();
+    auto connected = n ? connect_tap(w_.c, *n) : mount(name, one);
     one.is_connected = connected.ok();
     has_.devices[name] = one;
     return connected;

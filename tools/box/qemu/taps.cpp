@@ -58,22 +58,26 @@ status connect_to_bridge(const container& c, const nic& n) {
 
 }  // namespace
 
-result<int> open_tap(const container& c, const nic& n) {
+status open_tap(const container& c, const nic& n, std::uint64_t count,
+                std::deque<storage::descriptor>& queues) {
   if (n.type != "veth" && !is_routed_nic(n))
     return fail(errc::refused, "virtual machines do not support NICs of type " + n.type + " yet");
   if (auto free = check_name_is_free(c.uuid, n); !free) return free.error();
   if (auto valid = is_routed_nic(n) ? check_routed_nic(c, n) : ok(); !valid) return valid.error();
   // A tap belongs to the namespace in which its descriptor was opened.
-  storage::descriptor tap(-1);
-  const auto made = host_side_of(c, n).enter([&]() -> status {
-    tap.fd = ::open("/dev/net/tun", O_RDWR | O_CLOEXEC);
-    ifreq request{};
-    n.host_name.copy(request.ifr_name, sizeof request.ifr_name - 1);
-    request.ifr_flags = static_cast<short>(IFF_TAP | IFF_NO_PI | IFF_VNET_HDR | IFF_TUN_EXCL);
-    if (tap.fd >= 0 && ::ioctl(tap.fd, TUNSETIFF, &request) == 0) return ok();
-    return errno_failure("create the interface " + n.host_name + " with /dev/net/tun");
+  return host_side_of(c, n).enter([&]() -> status {
+    for (std::uint64_t queue = 0; queue < count; ++queue) {
+      const int fd = queues.emplace_back(::open("/dev/net/tun", O_RDWR | O_CLOEXEC)).fd;
+      ifreq request{};
+      n.host_name.copy(request.ifr_name, sizeof request.ifr_name - 1);
+      request.ifr_flags =
+          static_cast<short>(IFF_TAP | IFF_NO_PI | IFF_VNET_HDR | (queue == 0 ? IFF_TUN_EXCL : 0) |
+                             (count > 1 ? IFF_MULTI_QUEUE : 0));
+      if (fd < 0 || ::ioctl(fd, TUNSETIFF, &request) != 0)
+        return errno_failure("create the interface " + n.host_name + " with /dev/net/tun");
+    }
+    return ok();
   });
-  return made ? result<int>(std::exchange(tap.fd, -1)) : made.error();
 }
 
 status connect_tap(const container& c, const nic& n) {

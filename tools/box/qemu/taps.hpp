@@ -1,12 +1,16 @@
 #pragma once
 #include "schemas/box/container.hpp"
+#include "storage/disk/descriptor.hpp"
+
+#include <deque>
 
 /// The tap interfaces of VMs. A tap takes the place of a container's host-side veth, and disappears
 /// when its last descriptor is closed. Runs in the helper process (muster-box).
 namespace muster::instances::vms {
 
-/// Creates an unconnected tap and returns its descriptor.
-result<int> open_tap(const container& c, const nic& n);
+/// Creates an unconnected tap with `count` queues, and adds their descriptors to `queues`.
+status open_tap(const container& c, const nic& n, std::uint64_t count,
+                std::deque<storage::descriptor>& queues);
 /// Connects the tap to its network.
 status connect_tap(const container& c, const nic& n);
 /// Takes the tap out of its network. The guest keeps its NIC.

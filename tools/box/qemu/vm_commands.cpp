@@ -12,6 +12,7 @@
 #include "tools/box/qemu/disk_copies.hpp"
 #include "tools/box/qemu/disk_files.hpp"
 #include "tools/box/qemu/lifecycle.hpp"
+#include "tools/box/qemu/saved_state.hpp"
 
 #include <filesystem>
 #include <sys/stat.h>
@@ -45,7 +46,9 @@ status copy_vm_tree(const box::copy_root& request) {
   std::filesystem::create_directory(std::filesystem::path(to).parent_path(), failed);
   const auto& volumes = request.volumes;
   if (request.from.empty() && qemu_of(c))
-    return copy_running_disks(c, to, volumes, report_progress);
+    return copy_running_disks(c, to, volumes, request.with_memory, report_progress);
+  if (request.with_memory)
+    return fail(errc::refused, "The instance has stopped, so its memory cannot be saved");
   if (auto copied = copy_idle_volumes(volumes, report_progress); !copied || to.empty())
     return copied;
   if (!request.from.empty()) c.tree = request.from;
@@ -57,21 +60,12 @@ status copy_vm_tree(const box::copy_root& request) {
 
 status prepare_live_move_files(const box::prepare_live_move& request) {
   const auto directory = container_directory(request.target.data_dir, request.target.id);
-  auto has = load_hardware(directory + run_name);
-  const auto files =
-      has ? create_vm_tree(directory + "/" + request.to, files_of(request.target)) : has.error();
+  const auto files = create_vm_tree(directory + "/" + request.to, files_of(request.target));
   if (!files) return files.error();
   const auto ahead = *files + precopy_directory_name;
-  std::error_code failed;
-  if (::mkdir(ahead.c_str(), 0700) != 0) return errno_failure("create " + ahead);
-  for (const auto& [name, one] : has->devices)
-    if (name.starts_with('/') && !failed)
-      std::filesystem::copy_file(cdrom_path(directory + run_name, name), cdrom_path(ahead, name),
-                                 failed);
-  if (failed) return fail(errc::refused, "cannot populate " + ahead + ": " + failed.message());
-  auto done = mark_read_only_disks(request.target, *has);
-  if (done) done = storage::write_passing_file(ahead + moved_volumes_name, request.volumes);
-  return done ? store_hardware(ahead, *has) : done;
+  const auto described = describe_running_vm(request.target, ahead, false);
+  return described ? storage::write_passing_file(ahead + moved_volumes_name, request.volumes)
+                   : described;
 }
 
 status publish_vm(const box::publish& request) {

@@ -7,6 +7,7 @@
 #include "storage/instances/arrivals.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "tools/box/replicas/mirrors.hpp"
+#include "tools/box/replicas/vm_differences.hpp"
 
 #include <cstdio>
 
@@ -108,10 +109,15 @@ status send_changes(const std::string& store, const std::string& directory,
     return (std::exchange(has_begun, true) || storage::write_all(STDOUT_FILENO, text_of(*note))) &&
            storage::write_all(STDOUT_FILENO, bytes);
   });
-  std::optional<storage::pause_options> pause;
-  if (!note->is_ahead && !is_at_rest)
-    pause = {[&](const auto& work) { return while_frozen(directory, work); }, store};
-  const auto has_read = storage::write_difference(trees, *list, steps, pause);
+  const storage::pause_options pause{
+      [&](const auto& work) { return while_frozen(directory, work); }, store};
+  const auto reader = "replica-" + list_path.substr(list_path.find_last_not_of("0123456789") + 1);
+  const auto has_read =
+      runs_as_vm(directory)
+          ? write_vm_difference(directory, reader, trees, *list, steps, pause)
+          : storage::write_difference(
+                trees, *list, steps,
+                note->is_ahead || is_at_rest ? std::nullopt : std::optional(pause));
   if (!has_read) return has_read.error();
   if (!has_begun && !has_other_parts) return *has_read ? store_list(*list, list_path) : ok();
   list->mark = note->mark;

@@ -1,0 +1,94 @@
+#include "actors/instances/snapshots/vm_memory.hpp"
+
+#include "actors/host/process/box_client.hpp"
+#include "actors/host/qemu/changes.hpp"
+#include "actors/host/qemu/running_vm.hpp"
+#include "actors/reconcile/vm_spec.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/basic/units.hpp"
+#include "storage/instances/vm_files.hpp"
+
+namespace muster::instances::vms {
+
+namespace {
+
+constexpr std::chrono::minutes memory_idle_timeout{2};
+
+void forget_saved_state(const subject& of) {
+  if (const auto done = record_saved_state(of, false); !done)
+    of.with.log("Instance " + of.row.name + " is still marked as stateful: " + done.error().detail);
+}
+
+status start_from_memory(const instance_drivers& drivers, const container& c) {
+  auto done = drivers.store->activate_root(c);
+  if (done) done = box::run_into(box::start_stateful{c}, memory_idle_timeout);
+  drivers.processes->forget(c.id);
+  if (done) (void)drivers.vms->limit(c).ok();  // the next reconcile reports rejected limits
+  return done;
+}
+
+std::string memory_obstacle(const container& c, bool for_snapshot) {
+  if (!c.is_machine) return "it is a container";
+  if (c.has_old_members) return "not all members are upgraded";
+  if (!units::is_true(value_in(c.config, "migration.stateful")))
+    return "migration.stateful is not set";
+  if (c.is_ephemeral && !for_snapshot) return "it is ephemeral";
+  const auto has = running_hardware(c);
+  if (!has) return "it is not running";
+  if (for_snapshot && writable_nodes(*has).size() > 1)
+    return "it has further writable disks, which a restore would not take back";
+  // The configuration is what project limits count, and what a restore brings back.
+  if (const auto pending = pending_changes_of(c); !pending.empty())
+    return "a change of " + pending.begin()->first + " is pending: restart it first";
+  return live_move_obstacle(*has, c);
+}
+
+}  // namespace
+
+status record_saved_state(const subject& of, bool is_saved) {
+  const auto me = of.with.acting();
+  auto row = me ? me->view->row<instance>(of.row.head.project, of.row.head.id) : std::nullopt;
+  if (!row) return fail(errc::unavailable, "this server is not currently an active cluster member");
+  if (is_saved)
+    row->config[saved_state_key] = saved_state_value(*row);
+  else if (row->config.erase(saved_state_key) == 0)
+    return ok();
+  const auto written = of.with.write(replace_object{*row, row->head.modified}, {}, of.what.trace);
+  return written ? ok() : status(written.error());
+}
+
+status check_can_save_memory(const container& c, bool for_snapshot) {
+  const auto why = memory_obstacle(c, for_snapshot);
+  return why.empty() ? ok()
+                     : fail(errc::bad_request, "Cannot save the memory of " +
+                                                   in_quotes(c.host_name) + ", because " + why);
+}
+
+status stop_with_memory(const subject& of) {
+  auto done = record_saved_state(of, true);
+  if (done) done = box::run_into(box::stop_stateful{of.box}, memory_idle_timeout);
+  of.with.drivers.processes->forget(of.box.id);
+  if (!done) forget_saved_state(of);
+  return done;
+}
+
+status start_or_resume(const subject& of, std::optional<bool> is_stateful) {
+  if (is_stateful == true && !has_saved_state(of.row))
+    return fail(errc::bad_request, "Instance has no existing state to restore");
+  if (is_stateful.value_or(has_saved_state(of.row))) {
+    auto resumed = start_from_memory(of.with.drivers, of.box);
+    if (resumed) forget_saved_state(of);
+    if (resumed || is_stateful) return resumed;
+    of.with.log("Instance " + of.row.name +
+                " boots instead of resuming: " + resumed.error().detail);
+  }
+  const auto me = of.with.acting();
+  if (!me) return fail(errc::unavailable, "this server is not currently an active cluster member");
+  auto c = of.box;
+  auto done = choose_cpu(*me->view, of.row, c);
+  if (done) done = of.with.drivers.vms->start(c);
+  if (done) forget_saved_state(of);
+  return done;
+}
+
+}  // namespace muster::instances::vms

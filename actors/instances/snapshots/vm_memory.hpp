@@ -1,0 +1,17 @@
+#pragma once
+#include "actors/instances/snapshots/keeping.hpp"
+
+/// Stops and starts VMs with their memory.
+namespace muster::instances::vms {
+
+/// Checks that the instance is a running VM whose memory can be saved.
+/// @errors errc::bad_request
+status check_can_save_memory(const container& c, bool for_snapshot);
+/// Saves the VM's memory, and stops the VM. After a failure, the VM keeps running.
+status stop_with_memory(const subject& of);
+/// Records whether the VM's current files have a saved memory.
+status record_saved_state(const subject& of, bool is_saved);
+/// Starts a VM: see `orders::start::is_stateful`.
+status start_or_resume(const subject& of, std::optional<bool> is_stateful);
+
+}  // namespace muster::instances::vms

@@ -1,0 +1,57 @@
+#include "actors/host/qemu/agent_messages.hpp"
+#include "tools/agent/services.hpp"
+
+#include <cstring>
+#include <filesystem>
+#include <poll.h>
+#include <sys/mount.h>
+
+namespace muster::agent {
+
+namespace {
+
+constexpr std::size_t words_per_share = 3;
+
+bool is_mounted(const std::string& tag) {
+  return ("\n" + text_of("/proc/mounts")).find("\n" + tag + " ") != std::string::npos;
+}
+
+bool mount_share(const std::string& tag, const std::string& path, bool is_read_only, bool waits) {
+  constexpr int interval_ms = 200;
+  std::error_code reported_by_mount;
+  std::filesystem::create_directories(path, reported_by_mount);
+  for (int left_ms = waits ? 15'000 : 0;; left_ms -= interval_ms) {
+    if (is_mounted(tag) ||
+        ::mount(tag.c_str(), path.c_str(), "virtiofs", is_read_only ? MS_RDONLY : 0, nullptr) == 0)
+      return true;
+    if (errno != EINVAL || left_ms <= 0) return false;
+    ::poll(nullptr, 0, interval_ms);
+  }
+}
+
+std::string share_error(const char* action, const std::string& path) {
+  const std::string why = errno == ENODEV ? "its kernel lacks virtiofs" : std::strerror(errno);
+  return std::string("the guest cannot ") + action + " " + path + ": " + why + "\n";
+}
+
+}  // namespace
+
+std::string mount_shares(const std::string& request, bool waits) {
+  std::string errors;
+  const auto words = instances::vms::decode_strings(request);
+  for (std::size_t at = 0; at + words_per_share <= words.size(); at += words_per_share)
+    if (!mount_share(words[at], words[at + 1], words[at + 2] == "ro", waits))
+      errors += share_error("mount", words[at + 1]);
+  return errors;
+}
+
+std::string unmount_shares(const std::string& request) {
+  std::string errors;
+  const auto words = instances::vms::decode_strings(request);
+  for (std::size_t at = 0; at + words_per_share <= words.size(); at += words_per_share)
+    if (is_mounted(words[at]) && ::umount(words[at + 1].c_str()) != 0)
+      errors += share_error("unmount", words[at + 1]);
+  return errors;
+}
+
+}  // namespace muster::agent

@@ -1,0 +1,158 @@
+#include "tools/box/qemu/shares.hpp"
+
+#include "actors/host/qemu/qemu.hpp"
+#include "actors/host/qemu/running_vm.hpp"
+#include "storage/disk/write_all.hpp"
+#include "storage/instances/vm_files.hpp"
+#include "tools/box/files/external_program.hpp"
+#include "tools/box/files/mounts.hpp"
+#include "tools/box/qemu/monitor.hpp"
+
+#include <algorithm>
+#include <fcntl.h>
+#include <sched.h>
+#include <sys/mount.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+
+namespace muster::instances::vms {
+
+namespace {
+
+std::string tag_of_share(const std::string& name, const vm_device& one) {
+  constexpr std::size_t name_bytes_max = 30;
+  const bool is_plain = name.size() <= name_bytes_max && std::ranges::all_of(name, [](char c) {
+                          return c > ' ' && c != '\\' && c != '#';
+                        });
+  return "incus_" + (is_plain ? name : backend_id_of(name, one));
+}
+
+/// Returns a detached mount of the directory, by which the host enforces `readonly`.
+result<int> mount_of_share(const disk& d) {
+  constexpr int flags = O_PATH | O_DIRECTORY | O_CLOEXEC;
+  if (d.directory.empty() && d.host_path.empty())
+    return fail(errc::not_found, "the device's storage volume is not on this member");
+  if (d.directory.empty() && !d.below.empty())
+    return fail(
+        errc::refused,
+        "a restricted project cannot share a directory of the server with a VM: use a volume");
+  const auto path = d.host_path.empty() ? d.directory + "/files" : d.host_path;
+  const storage::descriptor directory(d.host_path.empty() ? ::open(path.c_str(), flags | O_NOFOLLOW)
+                                                          : open_host_disk(d, flags));
+  if (directory.fd < 0)
+    return fail(errno == ENOENT ? errc::not_found : errc::refused,
+                errno_failure("open the directory " + path).detail);
+  return copy_mount("/proc/self/fd/" + std::to_string(directory.fd),
+                    {d.is_recursive, d.is_read_only});
+}
+
+/// virtiofsd confines itself to the directory. Without CAP_MKNOD, a guest cannot create device
+/// files on the host.
+[[noreturn]] void become_virtiofsd(const hotplug_context& w, int mount, int listener) {
+  constexpr const char* place = "/var";  // any directory serves, in a private mount namespace
+  ::setsid();
+  join_cgroups(w.c, "container");
+  ::dup2(::open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
+  const int log = ::open((w.directory + "/qemu.log").c_str(), O_WRONLY | O_APPEND | O_CLOEXEC);
+  for (const int fd : {STDOUT_FILENO, STDERR_FILENO}) ::dup2(log, fd);
+  // By default, virtiofsd asks for more descriptors than many hosts allow.
+  rlimit files{};
+  ::getrlimit(RLIMIT_NOFILE, &files);
+  std::vector<std::string> words{
+      virtiofsd_program(), "--fd=3",
+      "--rlimit-nofile=" + std::to_string(std::min<rlim_t>(files.rlim_max, 1'000'000))};
+  if (words[0] == qemu_virtiofsd)
+    words.insert(words.end(),
+                 {"-o", std::string("source=") + place +
+                            ",xattr,modcaps=-mknod,announce_submounts,log_level=warn"});
+  else
+    words.insert(words.end(), {"--shared-dir", place, "--xattr", "--modcaps=-mknod",
+                               "--announce-submounts", "--log-level=warn"});
+  if (::chdir("/") == 0 && ::unshare(CLONE_NEWNS) == 0 &&
+      ::mount(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr) == 0 &&
+      place_mount(mount, place)) {
+    close_other_descriptors({listener});
+    ::execv(words[0].c_str(), exec_arguments(words).data());
+  }
+  (void)storage::write_all(STDERR_FILENO, errno_failure("run virtiofsd").detail + "\n");
+  ::_exit(127);
+}
+
+/// Returns the connection to a new virtiofsd.
+result<int> start_virtiofsd(const hotplug_context& w, const disk& d) {
+  const auto copied = mount_of_share(d);
+  if (!copied) return copied;
+  const storage::descriptor mount(*copied);
+  if (!w.base.has_shared_memory)
+    return fail(errc::refused,
+                "the VM was started without support for shared directories: stop it first");
+  if (virtiofsd_program().empty())
+    return fail(errc::refused, "virtiofsd is missing: install the Debian package virtiofsd");
+  const auto listens = listen_on_unix_socket(w.directory, "share");
+  if (!listens) return listens;
+  const storage::descriptor listener(*listens);
+  auto connection = connect_to_unix_socket(w.directory, "share");
+  if (connection && ::fork() == 0) become_virtiofsd(w, mount.fd, listener.fd);
+  return connection;
+}
+
+}  // namespace
+
+status plug_share(const hotplug_context& w, const std::string& name, const vm_device& one) {
+  const auto* d = find_device(w.c.disks, name);
+  const auto connection =
+      d ? start_virtiofsd(w, *d) : fail(errc::not_found, "the device has no source");
+  if (!connection) return connection.error();
+  const auto id = backend_id_of(name, one);
+  const auto address =
+      argument::object("addr", {{"type", "fd"}, argument::object("data", {{"str", id}})});
+  auto done = w.to.pass_descriptor(id, storage::descriptor(*connection).fd);
+  if (done)
+    done = w.to.execute(
+        "chardev-add",
+        {{"id", id},
+         argument::object("backend", {{"type", "socket"},
+                                      argument::object("data", {address, {"server", false}})})});
+  if (!done) return done;
+  done = w.to.execute("device_add", {{"driver", "vhost-user-fs-pci"},
+                                     {"id", "dev-" + id},
+                                     {"chardev", id},
+                                     {"tag", tag_of_share(name, one)},
+                                     {"bus", "port" + std::to_string(one.slot)}});
+  if (!done) (void)w.to.execute("chardev-remove", {{"id", id}}).ok();
+  return done;
+}
+
+std::string mount_request(const vm_device_map& devices) {
+  string_map by_path;  // a directory must be mounted before the directories within it
+  for (const auto& [name, one] : devices)
+    if (const auto path = value_in(one.attributes, "path");
+        one.kind() == "share" && one.slot != absent_slot)
+      by_path[path] =
+          encode_strings({tag_of_share(name, one), path, one.is_read_only() ? "ro" : "rw"});
+  std::string request;
+  for (const auto& [path, words] : by_path) request += words;
+  return request;
+}
+
+status ask_guest_about_shares(const std::string& run, message_type what,
+                              const vm_device_map& devices) {
+  constexpr std::size_t message_bytes_max = 500;
+  const auto request = mount_request(devices);
+  if (request.empty()) return ok();
+  const auto reached = connect_to_unix_socket(run, "agent");
+  if (!reached) return reached.error();
+  const storage::descriptor agent(*reached);
+  const timeval timeout{20, 0};
+  ::setsockopt(agent.fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+  if (char first = 0; ::read(agent.fd, &first, 1) != 1 || first != agent_is_there) return ok();
+  send_message(agent.fd, what, request);
+  const auto answer = next_message(agent.fd);
+  if (!answer) return fail(errc::timed_out, "the VM agent did not answer within 20 s");
+  if (answer->content.empty()) return ok();
+  auto text = answer->content.substr(0, std::min(answer->content.size() - 1, message_bytes_max));
+  std::ranges::replace_if(text, [](unsigned char c) { return c < ' '; }, ' ');
+  return fail(errc::refused, text);
+}
+
+}  // namespace muster::instances::vms

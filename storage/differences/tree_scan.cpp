@@ -166,7 +166,8 @@ private:
     if (auto may = how_.keep_going(); !may) return may;
     auto& listed = directory.within[name];
     struct stat about{};
-    if (::fstatat(above, name.c_str(), &about, AT_SYMLINK_NOFOLLOW) == 0 &&
+    const bool is_tracked = !tree_.tracked.empty() && tree_.tracked.contains(path_of(name));
+    if (!is_tracked && ::fstatat(above, name.c_str(), &about, AT_SYMLINK_NOFOLLOW) == 0 &&
         listed.stamp == stamp_of(about) && !S_ISDIR(about.st_mode) && !has_hard_links(about))
       return ok();
     const descriptor it(::openat(above, name.c_str(), path_only_flags));
@@ -175,8 +176,7 @@ private:
       return ok();
     }
     if (it.fd < 0 || ::fstat(it.fd, &about) != 0) return unreadable(name);
-    if (!tree_.tracked.empty() && tree_.tracked.contains(path_of(name)))
-      return scan_tracked(it.fd, about, name, listed);
+    if (is_tracked) return scan_tracked(it.fd, about, name, listed);
     if (has_hard_links(about)) return scan_linked(it.fd, about, name, listed);
     if ((listed.facts.mode & S_IFMT) != (about.st_mode & S_IFMT) || !listed.first_name.empty())
       listed = {};

@@ -51,18 +51,19 @@ class Bitmaps(unittest.TestCase):
     def sent_bytes(self):
         return int(self.owner.run("cat", "/sys/class/net/eth0/statistics/tx_bytes"))
 
-    def bytes_read_by(self, work):
+    def bytes_read_by(self, reader, work):
+        """The kernel may evict pages during a long read, so the figure is at least what muster reports."""
         with self.disk.open("rb") as file:
             os.fdatasync(file.fileno())
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
         work()
-        return int(subprocess.check_output(["fincore", "-bno", "RES", self.disk]))
+        return max(int(subprocess.check_output(["fincore", "-bno", "RES", self.disk])), self.cluster.disk_read("v1", reader)["bytes"])
 
     def measured_sync(self):
         before = self.sent_bytes()
         with subprocess.Popen(self.owner.nsenter("ping", "-q", "-i", "0.01", "10.96.0.2"), stdout=subprocess.PIPE, text=True) as ping:
             try:
-                read = self.bytes_read_by(lambda: self.cluster.muster("replica", "sync", "v1"))
+                read = self.bytes_read_by("replica", lambda: self.cluster.muster("replica", "sync", "v1"))
             finally:
                 ping.send_signal(signal.SIGINT)
             pause_ms = float(re.search(r"= [\d.]+/[\d.]+/([\d.]+)", ping.stdout.read())[1])
@@ -112,6 +113,6 @@ class Bitmaps(unittest.TestCase):
         for title in ("first backup", "second backup"):
             self.change_ten_mib()
             began = time.monotonic()
-            read = self.bytes_read_by(lambda: self.cluster.muster("vault", "run", "nas")) / MIB
+            read = self.bytes_read_by("vault", lambda: self.cluster.muster("vault", "run", "nas")) / MIB
             print(f"{title}: {read:.0f} MiB read in {time.monotonic() - began:.1f} s")
         self.assertLess(read, 120)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Builds guests with Debian's full kernel, whose drivers and agents differ as those of real images do.
 
-    debian      systemd, tpm2-tools and qemu-guest-agent; does not start muster's agent
+    debian      systemd, tpm2-tools and qemu-guest-agent; does not start muster's agent, and ignores the power button
     no-udev     busybox without a CD-ROM driver, which takes the agent from the 9p share as Alpine and OpenWrt do
     no-virtio   busybox with drivers for emulated hardware only, which prints its address on the console
 
@@ -32,8 +32,9 @@ SEED = "  /var/lib/cloud/seed/nocloud-net/meta-data: {when: [create, copy], temp
 
 def debian_root(work: str) -> str:
     tree = Path(work, "root")
-    debian.bootstrap(tree, ["systemd-sysv", "udev", "qemu-guest-agent", "tpm2-tools", "e2fsprogs"], "--variant=essential")
+    debian.bootstrap(tree, ["systemd-sysv", "udev", "dbus", "qemu-guest-agent", "tpm2-tools", "e2fsprogs"], "--variant=essential")
     guest.put(f"{tree}/etc/systemd/network/any.network", "[Match]\nName=e*\n[Network]\nDHCP=ipv4\n")
+    guest.put(f"{tree}/etc/systemd/logind.conf", "[Login]\nHandlePowerKey=ignore\n")
     debian.output("systemctl", f"--root={tree}", "enable", "systemd-networkd")
     guest.run("mke2fs", "-q", "-t", "ext4", "-b", "4096", "-d", str(tree), f"{work}/root.img", "480M")
     return f"{work}/root.img"

@@ -10,7 +10,9 @@ from vm_features_test import Features  # noqa: F401  (runs with each QEMU of thi
 UEFI = ["-c", "limits.memory=384MiB", "-c", "security.secureboot=false"]
 MOVES = ["-c", "migration.stateful=true"]
 VARIABLE = "/sys/firmware/efi/efivars/Note-12345678-1234-1234-1234-123456789abc"
-SEAL = f"""set -e; cd /run; tpm2_createprimary -Q -G ecc -c parent; printf sesame | tpm2_create -Q -C parent -i - -c sealed
+# Without "noda", a TPM counts each power cut as a guessed password, and locks the secret after the third.
+SEAL = f"""set -e; cd /run; tpm2_createprimary -Q -G ecc -c parent
+printf sesame | tpm2_create -Q -a "fixedtpm|fixedparent|userwithauth|noda" -C parent -i - -c sealed
 tpm2_evictcontrol -Q -c sealed 0x81000005; printf '\\007\\0\\0\\0kept' >{VARIABLE}"""
 
 
@@ -51,7 +53,6 @@ class StockGuests(unittest.TestCase):
             self.cluster.muster("vault", "run", "nas")
         self.assertEqual(self.inside("touch /thawed; journalctl --sync; journalctl | grep -c '[g]uest-fsfreeze called'"), "2")
         self.assertNotIn("without freezing", self.incus("info", "v1", "--show-log"))
-        self.inside("systemctl mask --now systemd-logind")  # nothing handles the power button
         self.incus("stop", "v1", "--timeout", "50")
         self.cluster.muster("vault", "restore", "nas", "v1", "--as", "restored")
         self.start("restored")
@@ -60,7 +61,7 @@ class StockGuests(unittest.TestCase):
     def test_tpm_secret_and_uefi_variable_survive_a_move_restores_and_a_failover(self):
         def assert_kept(name="v1"):
             self.cluster.wait_agent(name)
-            self.assertEqual(self.cluster.inside(name, f"tpm2_unseal -c 0x81000005; cat {VARIABLE} | tail -c 4"), "sesamekept")
+            self.assertEqual(self.cluster.inside(name, f"tpm2_unseal -c 0x81000005 && cat {VARIABLE} | tail -c 4"), "sesamekept")
             return self.cluster.qemu(name, "query-vm-generation-id")["guid"]
         self.start_cluster("debian")
         self.create(*UEFI, *MOVES)
@@ -82,6 +83,9 @@ class StockGuests(unittest.TestCase):
         self.cluster[2].power_off()
         wait_for(lambda: self.cluster.owner("v1") is not self.cluster[2], 90, 0.3)
         self.assertEqual(len({first, restored, assert_kept()}), 3)
+        for _ in range(2):
+            self.cluster.sync_replica("v1")
+        self.assertEqual(self.cluster.disk_read("v1", "replica")["method"], "dirty bitmap")
         self.cluster.create_vault()
         self.cluster.muster("vault", "run", "nas")
         self.incus("delete", "-f", "v1")

@@ -237,7 +237,9 @@ result<instance> parse_new_instance(api& a, const state_view& s, const request& 
   apply_initial_keys(s, i);
   i.architecture = from->architecture;
   // image.os selects the hardware of a VM, so a value in the request takes precedence.
- for (const auto& [key, value] : from->properties) if (key != "os" || !is_machine(i) || !i.config.contains("image.os")) i.config["image." + key] = value;
+  for (const auto& [key, value] : from->properties)
+    if (key != "os" || !is_machine(i) || !i.config.contains("image.os"))
+      i.config["image." + key] = value;
   copy_image_layer(s, i);
   workflows::record_due_templates(s, i, "create");
   if (i.name.empty()) i.name = "instance-" + node::random_hex(4);

@@ -73,6 +73,9 @@ arguments disk_device(const std::string& name, const vm_device& one, const base_
          {"serial", known_as.substr(0, serial_max)}});
   else
     add({{"driver", model.driver}, pci_port_of(one), {"serial", known_as.substr(0, serial_max)}});
+  // Linux ignores a SAS disk without an address.
+  if (constexpr std::uint64_t first_address = 0x5525400000000000; model.name == "mptsas")
+    all.emplace_back("wwn", first_address + one.slot);
   if (const auto thread = io_thread_of(name, one); !thread.empty())
     add({{"iothread", thread}, {"num-queues", in.queues}});
   return all;

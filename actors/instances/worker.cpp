@@ -265,7 +265,11 @@ private:
     if (done) done = vms::record_saved_state(subject_, true);
     if (done) done = report(instance_status::stopped, "");
     const order next{what_.key, orders::start{false, true}, what_.who, what_.trace};
-    return done ? work(with_, next).run() : done;
+    if (done) done = work(with_, next).run();
+    return done ? done
+                : fail(done.error().code,
+                       "The snapshot was restored, and the instance is stopped. " +
+                           done.error().detail);
   }
 
   /// An instance whose monitor was killed counts as stopped, although its processes still run.

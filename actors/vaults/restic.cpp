@@ -204,6 +204,11 @@ saving_outcome repository::save(const box::restic& shown, const saved_backup& wh
     out.bytes = static_cast<std::uint64_t>(reported->number("data_added"));
   }
   if (!done) out.error = done.error().detail;
+  if (!done && !out.id.empty() && parent && !parent->empty())
+    out.error =
+        "the previous backup, on which this backup builds, may be damaged: run the backup again to "
+        "read everything. " +
+        out.error;
   if (done && out.id.empty()) out.error = "restic did not report the id of the new backup";
   if (out.error.empty() && parent && !parent->empty())
     if (const auto same = check_parts_unchanged(*parent, out.id); !same)

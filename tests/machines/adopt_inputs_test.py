@@ -205,7 +205,9 @@ class AdoptInputs(unittest.TestCase):
         config = ("name: office\nostype: win11\nbios: ovmf\nmemory: 128\nscsihw: virtio-scsi-single\nsata0: t:d0\nscsi0: t:d1\n"
                   "efidisk0: t:d2,efitype=4m,pre-enrolled-keys=1\ntpmstate0: t:d3,version=v2.0\nnet0: e1000e=02:00:00:00:00:08,bridge=lan\n")
         disks = {"drive-efidisk0": variables, "drive-sata0": DISK, "drive-scsi0": DISK, "drive-tpmstate0-backup": tpm}
-        self.assertNotIn("left out", self.adopt(self.write("office.vma", vma(config, disks)), "--yes"))
+        file = self.write("office.vma", vma(config, disks))
+        self.assertIn("UEFI cannot boot", self.adopt(file, "--bus", "lsi", fails=True))
+        self.assertNotIn("left out", self.adopt(file, "--yes"))
         tree, = Path(self.cluster[0].dir).glob(f"containers/i*[0-9]/tree-{self.cluster.shown('office')['config']['volatile.uuid']}")
         self.assertTrue((tree / "OVMF_VARS_4M.ms.fd").read_bytes() == variables)
         self.assertIn((tree / "tpm/tpm2-00.permall").read_bytes()[1000:] or b"too short", tpm)

@@ -50,12 +50,22 @@ class Features(unittest.TestCase):
 
     def test_step_2_a_stateful_stop_keeps_the_guest_running_and_refuses_changed_hardware(self):
         boot, uptime, generation = self.cluster.boot_id("v1"), float(self.inside("cat /proc/uptime").split()[0]), self.generation_id()
+        self.inside("echo written-$((6 * 7)) >/unflushed")
+        directory = Path(self.cluster.directory("v1"))
         self.incus("stop", "--stateful", "v1")
+        self.incus("snapshot", "create", "v1", "plain")
+        copy, = directory.glob("snapshots/*")
+        self.assertEqual((b"written-42" in (copy / "root.img").read_bytes(), (copy / "state").exists()), (True, False))
+        self.incus("snapshot", "delete", "v1", "plain")
         self.assertEqual((self.cluster.shown("v1")["stateful"], self.cluster.running_on()), (True, []))
         self.incus("config", "set", "v1", "limits.memory=256MiB")
         self.assertIn("limits.memory has changed", self.cluster.refusal("start", "v1"))
         self.incus("config", "set", "v1", "limits.memory=192MiB")
         self.incus("move", "v1", "--target", "n2")
+        for target in (["--target=n1"], ["--target=n2"], []):
+            self.incus("storage", "create", "second", "dir", *target)
+        for pool in ("second", "default"):
+            self.incus("move", "v1", "--storage", pool)
         self.incus("start", "v1")
         self.cluster.wait_agent("v1")
         self.assertEqual((self.cluster.boot_id("v1"), self.generation_id(), self.cluster.shown("v1")["stateful"]), (boot, generation, False))
@@ -68,6 +78,10 @@ class Features(unittest.TestCase):
         self.incus("snapshot", "create", "v1", "awake", "--stateful")
         self.assertTrue(self.cluster.shown("v1", "/snapshots/awake")["stateful"])
         self.inside("echo after | tee /run/note >/note; sync")
+        self.incus("profile", "set", "default", "hardware.watchdog=true")
+        self.assertIn("hardware.watchdog has changed", self.cluster.refusal("snapshot", "restore", "v1", "awake", "--stateful"))
+        self.assertEqual(self.inside("cat /note"), "after")
+        self.incus("profile", "unset", "default", "hardware.watchdog")
         self.incus("snapshot", "restore", "v1", "awake", "--stateful")
         self.cluster.wait_agent("v1")
         self.assertEqual(self.inside("sync; echo 3 >/proc/sys/vm/drop_caches; cat /run/note /note").split(), ["before", "before"])
@@ -78,9 +92,13 @@ class Features(unittest.TestCase):
     def test_step_4_a_replica_reads_only_changed_blocks_and_reports_a_lost_bitmap(self):
         self.incus("config", "set", "v1", "cluster.replicas=1", "cluster.replicas.interval=1H")
         self.cluster.sync_replica("v1")
+        self.incus("storage", "volume", "create", "default", "extra", "--type=block", "size=4MiB", "--target", self.cluster.owner("v1").name)
+        self.incus("config", "device", "add", "v1", "extra", "disk", "pool=default", "source=extra", "io.bus=virtio-blk", "io.cache=none")
+        wait_for(lambda: self.inside("ls /dev/vda; true"), 60, 0.3)
+        self.cluster.sync_replica("v1")
         self.cluster.start_writer("v1")
         for method in ("dirty bitmap", "full comparison", "dirty bitmap"):
-            self.inside("dd if=/dev/urandom of=/new bs=1M count=1 conv=fsync; fstrim /")
+            self.inside("dd if=/dev/urandom of=/new bs=1M count=1 conv=fsync; dd if=/new of=/dev/vda bs=1M conv=fsync; fstrim /")
             if method == "full comparison":
                 root, = (node for node in self.cluster.qemu("v1", "query-named-block-nodes") if node["node-name"] == "root")
                 for bitmap in root["dirty-bitmaps"]:
@@ -92,8 +110,11 @@ class Features(unittest.TestCase):
         self.cluster.sync_replica("v1")
         self.assertLess(self.cluster.disk_read("v1", "replica")["bytes"], 8 * MIB)
         self.assertTrue(filecmp.cmp(*self.cluster.disk_and_replica("v1"), shallow=False))
+        self.assertTrue(filecmp.cmp(*Path(self.cluster.folder).glob("n?/storage-pools/default/**/files/disk"), shallow=False))
         self.incus("start", "v1")
         self.incus("config", "unset", "v1", "cluster.replicas")
+        self.incus("config", "device", "remove", "v1", "extra")
+        self.incus("storage", "volume", "delete", "default", "extra")
 
     def test_step_5_an_incremental_backup_restores_the_whole_disk(self):
         self.cluster.create_vault()
@@ -128,6 +149,12 @@ class Features(unittest.TestCase):
         self.inside("echo kept >/data/file; ! mknod /data/device b 8 0")
         self.assertEqual([file.read_text() for file in Path(owner.dir).glob("storage-pools/default/custom/*/files/*")], ["kept\n"])
         self.assertIn("shared directory", self.cluster.refusal("stop", "--stateful", "v1"))
+        self.assertIn("would hide", self.cluster.refusal("config", "device", "add", "v1", "above", "disk", f"source={shared}", "path=/srv"))
+        self.incus("storage", "volume", "create", "default", "other", "--target", owner.name)
+        self.incus("config", "device", "set", "v1", "data", "source=other")
+        self.cluster.refusal("storage", "volume", "delete", "default", "data")
+        self.inside("umount /data; mount -r -t virtiofs incus_data /mnt; setsid sh -c 'sleep 1; killall incus-agent' >/dev/null 2>&1 </dev/null &")
+        wait_for(lambda: self.incus.run("exec", "v1", "rm", "/data/file", given="").returncode == 0, 60, 0.3)
         self.incus("config", "device", "remove", "v1", "data")
         self.assertEqual(self.inside("ls /data"), "")
         self.assertTrue(owner.processes("virtiofsd"))

@@ -97,6 +97,7 @@ BOOST_AUTO_TEST_CASE(a_server_alone_offers_its_own_generation) {
   BOOST_TEST(model_in(baseline_cpu(naples, {})) == "EPYC");
   BOOST_TEST(model_in(baseline_cpu(milan, {})) == "EPYC-Milan");
   BOOST_TEST(baseline_cpu({}, {milan}) == "");
+  BOOST_TEST(baseline_cpu(milan, {}).find("arch-capabilities") == std::string::npos);
   auto like_rome = milan;
   std::erase(like_rome.flags, "vaes");
   BOOST_TEST(model_in(baseline_cpu(like_rome, {})) == "EPYC-Rome");

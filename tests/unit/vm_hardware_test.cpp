@@ -199,7 +199,7 @@ BOOST_AUTO_TEST_CASE(a_vcpu_thread_is_pinned_and_released) {
       return pin_vcpus(::getpid(), cpus) ? vcpu_affinities(::getpid()).at("0") : "failed";
     };
     const auto own = static_cast<std::uint64_t>(::sched_getcpu());
-    return std::tuple{pin({}), pin({own, own + 1}), pin({}), own};
+    return std::tuple{pin({}), pin({own, own + 1}), pin({1023}), own};
   }).get();
   BOOST_TEST(pinned == std::to_string(cpu));
   BOOST_TEST(released == before);

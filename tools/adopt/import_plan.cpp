@@ -71,6 +71,12 @@ void drop_unsupported_device(const adopt_context& with, import_plan& of, const s
     device["network"] = with.network;
   }
   if (value_in(device, "path") == "/" && !with.bus.empty()) device["io.bus"] = with.bus;
+  if (type == "nic" && of.type == machine_type && !with.nic_model.empty())
+    device["io.bus"] = with.nic_model;
+  // Members of earlier releases do not know this key of NICs, so omit the default.
+  if (value_in(device, "io.bus") == "virtio" && !of.config.contains("image.os") &&
+      !of.config.contains("hardware.devices") && !of.type.empty())
+    device.erase("io.bus");
   // Without a key such as gputype, the device would select other hardware, so it is left out as a
   // whole.
   if (is_passthrough(device)) return;
@@ -203,7 +209,9 @@ void print(const std::string& what, const std::vector<std::string>& left_out) {
 void print(const import_plan& one) {
   std::cout << (one.type.empty() ? "profile" : one.type) << " " << sanitized(one.name) << "\n";
   for (const auto& [key, value] : one.config)
-    if (!key.starts_with("image.")) std::cout << "    " << sanitized(key + "=" + value) << "\n";
+    if (!key.starts_with("image.") ||
+        (one.type == machine_type && (key == "image.os" || key == "image.release")))
+      std::cout << "    " << sanitized(key + "=" + value) << "\n";
   for (const auto& [name, device] : one.devices)
     std::cout << "    " << sanitized(device_line(name, device)) << "\n";
   for (const auto& line : one.gained) std::cout << "    gains " << sanitized(line) << "\n";

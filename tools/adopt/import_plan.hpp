@@ -21,6 +21,7 @@ struct adopt_context {
   std::string network{};
   std::string firmware{};
   std::string bus{};
+  std::string nic_model{};
   string_map config{};
   std::string work_dir{};
   api_server source_server{};  ///< the credentials for a source server; its address is added later

@@ -192,7 +192,7 @@ vm_disk convert_drive(const vma_disk& disk, string_map& config, import_plan& to)
   if (controller.empty() && to.config.contains("image.os")) controller = "lsi";
   if (controller.empty())
     to.left_out.push_back("the default controller lsi of " + key +
-                          ": it becomes virtio; --bus lsi keeps it");
+                          ": it becomes virtio, unless --bus chooses another");
   return {key, disk.bytes, bus_for_controller(controller, key, to)};
 }
 

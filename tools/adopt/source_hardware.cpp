@@ -44,15 +44,11 @@ std::string bus_for_controller(const std::string& controller, const std::string&
                                 {"pvscsi", "pvscsi"},
                                 {"virtualscsi", "pvscsi"}};
   const auto name = text_rules::lower(controller);
-  if (name.starts_with("virtio-scsi") || name == "virtioscsi")
-    return of.config.contains("image.os") ? "virtio-scsi" : "";
+  if (name.starts_with("virtio-scsi") || name == "virtioscsi") return "virtio-scsi";
   auto bus = value_in(buses, name);
-  if (name.empty() ||
-      (!bus.empty() && (of.config.contains("security.csm") || !is_legacy_model(bus))))
-    return bus;
+  if (name.empty() || !bus.empty()) return bus;
   of.left_out.push_back("the controller " + controller + " of " + disk +
-                        (bus.empty() ? "" : ", from which UEFI cannot boot") +
-                        ": it becomes SATA; --bus chooses another");
+                        ": it becomes SATA, unless --bus chooses another");
   return "sata";
 }
 
@@ -60,7 +56,7 @@ void set_nic_model(const std::string& name, const std::string& model, import_pla
   auto ours = text_rules::lower(model);
   if (ours.starts_with("virtio")) ours = "virtio";
   if (ours == "vlance" || ours == "pcnet32") ours = "pcnet";
-  if (ours.empty() || (ours == "virtio" && !of.config.contains("image.os"))) return;
+  if (ours.empty()) return;
   if (!find_model(vm_nic_models, ours)) {
     of.left_out.push_back("the model " + model + " of " + name + ": it becomes e1000");
     ours = "e1000";
@@ -70,7 +66,9 @@ void set_nic_model(const std::string& name, const std::string& model, import_pla
 
 bool set_guest_system(const std::string& system, import_plan& of) {
   // For example win11 and w2k8 in Proxmox, and windows2019srv-64 in VMware.
-  if (!text_rules::lower(system).starts_with('w')) return false;
+  if (const auto name = text_rules::lower(system);
+      !name.starts_with('w') && !name.starts_with("longhorn"))
+    return false;
   of.config["image.os"] = "Windows";
   of.config["image.release"] = system;
   return true;

@@ -6,7 +6,7 @@
 namespace muster::adopt {
 
 /// Returns `io.bus` for a disk on a controller as Proxmox, VMware or an OVF descriptor names it.
-/// Empty stands for the default. Call it after `set_firmware` and `set_guest_system`.
+/// Empty stands for the default.
 std::string bus_for_controller(const std::string& controller, const std::string& disk,
                                import_plan& of);
 /// Sets `io.bus` of the NIC `name` in the plan.

@@ -1,4 +1,5 @@
 #include "actors/host/process/process.hpp"
+#include "actors/host/qemu/hardware.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "storage/images/image_writer.hpp"
 #include "tools/adopt/disks.hpp"
@@ -18,6 +19,18 @@ std::string volumes_path(const std::string& pool) {
 std::string volume_path(const adopt_context& with, const string_map& device) {
   return volumes_path(value_in(device, "pool")) + "/" +
          text_rules::percent_encode(value_in(device, "source")) + in_project(with.project);
+}
+
+/// Checks that the planned VM has the slots and the firmware for its disks.
+status check_hardware(const import_plan& of) {
+  instances::container c;
+  c.config = of.config;
+  for (const auto& [name, device] : of.devices)
+    if (value_in(device, "type") == "disk") c.drives[name] = device;
+  const auto planned = instances::vms::plan_hardware(c, {}, false);
+  return planned ? ok()
+                 : fail(errc::bad_request,
+                        "The VM could not start: " + planned.error().detail + " (--bus)");
 }
 
 status upload_disk(const adopt_context& with, const std::string& target, const std::string& index,
@@ -69,6 +82,11 @@ status plan_vm(const adopt_context& with, import_plan& one, const std::vector<vm
   auto& root = one.devices["root"];
   root = {{"type", "disk"}, {"path", "/"}, {"pool", ""}, {"size", std::to_string(disks[0].bytes)}};
   if (!disks[0].bus.empty()) root["io.bus"] = disks[0].bus;
+  if (is_legacy_model(disks[0].bus) && with.bus.empty() && !one.config.contains("security.csm")) {
+    root["io.bus"] = "sata";
+    one.left_out.push_back("the controller " + disks[0].bus +
+                           " of the root disk, from which UEFI cannot boot: it becomes SATA");
+  }
   one.profiles = {"default"};
   prepare_standalone(with, one);
   // The VM's volumes do not exist yet, so the check uses a root disk with the total size.
@@ -94,7 +112,8 @@ status plan_vm(const adopt_context& with, import_plan& one, const std::vector<vm
                                       " already: delete it, or choose another --name");
   }
   print(one);
-  const auto may = check_import(with, checked);
+  auto may = check_import(with, checked);
+  if (may) may = check_hardware(one);
   return may ? free : may;
 }
 

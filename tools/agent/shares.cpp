@@ -1,8 +1,11 @@
 #include "actors/host/qemu/agent_messages.hpp"
 #include "tools/agent/services.hpp"
 
+#include <algorithm>
 #include <cstring>
 #include <filesystem>
+#include <map>
+#include <mntent.h>
 #include <poll.h>
 #include <sys/mount.h>
 
@@ -12,17 +15,34 @@ namespace {
 
 constexpr std::size_t words_per_share = 3;
 
-bool is_mounted(const std::string& tag) {
-  return ("\n" + text_of("/proc/mounts")).find("\n" + tag + " ") != std::string::npos;
+/// Returns the places at which a tag is mounted, and whether each is read-only.
+std::map<std::string, bool> mounts_of(const std::string& tag) {
+  std::map<std::string, bool> all;
+  auto* list = ::setmntent("/proc/mounts", "r");
+  while (const auto* one = list ? ::getmntent(list) : nullptr)
+    if (tag == one->mnt_fsname) all[one->mnt_dir] = ::hasmntopt(one, MNTOPT_RO) != nullptr;
+  if (list) ::endmntent(list);
+  return all;
+}
+
+bool unmount_share(const std::string& tag) {
+  const auto all = mounts_of(tag);
+  return std::all_of(all.rbegin(), all.rend(),
+                     [](const auto& one) { return ::umount(one.first.c_str()) == 0; });
 }
 
 bool mount_share(const std::string& tag, const std::string& path, bool is_read_only, bool waits) {
   constexpr int interval_ms = 200;
   std::error_code reported_by_mount;
   std::filesystem::create_directories(path, reported_by_mount);
+  const auto mounts = mounts_of(tag);
+  if (const auto at = mounts.find(std::filesystem::canonical(path, reported_by_mount));
+      at != mounts.end() && at->second == is_read_only)
+    return true;
+  // After a reboot, the agent has mounted the tag as it was configured at the VM's start.
+  if (!unmount_share(tag)) return false;
   for (int left_ms = waits ? 15'000 : 0;; left_ms -= interval_ms) {
-    if (is_mounted(tag) ||
-        ::mount(tag.c_str(), path.c_str(), "virtiofs", is_read_only ? MS_RDONLY : 0, nullptr) == 0)
+    if (::mount(tag.c_str(), path.c_str(), "virtiofs", is_read_only ? MS_RDONLY : 0, nullptr) == 0)
       return true;
     if (errno != EINVAL || left_ms <= 0) return false;
     ::poll(nullptr, 0, interval_ms);
@@ -49,8 +69,7 @@ std::string unmount_shares(const std::string& request) {
   std::string errors;
   const auto words = instances::vms::decode_strings(request);
   for (std::size_t at = 0; at + words_per_share <= words.size(); at += words_per_share)
-    if (is_mounted(words[at]) && ::umount(words[at + 1].c_str()) != 0)
-      errors += share_error("unmount", words[at + 1]);
+    if (!unmount_share(words[at])) errors += share_error("unmount", words[at + 1]);
   return errors;
 }
 

@@ -90,6 +90,8 @@ void add_adopt(CLI::App& app, ended& how) {
                  "Attach a VM's disks to this bus. Use sata if the guest lacks virtio drivers")
       ->check(CLI::IsMember({"virtio-scsi", "virtio-blk", "nvme", "sata", "usb", "lsi", "megasas",
                              "mptsas", "pvscsi"}));
+  to->add_option("--nic", w.nic_model, "Give a VM's NICs this model")
+      ->check(CLI::IsMember({"virtio", "e1000", "e1000e", "pcnet", "rtl8139", "vmxnet3"}));
   to->add_option("-c,--config", with->config, "Set KEY=VALUE on each instance")
       ->allow_extra_args(false);
   to->add_option("--work-dir", w.work_dir, "Unpack disks in this directory")->capture_default_str();

@@ -160,4 +160,20 @@ std::string live_move_obstacle(const hardware& has, const container& c) {
   return {};
 }
 
+status adapt_saved_hardware(hardware& saved, const container& c, std::uint64_t server_bytes) {
+  for (const auto& [name, here] : vm_devices_of(c)) {
+    if (!saved.devices.contains(name)) continue;
+    auto& one = saved.devices.at(name);
+    const auto size = value_in(one.limits, "size");
+    one = with_live_attributes(one, here);
+    if (!size.empty()) one.limits["size"] = size;
+    if (here.attributes.contains("volume")) one.attributes["volume"] = here.attributes.at("volume");
+  }
+  saved.base.generation_id = c.generation_id;
+  const auto changed = pending_changes(saved, c, server_bytes);
+  return changed.empty() ? ok()
+                         : fail(errc::refused,
+                                changed.begin()->first + " has changed since the memory was saved");
+}
+
 }  // namespace muster::instances::vms

@@ -31,4 +31,8 @@ string_map pending_changes(const hardware& has, const container& c, std::uint64_
 /// recreate. Returns an empty string if there is no obstacle.
 std::string live_move_obstacle(const hardware& has, const container& c);
 
+/// Gives the hardware of a saved memory the host-side settings of `c`.
+/// @errors errc::refused: the guest would see other hardware
+status adapt_saved_hardware(hardware& saved, const container& c, std::uint64_t server_bytes);
+
 }  // namespace muster::instances::vms

@@ -25,7 +25,11 @@ void add_processors(option_list& to, const base_hardware& of) {
   // Emulation uses a single thread: with one thread per vCPU, QEMU 7.2 aborts if a vCPU is added
   // while its translation cache is nearly full.
   to.add("-accel", of.has_kvm ? "kvm" : "tcg,tb-size=128,thread=single");
-  to.add("-cpu", of.processor + (of.is_windows && of.has_kvm ? hyper_v : ""));
+  // Windows does not expect this register of Intel on an AMD CPU.
+  const bool hides_register =
+      of.is_windows && of.processor == "host" && of.cpu_vendor == "AuthenticAMD";
+  to.add("-cpu", of.processor + (hides_register ? ",arch-capabilities=off" : "") +
+                     (of.is_windows && of.has_kvm ? hyper_v : ""));
   to.add("-smp", "1,sockets=1,threads=1,cores=" + to_string(of.cpus_max) +
                      ",maxcpus=" + to_string(of.cpus_max));
   if (!of.is_windows) return;

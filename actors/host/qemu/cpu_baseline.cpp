@@ -25,9 +25,11 @@ constexpr const char* dispensable_flags =
 /// dispensable.
 constexpr const char* mitigation_flags =
     "spec-ctrl, stibp, ssbd, md-clear, flush-l1d, ibpb, ibrs, amd-stibp, amd-ssbd, virt-ssbd, "
-    "amd-no-ssb, amd-psfd, auto-ibrs, ibpb-brtype, sbpb, bhi-ctrl, arch-capabilities, rdctl-no, "
-    "ibrs-all, skip-l1dfl-vmentry, mds-no, pschange-mc-no, taa-no, sbdr-ssdp-no, fbsdp-no, "
-    "psdp-no, fb-clear, pbrsb-no, gds-no, rfds-no, rfds-clear";
+    "amd-no-ssb, amd-psfd, auto-ibrs, ibpb-brtype, sbpb, bhi-ctrl";
+/// Intel's register of vulnerabilities. KVM also emulates it on AMD, where it crashes Windows.
+constexpr const char* intel_mitigation_flags =
+    "arch-capabilities, rdctl-no, ibrs-all, skip-l1dfl-vmentry, mds-no, pschange-mc-no, taa-no, "
+    "sbdr-ssdp-no, fbsdp-no, psdp-no, fb-clear, pbrsb-no, gds-no, rfds-no, rfds-clear";
 /// Instructions that the first versions of some models omit.
 constexpr const char* added_flags =
     "pcid, invpcid, pdpe1gb, aes, pclmulqdq, sha-ni, vaes, vpclmulqdq, umip, rdpid, fsrm, "
@@ -57,12 +59,18 @@ std::string common_flags(const char* candidates, const std::vector<host_cpu>& me
   return text;
 }
 
+std::string flags_to_add(const std::vector<host_cpu>& members) {
+  const bool is_intel = members.front().vendor == "GenuineIntel";
+  return common_flags(added_flags, members) + common_flags(mitigation_flags, members) +
+         common_flags(is_intel ? intel_mitigation_flags : "", members);
+}
+
 /// Returns the flags that must be removed from the model; nothing if a member lacks an essential
 /// flag.
 std::optional<std::set<std::string>> flags_to_remove(const std::string& model,
                                                      const std::vector<host_cpu>& members) {
-  static const auto dispensable =
-      units::words(dispensable_flags + (", " + std::string(mitigation_flags)));
+  static const auto dispensable = units::words(
+      dispensable_flags + (", " + std::string(mitigation_flags)) + ", " + intel_mitigation_flags);
   // Microcode updates turn off TSX, after which a VM with these flags could not return to the
   // server.
   std::set<std::string> removed{"hle", "rtm"};
@@ -86,7 +94,7 @@ std::string baseline_cpu(const host_cpu& own, std::vector<host_cpu> members) {
     const auto removed = flags_to_remove(cpu, members);
     if (!removed) continue;
     for (const auto& flag : *removed) cpu += ",-" + flag;
-    return cpu + common_flags(added_flags, members) + common_flags(mitigation_flags, members);
+    return cpu + flags_to_add(members);
   }
   return {};
 }
@@ -95,9 +103,7 @@ std::string configured_cpu(const std::string& model, const std::string& flags, c
                            std::vector<host_cpu> members) {
   auto cpu = model;
   keep_same_vendor(own, members);
-  if (flags == "auto")
-    return cpu + common_flags(level_flags, members) + common_flags(added_flags, members) +
-           common_flags(mitigation_flags, members);
+  if (flags == "auto") return cpu + common_flags(level_flags, members) + flags_to_add(members);
   for (const auto& flag : units::words(flags)) {
     const bool is_bare =
         !flag.starts_with('+') && !flag.starts_with('-') && flag.find('=') == flag.npos;

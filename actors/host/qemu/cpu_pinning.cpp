@@ -32,7 +32,10 @@ std::string allowed_cpus_of(pid_t thread) {
 }  // namespace
 
 status pin_vcpus(pid_t qemu, const std::set<std::uint64_t>& cpus) {
-  const std::vector ordered(cpus.begin(), cpus.end());
+  std::vector ordered(cpus.begin(), cpus.end());
+  // The VM's cgroup has only those CPUs of the set that this host has.
+  if (cpu_set_t usable; ::sched_getaffinity(qemu, sizeof usable, &usable) == 0)
+    std::erase_if(ordered, [&](std::uint64_t cpu) { return !CPU_ISSET(cpu, &usable); });
   for (const auto& [number, thread] : vcpu_threads(qemu)) {
     cpu_set_t allowed;
     CPU_ZERO(&allowed);

@@ -275,7 +275,9 @@ status directory_store::copy_to_pool(const container& now, const container& next
   if (!can) return can.error();
   if (*can != who->how) return different_layouts();
   if (auto brought = provide_unpacked_image(next, now.id); !brought) return brought;
-  if (auto kept = copy_files(now, tree_name(now, who->how), {}, *place); !kept) return kept;
+  const auto own = tree_name(now, who->how);
+  // A VM's saved memory is copied only if the source is named.
+  if (auto kept = copy_files(now, own, now.is_machine ? own : "", *place); !kept) return kept;
   for (const auto& tree : snapshots)
     if (auto kept = copy_files(now, tree, tree, *place); !kept) return kept;
   who->generation = next.generation;

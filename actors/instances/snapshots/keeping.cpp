@@ -14,7 +14,6 @@
 #include "storage/identity.hpp"
 #include "storage/instances/arrivals.hpp"
 #include "storage/instances/trash.hpp"
-#include "storage/instances/vm_files.hpp"
 #include "storage/owners/settled_clock.hpp"
 
 #include <algorithm>
@@ -129,14 +128,11 @@ status take_snapshot(const subject& of, instance_snapshot made, bool with_memory
 }
 
 status restore_snapshot(const subject& of, const instance_snapshot& from, bool with_memory) {
-  if (with_memory &&
-      (!from.was.config.contains(vms::snapshot_stateful_key) ||
-       !vms::path_exists(vms::files_of(of.box, snapshot_tree(from)) + vms::saved_state_name)))
-    return fail(errc::bad_request, "Stateful snapshot restore requested but snapshot is stateless");
   const auto me = of.with.acting();
   if (!me) return fail(errc::unavailable, not_acting);
   if (!me->view->row<instance_snapshot>(from.head.project, from.head.id))
     return fail(errc::not_found, "Instance snapshot not found");
+  if (auto can = with_memory ? vms::check_can_resume(*me->view, of, from) : ok(); !can) return can;
   const auto tree = new_tree();
   const auto& drivers = of.with.drivers;
   const auto shut =

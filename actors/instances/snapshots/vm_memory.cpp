@@ -2,8 +2,13 @@
 
 #include "actors/host/process/box_client.hpp"
 #include "actors/host/qemu/changes.hpp"
+#include "actors/host/qemu/hardware_file.hpp"
+#include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/running_vm.hpp"
+#include "actors/instances/snapshots/upkeep.hpp"
+#include "actors/reconcile/instance_spec.hpp"
 #include "actors/reconcile/vm_spec.hpp"
+#include "actors/state/restrictions/volatile_keys.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/instances/vm_files.hpp"
@@ -64,6 +69,19 @@ status check_can_save_memory(const container& c, bool for_snapshot) {
                                                    in_quotes(c.host_name) + ", because " + why);
 }
 
+status check_can_resume(const state_view& s, const subject& of, const instance_snapshot& from) {
+  auto saved = load_hardware(files_of(of.box, snapshot_tree(from)) + saved_state_name);
+  if (!from.was.config.contains(snapshot_stateful_key) || !saved)
+    return fail(errc::bad_request, "Stateful snapshot restore requested but snapshot is stateless");
+  const auto fits = adapt_saved_hardware(
+      *saved, container_of(s, state::restored(of.row, from.was), of.box.data_dir),
+      inspect_host().memory_bytes);
+  return fits ? fits
+              : fail(errc::bad_request, "Cannot restore the memory of the snapshot " +
+                                            in_quotes(from.name) + ": " + fits.error().detail +
+                                            ". Undo that change, or leave out --stateful");
+}
+
 status stop_with_memory(const subject& of) {
   auto done = record_saved_state(of, true);
   if (done) done = box::run_into(box::stop_stateful{of.box}, memory_idle_timeout);
@@ -75,6 +93,13 @@ status stop_with_memory(const subject& of) {
 status start_or_resume(const subject& of, std::optional<bool> is_stateful) {
   if (is_stateful == true && !has_saved_state(of.row))
     return fail(errc::bad_request, "Instance has no existing state to restore");
+  if (is_stateful == true && !path_exists(files_of(of.box) + saved_state_name) &&
+      path_exists(files_of(of.box) + root_name)) {
+    forget_saved_state(of);
+    return fail(errc::refused, "The memory of " + in_quotes(of.row.name) +
+                                   " is lost, because its stop was interrupted or its member "
+                                   "failed: start the instance again to boot it");
+  }
   if (is_stateful.value_or(has_saved_state(of.row))) {
     auto resumed = start_from_memory(of.with.drivers, of.box);
     if (resumed) forget_saved_state(of);

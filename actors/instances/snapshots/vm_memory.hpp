@@ -7,6 +7,8 @@ namespace muster::instances::vms {
 /// Checks that the instance is a running VM whose memory can be saved.
 /// @errors errc::bad_request
 status check_can_save_memory(const container& c, bool for_snapshot);
+/// Checks that the snapshot has a memory that fits the hardware after a restore.
+status check_can_resume(const state_view& s, const subject& of, const instance_snapshot& from);
 /// Saves the VM's memory, and stops the VM. After a failure, the VM keeps running.
 status stop_with_memory(const subject& of);
 /// Records whether the VM's current files have a saved memory.

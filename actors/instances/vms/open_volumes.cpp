@@ -25,7 +25,7 @@ std::vector<attached_volume> lingering_volumes(const state_view& s, const instan
   const auto c = container_of(s, i, data_dir);
   const auto has = running_hardware(c).value_or(hardware{});
   for (const auto& [name, one] : has.devices) {
-    const auto directory = value_in(one.attributes, "volume");
+    const auto directory = value_in(one.attributes, one.kind() == "share" ? "directory" : "volume");
     if (directory.empty() || one.is_read_only() ||
         std::ranges::count(c.disks, directory, &disk::directory) != 0)
       continue;
@@ -38,7 +38,6 @@ std::vector<attached_volume> lingering_volumes(const state_view& s, const instan
 
 std::vector<instance> vms_with_open(const state_view& s, const volume& v,
                                     const std::string& data_dir) {
-  if (v.content.empty()) return {};
   const auto directory = directory_of_volume(s, v, data_dir);
   auto all = s.referring<instance>(by_id(table::member, v.owner));
   std::erase_if(all, [&](const instance& i) {

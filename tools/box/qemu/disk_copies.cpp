@@ -78,6 +78,7 @@ public:
   status run() {
     if (disks_.empty() && subvolume_.empty()) return ok();
     auto done = mirrored_.empty() ? ok() : start_mirrors();
+    if (done && with_memory_) flush_guest(c_);
     // A guest that was frozen in its saved memory would stay frozen after a restore.
     if (done)
       done = with_memory_ ? finish_while_paused()

@@ -296,6 +296,7 @@ status stop_vm_stateful(const container& c) {
   const auto saved = files_of(c) + saved_state_name;
   if (const auto why = storage::read_file(directory + halted_name); why && *why != halted_by_pause)
     return fail(errc::busy, "an interrupted move of the instance is being rolled back; try again");
+  flush_guest(c);
   auto done = discard_saved_state(c);
   if (done) done = storage::write_passing_file(directory + halted_name, halted_to_send);
   if (done) {

@@ -18,6 +18,7 @@
 
 #include <csignal>
 #include <fcntl.h>
+#include <filesystem>
 #include <set>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
@@ -106,7 +107,7 @@ private:
 
   /// Runs `work` in a child process, in which `client` is the descriptor 3.
   void in_child(int client, const std::function<void()>& work) {
-    constexpr std::size_t children_max = 16;
+    constexpr std::size_t children_max = 64;
     reap_children();
     const pid_t child = children_.size() < children_max ? ::fork() : -1;
     if (child > 0) children_.insert(child);
@@ -305,7 +306,13 @@ private:
     if (waits_for_space_) resume_after_disk_full();
     if (halt_reason() != halted_to_send) return;
     const auto alone = container_lock::take(directory_, container_lock::when_held::refuse);
-    if (alone && halt_reason() == halted_to_send) (void)cancel_copies_and_resume(directory_).ok();
+    if (!alone || halt_reason() != halted_to_send) return;
+    (void)cancel_copies_and_resume(directory_).ok();
+    std::error_code removed_at_the_next_start;
+    if (const auto run = load_run_mark(directory_))
+      std::filesystem::remove_all(
+          files_in(directory_ + "/" + run->tree) + saved_state_name + ".new",
+          removed_at_the_next_start);
   }
 
   const std::string directory_;

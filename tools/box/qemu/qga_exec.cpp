@@ -7,11 +7,20 @@
 
 #include <algorithm>
 #include <csignal>
+#include <fcntl.h>
 #include <poll.h>
 
 namespace muster::instances::vms {
 
 namespace {
+
+/// Each command locks a byte of the file. The limit leaves processes of the monitor for freezes.
+bool take_command_slot(int slots) {
+  constexpr off_t commands_max = 16;
+  for (off_t slot = 0; slot < commands_max; ++slot)
+    if (::lseek(slots, slot, SEEK_SET) == slot && ::lockf(slots, F_TLOCK, 1) == 0) return true;
+  return false;
+}
 
 class qga_command {
 public:
@@ -108,6 +117,8 @@ private:
       return fail(
           errc::timed_out,
           "qemu-guest-agent needs the whole input first, and the input has stalled for 60 s");
+    if (!has_terminal_)
+      print(message_type::errors, "No input arrived within a second, so the command gets none\n");
     return input;
   }
 
@@ -186,7 +197,12 @@ void run_through_qga(const std::string& run, int client, const std::vector<std::
   constexpr std::int64_t failed = 126;
   if (words.size() <= qga_command::first_variable) return;
   qga_command command(run, client, words);
-  const auto code = command.run();
+  const storage::descriptor slots(
+      ::open((run + "/qga-commands").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+  const auto code =
+      take_command_slot(slots.fd)
+          ? command.run()
+          : fail(errc::busy, "16 commands are already running through qemu-guest-agent");
   if (!code) command.print(message_type::errors, code.error().detail + "\n");
   send_message(client, message_type::ended, std::to_string(code ? *code : failed));
 }

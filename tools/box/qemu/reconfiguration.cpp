@@ -4,9 +4,13 @@
 #include "actors/host/qemu/agent_calls.hpp"
 #include "actors/host/qemu/changes.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/instances/vm_files.hpp"
 #include "tools/box/qemu/shares.hpp"
 #include "tools/box/qemu/taps.hpp"
+
+#include <filesystem>
+#include <set>
 
 namespace muster::instances::vms {
 
@@ -79,6 +83,7 @@ private:
     for (const auto& [name, one] : vm_device_map(has_.devices)) {
       if (name.starts_with('/')) continue;
       if (one.slot == absent_slot) {
+        was_absent_.insert(name);
         has_.devices.erase(name);
         continue;
       }
@@ -119,6 +124,19 @@ private:
     return done && is_other_network ? toggle_link(w_.to, name, one) : done;
   }
 
+  [[nodiscard]] status check_can_mount(const vm_device& one) const {
+    if (is_halted(container_directory(w_.c.data_dir, w_.c.id)))
+      return fail(errc::refused,
+                  "a paused guest cannot mount the directory: resume the instance first");
+    const auto below =
+        (std::filesystem::path(value_in(one.attributes, "path")) / "").lexically_normal().string();
+    for (const auto& [name, other] : has_.devices)
+      if (other.slot != absent_slot && value_in(other.attributes, "path").starts_with(below))
+        return fail(errc::refused,
+                    "it would hide the device " + in_quotes(name) + ": stop the instance first");
+    return ok();
+  }
+
   status mount(const std::string& name, vm_device& one) const {
     auto done = ask_guest_about_shares(w_.directory, message_type::mount, {{name, one}});
     one.is_connected = done.ok();
@@ -135,7 +153,10 @@ private:
   status add(const std::string& name, vm_device one) {
     if (one.kind() == "root")
       return fail(errc::refused, "the root disk can only be changed while the instance is stopped");
-    if (auto valid = check_device_model(one); !valid) return valid;
+    if (auto valid = one.kind() == "share" && !was_absent_.contains(name) ? check_can_mount(one)
+                                                                          : check_device_model(one);
+        !valid)
+      return valid;
     if (auto found = find_slot(has_, one); !found) return found;
     const auto old = released_.find(name);
     if (old != released_.end() && old->second.attributes == one.attributes &&
@@ -176,6 +197,7 @@ private:
   const vm_device_map wanted_;
   const string_map failed_before_;
   vm_device_map released_;
+  std::set<std::string> was_absent_;
   std::string errors_;
 };
 

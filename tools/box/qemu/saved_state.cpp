@@ -1,5 +1,6 @@
 #include "tools/box/qemu/saved_state.hpp"
 
+#include "actors/host/qemu/agent_calls.hpp"
 #include "actors/host/qemu/changes.hpp"
 #include "actors/host/qemu/hardware_file.hpp"
 #include "actors/host/qemu/qemu.hpp"
@@ -126,6 +127,14 @@ status check_accelerator(const container& c, const base_hardware& of) {
                                  ", and this member's CPU is by another vendor");
 }
 
+void flush_guest(const container& c) {
+  if (is_halted(container_directory(c.data_dir, c.id))) return;
+  const auto frozen = freeze_guest(c);
+  if (frozen) ::close(*frozen);
+  // qemu-guest-agent answers only after the thaw, and muster's agent thaws when it is resumed.
+  if (frozen || frozen.error().code == errc::timed_out) (void)check_agent(c, 60).ok();
+}
+
 status save_state(const container& c, qmp& qemu, const std::string& to) {
   auto done = describe_running_vm(c, to, true);
   if (done) done = write_memory(qemu, to);
@@ -147,20 +156,12 @@ result<hardware> load_saved_hardware(const container& c, const std::string& run)
     return fail(errc::refused, "its files include no saved memory");
   auto all = load_hardware(saved);
   if (!all) return all;
-  for (const auto& [name, here] : vm_devices_of(c)) {
-    if (!all->devices.contains(name)) continue;
-    auto& one = all->devices.at(name);
-    const auto limits = one.limits;
-    one = with_live_attributes(one, here);
-    if (limits.contains("size")) one.limits["size"] = limits.at("size");
-    if (here.attributes.contains("volume")) one.attributes["volume"] = here.attributes.at("volume");
-    if (auto same = check_fingerprint(c, name, one, value_in(limits, "content")); !same)
-      return same.error();
-  }
-  if (const auto changed = pending_changes(*all, c, inspect_host().memory_bytes); !changed.empty())
-    return fail(errc::refused, changed.begin()->first + " has changed since the memory was saved");
-  all->base.generation_id = c.generation_id;
-  auto usable = check_accelerator(c, all->base);
+  const auto as_saved = all->devices;
+  auto usable = adapt_saved_hardware(*all, c, inspect_host().memory_bytes);
+  for (const auto& [name, one] : as_saved)
+    if (usable)
+      usable = check_fingerprint(c, name, all->devices.at(name), value_in(one.limits, "content"));
+  if (usable) usable = check_accelerator(c, all->base);
   if (usable) usable = copy_cdroms(*all, saved, run);
   return usable ? all : usable.error();
 }

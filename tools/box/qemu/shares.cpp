@@ -39,6 +39,8 @@ result<int> mount_of_share(const disk& d) {
   const auto path = d.host_path.empty() ? d.directory + "/files" : d.host_path;
   const storage::descriptor directory(d.host_path.empty() ? ::open(path.c_str(), flags | O_NOFOLLOW)
                                                           : open_host_disk(d, flags));
+  if (directory.fd < 0 && errno == EXDEV)
+    return fail(errc::refused, "the source leads out of its volume");
   if (directory.fd < 0)
     return fail(errno == ENOENT ? errc::not_found : errc::refused,
                 errno_failure("open the directory " + path).detail);

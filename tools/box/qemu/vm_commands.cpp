@@ -49,13 +49,19 @@ status copy_vm_tree(const box::copy_root& request) {
     return copy_running_disks(c, to, volumes, request.with_memory, report_progress);
   if (request.with_memory)
     return fail(errc::refused, "The instance has stopped, so its memory cannot be saved");
-  if (auto copied = copy_idle_volumes(volumes, report_progress); !copied || to.empty())
-    return copied;
+  if (auto done = copy_idle_volumes(volumes, report_progress); !done || to.empty()) return done;
   if (!request.from.empty()) c.tree = request.from;
-  if (auto cloned = storage::try_clone(directory + "/" + tree_name(c, layout::copy), to))
-    return *cloned;
-  const auto files = begin_files(to);
-  return files ? copy_tree(files_of(c), *files, report_progress) : files.error();
+  auto copied = storage::try_clone(directory + "/" + tree_name(c, layout::copy), to);
+  if (!copied) {
+    const auto files = begin_files(to);
+    copied = files ? copy_tree(files_of(c), *files, report_progress) : files.error();
+  }
+  if (!*copied || !request.from.empty()) return *copied;
+  // The memory of a stopped VM holds secrets, and no copy can continue from it.
+  std::filesystem::remove_all(files_in(to) + saved_state_name, failed);
+  return failed ? fail(errc::refused,
+                       "cannot remove the saved memory from " + to + ": " + failed.message())
+                : ok();
 }
 
 status prepare_live_move_files(const box::prepare_live_move& request) {

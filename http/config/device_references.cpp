@@ -1,0 +1,103 @@
+#include "actors/host/instance_devices/host_interface.hpp"
+#include "actors/networks/drivers/network_keys.hpp"
+#include "actors/state/instance_references.hpp"
+#include "http/config/device_keys.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/basic/text_rules.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
+#include "schemas/net/address.hpp"
+#include "schemas/net/names.hpp"
+#include "schemas/network_kinds.hpp"
+#include "schemas/passthrough.hpp"
+#include "schemas/projects.hpp"
+
+#include <algorithm>
+/// Checks devices against the pools and networks that they name.
+namespace muster::http {
+
+namespace {
+
+bool is_unknown_to_earlier_releases(const string_map& device) {
+  return is_passthrough(device) || value_in(device, "type") == "tpm" ||
+         !values::is_one_of(value_in(device, "io.bus"), {"", "virtio-scsi", "virtio-blk", "nvme"});
+}
+
+/// Checks that the addresses of a NIC with IP filtering are known: they must be set on the NIC, or
+/// assigned by a network of this cluster.
+status check_filtered(const state_view& s, project_id of, const std::string& name,
+                      const string_map& device) {
+  const auto on = find_network(s, of, state::link_of(device));
+  for (const std::string family : {"ipv4", "ipv6"}) {
+    const bool is_filtered = units::is_true(value_in(device, "security." + family + "_filtering"));
+    if (!is_filtered || on || !value_in(device, family + ".address").empty()) continue;
+    return fail(errc::bad_request, "Invalid devices: Device validation failed for \"" + name +
+                                       "\": " + (family == "ipv4" ? "IPv4" : "IPv6") +
+                                       " filtering requires a manually specified " + family +
+                                       ".address when its bridge is not a network of this cluster");
+  }
+  return ok();
+}
+
+/// Checks that a NIC's static address is a host address in its network's subnet. IPv6 addresses are
+/// checked only on overlay networks, where they are routed.
+status check_fixed_address(const state_view& s, project_id of, const string_map& device,
+                           const std::string& family) {
+  const auto text = value_in(device, family + ".address");
+  if (text.empty() || text == "none" || value_in(device, "nictype") == "routed") return ok();
+  const auto on = find_network(s, of, state::link_of(device));
+  if (family == "ipv6" && (!on || !kind_of_network(on->type).is_cluster_wide)) return ok();
+  const auto setting = [&](const char* key) {
+    const auto value = on ? value_in(on->config, family + key) : std::string{};
+    return family == "ipv4" ? net::without_leading_zeros(value) : value;
+  };
+  const auto subnet = net::prefix::parse(setting(".address"));
+  // On a bridge that assigns no addresses, the static address only tells the IP filter which
+  // address to allow, so any value is accepted.
+  const bool is_bare_bridge = !on || (!subnet && on->type == "bridge");
+  const bool is_filtered = units::is_true(value_in(device, "security.ipv4_filtering")) ||
+                           (on && !value_in(device, "security.acls").empty());
+  if (is_bare_bridge && is_filtered) return ok();
+  const auto address = net::address::parse(text);
+  if (address && subnet &&
+      (address == subnet->host || address == net::address::parse(setting(".dhcp.gateway"))))
+    return fail(errc::bad_request,
+                "IP address " + in_quotes(text) + " is that of the network's gateway");
+  // The first and the last address of a subnet are not assignable.
+  if (address && subnet && subnet->addresses().first < *address &&
+      *address < subnet->addresses().last)
+    return ok();
+  return fail(errc::bad_request,
+              "Device IP address " + in_quotes(text) + " not within the subnet of its \"network\"");
+}
+
+}  // namespace
+
+status check_pools_and_networks(const state_view& s, project_id of, const device_map& devices) {
+  for (const auto& [name, device] : devices) {
+    const auto missing = [&name = name](const char* what, const std::string& which) {
+      return fail(errc::bad_request, "Invalid devices: Device validation failed for \"" + name +
+                                         "\": Failed loading " + what + " \"" + which +
+                                         "\": " + (what[0] == 'n' ? "Network" : "Storage pool") +
+                                         " not found");
+    };
+    if (const auto pool = value_in(device, "pool"); !pool.empty())
+      if (const auto row = s.by_name<storage_pool>({}, pool); !row || row->across.is_pending)
+        return missing("storage pool", pool);
+    if (const auto which = value_in(device, "network"); !which.empty())
+      if (const auto row = find_network(s, of, which); !row || row->across.is_pending)
+        return missing("network", which);
+    if (is_unknown_to_earlier_releases(device) &&
+        s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+      return fail(errc::unavailable, "Members of an earlier version do not support the device " +
+                                         in_quotes(name) + ": upgrade them first");
+    if (auto good = check_filtered(s, of, name, device); !good) return good;
+    for (const char* family : {"ipv4", "ipv6"})
+      if (auto good = check_fixed_address(s, of, device, family); !good)
+        return fail(errc::bad_request, "Invalid devices: Device validation failed for " +
+                                           in_quotes(name) + ": " + good.error().detail);
+  }
+  return ok();
+}
+
+}  // namespace muster::http

@@ -83,9 +83,7 @@ class StockGuests(unittest.TestCase):
         self.cluster[2].power_off()
         wait_for(lambda: self.cluster.owner("v1") is not self.cluster[2], 90, 0.3)
         self.assertEqual(len({first, restored, assert_kept()}), 3)
-        for _ in range(2):
-            self.cluster.sync_replica("v1")
-        self.assertEqual(self.cluster.disk_read("v1", "replica")["method"], "dirty bitmap")
+        wait_for(lambda: [read["method"] for read in self.cluster.shown("v1", "/state")["disk_reads"].values()] == ["dirty bitmap"], 180, 1)
         self.cluster.create_vault()
         self.cluster.muster("vault", "run", "nas")
         self.incus("delete", "-f", "v1")

@@ -150,6 +150,7 @@ BOOST_AUTO_TEST_CASE(restricted_project_accepts_exactly_the_keys_that_the_key_ta
   }
   // All members must agree on this list, so a change needs a new format level.
   BOOST_TEST(guarded ==
+             "limits.memory.hugepages "
              "linux.kernel_modules nvidia.driver.capabilities nvidia.require.cuda "
              "nvidia.require.driver nvidia.runtime raw.idmap raw.lxc raw.qemu raw.x "
              "security.guestapi.images security.idmap.base security.idmap.size security.nesting "

@@ -59,6 +59,8 @@ result<bool> write_vm_difference(const std::string& directory, const std::string
                        listed_version(list.trees[tree.name], file.filename())});
       tracked.push_back(&tree.tracked[file.filename()]);
     }
+  if (std::ranges::count(disks, vms::root_node, &vms::changing_disk::node) == 0)
+    return fail(errc::changed, "the VM's files were replaced during the sync");
   const auto read_pass = [&]() -> status {
     for (std::size_t n = 0; n < disks.size(); ++n) *tracked[n] = disks[n].pass;
     const auto read = storage::write_difference(trees, list, to, std::nullopt);

@@ -343,8 +343,9 @@ constexpr config_key disk_table[] = {
      harmless,
      allowed,
      "Bus of the disk in virtual machines: virtio-scsi, virtio-blk, nvme, sata, usb, lsi, megasas, "
-     "mptsas or pvscsi; virtiofs for a directory; auto: by hardware.devices",
-     "auto"},
+     "mptsas or pvscsi; virtiofs for a directory. With emulated hardware.devices, the default is "
+     "sata",
+     "virtio-scsi"},
     {"io.cache",
      {"string", is_cache},
      start,

@@ -206,15 +206,16 @@ class Metacharacters(HostsTest):
                     {"network": "br0", "ipv4.address": "10.20.0.11", "security.ipv4_filtering": "true", "security.ipv6_filtering": "true"}],
             "proxy": [{"listen": f"tcp:{LINK}.1:8080", "connect": "tcp:10.20.0.10:80", "nat": "true"}],
             "disk": [{"source": "tmpfs:", "path": "/mnt"}], "none": [{}],
-            **dict.fromkeys(("gpu", "usb", "unix-hotplug"), [{"vendorid": "abcd"}]), "pci": [],  # only the VM below can have a pci device
+            **dict.fromkeys(("gpu", "usb", "unix-hotplug"), [{"vendorid": "abcd"}]), "pci": [], "tpm": [],  # only the VM below can have these two
             "unix-char": [{"source": "/dev/null", "path": "/dev/other"}], "unix-block": [{"path": "/dev/other", "required": "false"}]}
         for kind, keys in self.tables["devices"].items():
             for device in devices[kind]:
                 self.check_keys(url, with_value(document, ("devices", "d"), {"type": kind, **device}), keys, ("devices", "d"), addresses,
                                 lambda: self.start_and_stop("c"))
         url = self.create("/1.0/instances", {"name": "vm", "type": "virtual-machine", "source": {"type": "none"},
-                                             "devices": {"d": {"type": "pci", "address": "00ee:00:00.0"}}})
+                                             "devices": {"d": {"type": "pci", "address": "00ee:00:00.0"}, "t": {"type": "tpm"}}})
         self.check_keys(url, self.client.get(url).metadata, self.tables["devices"]["pci"], ("devices", "d"))
+        self.check_keys(url, self.client.get(url).metadata, self.tables["devices"]["tpm"], ("devices", "t"))
 
     def test_fields_of_acls_address_sets_forwards_and_load_balancers_allow_no_injection(self):
         texts = {"description": "text", "config": {"user.note": "text"}}

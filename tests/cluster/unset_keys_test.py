@@ -12,7 +12,8 @@ from holding import state
 from loopback import Cluster, upload_image
 
 # Keys that do not change a running container and only affect later operations on it.
-NOT_APPLIED_LIVE = ("application.", "boot.", "cloud-init.", "cluster.", "image.", "oci.", "security.protection.", "snapshots.", "user.", "volatile.")
+NOT_APPLIED_LIVE = ("application.", "backups.", "boot.", "cloud-init.", "cluster.", "image.", "oci.", "security.protection.",
+                    "snapshots.", "user.", "volatile.")
 INSTANCE = {
     "limits.cpu": ("1", "0-0"), "limits.cpu.allowance": ("50%", "20ms/50ms"), "limits.cpu.nodes": ("0", "balanced"),
     "limits.cpu.priority": ("0", "5"), "limits.disk.priority": ("0", "9"), "limits.hugepages.1GB": ("1GiB",),

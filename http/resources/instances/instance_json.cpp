@@ -143,7 +143,9 @@ std::string whole(const state_view& s, const instance& row, bool is_owner_online
   auto all = expand(s, row);
   if (!is_machine(row))  // a profile may serve both kinds
     std::erase_if(all.config, [](const auto& one) {
-      return (one.first.starts_with("security.") || one.first.starts_with("raw.")) &&
+      return (one.first.starts_with("security.") || one.first.starts_with("raw.") ||
+              one.first.starts_with("hardware.") || one.first == "backups.incremental" ||
+              one.first == "limits.memory.hugepages") &&
              !check_keys_of_kind({one}, false);
     });
   const auto cloud_init = instances::cloud_init_id(row, all.config, all.devices);

@@ -1,1 +1,1 @@
-muster_test(vm_hardware_test SOURCES vm_hardware_test.cpp cpu_baseline_test.cpp LINKS muster_box_commands muster_scheduler_core)
+muster_test(vm_hardware_test SOURCES vm_hardware_test.cpp cpu_baseline_test.cpp disk_parts_test.cpp LINKS muster_box_commands muster_scheduler_core)

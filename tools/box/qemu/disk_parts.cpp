@@ -14,6 +14,7 @@
 #include "tools/box/qemu/disk_copies.hpp"
 #include "tools/box/qemu/lifecycle.hpp"
 
+#include <algorithm>
 #include <fcntl.h>
 #include <filesystem>
 #include <linux/fs.h>
@@ -116,11 +117,14 @@ status complete_parts_of(const std::string& disk, const std::string& directory,
   }
   struct stat about{};
   if (::stat(disk.c_str(), &about) != 0) return errno_failure("inspect " + disk);
-  const auto written =
-      storage::write_passing_file(directory + "/size", std::to_string(about.st_size) + "\n");
-  return written ? storage::write_passing_file(directory + "/allocated",
-                                               std::to_string(about.st_blocks * S_BLKSIZE) + "\n")
-                 : written;
+  const std::pair<const char*, std::uint64_t> totals[]{{"/size", about.st_size},
+                                                       {"/allocated", about.st_blocks * S_BLKSIZE},
+                                                       {"/count", list.digests.size()}};
+  for (const auto& [name, value] : totals)
+    if (auto written = storage::write_passing_file(directory + name, std::to_string(value) + "\n");
+        !written)
+      return written;
+  return ok();
 }
 
 /// Returns the lists by block node; none if the file is missing or damaged.
@@ -203,10 +207,16 @@ status join_disk_parts(const std::string& disk) {
   };
   const auto size = units::number(host::text_in(directory + "/size"), INT64_MAX);
   if (!size) return damaged("size");
+  const auto names = host::names_in(directory);
+  const auto count = std::ranges::count_if(
+      names, [](const std::string& name) { return name.find('-') != name.npos; });
+  // A missing part would otherwise be restored as zeros.
+  if (units::number(host::text_in(directory + "/count")) != static_cast<std::uint64_t>(count))
+    return fail(errc::corrupt, "the backup lacks parts of a disk: choose another backup");
   const storage::descriptor to(::open(disk.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (to.fd < 0) return errno_failure("create " + disk);
   std::string content;
-  for (const auto& name : host::names_in(directory)) {
+  for (const auto& name : names) {
     const auto number = units::number(name.substr(0, name.find('-')));
     if (!number) continue;
     const auto path = directory + "/" + name;

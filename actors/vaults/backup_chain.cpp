@@ -27,12 +27,15 @@ result<backup_chain> backup_chain::open(const repository& repo, const vault& v,
 
 status backup_chain::advance(const saving_outcome& saved) const {
   if (saved.id.empty()) return ok();
-  // The id goes first and comes last, so that it never stands beside the list of another backup.
+  // Remove the id first and write it last, so that a crash cannot pair it with the part list of
+  // another backup.
   const auto id = list_ + ".id";
   if (::unlink(id.c_str()) != 0 && errno != ENOENT)
     return instances::vms::errno_failure("remove " + id);
+  if (!saved.error.empty()) return ok();
   // The new list is missing if the VM has been restarted in the meantime.
-  if (!saved.error.empty() || ::rename((list_ + ".next").c_str(), list_.c_str()) != 0) return ok();
+  if (::rename((list_ + ".next").c_str(), list_.c_str()) != 0)
+    return errno == ENOENT ? ok() : instances::vms::errno_failure("replace " + list_);
   return storage::write_passing_file(id, saved.id + "\n" + layout);
 }
 

@@ -30,10 +30,11 @@ result<std::string> qga_client::read_until(char delimiter, deadline end) {
       return text;
     }
     searched = received_.size();
+    if (searched > qga_reply_bytes_max)
+      return fail(errc::too_large, "the reply of qemu-guest-agent exceeds 48 MiB");
     const auto left_ms = (end - std::chrono::steady_clock::now()) / std::chrono::milliseconds(1);
     pollfd ready{socket_.fd, POLLIN, 0};
-    if (left_ms <= 0 || searched > qga_reply_bytes_max ||
-        ::poll(&ready, 1, static_cast<int>(left_ms)) == 0)
+    if (left_ms <= 0 || ::poll(&ready, 1, static_cast<int>(left_ms)) == 0)
       return fail(errc::timed_out, "qemu-guest-agent does not answer");
     char part[64 << 10];
     const auto n = ::read(socket_.fd, part, sizeof part);

@@ -14,7 +14,8 @@ namespace muster::instances::vms {
 
 namespace {
 
-/// Each command locks a byte of the file. The limit leaves processes of the monitor for freezes.
+/// Each command locks one byte of the file `slots`. Commands must not use up all of the monitor's
+/// child processes, because backups need a process to freeze the guest.
 bool take_command_slot(int slots) {
   constexpr off_t commands_max = 16;
   for (off_t slot = 0; slot < commands_max; ++slot)

@@ -20,6 +20,7 @@
 #include <csignal>
 #include <fcntl.h>
 #include <filesystem>
+#include <fstream>
 #include <future>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -128,9 +129,15 @@ status check_accelerator(const container& c, const base_hardware& of) {
 }
 
 void flush_guest(const container& c) {
-  if (is_halted(container_directory(c.data_dir, c.id))) return;
-  const auto frozen = freeze_guest(c);
-  if (frozen) ::close(*frozen);
+  const auto directory = container_directory(c.data_dir, c.id);
+  const auto frozen =
+      is_halted(directory) ? fail(errc::busy, "the instance is paused") : freeze_guest(c);
+  if (frozen)
+    ::close(*frozen);
+  else
+    std::ofstream(directory + run_name + "/qemu.log", std::ios::app)
+        << "The guest's caches were not flushed before saving its memory: " << frozen.error().detail
+        << "\n";
   // qemu-guest-agent answers only after the thaw, and muster's agent thaws when it is resumed.
   if (frozen || frozen.error().code == errc::timed_out) (void)check_agent(c, 60).ok();
 }

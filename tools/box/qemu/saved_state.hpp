@@ -15,8 +15,8 @@ status check_fingerprint(const container& c, const std::string& name, const vm_d
                          const std::string& expected);
 /// Checks that this host's KVM can continue a VM that has booted elsewhere or earlier.
 status check_accelerator(const container& c, const base_hardware& of);
-/// Has an agent write the guest's caches out, if possible, for the copies and boots that do without
-/// the memory.
+/// Flushes the guest's caches, so that its disks are also usable without the saved memory. Logs a
+/// failure in qemu.log.
 void flush_guest(const container& c);
 /// Saves the state of a paused VM in the new directory `to`.
 status save_state(const container& c, qmp& qemu, const std::string& to);

@@ -72,6 +72,18 @@ class Features(unittest.TestCase):
         self.assertGreater(float(self.inside("cat /proc/uptime").split()[0]), uptime)
         self.assertEqual(list(Path(self.cluster.directory("v1")).glob("*/state")), [])
 
+    def test_step_2_b_a_paused_vm_stays_paused_after_a_failed_stateful_stop(self):
+        image = Path(self.cluster.folder, "removed.iso")
+        image.write_bytes(bytes(MIB))
+        self.incus("config", "device", "add", "v1", "cd", "disk", f"source={image}")
+        self.incus("pause", "v1")
+        image.unlink()
+        self.assertIn("removed.iso", self.cluster.refusal("stop", "--stateful", "v1"))
+        self.assertEqual((self.cluster.qemu("v1", "query-status")["status"], self.cluster.shown("v1")["status"]), ("paused", "Frozen"))
+        self.assertIn("caches were not flushed", self.incus("info", "v1", "--show-log"))
+        self.incus("start", "v1")
+        self.incus("config", "device", "remove", "v1", "cd")
+
     def test_step_3_a_stateful_snapshot_restores_memory_and_disk_with_a_new_generation_id(self):
         generation = self.generation_id()
         self.inside("echo before | tee /run/note >/note")

@@ -289,13 +289,14 @@ status start_vm_stateful(const container& c) {
                   ". To discard the saved memory and boot, use incus start --stateless");
 }
 
-/// The state gets its name only after QEMU has ended, so no state exists that the guest has run
-/// beyond.
+/// The saved state is renamed into place only after QEMU has exited, so the guest cannot have
+/// changed its disks since.
 status stop_vm_stateful(const container& c) {
   const auto directory = directory_of(c);
   const auto saved = files_of(c) + saved_state_name;
   if (const auto why = storage::read_file(directory + halted_name); why && *why != halted_by_pause)
     return fail(errc::busy, "an interrupted move of the instance is being rolled back; try again");
+  const bool was_paused = is_halted(directory);
   flush_guest(c);
   auto done = discard_saved_state(c);
   if (done) done = storage::write_passing_file(directory + halted_name, halted_to_send);
@@ -306,8 +307,14 @@ status stop_vm_stateful(const container& c) {
     if (done) done = save_state(c, qemu, saved + ".new");
   }
   if (!done) {
-    (void)cancel_copies_and_resume(directory).ok();  // the monitor tries again
-    return done;
+    // QEMU reopens the disks only when the guest resumes. If that fails, the monitor tries again.
+    auto undone = cancel_copies_and_resume(directory);
+    if (undone && was_paused) undone = pause_vm(c);
+    return undone ? done
+                  : fail(done.error().code,
+                         done.error().detail +
+                             ". Returning the VM to its previous state also failed: " +
+                             undone.error().detail);
   }
   done = kill_leftover_processes(c);
   if (done && ::rename((saved + ".new").c_str(), saved.c_str()) != 0)

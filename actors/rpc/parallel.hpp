@@ -17,6 +17,7 @@ inline void run_in_parallel(std::size_t count, std::size_t threads_max,
                             const std::function<std::function<void(std::size_t)>()>& begin) {
   std::atomic<std::size_t> next{0};
   std::vector<std::future<void>> threads;
+  threads.reserve(std::min(threads_max, count));
   for (std::size_t n = 0; n < std::min(threads_max, count); ++n)
     threads.push_back(std::async(std::launch::async, [&] {
       const auto work = begin();

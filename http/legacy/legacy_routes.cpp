@@ -30,6 +30,7 @@ template <class Reply>
 constexpr bool is_encoded = !std::is_same_v<Reply, unit> && !std::is_same_v<Reply, rpc::bulk>;
 
 template <class Request, class Reply = rpc::reply_of<Request>>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): some instantiations return `body`
 result<std::string> encode_legacy_reply(std::string body) {
   if constexpr (std::is_same_v<Request, images::check_image>) {
     return rpc::message<rpc::flag>::encode({body == "good"});

@@ -13,8 +13,8 @@ import unittest
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.environ.get("MUSTER_BUILD", os.path.join(ROOT, "build/release"))
 TOPS = ("schemas", "storage", "actors", "http", "tools", "tests")
-# Uses the first installed clang-tidy version of those that packages.txt lists.
-CLANG_TIDY = shutil.which("clang-tidy-16") or shutil.which("clang-tidy-19") or "clang-tidy"
+# Uses the first installed clang-tidy version of those that packages.txt lists. Version 22 skips system headers, and is three times as fast.
+CLANG_TIDY = shutil.which("clang-tidy-22") or shutil.which("clang-tidy-19") or "clang-tidy"
 CLANG_FORMAT = shutil.which("clang-format-19") or "clang-format"
 
 
@@ -69,8 +69,10 @@ def units_of(groups: list[list[str]], flags: dict[str, set[str]], directory: str
 
 def tidy(directory: str, unit: str, names: list[str]) -> list[str]:
     only = json.dumps([{"name": name} for name in names])
-    said = run(CLANG_TIDY, "--quiet", "-p", directory, f"--config-file={ROOT}/.clang-tidy", f"--line-filter={only}", f"--header-filter=^{re.escape(ROOT)}/",
-               "--extra-arg=-ferror-limit=0", unit, env={**os.environ, "GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"})[1]  # huge pages make clang-tidy faster
+    environment = {**os.environ, "GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}  # huge pages make clang-tidy faster
+    code, said = run(CLANG_TIDY, "--quiet", "-p", directory, f"--config-file={ROOT}/.clang-tidy", f"--line-filter={only}",
+                     f"--header-filter=^{re.escape(ROOT)}/", "--extra-arg=-ferror-limit=0", unit, env=environment)
+    assert code == 0 or (code == 1 and re.search(r"error: .*\]$", said, re.M)), f"clang-tidy exited with {code} on {names[0]}:\n{said[-3000:]}"
     return [line for line in said.split("\n") if re.search(rf"^{re.escape(ROOT)}/.*error: |fatal error: ", line)]
 
 

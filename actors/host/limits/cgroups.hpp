@@ -61,6 +61,7 @@ public:
   freeze_guard(freeze_guard&& other) noexcept
       : data_dir_(std::exchange(other.data_dir_, {})), id_(other.id_) {}
   freeze_guard& operator=(freeze_guard&&) = delete;
+  // NOLINTNEXTLINE(bugprone-exception-escape): the streams in `thaw` have exceptions turned off
   ~freeze_guard() {
     if (!data_dir_.empty()) thaw(data_dir_, id_);
   }

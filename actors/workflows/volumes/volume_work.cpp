@@ -242,6 +242,7 @@ status snapshot_volume(const context& ctx, const caller& by, const volume& v,
   fault_point("volume.before_snapshot");
   return handle_commit_result(
       ctx,
+      // NOLINTNEXTLINE(performance-move-const-arg): the parameter is a value, and cannot be copied
       copied ? record_snapshot(ctx, by, v, made, std::move(held)) : result<outcome>(copied.error()),
       key_of(v), {to});
 }

@@ -141,6 +141,7 @@ result<std::vector<std::string>> borrow_pci_device(const container& c, const std
   const auto found = std::ranges::find(group, address, &host_device::address);
   if (found == group.end() || found->iommu_group.empty())
     return fail(errc::refused, "the PCI device is missing or in no IOMMU group");
+  // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): erase_if invalidates `found`
   const auto wanted = *found;
   std::erase_if(group,
                 [&](const host_device& one) { return one.iommu_group != wanted.iommu_group; });

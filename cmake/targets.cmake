@@ -14,6 +14,9 @@ if(distribution STREQUAL debian AND "${CMAKE_CXX_COMPILER_ID} ${compiler_major}"
   target_compile_options(muster_warnings INTERFACE -Werror)
 endif()
 
+# g++ collects garbage from 128 MiB on, which frees little in a large batch and takes about 7 % of the time.
+add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=2097152>)
+
 # Sources of a library are compiled in batches: half the work of a whole build.
 option(MUSTER_BATCHES "compile the sources of a library in batches" ON)
 # Optimising the templates that all sources use is a third of a small batch. The release preset takes larger batches.

@@ -52,6 +52,8 @@ def main():
     if not chosen:
         sys.exit(f"No case of {options.module} is selected")
     result = unittest.TextTestRunner(verbosity=2, resultclass=TimedResult).run(unittest.TestSuite(chosen))
+    used = os.times()
+    print(f"CPU time: {used.user + used.system:.1f} s in the test, {used.children_user + used.children_system:.1f} s in its children", file=sys.stderr)
     sys.exit(not result.wasSuccessful())
 
 

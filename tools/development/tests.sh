@@ -38,30 +38,55 @@ install_for_tier() {
   grant_subordinate_ids
 }
 
-# run_selected PRESET JOBS BACKGROUND CTEST_ARGUMENTS...: runs the tests and prints "N passed, N failed" as the last line.
-# BACKGROUND is empty, or names a test that gets a ctest of its own, so that the serial tests do not wait for that test.
+# compile_for PRESET CTEST_ARGUMENTS...: builds what the selected tests need.
+compile_for() {
+  local names
+  mapfile -t names < <(selected_tests "$@")
+  compile "$1" --target "${names[@]/#/for_}"
+}
+
+# run_selected PRESET JOBS CTEST_ARGUMENTS...
 run_selected() {
-  local preset=$1 jobs=$2 background=$3 log=build/$1/ctest.log status=0 total failed pid
-  shift 3
-  export UBSAN_OPTIONS=print_stacktrace=1
-  if [ -n "$background" ]; then
-    # Without the trap, a background job would ignore Ctrl-C.
-    (trap - INT; ctest_in "$preset" --output-on-failure --no-tests=error -R "^$background\$") >"$log.background" 2>&1 &
-    pid=$!
-    set -- "$@" -E "^$background\$"
-  fi
-  ctest_in "$preset" -j "$jobs" --output-on-failure "$@" | tee "$log" || status=1
-  if [ -n "$background" ]; then
-    wait "$pid" || status=1
-    tee -a "$log" <"$log.background"
-  fi
-  read -r failed total < <(awk '/^[0-9]+% tests passed, / { failed += $4; total += $9 } END { print failed + 0, total + 0 }' "$log")
-  echo "$((total - failed)) passed, $failed failed"
-  [ "$status" = 0 ] && [ "$total" -gt 0 ]
+  ctest_in "$1" -j "$2" --output-on-failure --no-tests=error "${@:3}"
+}
+
+# in_idle_time LOG COMMAND...: starts a background job that gets only the processor time that the tests leave unused.
+in_idle_time() {
+  # Without the trap, a background job would ignore Ctrl-C.
+  (trap - INT; chrt --idle --pid 0 "$BASHPID"; "${@:2}") >"$1" 2>&1 &
+}
+
+# run_default_tier PRESET JOBS: the cluster tests mostly wait, so the unit and actor tests are compiled meanwhile.
+run_default_tier() {
+  local log=build/$1/background.log status=0
+  in_idle_time "$log" compile_for "$1" -L '^(unit|actor)$'
+  run_selected "$@" -L '^cluster$' || status=1
+  wait $! || { cat "$log"; return 1; }
+  run_selected "$@" -L '^(unit|actor)$' && return "$status"
+}
+
+# run_extended_tier PRESET JOBS: the emulated guest must run alone, but uses only one core. The linters get the other cores meanwhile.
+run_extended_tier() {
+  local log=build/$1/background.log status=0
+  in_idle_time "$log" run_selected "$@" -R '^lint_test$'
+  run_selected "$@" -R '^guest_test$' --no-tests=ignore || status=1  # builds with a sanitizer have no guest test
+  run_selected "$@" -L '^extended$' -E '^(lint|guest)_test$' || status=1
+  wait $! || status=1
+  cat "$log"
+  return "$status"
+}
+
+# with_summary LOG COMMAND...: runs a command that calls ctest, and prints "N passed, N failed" as the last line.
+with_summary() {
+  local status=0 passed failed
+  "${@:2}" | tee "$1" || status=1
+  read -r passed failed < <(awk '/^[0-9]+% tests passed, / { failed += $4; total += $9 } END { print total - failed, failed + 0 }' "$1")
+  echo "$passed passed, $((failed > status ? failed : status)) failed"  # a failed build counts as a failure
+  [ "$status" = 0 ] && [ "$passed" -gt 0 ]
 }
 
 run_tests() {
-  local tier=default preset=release pattern='' background='' selection=() names jobs=4  # four jobs suit even few cores, because tests mostly wait
+  local tier=default preset=release pattern='' selection=() names run jobs=4  # four jobs suit even few cores, because tests mostly wait
   while [ $# -gt 0 ]; do
     case $1 in
       --quick | --extended | --long) [ "$tier" = default ] || usage; tier=${1#--} ;;
@@ -76,7 +101,7 @@ run_tests() {
   case $tier in
     quick) [ -n "$pattern" ] || selection=(-L '^(unit|actor)$'); [ "$preset" != release ] || preset=quick ;;
     default) [ -n "$pattern" ] || selection=(-L '^(unit|actor|cluster)$') ;;
-    extended) selection=(-L '^extended$'); [ -n "$pattern$*" ] || background=lint_test ;;  # the linters run at idle priority
+    extended) selection=(-L '^extended$') ;;
     long) selection=(-C long -L '^long$') ;;
   esac
   [ -z "$pattern" ] || selection+=(-R "$pattern")
@@ -92,12 +117,17 @@ run_tests() {
     echo "No test of this tier matches \"$pattern\". \"ctest --test-dir build/$preset -C long -N\" lists all tests." >&2
     return 1
   fi
-  if [ "$tier" = extended ] && [ -z "$pattern" ]; then
+  if [ "$tier" = default ] && [ -z "$pattern$*" ]; then
+    compile_for "$preset" -L '^cluster$'
+    run=(run_default_tier "$preset" "$jobs")
+  elif [ "$tier" = extended ] && [ -z "$pattern$*" ]; then
     compile "$preset"  # builds everything, including the benchmarks that no test needs
+    run=(run_extended_tier "$preset" "$jobs")
   else
-    compile "$preset" --target "${names[@]/#/for_}"
+    compile_for "$preset" "${selection[@]}"
+    run=(run_selected "$preset" "$jobs" "${selection[@]}")
   fi
   [ "$preset" != tsan ] || prepare_thread_sanitizer
   echo "== 3 of 3: ${#names[@]} tests (after $SECONDS s)"
-  run_selected "$preset" "$jobs" "$background" "${selection[@]}"
+  UBSAN_OPTIONS=print_stacktrace=1 with_summary "build/$preset/ctest.log" "${run[@]}"
 }

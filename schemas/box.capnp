@@ -108,5 +108,6 @@ struct Request {
     openMirror @60 :OpenMirror; promoteMirror @61 :PromoteMirror; promoteVolumes @62 :PromoteVolumes; offerTrees @63 :OfferTrees;
     sendTreeChanges @64 :SendTreeChanges; receiveTreeChanges @65 :ReceiveTreeChanges; stopStateful @66 :OnInstance;
     startStateful @67 :OnInstance; stageDiskParts @68 :StageDiskParts; probeCpu @69 :ProbeCpu;
+    checkSavedState @70 :OnInstance;
   }
 }

@@ -72,6 +72,7 @@ MUSTER_ALTERNATIVE(box::start_stateful, StartStateful, (target, Target))
 MUSTER_ALTERNATIVE(box::stage_disk_parts, StageDiskParts, (target, Target), (reader, Reader),
                    (to, To), (volumes, Volumes))
 MUSTER_ALTERNATIVE(box::probe_cpu, ProbeCpu, (accelerator, Accelerator))
+MUSTER_ALTERNATIVE(box::check_saved_state, CheckSavedState, (target, Target))
 MUSTER_ALTERNATIVE(box::container_guard, ContainerGuard, (data_dir, DataDir))
 MUSTER_ALTERNATIVE(box::probe_kvm, ProbeKvm, (data_dir, DataDir))
 MUSTER_ALTERNATIVE(box::sweep_trash, SweepTrash, (data_dir, DataDir))

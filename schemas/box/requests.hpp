@@ -154,6 +154,8 @@ using begin_incoming = instance_command<struct begin_incoming_name>;
 using stop_stateful = instance_command<struct stop_stateful_name>;
 /// Starts a VM from its saved memory.
 using start_stateful = instance_command<struct start_stateful_name>;
+/// Checks that `start_stateful` would accept the saved memory. Changes nothing.
+using check_saved_state = instance_command<struct check_saved_state_name>;
 /// Prepares an incremental backup of a running VM in the new directory `to`, and of `volumes` as in
 /// `copy_root`: see tools/box/qemu/disk_parts.hpp.
 struct stage_disk_parts {
@@ -389,7 +391,7 @@ using request = std::variant<
     send_sync, receive_sync, open_sync, drop_parts, copy_replica, end_file_sessions, send_changes,
     receive_changes, list_mirror, seed_snapshots, print_unlisted, extend_list, open_mirror,
     promote_mirror, promote_volumes, offer_trees, send_tree_changes, receive_tree_changes,
-    stop_stateful, start_stateful, stage_disk_parts, probe_cpu>;
+    stop_stateful, start_stateful, stage_disk_parts, probe_cpu, check_saved_state>;
 
 std::string encode(const request& what);
 /// @errors errc::corrupt

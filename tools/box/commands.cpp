@@ -30,6 +30,7 @@
 #include "tools/box/qemu/kvm_probe.hpp"
 #include "tools/box/qemu/lifecycle.hpp"
 #include "tools/box/qemu/monitor.hpp"
+#include "tools/box/qemu/saved_state.hpp"
 #include "tools/box/qemu/vm_attach.hpp"
 #include "tools/box/qemu/vm_commands.hpp"
 #include "tools/box/replicas/btrfs_sync.hpp"
@@ -212,6 +213,10 @@ status handle(const box::prepare_live_move& r) {
 status handle(const box::begin_incoming& r) { return locked(r.target, vms::begin_incoming); }
 status handle(const box::stop_stateful& r) { return locked(r.target, vms::stop_vm_stateful); }
 status handle(const box::start_stateful& r) { return locked(r.target, vms::start_vm_stateful); }
+status handle(const box::check_saved_state& r) {
+  const auto saved = vms::checked_saved_hardware(r.target);
+  return saved ? ok() : status(saved.error());
+}
 status handle(const box::stage_disk_parts& r) { return vms::stage_disk_parts(r); }
 status handle(const box::probe_cpu& r) { return vms::print_host_cpu(r.accelerator); }
 

@@ -2,6 +2,7 @@
 
 #include "actors/host/process/box_client.hpp"
 #include "actors/host/qemu/changes.hpp"
+#include "actors/host/qemu/cpu_baseline.hpp"
 #include "actors/host/qemu/hardware_file.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/running_vm.hpp"
@@ -70,12 +71,18 @@ status check_can_save_memory(const container& c, bool for_snapshot) {
 }
 
 status check_can_resume(const state_view& s, const subject& of, const instance_snapshot& from) {
-  auto saved = load_hardware(files_of(of.box, snapshot_tree(from)) + saved_state_name);
+  const auto saved = load_hardware(files_of(of.box, snapshot_tree(from)) + saved_state_name);
   if (!from.was.config.contains(snapshot_stateful_key) || !saved)
     return fail(errc::bad_request, "Stateful snapshot restore requested but snapshot is stateless");
-  const auto fits = adapt_saved_hardware(
-      *saved, container_of(s, state::restored(of.row, from.was), of.box.data_dir),
-      inspect_host().memory_bytes);
+  auto restored = container_of(s, state::restored(of.row, from.was), of.box.data_dir);
+  restored.tree = snapshot_tree(from);
+  const auto& base = saved->base;
+  const auto why =
+      base.has_kvm ? cpu_obstacle(base.processor, base.cpu_vendor, cpu_of_member(s, of.row.owner))
+                   : "";
+  const auto fits = why.empty()
+                        ? box::run_into(box::check_saved_state{restored}, memory_idle_timeout)
+                        : fail(errc::refused, why);
   return fits ? fits
               : fail(errc::bad_request, "Cannot restore the memory of the snapshot " +
                                             in_quotes(from.name) + ": " + fits.error().detail +

@@ -157,7 +157,7 @@ status save_state(const container& c, qmp& qemu, const std::string& to) {
   return done;
 }
 
-result<hardware> load_saved_hardware(const container& c, const std::string& run) {
+result<hardware> checked_saved_hardware(const container& c) {
   const auto saved = files_of(c) + saved_state_name;
   if (!path_exists(saved + memory_name))
     return fail(errc::refused, "its files include no saved memory");
@@ -169,8 +169,13 @@ result<hardware> load_saved_hardware(const container& c, const std::string& run)
     if (usable)
       usable = check_fingerprint(c, name, all->devices.at(name), value_in(one.limits, "content"));
   if (usable) usable = check_accelerator(c, all->base);
-  if (usable) usable = copy_cdroms(*all, saved, run);
   return usable ? all : usable.error();
+}
+
+result<hardware> load_saved_hardware(const container& c, const std::string& run) {
+  const auto all = checked_saved_hardware(c);
+  const auto copied = all ? copy_cdroms(*all, files_of(c) + saved_state_name, run) : all.error();
+  return copied ? all : copied.error();
 }
 
 status load_saved_memory(const container& c, qmp& qemu) {

@@ -20,9 +20,10 @@ status check_accelerator(const container& c, const base_hardware& of);
 void flush_guest(const container& c);
 /// Saves the state of a paused VM in the new directory `to`.
 status save_state(const container& c, qmp& qemu, const std::string& to);
-/// Returns the saved hardware with this member's back ends, and copies the CD-ROMs to the run
-/// directory.
+/// Returns the saved hardware with this member's back ends.
 /// @errors errc::refused: the configuration or a disk has changed since
+result<hardware> checked_saved_hardware(const container& c);
+/// Like `checked_saved_hardware`, and copies the CD-ROMs to the run directory.
 result<hardware> load_saved_hardware(const container& c, const std::string& run);
 /// Sends the saved memory to a QEMU that waits for a migration.
 status load_saved_memory(const container& c, qmp& qemu);

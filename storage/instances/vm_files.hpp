@@ -49,6 +49,8 @@ constexpr const char* halted_by_pause = "paused";
 /// The VM is paused for a copy or a move. No other member can run it yet, so it resumes on this
 /// member if the copying process dies.
 constexpr const char* halted_to_send = "sending";
+/// Like `halted_to_send`, for a VM that a user had paused before, and that must stay paused.
+constexpr const char* halted_to_send_paused = "sending while paused";
 /// The VM is paused at the end of a move. Another member may have taken it over, which only the
 /// cluster state can tell.
 constexpr const char* halted_to_hand_over = "handing over";

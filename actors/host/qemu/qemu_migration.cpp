@@ -1,5 +1,6 @@
 #include "actors/host/qemu/qemu_migration.hpp"
 
+#include "storage/identity.hpp"
 #include "storage/instances/vm_files.hpp"
 
 namespace muster::instances::vms {
@@ -214,6 +215,19 @@ status cancel_copies_and_resume(const std::string& directory) {
   auto runs = to.execute("cont");
   if (runs) ::unlink((directory + halted_name).c_str());
   return runs;
+}
+
+status roll_back_sending(const std::string& directory) {
+  const auto why = storage::read_file(directory + halted_name);
+  if (!why || *why != halted_to_send_paused) return cancel_copies_and_resume(directory);
+  qmp to(directory + run_name);
+  cancel_copies(to);
+  const auto state = to.query_status("query-status");
+  if (!state) return state.error();
+  // After a migration, QEMU reopens the disks only when the guest resumes.
+  auto done = *state == "paused" ? ok() : to.execute("cont");
+  if (done) done = to.execute("stop");
+  return done ? storage::write_passing_file(directory + halted_name, halted_by_pause) : done;
 }
 
 }  // namespace muster::instances::vms

@@ -37,5 +37,7 @@ status set_migration_options(qmp& with);
 void cancel_copies(qmp& of);
 /// Cancels all copies and resumes the VM in that directory.
 status cancel_copies_and_resume(const std::string& directory);
+/// Cancels all copies, and resumes the VM unless a user had paused the VM before.
+status roll_back_sending(const std::string& directory);
 
 }  // namespace muster::instances::vms

@@ -296,20 +296,19 @@ status stop_vm_stateful(const container& c) {
   const auto saved = files_of(c) + saved_state_name;
   if (const auto why = storage::read_file(directory + halted_name); why && *why != halted_by_pause)
     return fail(errc::busy, "an interrupted move of the instance is being rolled back; try again");
-  const bool was_paused = is_halted(directory);
+  const auto* reason = is_halted(directory) ? halted_to_send_paused : halted_to_send;
   flush_guest(c);
   auto done = discard_saved_state(c);
-  if (done) done = storage::write_passing_file(directory + halted_name, halted_to_send);
-  if (done) {
+  if (done) done = storage::write_passing_file(directory + halted_name, reason);
+  if (!done) return done;
+  {
     qmp qemu(directory + run_name);
     cancel_copies(qemu);
     done = qemu.execute("stop");
     if (done) done = save_state(c, qemu, saved + ".new");
   }
   if (!done) {
-    // QEMU reopens the disks only when the guest resumes. If that fails, the monitor tries again.
-    auto undone = cancel_copies_and_resume(directory);
-    if (undone && was_paused) undone = pause_vm(c);
+    const auto undone = roll_back_sending(directory);  // if this fails, the monitor tries again
     return undone ? done
                   : fail(done.error().code,
                          done.error().detail +

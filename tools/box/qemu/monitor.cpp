@@ -304,10 +304,11 @@ private:
     cancel_abandoned_mirror();
     if (is_balloon_due_) inflate_after_boot();
     if (waits_for_space_) resume_after_disk_full();
-    if (halt_reason() != halted_to_send) return;
+    const auto reason = halt_reason();
+    if (reason != halted_to_send && reason != halted_to_send_paused) return;
     const auto alone = container_lock::take(directory_, container_lock::when_held::refuse);
-    if (!alone || halt_reason() != halted_to_send) return;
-    (void)cancel_copies_and_resume(directory_).ok();
+    if (!alone || halt_reason() != reason) return;
+    (void)roll_back_sending(directory_).ok();
     std::error_code removed_at_the_next_start;
     if (const auto run = load_run_mark(directory_))
       std::filesystem::remove_all(

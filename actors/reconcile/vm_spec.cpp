@@ -43,9 +43,10 @@ status choose_cpu(const state_view& s, const instance& row, container& c) {
   const auto own = cpu_of_member(s, row.owner);
   const auto model = value_in(group.config, cpu_model_key);
   const auto flags = value_in(group.config, cpu_flags_key);
-  c.is_cpu_model_configured = !model.empty();
+  c.is_cpu_model_configured = !model.empty() || !flags.empty();
   c.cpu_model = model.empty() ? baseline_cpu(own, members) : model;
-  if (c.cpu_model.empty()) return ok();
+  if (c.cpu_model.empty() && flags.empty()) return ok();
+  if (c.cpu_model.empty()) c.cpu_model = fallback_cpu_model;
   c.cpu_model = configured_cpu(c.cpu_model, flags, own, members);
   const bool is_valid = (model.empty() || is_cpu_name(model)) && is_cpu_flag_list(flags);
   const auto why =

@@ -1,5 +1,9 @@
 #pragma once
+#include "schemas/basic/text_rules.hpp"
+
+#include <string>
 #include <string_view>
+#include <vector>
 
 /// The values of `io.bus` for the disks and NICs of VMs.
 namespace muster {
@@ -42,6 +46,18 @@ constexpr const vm_device_model* find_model(const vm_device_model (&all)[Count],
   for (const auto& model : all)
     if (model.name == name) return &model;
   return nullptr;
+}
+
+template <std::size_t Count>
+std::vector<std::string> model_names(const vm_device_model (&all)[Count]) {
+  std::vector<std::string> names;
+  for (const auto& model : all) names.emplace_back(model.name);
+  return names;
+}
+
+/// Returns whether a value of `image.os` selects the default models for Windows.
+inline bool is_windows_system(const std::string& name) {
+  return text_rules::lower(name).find("windows") != std::string::npos;
 }
 
 constexpr bool is_legacy_model(std::string_view name) {

@@ -1,9 +1,12 @@
 """Tests fast paths, saved memory, shared directories and incremental copies with the small emulated guest."""
+import contextlib
 import filecmp
 import json
 import os
+import signal
 import subprocess
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from box_requests import box_command
@@ -84,6 +87,34 @@ class Features(unittest.TestCase):
         self.incus("start", "v1")
         self.incus("config", "device", "remove", "v1", "cd")
 
+    def test_step_2_c_a_paused_vm_stays_paused_if_the_helper_of_a_stateful_stop_is_killed(self):
+        directory = Path(self.cluster.directory("v1"))
+        self.incus("pause", "v1")
+        qemu, = self.cluster.owner("v1").processes("qemu-system-x86")
+        with ThreadPoolExecutor() as beside, contextlib.ExitStack() as stalled:
+            os.kill(qemu, signal.SIGSTOP)  # makes the helper wait
+            stalled.callback(os.kill, qemu, signal.SIGCONT)
+            stop = beside.submit(self.cluster.refusal, "stop", "--stateful", "v1")
+            wait_for(lambda: (directory / "halted").read_text() != "paused")
+            helper, = (pid for pid in self.cluster.owner("v1").processes("muster-box") if "stop-stateful" in Path(f"/proc/{pid}/cmdline").read_text())
+            os.kill(helper, signal.SIGKILL)
+        stop.result()
+        wait_for(lambda: (directory / "halted").read_text() == "paused", 30)
+        self.assertEqual((self.cluster.qemu("v1", "query-status")["status"], self.cluster.shown("v1")["status"]), ("paused", "Frozen"))
+        self.incus("start", "v1")
+
+    def test_step_2_d_a_stateful_restore_with_a_changed_iso_is_refused_before_the_rollback(self):
+        image = Path(self.cluster.folder, "changed.iso")
+        image.write_bytes(bytes(MIB))
+        self.incus("config", "device", "add", "v1", "cd", "disk", f"source={image}")
+        self.incus("snapshot", "create", "v1", "with-iso", "--stateful")
+        self.incus("config", "device", "remove", "v1", "cd")
+        self.inside("echo newer >/note")
+        image.write_bytes(b"x" * MIB)
+        self.assertIn("different contents", self.cluster.refusal("snapshot", "restore", "v1", "with-iso", "--stateful"))
+        self.assertEqual(self.inside("cat /note"), "newer")
+        self.incus("snapshot", "delete", "v1", "with-iso")
+
     def test_step_3_a_stateful_snapshot_restores_memory_and_disk_with_a_new_generation_id(self):
         generation = self.generation_id()
         self.inside("echo before | tee /run/note >/note")
@@ -149,9 +180,11 @@ class Features(unittest.TestCase):
         add = ("config", "device", "add", "v1", "host", "disk", f"source={shared}", "path=/srv/from host", "readonly=true")
         self.assertIn("stop it first", self.cluster.refusal(*add))
         self.incus("stop", "-f", "v1")
+        self.incus("query", "-X", "PATCH", "/1.0/cluster/groups/default", "-d", json.dumps({"config": {"instances.vm.cpu.x86_64.baseline": ""}}))
         self.incus(*add)
         self.incus("start", "v1")
         self.cluster.wait_agent("v1")
+        self.assertIn("movbe", self.inside("cat /proc/cpuinfo").split(), "flags apply without a baseline too")
         (shared / "note").write_text("hello")
         self.assertEqual(self.inside("cd '/srv/from host'; cat note; mount -o remount,rw '/srv/from host'; touch forbidden; true"), "hello")
         self.assertEqual(os.listdir(shared), ["note"])

@@ -5,6 +5,14 @@
 /// MODEL,+FLAG,-FLAG. Does no I/O.
 namespace muster::instances::vms {
 
+/// The model for a member that has not reported its CPU, or has no newer model in common with the
+/// other members.
+constexpr const char* fallback_cpu_model = "Westmere";
+/// Returns the CPU of a KVM guest that has neither a baseline nor configured flags.
+inline std::string unconfigured_fallback_cpu() {
+  return std::string(fallback_cpu_model) + ",enforce=on";
+}
+
 /// Returns the newest CPU that all members with the vendor of `own` can provide; empty if there is
 /// none. Other vendors do not count, because a running VM cannot change its vendor.
 std::string baseline_cpu(const host_cpu& own, std::vector<host_cpu> members);

@@ -1,8 +1,10 @@
 #include "actors/host/qemu/hardware.hpp"
 
+#include "actors/host/qemu/cpu_baseline.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/keys/vm_device_models.hpp"
 
 #include <algorithm>
 
@@ -20,7 +22,7 @@ constexpr std::uint64_t ports_max = 64;
 bool is_root(const string_map& device) { return value_in(device, "path") == "/"; }
 
 bool is_windows(const string_map& config) {
-  return text_rules::lower(value_in(config, "image.os")).find("windows") != std::string::npos;
+  return is_windows_system(value_in(config, "image.os"));
 }
 
 bool lacks_virtio(const container& c) {
@@ -171,7 +173,8 @@ std::string processor_of(const container& c, bool has_kvm) {
   if (!has_kvm) return moves && c.is_cpu_model_configured ? c.cpu_model : "Nehalem";
   if (!moves) return "host";
   // Members of earlier releases do not report their processors.
-  return (c.cpu_model.empty() ? "Westmere" : c.cpu_model + ",kvm-pv-unhalt=on") + ",enforce=on";
+  return c.cpu_model.empty() ? unconfigured_fallback_cpu()
+                             : c.cpu_model + ",kvm-pv-unhalt=on,enforce=on";
 }
 
 bool is_share(const string_map& device) {

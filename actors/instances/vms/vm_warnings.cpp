@@ -1,11 +1,24 @@
 #include "actors/instances/vms/vm_warnings.hpp"
 
+#include "actors/host/qemu/cpu_baseline.hpp"
 #include "actors/host/qemu/hardware_file.hpp"
 #include "actors/instances/vms/vm_disks.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/vm_files.hpp"
 
 namespace muster::instances::vms {
+
+namespace {
+
+status check_cpu_model(const std::string& name, const base_hardware& base) {
+  if (base.processor != unconfigured_fallback_cpu()) return ok();
+  return fail(errc::refused,
+              name + " runs with the CPU model " + fallback_cpu_model +
+                  ", without AVX and mitigations, because no baseline was known at its start. "
+                  "Upgrade all members, run muster doctor --vm, and restart the VM");
+}
+
+}  // namespace
 
 void update_vm_warnings(const instances_settings& with, const instance& row, const container& c) {
   const auto me = with.acting();
@@ -16,6 +29,8 @@ void update_vm_warnings(const instances_settings& with, const instance& row, con
     failures += (failures.empty() ? row.name + ": " : "; ") + subject + ": " + why;
   note(with, *me, changes_not_applied, key_of(row),
        failures.empty() ? ok() : status(fail(errc::refused, failures)));
+
+  note(with, *me, cpu_not_reported, key_of(row), check_cpu_model(row.name, has.base));
 
   const auto directory = container_directory(c.data_dir, c.id);
   const auto copy = load_copy_outcome(directory);

@@ -4,6 +4,7 @@
 #include "http/config/instance_keys.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/keys/vm_device_models.hpp"
 #include "schemas/passthrough.hpp"
 #include "storage/instances/vm_files.hpp"
 
@@ -101,8 +102,7 @@ import_plan read_import_plan(const json_object& shown, const std::string& type) 
                   shown.list("profiles").value_or(std::vector<std::string>{})};
   one.architecture = shown.text("architecture");
   // Incus, which alone sets a vsock id, gives virtio devices to Windows too.
-  if (type == machine_type &&
-      text_rules::lower(value_in(one.config, "image.os")).find("windows") != std::string::npos &&
+  if (type == machine_type && is_windows_system(value_in(one.config, "image.os")) &&
       one.config.contains("volatile.vsock_id"))
     one.config.try_emplace("hardware.devices", "virtio");
   for (auto [name, device] : shown.devices("expanded_devices").value_or(one.devices))

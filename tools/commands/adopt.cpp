@@ -1,4 +1,5 @@
 #include "schemas/basic/text_rules.hpp"
+#include "schemas/keys/vm_device_models.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
 #include "tools/adopt/disk_checks.hpp"
@@ -88,10 +89,9 @@ void add_adopt(CLI::App& app, ended& how) {
       ->check(CLI::IsMember({"bios", "uefi"}));
   to->add_option("--bus", w.bus,
                  "Attach a VM's disks to this bus. Use sata if the guest lacks virtio drivers")
-      ->check(CLI::IsMember({"virtio-scsi", "virtio-blk", "nvme", "sata", "usb", "lsi", "megasas",
-                             "mptsas", "pvscsi"}));
+      ->check(CLI::IsMember(model_names(vm_disk_models)));
   to->add_option("--nic", w.nic_model, "Give a VM's NICs this model")
-      ->check(CLI::IsMember({"virtio", "e1000", "e1000e", "pcnet", "rtl8139", "vmxnet3"}));
+      ->check(CLI::IsMember(model_names(vm_nic_models)));
   to->add_option("-c,--config", with->config, "Set KEY=VALUE on each instance")
       ->allow_extra_args(false);
   to->add_option("--work-dir", w.work_dir, "Unpack disks in this directory")->capture_default_str();

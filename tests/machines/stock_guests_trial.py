@@ -41,6 +41,7 @@ class StockGuests(unittest.TestCase):
         self.start()
         done = self.incus.run("exec", "v1", "--cwd", "/etc", "--env", "A=$b c", "--", "sh", "-c", 'cat; pwd; echo "$A" >&2; exit 3', given="typed\n")
         self.assertEqual((done.returncode, done.stdout, done.stderr), (3, "typed\n/etc\n", "$b c\n"))
+        self.assertEqual([self.incus("exec", "v1", *where, "pwd", given="") for where in ([], ["--cwd=/"])], ["/root\n", "/\n"])
         self.assertIn("only as root", self.cluster.refusal("exec", "v1", "--user", "1", "id"))
         self.assertIn("need muster-agent", self.cluster.refusal("file", "pull", "v1/etc/passwd", "-"))
         wait_for(lambda: self.incus("list", "v1", "-c4", "-fcsv") == "10.92.0.2 (enp5s0)\n", 60, 0.5)

@@ -1,6 +1,7 @@
 #include "tools/box/qemu/qga_exec.hpp"
 
 #include "actors/host/qemu/agent_messages.hpp"
+#include "actors/host/qemu/qemu_migration.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/base64.hpp"
 #include "tools/box/qemu/qga_client.hpp"
@@ -85,7 +86,8 @@ private:
     }
     // The agent can only replace the environment, which would lose the guest's PATH.
     std::vector<std::string> line{"/usr/bin/env"};
-    if (has_directory) line.insert(line.end(), {"-C", directory_});
+    if (has_directory || (directory_ == "/root" && can_enter_directory()))
+      line.insert(line.end(), {"-C", directory_});
     line.emplace_back("--");
     line.insert(line.end(), environment_.begin(), environment_.end());
     // env would take a program with "=" in its name for a variable.
@@ -93,6 +95,22 @@ private:
       line.insert(line.end(), {"nice", "-n", "0"});
     line.insert(line.end(), command_.begin(), command_.end());
     return line;
+  }
+
+  /// /root is also the default directory, which must not fail a command in a guest that lacks /root
+  /// or GNU env.
+  [[nodiscard]] bool can_enter_directory() const {
+    const auto started = start({"/usr/bin/env", "-C", directory_, "true"}, {}, false);
+    if (!started) return false;
+    const auto pid = static_cast<std::uint64_t>(started->object("return").number("pid"));
+    bool has_entered = false;
+    const auto has_exited = [&]() -> result<bool> {
+      const auto reply = qga_client(run_).query("guest-exec-status", {{"pid", pid}});
+      if (!reply) return reply.error();
+      has_entered = reply->object("return").number("exitcode", 1) == 0;
+      return reply->object("return").flag("exited");
+    };
+    return wait_until(has_exited, std::chrono::seconds(20), "").ok() && has_entered;
   }
 
   [[nodiscard]] bool is_readable(int wait_ms) const {

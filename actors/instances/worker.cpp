@@ -124,13 +124,16 @@ public:
       return wanted;
     if (!is_running)  // it was to be tried again
       return has_files ? report(instance_status::stopped, action) : ok();
-    auto stopped = how.is_stateful
-                       ? vms::stop_with_memory(subject_)
-                       : drivers().runtime_of(box_).stop(box_, how.force, how.timeout_s);
+    const bool is_stateful =
+        how.is_stateful || (what_.is_own && vms::has_interrupted_stop(subject_));
+    auto stopped = is_stateful ? vms::stop_with_memory(subject_)
+                               : drivers().runtime_of(box_).stop(box_, how.force, how.timeout_s);
     set_restart_pending(is_restart && !stopped);
     if (!stopped) {
       // A move goes on by force, and must still know that the instance was paused.
-      (void)want(how.keeps_record && resume == power::frozen ? resume : power::running).ok();
+      const bool stays_paused = (how.keeps_record && resume == power::frozen) ||
+                                (is_stateful && row_.status == instance_status::frozen);
+      (void)want(stays_paused ? power::frozen : power::running).ok();
       return stopped;
     }
     if (row_.ephemeral && is_stop && !what_.is_own && !how.keeps_record) return end_ephemeral();

@@ -6,7 +6,6 @@ import os
 import signal
 import subprocess
 import unittest
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from box_requests import box_command
@@ -82,25 +81,46 @@ class Features(unittest.TestCase):
         self.incus("pause", "v1")
         image.unlink()
         self.assertIn("removed.iso", self.cluster.refusal("stop", "--stateful", "v1"))
-        self.assertEqual((self.cluster.qemu("v1", "query-status")["status"], self.cluster.shown("v1")["status"]), ("paused", "Frozen"))
+        self.assert_stays_paused()
         self.assertIn("caches were not flushed", self.incus("info", "v1", "--show-log"))
         self.incus("start", "v1")
         self.incus("config", "device", "remove", "v1", "cd")
 
-    def test_step_2_c_a_paused_vm_stays_paused_if_the_helper_of_a_stateful_stop_is_killed(self):
-        directory = Path(self.cluster.directory("v1"))
+    def assert_stays_paused(self):
+        self.assertEqual((self.cluster.qemu("v1", "query-status")["status"], self.cluster.shown("v1")["status"]), ("paused", "Frozen"))
+        self.assertIn("Instance is frozen", self.cluster.refusal("exec", "v1", "true"))  # shows the desired state, which the next reconcile applies
+
+    def interrupt_stateful_stop(self, with_daemon):
+        directory, owner = Path(self.cluster.directory("v1")), self.cluster.owner("v1")
         self.incus("pause", "v1")
-        qemu, = self.cluster.owner("v1").processes("qemu-system-x86")
-        with ThreadPoolExecutor() as beside, contextlib.ExitStack() as stalled:
+        qemu, = owner.processes("qemu-system-x86")
+        with contextlib.ExitStack() as stalled:
             os.kill(qemu, signal.SIGSTOP)  # makes the helper wait
             stalled.callback(os.kill, qemu, signal.SIGCONT)
-            stop = beside.submit(self.cluster.refusal, "stop", "--stateful", "v1")
+            stop = owner.unix().ask("PUT", "/1.0/instances/v1/state", {"action": "stop", "stateful": True}).json["operation"]
             wait_for(lambda: (directory / "halted").read_text() != "paused")
-            helper, = (pid for pid in self.cluster.owner("v1").processes("muster-box") if "stop-stateful" in Path(f"/proc/{pid}/cmdline").read_text())
-            os.kill(helper, signal.SIGKILL)
-        stop.result()
-        wait_for(lambda: (directory / "halted").read_text() == "paused", 30)
-        self.assertEqual((self.cluster.qemu("v1", "query-status")["status"], self.cluster.shown("v1")["status"]), ("paused", "Frozen"))
+            helper, = (pid for pid in owner.processes("muster-box") if "stop-stateful" in Path(f"/proc/{pid}/cmdline").read_text())
+            if with_daemon:
+                owner.kill()
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(helper, signal.SIGKILL)
+        if with_daemon:
+            self.cluster.restart(owner)
+        else:
+            wait_for(lambda: owner.unix().get(stop).metadata["status"] == "Failure", 60)
+
+    def test_step_2_c_a_restarted_daemon_finishes_a_stateful_stop(self):
+        boot = self.cluster.boot_id("v1")
+        self.interrupt_stateful_stop(with_daemon=True)
+        wait_for(lambda: self.cluster.shown("v1")["stateful"], 90)
+        self.incus("start", "v1")
+        self.cluster.wait_agent("v1")
+        self.assertEqual(self.cluster.boot_id("v1"), boot)
+
+    def test_step_2_c_a_paused_vm_stays_paused_if_the_helper_of_a_stateful_stop_is_killed(self):
+        self.interrupt_stateful_stop(with_daemon=False)
+        wait_for(lambda: Path(self.cluster.directory("v1"), "halted").read_text() == "paused", 30)
+        self.assert_stays_paused()
         self.incus("start", "v1")
 
     def test_step_2_d_a_stateful_restore_with_a_changed_iso_is_refused_before_the_rollback(self):
@@ -199,7 +219,10 @@ class Features(unittest.TestCase):
         self.incus("config", "device", "set", "v1", "data", "source=other")
         self.cluster.refusal("storage", "volume", "delete", "default", "data")
         self.inside("umount /data; mount -r -t virtiofs incus_data /mnt; setsid sh -c 'sleep 1; killall incus-agent' >/dev/null 2>&1 </dev/null &")
-        wait_for(lambda: self.incus.run("exec", "v1", "rm", "/data/file", given="").returncode == 0, 60, 0.3)
+        # The restart of the agent can lose the result of a command, so the polled command must be repeatable.
+        wait_for(lambda: self.incus.run("exec", "v1", "cat", "/data/file", given="").stdout == "kept\n", 60, 0.3)
+        wait_for(lambda: self.incus.run("exec", "v1", "--", "rm", "-f", "/data/file", given="").returncode == 0, 60, 0.3)
+        self.assertEqual(list(Path(owner.dir).glob("storage-pools/default/custom/*/files/*")), [])
         self.incus("config", "device", "remove", "v1", "data")
         self.assertEqual(self.inside("ls /data"), "")
         self.assertTrue(owner.processes("virtiofsd"))

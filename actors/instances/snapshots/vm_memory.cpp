@@ -89,6 +89,11 @@ status check_can_resume(const state_view& s, const subject& of, const instance_s
                                             ". Undo that change, or leave out --stateful");
 }
 
+bool has_interrupted_stop(const subject& of) {
+  return value_in(of.row.config, saved_state_key) == saved_state_value(of.row) &&
+         memory_obstacle(of.box, false).empty();
+}
+
 status stop_with_memory(const subject& of) {
   auto done = record_saved_state(of, true);
   if (done) done = box::run_into(box::stop_stateful{of.box}, memory_idle_timeout);

@@ -16,4 +16,7 @@ status record_saved_state(const subject& of, bool is_saved);
 /// Starts a VM: see `orders::start::is_stateful`.
 status start_or_resume(const subject& of, std::optional<bool> is_stateful);
 
+/// Returns whether a VM that still runs has a stateful stop that musterd did not finish.
+bool has_interrupted_stop(const subject& of);
+
 }  // namespace muster::instances::vms

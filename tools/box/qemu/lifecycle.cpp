@@ -294,6 +294,14 @@ status start_vm_stateful(const container& c) {
 status stop_vm_stateful(const container& c) {
   const auto directory = directory_of(c);
   const auto saved = files_of(c) + saved_state_name;
+  // The helper of a killed musterd may have finished the stop, or may have been killed too.
+  if (!qemu_of(c))
+    return path_exists(saved)
+               ? ok()
+               : fail(errc::refused, "The instance has stopped, so its memory cannot be saved");
+  if (const auto why = storage::read_file(directory + halted_name);
+      why && (*why == halted_to_send || *why == halted_to_send_paused))
+    if (auto undone = roll_back_sending(directory); !undone) return undone;
   if (const auto why = storage::read_file(directory + halted_name); why && *why != halted_by_pause)
     return fail(errc::busy, "an interrupted move of the instance is being rolled back; try again");
   const auto* reason = is_halted(directory) ? halted_to_send_paused : halted_to_send;

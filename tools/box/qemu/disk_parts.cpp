@@ -211,7 +211,9 @@ status join_disk_parts(const std::string& disk) {
   const auto count = std::ranges::count_if(
       names, [](const std::string& name) { return name.find('-') != name.npos; });
   // A missing part would otherwise be restored as zeros.
-  if (units::number(host::text_in(directory + "/count")) != static_cast<std::uint64_t>(count))
+  const auto expected = units::number(host::text_in(directory + "/count"));
+  if (!expected) return damaged("count");
+  if (*expected != static_cast<std::uint64_t>(count))
     return fail(errc::corrupt, "the backup lacks parts of a disk: choose another backup");
   const storage::descriptor to(::open(disk.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (to.fd < 0) return errno_failure("create " + disk);

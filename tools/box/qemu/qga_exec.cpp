@@ -86,8 +86,9 @@ private:
     }
     // The agent can only replace the environment, which would lose the guest's PATH.
     std::vector<std::string> line{"/usr/bin/env"};
-    if (has_directory || (directory_ == "/root" && can_enter_directory()))
-      line.insert(line.end(), {"-C", directory_});
+    const auto enters = directory_ == "/root" ? can_enter_directory() : has_directory;
+    if (!enters) return enters.error();
+    if (*enters) line.insert(line.end(), {"-C", directory_});
     line.emplace_back("--");
     line.insert(line.end(), environment_.begin(), environment_.end());
     // env would take a program with "=" in its name for a variable.
@@ -99,9 +100,9 @@ private:
 
   /// /root is also the default directory, which must not fail a command in a guest that lacks /root
   /// or GNU env.
-  [[nodiscard]] bool can_enter_directory() const {
+  [[nodiscard]] result<bool> can_enter_directory() const {
     const auto started = start({"/usr/bin/env", "-C", directory_, "true"}, {}, false);
-    if (!started) return false;
+    if (!started) return started.error();
     const auto pid = static_cast<std::uint64_t>(started->object("return").number("pid"));
     bool has_entered = false;
     const auto has_exited = [&]() -> result<bool> {
@@ -110,7 +111,9 @@ private:
       has_entered = reply->object("return").number("exitcode", 1) == 0;
       return reply->object("return").flag("exited");
     };
-    return wait_until(has_exited, std::chrono::seconds(20), "").ok() && has_entered;
+    const auto ended = wait_until(has_exited, std::chrono::seconds(60),
+                                  "the guest did not enter /root within 60 s");
+    return ended ? result<bool>(has_entered) : ended.error();
   }
 
   [[nodiscard]] bool is_readable(int wait_ms) const {

@@ -1,12 +1,15 @@
 #include "actors/host/qemu/agent_messages.hpp"
+#include "storage/disk/descriptor.hpp"
 #include "tools/agent/services.hpp"
 
 #include <algorithm>
 #include <cstring>
+#include <fcntl.h>
 #include <filesystem>
 #include <map>
 #include <mntent.h>
 #include <poll.h>
+#include <sys/file.h>
 #include <sys/mount.h>
 
 namespace muster::agent {
@@ -49,6 +52,13 @@ bool mount_share(const std::string& tag, const std::string& path, bool is_read_o
   }
 }
 
+/// Serializes the requests, which run in separate processes. The host repeats a request for each
+/// new session, and a mount that overlaps the unmount of a read-only mount could be read-only too.
+struct mount_lock {
+  mount_lock() { ::flock(program.fd, LOCK_EX); }
+  storage::descriptor program{::open("/proc/self/exe", O_RDONLY | O_CLOEXEC)};
+};
+
 std::string share_error(const char* action, const std::string& path) {
   const std::string why = errno == ENODEV ? "its kernel lacks virtiofs" : std::strerror(errno);
   return std::string("the guest cannot ") + action + " " + path + ": " + why + "\n";
@@ -57,6 +67,7 @@ std::string share_error(const char* action, const std::string& path) {
 }  // namespace
 
 std::string mount_shares(const std::string& request, bool waits) {
+  const mount_lock held;
   std::string errors;
   const auto words = instances::vms::decode_strings(request);
   for (std::size_t at = 0; at + words_per_share <= words.size(); at += words_per_share)
@@ -66,6 +77,7 @@ std::string mount_shares(const std::string& request, bool waits) {
 }
 
 std::string unmount_shares(const std::string& request) {
+  const mount_lock held;
   std::string errors;
   const auto words = instances::vms::decode_strings(request);
   for (std::size_t at = 0; at + words_per_share <= words.size(); at += words_per_share)

@@ -73,7 +73,10 @@ def tidy(directory: str, unit: str, names: list[str]) -> list[str]:
     code, said = run(CLANG_TIDY, "--quiet", "-p", directory, f"--config-file={ROOT}/.clang-tidy", f"--line-filter={only}",
                      f"--header-filter=^{re.escape(ROOT)}/", "--extra-arg=-ferror-limit=0", unit, env=environment)
     assert code == 0 or (code == 1 and re.search(r"error: .*\]$", said, re.M)), f"clang-tidy exited with {code} on {names[0]}:\n{said[-3000:]}"
-    return [line for line in said.split("\n") if re.search(rf"^{re.escape(ROOT)}/.*error: |fatal error: ", line)]
+    errors = [line for line in said.split("\n") if "error: " in line]
+    # A compile error in a library's header can hide findings. Clang 16 and later reject two unused operators of Cap'n Proto 0.9.
+    return ([line for line in errors if line.startswith(f"{ROOT}/") or "fatal error: " in line]
+            or [line for line in errors if "clang-diagnostic-error" in line and not re.search(r"/capnp/blob\.h:.*invalid operands", line)])
 
 
 def read_all(wanted: set[str]) -> list[str]:

@@ -2,6 +2,7 @@
 
 #include "actors/host/qemu/hardware_file.hpp"
 #include "actors/host/qemu/running_vm.hpp"
+#include "schemas/basic/wall_clock.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/identity.hpp"
@@ -11,6 +12,7 @@
 #include <deque>
 #include <fcntl.h>
 #include <fstream>
+#include <future>
 #include <random>
 #include <sys/stat.h>
 
@@ -26,6 +28,19 @@ argument transaction_step(const char* type, const arguments& data) {
   return argument::object("", {{"type", type}, argument::object("data", data)});
 }
 
+/// Repeats a slow flush, because the guest has written more data meanwhile.
+status flush_until_quick(const std::string& path) {
+  constexpr int flushes_max = 3;
+  constexpr std::uint64_t quick_ms = 30;
+  const storage::descriptor file(::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
+  for (int n = 0; n < flushes_max; ++n) {
+    const auto began_ms = steady_ms();
+    if (file.fd < 0 || ::fdatasync(file.fd) != 0) return errno_failure("flush " + path);
+    if (steady_ms() - began_ms < quick_ms) break;
+  }
+  return ok();
+}
+
 class change_passes {
 public:
   change_passes(std::string directory, std::vector<changing_disk>& disks,
@@ -36,6 +51,7 @@ public:
 
   status run() {
     for (; !is_last_; ++passes_) {
+      if (auto flushed = flush_disks(); !flushed) return flushed;
       const auto has_changes = begin_locked();
       if (!has_changes) return has_changes.error();
       if (!*has_changes) break;
@@ -51,6 +67,24 @@ private:
   }
   bool has_bitmap(const changing_disk& disk) {
     return bitmaps_[disk.node].contains(bitmap_of(disk.pass.version));
+  }
+
+  /// At the start of a pass, QEMU stalls the guest until the guest's pending requests have ended.
+  /// Flushing the disks beforehand keeps
+  /// a pending flush of the guest short.
+  [[nodiscard]] status flush_disks() const {
+    auto flushed = std::async(std::launch::async, [this] {
+      for (const auto& disk : disks_)
+        if (auto done = flush_until_quick(disk.path); !done) return done;
+      return ok();
+    });
+    auto may = ok();
+    // Progress is reported for a limited time, after which musterd's timeout ends a hanging flush.
+    for (int left_s = 600; may && left_s > 0 &&
+                           flushed.wait_for(std::chrono::seconds(1)) != std::future_status::ready;
+         --left_s)
+      may = reader_.keep_going();
+    return may ? flushed.get() : may;
   }
 
   result<bool> begin_locked() {

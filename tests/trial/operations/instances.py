@@ -34,6 +34,8 @@ def launch(user, as_vm=False, network=None):
     if as_vm:
         body["config"].update(VM_CONFIG)
         body["devices"]["root"]["size"] = "160MiB"
+        if user.chance(0.5):
+            body["devices"]["tpm"] = {"type": "tpm"}
     if network or (user.has("networks") and user.chance(0.85)):
         body["devices"]["eth0"] = new_nic(user, network)
     if user.has("replicas") and user.chance(0.6):
@@ -146,9 +148,31 @@ def move(user, key=None):
                         side_effects=("volume location",), may_stop_halfway=True)
 
 
+def running_vm(user):
+    return user.in_state(user.need("instance", lambda key, shown: is_vm(shown), "vm-create"), "Running")
+
+
 @operation("vm-move", "vms", f"POST {INSTANCE}", weight=3)
 def move_vm(user):
-    return move(user, user.in_state(user.need("instance", lambda key, shown: is_vm(shown), "vm-create"), "Running"))
+    return move(user, running_vm(user))
+
+
+@operation("vm-stop-stateful", "vms", f"PUT {INSTANCE}/state")
+def stop_stateful(user):
+    key = running_vm(user)
+    return user.request("PUT", key.url("/state"), {"action": "stop", "stateful": True}, model.powers(key, "Stopped"))
+
+
+@operation("vm-start-stateful", "vms", f"PUT {INSTANCE}/state", weight=2)
+def start_stateful(user):
+    key = user.need("instance", lambda key, shown: shown["stateful"], "vm-stop-stateful")
+    return user.request("PUT", key.url("/state"), {"action": "start", "stateful": True}, model.powers(key, "Running"))
+
+
+@operation("vm-snapshot-stateful", "vms", f"POST {INSTANCE}/snapshots")
+def snapshot_stateful(user):
+    key = running_vm(user)
+    return user.create(key.child("snapshot", user.new_name("snapshot")), {"stateful": True}, source=key)
 
 
 @operation("instance-move-to-pool", "pools", f"POST {INSTANCE}", weight=2)

@@ -69,7 +69,7 @@ run_default_tier() {
 run_extended_tier() {
   local log=build/$1/background.log status=0
   in_idle_time "$log" run_selected "$@" -R '^lint_test$'
-  run_selected "$@" -R '^guest_test$' --no-tests=ignore || status=1  # builds with a sanitizer have no guest test
+  [ "$1" != release ] || run_selected "$@" -R '^guest_test$' || status=1  # builds with a sanitizer have no guest test
   run_selected "$@" -L '^extended$' -E '^(lint|guest)_test$' || status=1
   wait $! || status=1
   cat "$log"
@@ -101,7 +101,7 @@ run_tests() {
   case $tier in
     quick) [ -n "$pattern" ] || selection=(-L '^(unit|actor)$'); [ "$preset" != release ] || preset=quick ;;
     default) [ -n "$pattern" ] || selection=(-L '^(unit|actor|cluster)$') ;;
-    extended) selection=(-L '^extended$') ;;
+    extended) selection=(-L '^extended$'); [ "$jobs" = 1 ] || jobs=6 ;;  # these tests wait for many timeouts
     long) selection=(-C long -L '^long$') ;;
   esac
   [ -z "$pattern" ] || selection+=(-R "$pattern")

@@ -16,6 +16,13 @@ MIB = 1 << 20
 DISKS = "*/containers/i*[0-9]/*/root.img"
 
 
+def command_line_of(pid):
+    try:
+        return Path(f"/proc/{pid}/cmdline").read_bytes()
+    except (FileNotFoundError, ProcessLookupError):  # the process has exited
+        return b""
+
+
 class Features(unittest.TestCase):
     """The cases share one guest and run in the order of their names."""
 
@@ -99,7 +106,7 @@ class Features(unittest.TestCase):
             stalled.callback(os.kill, qemu, signal.SIGCONT)
             stop = owner.unix().ask("PUT", "/1.0/instances/v1/state", {"action": "stop", "stateful": True}).json["operation"]
             wait_for(lambda: (directory / "halted").read_text() != "paused")
-            helper, = (pid for pid in owner.processes("muster-box") if "stop-stateful" in Path(f"/proc/{pid}/cmdline").read_text())
+            helper, = (pid for pid in owner.processes("muster-box") if b"stop-stateful" in command_line_of(pid))
             if with_daemon:
                 owner.kill()
             with contextlib.suppress(ProcessLookupError):

@@ -17,6 +17,6 @@ list(APPEND sources message/send_file.cpp message/metric_page.cpp)
 list(FILTER sources EXCLUDE REGEX "/(routing/router|sql/sql_tables|sql/sql_query)\\.cpp$")
 muster_library(muster_http SOURCES ${sources}
   LINKS muster_http_server muster_page muster_overview_core muster_sql muster_scriptlet muster_events muster_membership muster_drills muster_maintenance muster_applications
-        muster_oidc muster_acme muster_audit muster_notifications PkgConfig::SIMDJSON)
+        muster_oidc muster_acme muster_audit muster_notifications muster_usage PkgConfig::SIMDJSON)
 # Their local names clash with names in resources/.
 set_source_files_properties(config/member_keys.cpp config/server_keys.cpp routing/endpoints.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -29,6 +29,7 @@ inline constexpr const char* maintenance = "/maintenance";
 /// The copy of a running drill. A pool can have this directory, too.
 inline constexpr const char* drill = "/drill";
 inline constexpr const char* kvm_has_worked = "/kvm-has-worked";
+inline constexpr const char* usage_history = "/usage";
 
 // The Raft log and the cluster state.
 inline constexpr const char* raft_log = "/raft";

@@ -234,6 +234,7 @@ status daemon::start() {
   spawn_networks();
   spawn_workflows();
   audit_ = std::make_unique<audit::audit_trail>(*node_);
+  usage_ = std::make_unique<usage::recorder>(*node_, drivers_);
   api_ = std::make_unique<http::api>(http::services{
       *node_, *peers_, *work_, events_, *addresses_, [this] { return shut_down(); }, *probe_,
       [this] {
@@ -245,7 +246,7 @@ status daemon::start() {
       [this](const node::operation& o) {
         caf::anon_send(remote_operations_, http::operation_seen{o, false});
       },
-      *audit_, logging_targets_});
+      *audit_, logging_targets_, *usage_});
   http::add_resources(*api_);
   add_outage_call_handlers();
   make_front();
@@ -318,6 +319,7 @@ void daemon::ready() {
     return follow_address(watch);
   };
   spawn_periodic("address", follow);
+  spawn_periodic("usage", [this] { return usage_->reconcile(); });
   const auto first_controller = std::ssize(periodic_);
   spawn(workflows::vaults_actor, vault_changes_);
   spawn(workflows::rollouts_actor, rollout_changes_, reconcile::work_starter{});

@@ -17,6 +17,7 @@
 #include "actors/pools/pools_actor.hpp"
 #include "actors/replicas/replica_reconciler.hpp"
 #include "actors/scheduler/scheduler_actor.hpp"
+#include "actors/usage/recorder.hpp"
 #include "http/reports/remote_operations.hpp"
 #include "http/routing/api.hpp"
 #include "tools/service/own_address.hpp"
@@ -158,6 +159,7 @@ private:
   replicas::replicas_handle replicas_;
   workflows::refresher_handle refresher_;
   std::unique_ptr<audit::audit_trail> audit_;
+  std::unique_ptr<usage::recorder> usage_;
   notifications::live_feed logging_targets_;
   std::unique_ptr<http::api> api_;
   std::unique_ptr<http::front> front_;

@@ -256,10 +256,15 @@ std::string describe_requestor(const requestor& who) {
          (who.name.empty() ? "" : " " + quoted_for_log(who.name)) + from;
 }
 
-narrated_event narrate(const event& e, std::string_view location) {
+narrated_event describe_event(const event& e) {
   auto line = narrate_action(e);
   if (!line.text.empty() && line.text[0] >= 'a' && line.text[0] <= 'z')
     line.text[0] = static_cast<char>(line.text[0] - 'a' + 'A');
+  return line;
+}
+
+narrated_event narrate(const event& e, std::string_view location) {
+  auto line = describe_event(e);
   line.text += "; by " + describe_requestor(e.who);
   if (!location.empty() && location != "none") line.text += " via " + std::string(location);
   return line;

@@ -17,6 +17,8 @@ struct narrated_event {
 /// Returns the log line for an event: its object, what happened, and the requestor.
 /// @param location the name of the member that received the request; empty if there is none
 narrated_event narrate(const event& e, std::string_view location);
+/// Like `narrate`, but without the requestor.
+narrated_event describe_event(const event& e);
 /// Returns the kind, name and project of the object at an API path: `instance "web" in project
 /// "a"`.
 std::string describe_object(std::string_view url);

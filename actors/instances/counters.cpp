@@ -1,10 +1,13 @@
 #include "actors/instances/counters.hpp"
 
 #include "actors/host/limits/cgroups.hpp"
+#include "actors/reconcile/instance_spec.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/expanded.hpp"
 #include "storage/identity.hpp"
 
 #include <sstream>
+#include <unistd.h>
 
 namespace muster::instances {
 
@@ -62,8 +65,41 @@ std::uint64_t first_of(const cgroup_values& all, std::initializer_list<const cha
   return 0;
 }
 
-counters read_counters(const std::string& data_dir, object_id instance, pid_t init) {
+std::map<std::string, disk_use> read_disk_counters(const std::string& data_dir,
+                                                   object_id instance) {
   const container_cgroups groups(data_dir, instance);
+  auto disks = parse_io_stat(groups.text("io.stat"));
+  add_blkio_stat(disks, groups.text("blkio.throttle.io_service_bytes"), &disk_use::read_bytes,
+                 &disk_use::written_bytes);
+  add_blkio_stat(disks, groups.text("blkio.throttle.io_serviced"), &disk_use::reads,
+                 &disk_use::writes);
+  return disks;
+}
+
+std::map<std::string, host::net_counts> read_network_counters(const state_view& s,
+                                                              const instance& i, pid_t init) {
+  const auto text =
+      storage::read_file("/proc/" + (is_machine(i) ? "self" : std::to_string(init)) + "/net/dev");
+  auto interfaces = host::parse_net_dev(text ? *text : "");
+  if (!is_machine(i)) return interfaces;
+  std::map<std::string, host::net_counts> nics;
+  for (const auto& n : nics_of(s, expand(s, i).devices, i.uuid, i.owner, i.head.project)) {
+    if (!interfaces.contains(n.host_name)) continue;
+    const auto& c = interfaces.at(n.host_name);
+    // The guest receives what the host sends to a tap. A macvtap counts from the guest's side.
+    const bool is_tap = ::access(("/sys/class/net/" + n.host_name + "/macvtap").c_str(), F_OK) != 0;
+    nics[n.device] =
+        is_tap ? host::net_counts{c.bytes_sent,      c.packets_sent,    c.errors_sent,
+                                  c.dropped_sent,    c.bytes_received,  c.packets_received,
+                                  c.errors_received, c.dropped_received}
+               : c;
+  }
+  return nics;
+}
+
+counters read_counters(const state_view& s, const instance& i, const std::string& data_dir,
+                       pid_t init) {
+  const container_cgroups groups(data_dir, i.head.id);
   const auto text = [&](const char* file) { return groups.text(file); };
   counters now;
   now.memory = parse_cgroup_values(text("memory.stat"));
@@ -71,15 +107,10 @@ counters read_counters(const std::string& data_dir, object_id instance, pid_t in
   if (!now.cpu.contains("user_usec")) now.cpu = parse_cgroup_values(text("cpuacct.stat"));
   now.oom_kills = first_of(parse_cgroup_values(text("memory.events") + text("memory.oom_control")),
                            {"oom_kill"});
-  now.disks = parse_io_stat(text("io.stat"));
-  add_blkio_stat(now.disks, text("blkio.throttle.io_service_bytes"), &disk_use::read_bytes,
-                 &disk_use::written_bytes);
-  add_blkio_stat(now.disks, text("blkio.throttle.io_serviced"), &disk_use::reads,
-                 &disk_use::writes);
-  const auto process = "/proc/" + std::to_string(init);
-  if (const auto net = storage::read_file(process + "/net/dev"))
-    now.networks = host::parse_net_dev(*net);
-  now.root = storage::space_of(process + "/root").value_or(storage::disk_space{});
+  now.disks = read_disk_counters(data_dir, i.head.id);
+  now.networks = read_network_counters(s, i, init);
+  now.root =
+      storage::space_of("/proc/" + std::to_string(init) + "/root").value_or(storage::disk_space{});
   return now;
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 #include "actors/host/net_interfaces.hpp"
-#include "schemas/records.hpp"
+#include "schemas/state_view.hpp"
 #include "storage/disk/disk_room.hpp"
 
 namespace muster::instances {
@@ -24,7 +24,12 @@ struct counters {
   std::map<std::string, host::net_counts> networks;
   storage::disk_space root;
 };
-counters read_counters(const std::string& data_dir, object_id instance, pid_t init);
+counters read_counters(const state_view& s, const instance& i, const std::string& data_dir,
+                       pid_t init);
+std::map<std::string, disk_use> read_disk_counters(const std::string& data_dir, object_id instance);
+/// Of a VM, returns the counters of its interfaces on the host, by the names of its NIC devices.
+std::map<std::string, host::net_counts> read_network_counters(const state_view& s,
+                                                              const instance& i, pid_t init);
 
 /// Returns the value of the first of `names` that exists, or 0. The two cgroup versions use
 /// different names.

@@ -19,7 +19,12 @@ MUSTER_MESSAGE(http::reports::list_deleted, ListDeleted)
 MUSTER_MESSAGE(http::reports::report_member, ReportMember)
 MUSTER_MESSAGE(http::reports::report_host_state, ReportHostState, (name, Name))
 MUSTER_MESSAGE(http::reports::report_host_resources, ReportHostResources)
-MUSTER_MESSAGE(http::reports::report_overview, ReportOverview)
+MUSTER_MESSAGE(http::reports::report_overview, ReportOverview, (is_summary, IsSummary))
+MUSTER_PART(usage::point, (subject, Subject), (time_s, TimeS), (cpu, Cpu), (memory, Memory),
+            (disk_read, DiskRead), (disk_written, DiskWritten), (network_received, NetworkReceived),
+            (network_sent, NetworkSent))
+MUSTER_MESSAGE(http::reports::usage_history, UsageHistory, (points, Points), (problem, Problem))
+MUSTER_MESSAGE(http::reports::read_usage, ReadUsage, (period, Period), (subject_id, SubjectId))
 
 MUSTER_PART(http::reports::operation_resources, (kind, Kind), (urls, Urls))
 namespace muster::codec::detail {

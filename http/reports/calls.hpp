@@ -1,5 +1,6 @@
 #pragma once
 #include "actors/rpc/call.hpp"
+#include "actors/usage/series.hpp"
 #include "schemas/json/json_writer.hpp"
 
 /// The calls by which a member collects the other members' parts of an API response. A field `json`
@@ -99,6 +100,16 @@ struct report_host_resources {
 /// For the leader: asks for the response to `GET /1.0/cluster/overview`.
 struct report_overview {
   using reply = rpc::bulk;
+  bool is_summary = false;
+};
+struct usage_history {
+  std::vector<usage::point> points{};
+  std::string problem{};  ///< why the member records no new points
+};
+struct read_usage {
+  using reply = usage_history;
+  std::string period{};
+  std::uint64_t subject_id = 0;
 };
 
 /// Writes a lease as the public API shows it.

@@ -57,6 +57,8 @@ constexpr void (*route_groups[])(router&, api&){
     add_volume_state_routes,
     add_bucket_routes,
     add_overview_routes,
+    add_usage_routes,
+    add_timeline_routes,
     add_page_routes,
     add_grant_routes,
     add_login_routes,

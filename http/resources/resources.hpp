@@ -43,6 +43,8 @@ void add_volume_routes(router& routes, api& a);
 void add_volume_snapshot_routes(router& routes, api& a);
 void add_volume_state_routes(router& routes, api& a);
 void add_bucket_routes(router& routes, api& a);
+void add_usage_routes(router& routes, api& a);
+void add_timeline_routes(router& routes, api& a);
 void add_page_routes(router& routes, api& a);
 void add_grant_routes(router& routes, api& a);
 void add_login_routes(router& routes, api& a);

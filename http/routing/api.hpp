@@ -174,6 +174,7 @@ public:
   node::node& server() { return node_; }
   images::fetcher& images() { return work().images(); }
   workflows::record_signal& rows() { return work().change_signal(); }
+  [[nodiscard]] const usage::recorder& usage_recorder() const { return with_.usage_recorder; }
   listeners& addresses() { return with_.addresses; }
   status shut_down() { return with_.shut_down(); }
   /// Emits the lifecycle event of a request that changes no record.

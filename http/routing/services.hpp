@@ -12,6 +12,9 @@ class live_feed;
 namespace muster::events {
 struct hub_access;
 }
+namespace muster::usage {
+class recorder;
+}
 namespace muster::link {
 class probe_host;
 }
@@ -35,6 +38,7 @@ struct services {
   std::function<void(const node::operation&)> expect_end;
   audit::audit_trail& audit;
   const notifications::live_feed& logging_targets;
+  const usage::recorder& usage_recorder;
 };
 
 }  // namespace muster::http

@@ -33,7 +33,9 @@ std::string gzip(const std::string& text) {
 void compress_for(const request& r, response& answer) {
   const bool is_text =
       answer.content_type.starts_with("text/") || answer.content_type == "application/json";
-  if (r.peer.is_unix || !is_text || answer.parts || answer.body.size() < compress_bytes_min ||
+  // A browser reaches the unix socket through `muster page`, often over an SSH tunnel.
+  const bool is_local = r.peer.is_unix && r.header("sec-fetch-mode").empty();
+  if (is_local || !is_text || answer.parts || answer.body.size() < compress_bytes_min ||
       answer.body.size() > std::numeric_limits<uInt>::max() ||
       answer.headers.contains("Content-Encoding") ||
       r.header("accept-encoding").find("gzip") == std::string::npos)

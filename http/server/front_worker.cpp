@@ -136,9 +136,12 @@ std::optional<response> wrong_key(const request& r) {
   return bad;
 }
 
-std::string hello_of(const std::string& protocol, const std::string& key) {
+std::string hello_of(const std::string& protocol, const request& r) {
+  const auto key = r.header("sec-websocket-key");
+  // spice-html5 asks for this subprotocol, and browsers disconnect unless the server confirms it.
+  const bool is_binary = r.header("sec-websocket-protocol") == "binary";
   return "HTTP/1.1 101 Switching Protocols\r\nUpgrade: " + protocol +
-         "\r\nConnection: Upgrade\r\n" +
+         "\r\nConnection: Upgrade\r\n" + (is_binary ? "Sec-WebSocket-Protocol: binary\r\n" : "") +
          (key.empty() ? "" : "Sec-WebSocket-Accept: " + websocket_accept(key) + "\r\n") + "\r\n";
 }
 
@@ -161,7 +164,7 @@ void front::impl::serve_upgrade(const connection_ptr& c) {
   c->in.erase(0, c->head_bytes);
   c->head_bytes = 0;
   if (answer.take_websocket) return become_websocket(c, answer, r);
-  const auto hello = hello_of(protocol, r.header("sec-websocket-key"));
+  const auto hello = hello_of(protocol, r);
   if (!c->stream->write_all(hello, clock::now() + bounds::handshake_time_max)) return drop(c);
   auto stream = c->stream;
   {
@@ -178,7 +181,7 @@ void front::impl::serve_upgrade(const connection_ptr& c) {
 
 void front::impl::become_websocket(const connection_ptr& c, const upgrade_answer& answer,
                                    request& r) {
-  const auto hello = hello_of("websocket", r.header("sec-websocket-key"));
+  const auto hello = hello_of("websocket", r);
   if (!c->stream->write_all(hello, clock::now() + bounds::handshake_time_max)) return drop(c);
   const int fd = c->stream->fd();
   auto socket = std::make_shared<websocket>(c->stream, [this, fd] {

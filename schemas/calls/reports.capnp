@@ -18,7 +18,13 @@ struct ListDeleted { }
 struct ReportMember { }
 struct ReportHostState { name @0 :Text; }
 struct ReportHostResources { }
-struct ReportOverview { }
+struct ReportOverview { isSummary @0 :Bool; }
+struct UsagePoint {
+  timeS @0 :UInt64; cpu @1 :UInt64; memory @2 :UInt64; diskRead @3 :UInt64; diskWritten @4 :UInt64; networkReceived @5 :UInt64; networkSent @6 :UInt64;
+  subject @7 :UInt64;
+}
+struct UsageHistory { points @0 :List(UsagePoint); problem @1 :Text; }
+struct ReadUsage { period @0 :Text; subjectId @1 :UInt64; }
 struct OperationResources { kind @0 :Text; urls @1 :List(Text); }
 struct OperationUpdate {
   uuid @0 :Text; kind @1 :UInt32; description @2 :Text; project @3 :Text; location @4 :Text; createdMs @5 :UInt64; updatedMs @6 :UInt64;

@@ -8,6 +8,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/projects.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/output_log.hpp"
 
@@ -27,14 +28,13 @@ result<profile> requested_application(const state_view& s, const request& r) {
                                    ": an application is a profile with application.replicas");
 }
 
-response list_applications(const request& r, const captures&, const state_view& s) {
-  const auto in = api::project_of(s, r, "");
-  if (!in) return error(404, "Project not found");
-  const auto project = api::project_asked(r);
+response list_applications(const api& a, const request& r, const state_view& s) {
+  if (!api::project_of(s, r, "")) return error(404, "Project not found");
   std::vector<std::string> urls;
   std::vector<std::string> objects;
-  for (const auto& p : s.all<profile>(in)) {
+  for (const auto& p : rows_asked<profile>(a, s, r, "")) {
     if (!workflows::settings_of(p)) continue;
+    const auto project = project_name(s, p.head.project);
     urls.push_back("/1.0/applications/" + percent_encode(p.name) +
                    (project == "default" ? "" : "?project=" + percent_encode(project)));
     objects.push_back(application_json(s, p));
@@ -105,7 +105,10 @@ response show_output(api& a, const request& r) {
 }  // namespace
 
 void add_application_routes(router& routes, api& a) {
-  routes.add("GET", "/1.0/applications", a.reading(list_applications));
+  routes.add("GET", "/1.0/applications",
+             a.reading([&a](const request& r, const captures&, const state_view& s) {
+               return list_applications(a, r, s);
+             }));
   routes.add("GET", "/1.0/applications/{name}",
              a.reading([](const request& r, const captures&, const state_view& s) {
                const auto p = requested_application(s, r);

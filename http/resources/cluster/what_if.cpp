@@ -155,8 +155,8 @@ response what_if(api& a, const request& r) {
 }  // namespace
 
 void add_what_if_routes(router& routes, api& a) {
-  routes.add("GET", "/internal/what-if",
-             [&a](const request& r, const captures&) { return what_if(a, r); });
+  for (const char* path : {"/internal/what-if", "/1.0/cluster/what-if"})
+    routes.add("GET", path, [&a](const request& r, const captures&) { return what_if(a, r); });
 }
 
 }  // namespace muster::http

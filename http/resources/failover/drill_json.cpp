@@ -30,4 +30,15 @@ void write_drills(json_writer& w, const state_view& s, std::vector<drill_result>
   w.end_array();
 }
 
+void write_drill_totals(json_writer& w, const std::vector<drill_result>& all) {
+  for (const auto outcome : {drill_outcome::passed, drill_outcome::failed, drill_outcome::skipped})
+    w.field("drills_" + std::string(label_of(outcome)),
+            std::int64_t{std::ranges::count(all, outcome, &drill_result::outcome)});
+  std::uint64_t last_ms = 0;
+  for (const auto& r : all)
+    last_ms =
+        std::max(last_ms, r.outcome == drill_outcome::skipped ? r.passed_ms : r.head.modified_ms);
+  w.field("last_drill_at", render::time_or_zero(last_ms));
+}
+
 }  // namespace muster::http

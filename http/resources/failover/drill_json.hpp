@@ -8,4 +8,8 @@ namespace muster::http {
 void write_drills(json_writer& w, const state_view& s, std::vector<drill_result> all,
                   std::size_t count_max = SIZE_MAX);
 
+/// Writes the number of results with each outcome, and the time of the last drill that was not
+/// skipped, as fields.
+void write_drill_totals(json_writer& w, const std::vector<drill_result>& all);
+
 }  // namespace muster::http

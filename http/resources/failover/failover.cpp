@@ -14,13 +14,13 @@ namespace muster::http {
 
 namespace {
 
-response list_verdicts(api& a, const request& r) {
+response list_verdicts(api& a, const std::string& project, const std::string& name) {
   const auto read = a.server().read(node::freshness::strict);
   if (!read) return error(read.error());
   const auto& s = *read->state;
   std::optional<instance> only;
-  if (!r.parameter("name").empty()) {
-    const auto i = instance_named(s, r.parameter("project"), r.parameter("name"));
+  if (!name.empty()) {
+    const auto i = instance_named(s, project, name);
     if (!i) return error(i.error());
     only = *i;
   }
@@ -80,8 +80,13 @@ response change_replica(api& a, const request& r) {
 }  // namespace
 
 void add_failover_routes(router& routes, api& a) {
-  routes.add("GET", "/internal/failover/replicas",
-             [&a](const request& r, const captures&) { return list_verdicts(a, r); });
+  routes.add("GET", "/internal/failover/replicas", [&a](const request& r, const captures&) {
+    return list_verdicts(a, r.parameter("project"), r.parameter("name"));
+  });
+  routes.add("GET", "/1.0/instances/{name}/failover", [&a](const request& r, const captures& c) {
+    return c.at("name").empty() ? error(404, "Instance not found")
+                                : list_verdicts(a, api::project_asked(r), c.at("name"));
+  });
   routes.add("POST", "/internal/failover/replicas",
              [&a](const request& r, const captures&) { return change_replica(a, r); });
 }

@@ -16,23 +16,25 @@ namespace muster::http {
 
 namespace {
 
-response show_protection_plan(api& a, const request& r) {
-  const auto replicas = units::number(r.parameter("replicas"), replicas_max);
+response show_protection_plan(api& a, const request& r, const std::string& project,
+                              const std::string& name) {
+  const auto replicas =
+      r.parameter("replicas").empty() ? 0 : units::number(r.parameter("replicas"), replicas_max);
   if (!replicas)
     return error(400, "Invalid number of replicas: the limit is " + std::to_string(replicas_max));
   const auto voters = a.server().voters();
   const auto read = voters ? a.server().read(node::freshness::strict) : voters.error();
   if (!read) return error(read.error());
   const auto& s = *read->state;
-  const auto all =
-      selected_instances(s, r.parameter("project"), r.parameter("name"), s.all<instance>());
+  const auto all = selected_instances(s, project, name,
+                                      name.empty() ? s.all<instance>() : std::vector<instance>{});
   const auto config =
       all ? failover::plan_cluster_protection(s, voters->size(), *replicas) : all.error();
   if (!config) return error(config.error());
   json_writer w;
   w.begin_object().field("config", *config).key("instances").begin_array();
   for (const auto& i : *all) {
-    const auto change = failover::plan_protection(s, i, *replicas, !r.parameter("name").empty());
+    const auto change = failover::plan_protection(s, i, *replicas, !name.empty());
     w.begin_object().field("name", i.name).field("project", project_name(s, i.head.project));
     w.field("config", change.config).field("new_replicas", change.new_replicas);
     w.field("exemption", change.exemption).field("obstacle", change.obstacle).end_object();
@@ -54,8 +56,12 @@ response show_replica_size(api& a, const request& r) {
 }  // namespace
 
 void add_protection_routes(router& routes, api& a) {
-  routes.add("GET", "/internal/failover/protection",
-             [&a](const request& r, const captures&) { return show_protection_plan(a, r); });
+  routes.add("GET", "/internal/failover/protection", [&a](const request& r, const captures&) {
+    return show_protection_plan(a, r, r.parameter("project"), r.parameter("name"));
+  });
+  routes.add("GET", "/1.0/instances/{name}/protection", [&a](const request& r, const captures& c) {
+    return show_protection_plan(a, r, api::project_asked(r), c.at("name"));
+  });
   routes.add("GET", "/internal/failover/size",
              [&a](const request& r, const captures&) { return show_replica_size(a, r); });
 }

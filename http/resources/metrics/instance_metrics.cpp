@@ -32,7 +32,7 @@ std::vector<sample> samples_of(api& a, const state_view& s, const caller& who) {
     if (who.is_confined && !who.sees(project)) continue;
     const auto use = a.drivers().processes->use_of(i.head.id);
     if (!use) continue;
-    sample now{instances::read_counters(a.server().data_dir(), i.head.id, use->pid)};
+    sample now{instances::read_counters(s, i, a.server().data_dir(), use->pid)};
     now.use = *use;
     now.labels = {{"name", i.name}, {"project", project}, {"type", i.type}};
     const auto config = expand(s, i).config;

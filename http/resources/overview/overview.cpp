@@ -4,13 +4,13 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
 #include "actors/state/spreads/warnings.hpp"
-#include "actors/workflows/failover/replica_report.hpp"
 #include "http/reports/calls.hpp"
 #include "http/resources/cluster/member_status.hpp"
 #include "http/resources/failover/drill_json.hpp"
 #include "http/resources/failover/failover_json.hpp"
 #include "http/resources/maintenance/plan_json.hpp"
 #include "http/resources/overview/external_links.hpp"
+#include "http/resources/overview/member_report.hpp"
 #include "http/resources/overview/verdict.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/vaults/vault_json.hpp"
@@ -33,9 +33,8 @@ namespace muster::http {
 namespace {
 
 constexpr auto leader_answers_within = std::chrono::seconds(3);
-constexpr std::size_t shown_max = 100;           ///< operations, and warnings
-constexpr std::size_t reasons_max = 20;          ///< warnings among the reasons
-constexpr std::size_t replicas_told_max = 2000;  ///< of one member
+constexpr std::size_t reasons_max = 20;  ///< warnings among the reasons
+constexpr std::size_t summary_rows_max = 10;
 constexpr std::uint64_t mended_told_ms = 600'000;
 
 std::int64_t days_left(const std::string& certificate) {
@@ -59,63 +58,6 @@ instance_counts count(const state_view& s, member_id owner) {
   return n;
 }
 
-/// What runs here, whether or not somebody could note it.
-instance_counts count_here(api& a) {
-  instance_counts n;
-  const auto s = a.server().local_view();
-  for (const auto& i : s->referring<instance>(by_id(table::member, a.server().self()))) {
-    ++n.all;
-    if (a.drivers().processes->pid_of(i.head.id) != 0) ++n.running;
-  }
-  return n;
-}
-
-/// What only the member itself knows, and what takes long for all at once.
-std::string own_part(api& a) {
-  json_writer w;
-  w.begin_object().field("name", a.server().name());
-  w.field("address", a.server().address()).field("data_dir", a.server().data_dir());
-  w.field("version", build_version);
-  const auto disk = storage::space_of(a.server().data_dir()).value_or(storage::disk_space{});
-  w.key("disk").begin_object().field("total", disk.total).field("free", disk.free).end_object();
-  if (double load = 0; ::getloadavg(&load, 1) == 1)
-    w.field("load", static_cast<std::int64_t>(100 * load) / ::sysconf(_SC_NPROCESSORS_ONLN));
-  write_own_sessions(w, *a.server().local_view(), a.server().self(), a.server().data_dir());
-  const auto counted = count_here(a);
-  w.field("instances", counted.all).field("instances_running", counted.running);
-  w.key("operations").begin_array();
-  std::size_t shown = 0;
-  for (const auto& o : a.server().ops().list()) {
-    if (o.has_ended() || o.kind == node::op_class::token || shown++ == shown_max) continue;
-    w.begin_object().field("id", o.uuid).field("description", o.description);
-    w.field("project", o.project).field("since", render::time(o.created_ms)).end_object();
-  }
-  w.end_array().key("failures").begin_array();
-  for (const auto& o : a.server().ops().failures()) {
-    w.begin_object().field("description", o.description).field("error", o.error);
-    w.field("at", render::time(o.updated_ms)).end_object();
-  }
-  w.end_array().key("images").begin_array();
-  for (const auto& [fingerprint, bytes] : a.images().all_coming()) {
-    w.begin_object().field("fingerprint", fingerprint);
-    w.field("here", bytes.first).field("size", bytes.second).end_object();
-  }
-  w.end_array().key("replicas").begin_array();
-  std::size_t told = 0;
-  for (const auto& r : workflows::local_replica_report(a.work())) {
-    if (told++ == replicas_told_max) break;
-    w.begin_object()
-        .field("name", r.name)
-        .field("project", r.project)
-        .field("on", r.replica_member);
-    w.key("age_ms");
-    r.age_ms ? w.value(*r.age_ms) : w.null();
-    w.field("interval_ms", r.interval_ms).field("why", r.why).field("late", r.is_late());
-    w.field("bytes", r.bytes).field("took_ms", r.took_ms).end_object();
-  }
-  return w.end_array().end_object().take();
-}
-
 /// Ranks warnings by severity. A possible loss of data comes before others of its severity.
 int urgency_of(const warning& w) {
   return 2 * static_cast<int>(w.weight) + (w.type == "Instance went on from a replica" ? 1 : 0);
@@ -133,15 +75,19 @@ std::string title_of(const warning& w) {
 /// As this member sees the cluster: whole on the leader, which knows who lags.
 class look {
 public:
-  look(api& a, std::shared_ptr<node::runtime> now, bool has_quorum)
-      : api_(a), now_(std::move(now)), state_(now_->view()), board_(now_->board()) {
+  look(api& a, std::shared_ptr<node::runtime> now, bool has_quorum, bool is_summary)
+      : is_summary_(is_summary),
+        api_(a),
+        now_(std::move(now)),
+        state_(now_->view()),
+        board_(now_->board()) {
     found_.has_quorum = has_quorum;
     online_ = a.online();
     auto judged = std::async(std::launch::async,
                              [this] { judge_failover(); });  // both wait for silent members
     for (const auto& part : a.work().query_others(*state_, reports::report_member{}))
       add_part(part.data);
-    add_part(own_part(a));
+    add_part(member_report(a));
     judged.get();
     for (const auto& h : now_->peers().health()) links_[h.id] = h;
     for (auto& w : state_->all<warning>())
@@ -178,8 +124,7 @@ public:
     w.key("members").raw(members.text());
     write_work(w);
     write_external_links(w, *state_, parts_);
-    write_verdicts(w.key("failover"), *state_, verdicts_);
-    write_drills(w.key("drills"), *state_, state_->all<drill_result>(), replicas_told_max);
+    write_protection(w);
     w.field("format_held", now_->facts()->holds_level).key("maintenance");
     if (const auto plan = state_->only<maintenance_plan>(); plan && !plan->has_ended()) {
       write_plan_progress(w.begin_object(), *state_, *plan);
@@ -194,7 +139,7 @@ public:
     }
     w.end_array();
     w.field("warnings_open", std::uint64_t{open_.size()}).key("warnings").begin_array();
-    for (std::size_t i = 0; i < std::min(open_.size(), shown_max); ++i)
+    for (std::size_t i = 0; i < std::min(open_.size(), overview_items_max); ++i)
       w.raw(render::warning(*state_, open_[i]));
     return w.end_array().end_object().take();
   }
@@ -209,6 +154,7 @@ private:
     const auto all = failover::instances_with_protection(*s);
     if (all.empty()) return;
     auto judged = failover::assess_each_member(api_.work(), *s, all);
+    is_assessed_ = judged.ok();
     if (!judged)
       return found_.warnings.push_back("Cannot tell which instances can fail over: " +
                                        judged.error().detail);
@@ -221,7 +167,26 @@ private:
     std::stable_partition(verdicts_.begin(), verdicts_.end(), [](const failover::assessed& one) {
       return one.outcome.is_protected && !one.outcome.is_possible();
     });
-    verdicts_.resize(std::min(verdicts_.size(), replicas_told_max));
+  }
+  /// Writes the totals, and then the lists of verdicts and drills, which may be shortened.
+  void write_protection(json_writer& w) {
+    std::uint64_t guarded = 0;
+    std::uint64_t possible = 0;
+    for (const auto& [row, outcome] : verdicts_) {
+      guarded += outcome.is_protected ? 1 : 0;
+      possible += outcome.is_protected && outcome.is_possible() ? 1 : 0;
+    }
+    const auto drills = state_->all<drill_result>();
+    w.key("protection")
+        .begin_object()
+        .field("assessed", is_assessed_)
+        .field("protected", guarded)
+        .field("possible", possible);
+    write_drill_totals(w, drills);
+    const auto rows_max = is_summary_ ? summary_rows_max : overview_instances_max;
+    verdicts_.resize(std::min(verdicts_.size(), rows_max));
+    write_verdicts(w.end_object().key("failover"), *state_, verdicts_);
+    write_drills(w.key("drills"), *state_, drills, rows_max);
   }
   /// Returns why a replica is not being synced, or else why a failover would not use it.
   std::string problem_of(const json_object& replica) const {
@@ -379,6 +344,8 @@ private:
     w.field("wrong_certificate", s.has_other_certificate).key("load");
     part != parts_.end() && part->second.has("load") ? w.value(part->second.number("load"))
                                                      : w.null();
+    w.field("failure_domain", m.failure_domain);
+    write_capacities(w, part == parts_.end() ? nullptr : &part->second);
     w.key("disk");
     if (part == parts_.end())
       w.null();
@@ -425,7 +392,7 @@ private:
     std::size_t shown = 0;
     for (const auto& [name, part] : parts_)
       for (const auto& o : part.objects("operations").value_or(std::vector<json_object>{})) {
-        if (shown++ >= shown_max) break;
+        if (shown++ >= overview_items_max) break;
         w.begin_object().field("member", name);
         for (const char* field : {"id", "description", "project", "since"})
           w.field(field, o.text(field));
@@ -437,20 +404,38 @@ private:
         w.begin_object().field("member", name).field("fingerprint", i.text("fingerprint"));
         w.field("here", i.number("here")).field("size", i.number("size")).end_object();
       }
-    w.end_array().key("replicas").begin_array();
+    write_replica_reports(w.end_array());
+  }
+
+  void write_replica_reports(json_writer& w) const {
+    struct reported {
+      std::string member;
+      json_object replica;
+      std::int64_t age_ms;
+    };
+    std::vector<reported> all;
     for (const auto& [name, part] : parts_)
-      for (const auto& r : part.objects("replicas").value_or(std::vector<json_object>{})) {
-        w.begin_object().field("member", name);
-        for (const char* field : {"name", "project", "on"}) w.field(field, r.text(field));
-        w.field("why", problem_of(r)).key("age_ms");
-        r.has("age_ms") ? w.value(r.number("age_ms")) : w.null();
-        for (const char* field : {"interval_ms", "bytes", "took_ms"})
-          w.field(field, r.number(field));
-        w.field("late", r.flag("late")).end_object();
-      }
+      for (const auto& r : part.objects("replicas").value_or(std::vector<json_object>{}))
+        all.push_back(
+            {name, r,
+             r.has("age_ms") ? r.number("age_ms") : std::numeric_limits<std::int64_t>::max()});
+    if (is_summary_) {
+      std::ranges::stable_sort(all, std::greater{}, &reported::age_ms);
+      while (all.size() > summary_rows_max) all.pop_back();
+    }
+    w.key("replicas").begin_array();
+    for (const auto& [name, r, age_ms] : all) {
+      w.begin_object().field("member", name);
+      for (const char* field : {"name", "project", "on"}) w.field(field, r.text(field));
+      w.field("why", problem_of(r)).key("age_ms");
+      r.has("age_ms") ? w.value(r.number("age_ms")) : w.null();
+      for (const char* field : {"interval_ms", "bytes", "took_ms"}) w.field(field, r.number(field));
+      w.field("late", r.flag("late")).end_object();
+    }
     w.end_array();
   }
 
+  bool is_summary_;  ///< lists only the verdicts, replicas and drills that need the most attention
   api& api_;
   std::shared_ptr<node::runtime> now_;
   std::unique_ptr<state_view> state_;
@@ -461,20 +446,21 @@ private:
   std::vector<std::string> mended_;  ///< by the members themselves, lately
   std::vector<warning> open_;
   std::vector<failover::assessed> verdicts_;
+  bool is_assessed_ = true;
   std::map<std::array<std::string, 3>, std::string>
       replica_problems_;  ///< by project, name, member
   seen_cluster found_;
 };
 
 /// The leader's answer, if there is one that answers.
-std::optional<response> told_by_leader(api& a) {
+std::optional<response> told_by_leader(api& a, bool is_summary) {
   const auto r = a.server().now();
   if (!r) return std::nullopt;
   const auto leader = (*r)->board().raft.leader;
   const auto m = (*r)->view()->row<member>({}, {leader.value});
   if (!m || leader == a.server().self()) return std::nullopt;
-  auto said =
-      a.work().peers().call({}, *m, reports::report_overview{}, {leader_answers_within, true});
+  auto said = a.work().peers().call({}, *m, reports::report_overview{is_summary},
+                                    {leader_answers_within, true});
   if (!said) return std::nullopt;
   response out;
   out.body = std::move(said->data);
@@ -484,21 +470,22 @@ std::optional<response> told_by_leader(api& a) {
 }  // namespace
 
 void add_overview_routes(router& routes, api& a) {
-  a.calls().on<reports::report_member>(
-      [&a](const rpc::incoming&, const reports::report_member&) { return rpc::bulk{own_part(a)}; });
+  a.calls().on<reports::report_member>([&a](const rpc::incoming&, const reports::report_member&) {
+    return rpc::bulk{member_report(a)};
+  });
   a.calls().on<reports::report_overview>(
-      [&a](const rpc::incoming&, const reports::report_overview&) -> result<rpc::bulk> {
+      [&a](const rpc::incoming&, const reports::report_overview& query) -> result<rpc::bulk> {
         const bool has_quorum = a.server().wait_readable().ok();
         const auto now = a.server().now();
         if (!now) return now.error();
-        return rpc::bulk{sync(look(a, *now, has_quorum).json()).body};
+        return rpc::bulk{sync(look(a, *now, has_quorum, query.is_summary).json()).body};
       });
   const auto whole = [&a](const request& r, const captures&) {
     const bool has_quorum = a.server().wait_readable().ok();
     if (has_quorum && !a.is_of_member(r))  // a member asks whom it takes for the leader
-      if (auto told = told_by_leader(a)) return *std::move(told);
+      if (auto told = told_by_leader(a, r.asks("summary"))) return *std::move(told);
     const auto now = a.server().now();
-    return now ? sync(look(a, *now, has_quorum).json()) : error(now.error());
+    return now ? sync(look(a, *now, has_quorum, r.asks("summary")).json()) : error(now.error());
   };
   routes.add("GET", "/internal/overview", whole);
   routes.add("GET", "/1.0/cluster/overview", whole);

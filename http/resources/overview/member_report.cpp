@@ -1,0 +1,97 @@
+#include "http/resources/overview/member_report.hpp"
+
+#include "actors/node/node.hpp"
+#include "actors/usage/recorder.hpp"
+#include "actors/workflows/failover/replica_report.hpp"
+#include "http/resources/overview/external_links.hpp"
+#include "schemas/texts/version.hpp"
+#include "storage/disk/disk_room.hpp"
+
+namespace muster::http {
+
+namespace {
+
+/// Counts processes, because the records are not updated without a quorum.
+void write_instance_counts(json_writer& w, api& a) {
+  const auto own =
+      a.server().local_view()->referrers(by_id(table::member, a.server().self()), table::instance);
+  const std::int64_t running = std::ranges::count_if(
+      own, [&](const row_key& key) { return a.drivers().processes->pid_of(key.id) != 0; });
+  w.field("instances", std::uint64_t{own.size()}).field("instances_running", running);
+}
+
+void write_current_usage(json_writer& w, const usage::current_usage& now) {
+  for (const auto& [name, amount] : {std::pair{"cpu", now.cpu.value_or(usage::capacity{})},
+                                     {"memory", now.memory},
+                                     {"storage", now.storage}})
+    if (amount.total != 0)
+      w.key(name)
+          .begin_object()
+          .field("used", amount.used)
+          .field("total", amount.total)
+          .end_object();
+}
+
+}  // namespace
+
+std::string member_report(api& a) {
+  json_writer w;
+  w.begin_object().field("name", a.server().name());
+  w.field("address", a.server().address()).field("data_dir", a.server().data_dir());
+  w.field("version", build_version);
+  const auto disk = storage::space_of(a.server().data_dir()).value_or(storage::disk_space{});
+  w.key("disk").begin_object().field("total", disk.total).field("free", disk.free).end_object();
+  if (double load = 0; ::getloadavg(&load, 1) == 1)
+    w.field("load", static_cast<std::int64_t>(100 * load) / ::sysconf(_SC_NPROCESSORS_ONLN));
+  write_own_sessions(w, *a.server().local_view(), a.server().self(), a.server().data_dir());
+  write_instance_counts(w, a);
+  write_current_usage(w, *a.usage_recorder().current());
+  w.key("operations").begin_array();
+  std::size_t shown = 0;
+  for (const auto& o : a.server().ops().list()) {
+    if (o.has_ended() || o.kind == node::op_class::token || shown++ == overview_items_max) continue;
+    w.begin_object().field("id", o.uuid).field("description", o.description);
+    w.field("project", o.project).field("since", render::time(o.created_ms)).end_object();
+  }
+  w.end_array().key("failures").begin_array();
+  for (const auto& o : a.server().ops().failures()) {
+    w.begin_object().field("description", o.description).field("error", o.error);
+    w.field("at", render::time(o.updated_ms)).end_object();
+  }
+  w.end_array().key("images").begin_array();
+  for (const auto& [fingerprint, bytes] : a.images().all_coming()) {
+    w.begin_object().field("fingerprint", fingerprint);
+    w.field("here", bytes.first).field("size", bytes.second).end_object();
+  }
+  w.end_array().key("replicas").begin_array();
+  std::size_t listed = 0;
+  for (const auto& r : workflows::local_replica_report(a.work())) {
+    if (listed++ == overview_instances_max) break;
+    w.begin_object()
+        .field("name", r.name)
+        .field("project", r.project)
+        .field("on", r.replica_member);
+    w.key("age_ms");
+    r.age_ms ? w.value(*r.age_ms) : w.null();
+    w.field("interval_ms", r.interval_ms).field("why", r.why).field("late", r.is_late());
+    w.field("bytes", r.bytes).field("took_ms", r.took_ms).end_object();
+  }
+  return w.end_array().end_object().take();
+}
+
+void write_capacities(json_writer& w, const json_object* report) {
+  for (const char* name : {"cpu", "memory", "storage"}) {
+    if (!report || !report->has(name)) {
+      w.key(name).null();
+      continue;
+    }
+    const auto amount = report->object(name);
+    w.key(name)
+        .begin_object()
+        .field("used", amount.number("used"))
+        .field("total", amount.number("total"))
+        .end_object();
+  }
+}
+
+}  // namespace muster::http

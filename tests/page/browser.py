@@ -67,7 +67,7 @@ class Browser:
 
     def wait_text(self, wanted: str, deadline_s: float = 20) -> None:
         try:
-            wait_for(lambda: wanted in self.text(), deadline_s)
+            wait_for(lambda: wanted in self.text(), deadline_s, 0.1)
         except AssertionError as late:
             raise AssertionError(f"{wanted!r} is not in {self.text()!r}") from late
 
@@ -86,8 +86,8 @@ class Browser:
             else:
                 self.call("Input.dispatchKeyEvent", type="char", text=one)
 
-    def show_as(self, width: int, scheme: str) -> None:
-        self.call("Emulation.setDeviceMetricsOverride", width=width, height=600, deviceScaleFactor=1, mobile=width < 600)
+    def show_as(self, width: int, scheme: str, height: int = 600) -> None:
+        self.call("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=width < 600)
         self.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
 
     def picture(self, path: str) -> None:

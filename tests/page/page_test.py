@@ -6,6 +6,7 @@ import subprocess
 import tempfile
 import unittest
 
+import web_ui
 from browser import Browser
 from clients import run_in
 from incus_test import INCUS, Incus
@@ -22,18 +23,15 @@ class WebUi(WithImage):
         cls.unix = cls.cluster[0].unix(60)
         cls.unix.done("POST", "/1.0/instances?target=n2", {"name": "web", "description": HOSTILE, "start": True,
                                                            "source": {"type": "image", "alias": "tiny"}})
-        cls.proxy = subprocess.Popen(cls.cluster[0].muster_command("page"), stdout=subprocess.PIPE, text=True)
-        cls.addClassCleanup(cls.proxy.wait)
-        cls.addClassCleanup(cls.proxy.kill)
-        cls.proxy.stdout.readline()
-        cls.browser = Browser()
-        cls.addClassCleanup(cls.browser.__exit__, None, None, None)
-        cls.address = cls.proxy.stdout.readline().strip()
-        cls.browser.open(cls.address)
+        cls.browser = cls.enterClassContext(web_ui.WebUi(cls.cluster[0]))
+        cls.address = cls.browser.login_url
 
     def setUp(self) -> None:
         self.browser.value("location.hash = '#/'")
         self.browser.wait_text("voters reachable")
+
+    def tearDown(self) -> None:
+        self.assertEqual(self.browser.problems(), [])
 
     def status(self) -> str:
         return str(self.unix.get("/1.0/instances/web").metadata["status"])
@@ -68,7 +66,7 @@ class WebUi(WithImage):
         self.browser.value("location.hash = '#/instance/default/web'")
         self.browser.wait_text(HOSTILE)
         self.picture("instance")
-        self.assertEqual(self.browser.value("document.title"), "muster")
+        self.assertEqual(self.browser.value("document.title"), "web · muster")
         self.assertEqual(self.browser.value("document.images.length"), 0)
 
     def test_a_terminal_runs_typed_commands_and_draws_output(self) -> None:
@@ -95,19 +93,20 @@ class WebUi(WithImage):
         self.browser.wait_text("<img src=x>")
         self.picture("log")
 
-    def test_replicas_are_listed_on_the_overview_with_a_link_to_their_instance(self) -> None:
+    def test_the_overview_leads_to_replicas_and_their_instances(self) -> None:
         self.unix.done("PATCH", "/1.0/instances/web", {"config": {"cluster.replicas": "1"}})
         self.addCleanup(self.unix.done, "PATCH", "/1.0/instances/web", {"config": {"cluster.replicas": ""}})
         wait_for(lambda: self.unix.get("/1.0/cluster/overview").metadata["replicas"])
-        self.browser.value("location.hash = '#/?again'")
+        self.browser.wait_text("Replica of web")
+        self.browser.click("Protection")
         self.browser.wait_text("Replica on")
         self.browser.click("web")
         self.browser.wait_text("Placement")
 
     def test_the_keyboard_focus_survives_a_refresh(self) -> None:
-        self.browser.value("(window.before = document.querySelectorAll('tbody a')[1]).focus()")
-        self.unix.done("PATCH", "/1.0/profiles/default", {"description": "news"})
-        wait_for(lambda: not self.browser.value("before.isConnected"))
+        self.browser.tab_to("n2")
+        self.unix.done("POST", "/1.0/profiles", {"name": "news"})
+        self.browser.wait_text('Profile "news" created')
         self.assertEqual(self.browser.value("document.activeElement.innerText"), "n2")
 
     def open_by_client(self, project: str) -> None:
@@ -135,9 +134,17 @@ class WebUi(WithImage):
         self.picture("bounded")
         self.browser.value("location.hash = '#/instance/default/web'")
         self.browser.wait_text("has no permission to view this page")
-        self.browser.click("Overview")
+        self.assertFalse(self.browser.offers("Overview"))
+        self.browser.go("")
         self.browser.wait_text("1 of 1")
         self.assertNotIn("voters", self.browser.text())
+        self.browser.click("Timeline")
+        self.browser.wait_text('Instance mine in project "red" started')
+        self.assertNotRegex(self.browser.text(), "web|Cluster member")
+        self.browser.click("mine")
+        for role, offered in (("operator", [True, True]), ("user", [False, True]), ("viewer", [False, False])):
+            self.unix.done("POST", "/1.0/access/grants", {"subject": "certificate:red", "project": "red", "role": role})
+            self.browser.wait_until(lambda offered=offered: [self.browser.offers(name) for name in ("Events", "Stop", "Terminal")] == [True, *offered])
 
     def test_load_of_members_and_failed_operations_are_shown_on_the_overview(self) -> None:
         begun = self.unix.ask("PUT", "/1.0/instances/web/state", {"action": "start"})
@@ -154,10 +161,10 @@ class WebUi(WithImage):
             self.picture("lost")
             self.browser.click("Instances")
             self.browser.wait_text("1 of 1")
-            self.assertIn("degraded", self.browser.text())
+            self.assertIn("Degraded", self.browser.text())
         finally:
             self.cluster.restart(lost)
-        self.browser.wait_text("well")
+        self.browser.wait_text("Healthy")
 
     def test_a_member_can_be_evacuated_and_restored_from_the_web_ui(self) -> None:
         def is_as_before() -> bool:
@@ -183,10 +190,11 @@ class WebUi(WithImage):
         self.picture("no-quorum")
         self.browser.click("Instances")
         self.browser.wait_text("1 of 1")
+        self.assertFalse(self.browser.offers("Launch instance"))
         self.cluster.restart(self.cluster[1])
-        self.browser.wait_text("degraded")
+        self.browser.wait_text("Degraded")
         self.cluster.restart(self.cluster[2])
-        self.browser.wait_text("well", 40)
+        self.browser.wait_text("Healthy", 40)
 
     def test_the_initial_login_url_works_only_once(self) -> None:
         with Browser() as other:
@@ -224,9 +232,9 @@ class WebUi(WithImage):
     def test_a_search_accepts_percent_signs(self) -> None:
         self.browser.value("location.hash = '#/instances?100%'")
         self.browser.wait_text("0 of 1")
-        self.browser.value("(window.before = document.querySelector('input')).value = '%41'; before.dispatchEvent(new Event('input'))")
-        self.unix.done("PATCH", "/1.0/profiles/default", {"description": "searched"})
-        wait_for(lambda: not self.browser.value("before.isConnected"))
+        self.browser.fill("Search", "%41")
+        self.unix.done("PATCH", "/1.0/instances/web", {"description": HOSTILE + "%41"})
+        self.browser.wait_text("1 of 1")
         self.assertEqual(self.browser.value("document.querySelector('input').value"), "%41")
 
     def test_a_console_in_use_is_taken_over_only_after_confirmation(self) -> None:

@@ -1,0 +1,62 @@
+import type { Overview } from "../api/types";
+import { Status, Tone } from "../components/basics";
+import { ago, duration, isSet, nameOf, plural, sum } from "../format";
+
+interface Finding { tone: Tone; value: string; detail: string }
+
+function failover({ protection, members }: Overview): Finding {
+  if (!protection?.assessed) return { tone: "neutral", value: "Unknown", detail: "The cluster did not report a verdict" };
+  const all = sum(members, (member) => member.instances);
+  const blocked = protection.protected - protection.possible;
+  const others = all - protection.protected;
+  const details = [blocked > 0 && `${blocked} protected but not ready`, others > 0 && `${others} unprotected, stopped or part of an application`].filter(Boolean);
+  return {
+    tone: blocked > 0 ? "bad" : protection.protected > 0 ? "good" : "neutral",
+    value: `${protection.possible} of ${all}`,
+    detail: details.join(", ") || (all > 0 ? "Every instance is protected" : "No instances yet"),
+  };
+}
+
+function oldestReplica({ replicas = [] }: Overview): Finding {
+  const [oldest] = [...replicas].sort((a, b) => (b.age_ms ?? Number.MAX_VALUE) - (a.age_ms ?? Number.MAX_VALUE));
+  if (!oldest) return { tone: "neutral", value: "None", detail: "No reachable instance has replicas" };
+  return {
+    tone: replicas.some((replica) => replica.late) ? "bad" : oldest.age_ms === null ? "warning" : "good",
+    value: oldest.age_ms === null ? "Not synced" : `${duration(oldest.age_ms)} old`,
+    detail: `Replica of ${nameOf(oldest)}${oldest.on && ` on ${oldest.on}`}`,
+  };
+}
+
+function lastDrill({ protection }: Overview): Finding {
+  if (!protection || !isSet(protection.last_drill_at)) return { tone: "neutral", value: "Never", detail: "A drill tests a failover on a copy" };
+  const { drills_passed: passed, drills_failed: failed, drills_skipped: skipped } = protection;
+  return {
+    tone: failed > 0 ? "bad" : skipped > 0 ? "warning" : "good",
+    value: ago(protection.last_drill_at),
+    detail: `${passed} of ${plural(passed + failed + skipped, "drill")} passed`,
+  };
+}
+
+function lastVerifiedBackup({ vaults = [] }: Overview): Finding {
+  const [latest] = [...vaults].sort((a, b) => Date.parse(b.restorable_at) - Date.parse(a.restorable_at));
+  if (!latest) return { tone: "neutral", value: "No backups", detail: "No vault is set up" };
+  const failing = vaults.find((vault) => vault.error || vault.check_error || vault.resting);
+  return {
+    tone: failing ? "bad" : isSet(latest.restorable_at) ? "good" : "warning",
+    value: ago(latest.restorable_at),
+    detail: failing ? `Vault ${failing.name} needs attention` : `Last backup to ${latest.name}: ${ago(latest.saved_at).toLowerCase()}`,
+  };
+}
+
+function Tile({ title, href, finding }: { title: string; href: string; finding: Finding }): JSX.Element {
+  return <a className="card tile" href={href}><span>{title}</span><b><Status tone={finding.tone}>{finding.value}</Status></b><small>{finding.detail}</small></a>;
+}
+
+export function ProtectionTiles({ overview }: { overview: Overview }): JSX.Element {
+  return <div className="tiles">
+    <Tile title="Would fail over now" href="#/protection" finding={failover(overview)} />
+    <Tile title="Oldest replica" href="#/protection" finding={oldestReplica(overview)} />
+    <Tile title="Last drill" href="#/protection" finding={lastDrill(overview)} />
+    <Tile title="Last verified backup" href="#/backups" finding={lastVerifiedBackup(overview)} />
+  </div>;
+}

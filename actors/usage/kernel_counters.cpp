@@ -101,8 +101,9 @@ capacity read_local_storage(const state_view& s, const std::string& data_dir) {
         !devices.emplace(facts.st_dev, space->total).second ||
         !sizes.emplace(space->total, space->free).second)
       continue;
-    sum.total += space->total;
-    sum.used += space->total - space->free;
+    sum.used += space->total - space->unused;
+    sum.total += space->total - space->unused +
+                 space->free;  // like df, without the blocks reserved for root
   }
   return sum;
 }

@@ -1,6 +1,7 @@
 # The web UI in a real browser.
 muster_server_test(page_test page_test PROPERTIES TIMEOUT 300 PROCESSORS 2 FIXTURES_REQUIRED incus_client)
 muster_server_test(page_daily_work_test daily_work_test TIER extended PROPERTIES PROCESSORS 2)
+muster_server_test(usage_test usage_test TIER extended)
 foreach(trial cluster_work appearance)
   muster_server_test(trial_page_${trial} ${trial}_trial TIER long PROPERTIES TIMEOUT 3600 RUN_SERIAL TRUE FIXTURES_REQUIRED incus_client)
 endforeach()

@@ -1,3 +1,4 @@
+#include "actors/events/event_search.hpp"
 #include "actors/events/listener_core.hpp"
 #include "actors/state/cluster/event_shares.hpp"
 #include "actors/state/cluster/kept_events.hpp"
@@ -121,7 +122,8 @@ BOOST_AUTO_TEST_CASE(requests_by_the_cluster_itself_and_by_its_members_are_not_r
     BOOST_TEST(!state::is_restricted_client(w.state, who), who.username);
 }
 
-BOOST_AUTO_TEST_CASE(client_rights_are_checked_by_the_receiving_member_until_all_members_are_upgraded) {
+BOOST_AUTO_TEST_CASE(
+    client_rights_are_checked_by_the_receiving_member_until_all_members_are_upgraded) {
   tenant_world w(levels::fifth, low_level_allowed);
   w.renew_client();
   BOOST_TEST(
@@ -157,7 +159,8 @@ BOOST_AUTO_TEST_CASE(restricted_project_accepts_exactly_the_keys_that_the_key_ta
              "security.privileged security.syscalls.deny_default security.syscalls.x ");
 }
 
-BOOST_AUTO_TEST_CASE(keys_that_this_release_allows_in_restricted_projects_are_refused_until_all_members_are_upgraded) {
+BOOST_AUTO_TEST_CASE(
+    keys_that_this_release_allows_in_restricted_projects_are_refused_until_all_members_are_upgraded) {
   tenant_world w(levels::fifth);
   BOOST_TEST(!w.add_profile(w.shop, "a", {{"cluster.replicas", "1"}}).done);
   BOOST_TEST(!w.add_profile(w.shop, "b", {{"security.guestapi", "false"}}).done);
@@ -198,7 +201,8 @@ BOOST_AUTO_TEST_CASE(exceeding_a_project_quota_fails_with_an_error_that_names_it
   }
 }
 
-BOOST_AUTO_TEST_CASE(default_quotas_apply_only_to_restricted_projects_and_only_after_all_members_are_upgraded) {
+BOOST_AUTO_TEST_CASE(
+    default_quotas_apply_only_to_restricted_projects_and_only_after_all_members_are_upgraded) {
   for (const auto level : {levels::fifth, levels::sixth}) {
     tenant_world w(level);
     for (const auto in : {w.shop, a_profile(w, "").head.project}) {
@@ -310,6 +314,22 @@ BOOST_AUTO_TEST_CASE(events_of_a_quiet_project_survive_a_flood_of_events_in_anot
   BOOST_TEST(next->at(0).source == "/1.0/profiles/b?project=shop");
   BOOST_TEST(next->at(1).number == w.last_of_shop);
   BOOST_TEST(w.kept_bytes() <= history_bytes);
+}
+
+BOOST_AUTO_TEST_CASE(paged_search_returns_each_common_and_reserved_event_once) {
+  const flooded_world w;
+  auto expected =
+      *events::events_after(w.state, 0, 10'000, {.all_projects = true, .accepts_gaps = true});
+  std::ranges::reverse(expected);
+  for (const std::size_t limit : {1U, 7U, 1000U}) {
+    std::vector<event> found;
+    for (events::event_page page{{}, UINT64_MAX}; page.next != 0;) {
+      page = events::search_events(w.state, page.next, limit, [](const event&) { return true; });
+      BOOST_REQUIRE(page.events.size() <= limit);
+      found.insert(found.end(), page.events.begin(), page.events.end());
+    }
+    BOOST_CHECK(found == expected);
+  }
 }
 
 BOOST_AUTO_TEST_CASE(listener_cannot_resume_past_dropped_events_unless_it_accepts_gaps) {

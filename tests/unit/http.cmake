@@ -1,4 +1,4 @@
 muster_test(http_test SOURCES ${CMAKE_CURRENT_LIST_DIR}/http_test.cpp ${CMAKE_CURRENT_LIST_DIR}/server_keys_test.cpp ${CMAKE_CURRENT_LIST_DIR}/door_test.cpp ${CMAKE_CURRENT_LIST_DIR}/forms_test.cpp ${CMAKE_CURRENT_LIST_DIR}/abroad_test.cpp ${CMAKE_CURRENT_LIST_DIR}/parcels_test.cpp ${CMAKE_CURRENT_LIST_DIR}/keys_test.cpp ${CMAKE_CURRENT_LIST_DIR}/image_texts_test.cpp ${CMAKE_CURRENT_LIST_DIR}/image_origins_test.cpp ${CMAKE_CURRENT_LIST_DIR}/schedules_test.cpp ${CMAKE_CURRENT_LIST_DIR}/connecting_test.cpp LINKS muster_http_server muster_http muster_map_view)
 target_compile_definitions(http_test PRIVATE MUSTER_DOCS="${CMAKE_SOURCE_DIR}/docs")
-muster_test(services_test SOURCES ${CMAKE_CURRENT_LIST_DIR}/services_test.cpp exclusive_resources_test.cpp
-  LINKS muster_notifications muster_acme muster_workflows muster_map_view)
+muster_test(services_test SOURCES ${CMAKE_CURRENT_LIST_DIR}/services_test.cpp exclusive_resources_test.cpp usage_history_test.cpp
+  LINKS muster_notifications muster_usage muster_acme muster_workflows muster_map_view)

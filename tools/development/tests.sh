@@ -29,6 +29,7 @@ install_for_tier() {
     extended) lists+=(tests/lint/packages.txt tests/guest/packages.txt) ;;
     long) lists+=(tests/platforms/packages.txt tests/platforms/arm64/packages.txt tests/guest/packages.txt) ;;
   esac
+  [ "$1" != long ] || command -v npm >/dev/null || lists+=(tests/page/packages.txt)  # other builds of Node.js conflict with Debian's npm
   require_supported_system
   if [ "$(id -u)" != 0 ]; then
     echo "These tests start containers and need root. Use sudo, or run \"tools/dev test --quick\"." >&2

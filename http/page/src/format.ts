@@ -9,7 +9,7 @@ export function bytes(amount: number): string {
 
 /** Formats millionths of a CPU as a number of CPUs. */
 export function cpus(amount: number): string {
-  return String(Number((amount / 1e6).toFixed(amount < 1e7 ? 2 : 0)));
+  return String(Number((amount / 1e6).toFixed(amount < 1e4 ? 3 : amount < 1e7 ? 2 : 0)));
 }
 
 export function plural(count: number, noun: string): string {

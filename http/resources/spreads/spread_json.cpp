@@ -4,6 +4,7 @@
 #include "actors/state/networks/peers.hpp"
 #include "actors/state/networks/uplinks.hpp"
 #include "http/resources/spreads/spread_wishes.hpp"
+#include "schemas/expanded.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/witnesses.hpp"
@@ -13,6 +14,23 @@
 namespace muster::http::spread_json {
 
 namespace {
+
+/// Returns the instances whose expanded devices name the pool or network, among those with a
+/// profile of one of these names.
+std::vector<instance> users_through_profiles(const state_view& s, const object& row,
+                                             const std::vector<profile>& profiles) {
+  const auto names_row = [&](const auto& device) {
+    const auto has = [&](const char* key) { return value_in(device.second, key) == name_of(row); };
+    return std::holds_alternative<network>(row) ? has("network") || has("parent") : has("pool");
+  };
+  std::set<std::string> names;
+  for (const auto& p : profiles) names.insert(p.name);
+  std::vector<instance> users;
+  for (const auto& name : names)
+    for (auto& i : s.referring<instance>({table::profile, name}))
+      if (std::ranges::any_of(expand(s, i).devices, names_row)) users.push_back(std::move(i));
+  return users;
+}
 
 /// Profiles and instances with a device that names the row.
 std::vector<std::string> users_of(const state_view& s, const object& row) {
@@ -31,7 +49,11 @@ std::vector<std::string> users_of(const state_view& s, const object& row) {
   std::vector<target> names{{table_of(row), std::string(name_of(row))}};
   if (names[0].where == table::network) names.push_back(by_link(name_of(row)));
   for (const auto& name : names) add(s.referring<instance>(name));
-  for (const auto& name : names) add(s.referring<profile>(name));
+  for (const auto& name : names) {
+    const auto profiles = s.referring<profile>(name);
+    add(users_through_profiles(s, row, profiles));
+    add(profiles);
+  }
   if (const auto* n = std::get_if<network>(&row))
     for (const auto& others : {state::overlays_on(s, *n), state::peered_networks(s, *n)})
       for (const auto& other : others) urls.push_back(state::path_of(s, other));

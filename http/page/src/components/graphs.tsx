@@ -12,7 +12,7 @@ import { Card, Empty, Loaded, Notice, Parent, Toggle } from "./basics";
 
 const rate = (amount: number): string => `${bytes(amount)}/s`;
 const graphs: Graph[] = [
-  { title: "CPU", format: (amount) => `${cpus(amount)} CPUs`, scaleMin: 500_000, lines: [{ measure: "cpu", label: "Used" }] },
+  { title: "CPU", format: (amount) => `${cpus(amount)} CPUs`, scaleMin: 62_500, lines: [{ measure: "cpu", label: "Used" }] },
   { title: "Memory", format: bytes, scaleMin: 1 << 20, lines: [{ measure: "memory", label: "Used" }] },
   { title: "Disk", format: rate, scaleMin: 2048, lines: [{ measure: "disk_written", label: "Write" }, { measure: "disk_read", label: "Read" }] },
   { title: "Network", format: rate, scaleMin: 2048, lines: [{ measure: "network_received", label: "In" }, { measure: "network_sent", label: "Out" }] },

@@ -58,7 +58,7 @@ export function EvacuationReport({ plan }: { plan: Evacuation }): JSX.Element {
     Outcome: (step) => <>
       {step.to ? <Status tone="good">Moves to {step.to}</Status> : step.must_move ? <Status tone="bad">Cannot move</Status>
         : <Status tone={step.running ? "warning" : "neutral"}>{step.running ? "Stops" : "Stays"}</Status>}
-      <small><Message text={step.why} /></small>
+      <small><Message text={step.to ? step.why.split(";")[0] ?? "" : step.why} /></small>
     </>,
   }} />;
 }

@@ -68,7 +68,7 @@ function LaunchDialog({ projects }: { projects: string[] }): JSX.Element {
       <Select label="Network" name="network" options={[fromProfile, ...networks.filter((network) => network.managed).map((network) => network.name)]} />
       <Select label="Storage pool" name="pool" options={[fromProfile, ...pools.map((pool) => pool.name)]} />
       <Select label="Additional profile" name="profile" options={[["", "None"], ...profiles.map((profile) => profile.name).filter((name) => name !== "default")]} />
-      {targets.length > 1 && <Select label="Member" name="target" options={[["", "Choose automatically"], ...targets]} />}
+      {targets.length > 1 && <Select label="Member" name="target" options={[["", "Automatic"], ...targets]} />}
     </div>
     <Checkbox label="Start the instance" name="start" defaultChecked />
   </Dialog>;

@@ -4,7 +4,8 @@ import { ago, duration, isSet, nameOf, plural, sum } from "../format";
 
 interface Finding { tone: Tone; value: string; detail: string }
 
-function failover({ protection, members }: Overview): Finding {
+function failover({ state, protection, members }: Overview): Finding {
+  if (state === "no quorum") return { tone: "bad", value: "None", detail: "A failover needs a quorum" };
   if (!protection?.assessed) return { tone: "neutral", value: "Unknown", detail: "The cluster did not report a verdict" };
   const all = sum(members, (member) => member.instances);
   const blocked = protection.protected - protection.possible;

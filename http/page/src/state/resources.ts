@@ -26,6 +26,7 @@ class Resource<T> extends Store<Loadable<T>> {
   private timer = 0;
   private isLoading = false;
   private isOutdated = false;
+  private isUrgent = false;
   private restMs = 0;
 
   constructor(private readonly path: string, readonly policy: RefreshPolicy<T>) {
@@ -36,6 +37,7 @@ class Resource<T> extends Store<Loadable<T>> {
   invalidate(isUrgent: boolean): void {
     if (!this.isLoading && (isUrgent || !this.isOutdated)) this.schedule(isUrgent ? 0 : Math.max(burstMs, this.restMs));
     this.isOutdated = true;
+    this.isUrgent ||= isUrgent;
   }
 
   private schedule(delayMs: number): void {
@@ -47,7 +49,7 @@ class Resource<T> extends Store<Loadable<T>> {
   private async refresh(): Promise<void> {
     const began = performance.now();
     this.isLoading = true;
-    this.isOutdated = false;
+    this.isOutdated = this.isUrgent = false;
     let pollMs = retryMs;
     try {
       this.set({ data: await (this.policy.load ?? get<T>)(this.path) });
@@ -60,7 +62,7 @@ class Resource<T> extends Store<Loadable<T>> {
     }
     this.isLoading = false;
     this.restMs = Math.min(restFactor * (performance.now() - began), restMaxMs);
-    this.schedule(Math.max(this.isOutdated ? burstMs : pollMs, this.restMs));
+    this.schedule(this.isUrgent ? burstMs : Math.max(this.isOutdated ? burstMs : pollMs, this.restMs));
   }
 }
 

@@ -58,6 +58,18 @@ function beginsOutage(event: TimelineEvent, last: Story | undefined): boolean {
     && (!last || !!last.returned || last.events.some(({ action }) => action === event.action));
 }
 
+/** Moves the automatic updates that preceded an instance's failover into the story. */
+function adoptPreparations(story: Story, moved: TimelineEvent, entries: (TimelineEvent | Story)[]): void {
+  if (story.failovers.get(moved.source)?.moved !== moved) return;
+  for (let n = entries.length - 1; entries[n] !== story; --n) {
+    const entry = entries[n];
+    if (!entry || "events" in entry || !entry.automatic || entry.source !== moved.source || entry.action !== "instance-updated") continue;
+    story.events.push(entry);
+    entries.splice(n, 1);
+  }
+  story.events.sort((a, b) => a.number - b.number);
+}
+
 /** Takes and returns the newest first. A story stands where its first event was. */
 export function groupIntoStories(events: TimelineEvent[]): (TimelineEvent | Story)[] {
   const entries: (TimelineEvent | Story)[] = [];
@@ -73,6 +85,7 @@ export function groupIntoStories(events: TimelineEvent[]): (TimelineEvent | Stor
     } else if (!open.some((story) => extend(story, event))) {
       entries.push(event);
     }
+    if (event.action === "instance-migrated") open.forEach((story) => adoptPreparations(story, event, entries));
   }
   return entries.reverse();
 }

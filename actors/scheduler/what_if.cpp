@@ -11,7 +11,9 @@ roles_then roles_without(const std::set<member_id>& lost, const cluster_roles& o
   then.after = of.now;
   auto leader = lost.contains(of.leader) ? member_id{} : of.leader;
   for (const auto id : of.now.voters) {
-    if (lost.contains(id)) continue;
+    const bool is_online =
+        std::ranges::any_of(of.members, [&](const auto& m) { return m.id == id && m.is_online; });
+    if (lost.contains(id) || !is_online) continue;
     ++then.left;
     if (!leader) leader = id;
   }

@@ -369,6 +369,9 @@ BOOST_AUTO_TEST_CASE(roles_and_quorum_after_a_loss) {
   const auto two = roles_without({{1}, {2}}, now);
   BOOST_TEST(!two.has_quorum());
   BOOST_TEST(two.reasons.empty());
+  now.members[2].is_online = false;
+  BOOST_TEST(roles_without({{2}}, now).left == 1U);
+  BOOST_TEST(roles_without({{3}}, now).left == 2U);
 }
 
 BOOST_AUTO_TEST_CASE(what_was_on_the_lost_goes_elsewhere_if_it_fits) {

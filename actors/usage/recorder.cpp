@@ -45,7 +45,9 @@ void recorder::finish_step(const counter_reading& host, std::uint64_t end_s, cur
     points.back().time_s = end_s - hour.step_s;
     return true;
   };
-  add_point(host, 0);
+  // The kernel counts in ticks, which can exceed the length of a short step.
+  if (add_point(host, 0) && now.cpu)
+    points.back().cpu = std::min(points.back().cpu, now.cpu->total);
   const auto s = server_.local_view();
   now.instances.clear();
   for (const auto& i : s->referring<instance>(by_id(table::member, server_.self()))) {

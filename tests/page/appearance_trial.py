@@ -23,7 +23,7 @@ SCENES = {
     "images": ["images"], "launch": ["instances", "Launch instance"], "stop": [DB, "Stop"], "move": [DB, "Move"], "delete": [DB, "Delete"],
     "limits": [DB, "Change limits"], "protect": ["instance/default/cache", "Protect"], "restore": ["backups", "Restore"],
     "evacuate": ["member/n3", "Evacuate"], "maintenance": ["members", "Rolling maintenance"], "add-member": ["members", "Add member"],
-    "update": ["applications", "shop", "Update or scale"], "undo": ["applications", "shop", "Undo rollout"]}
+    "update": ["applications", "shop", "Update or scale"], "undo": ["applications", "shop", "Undo last rollout"]}
 OVERFLOWS = "[...document.querySelectorAll('.card, dialog')].some(e => e.scrollWidth > e.offsetWidth)"
 AUDIT = """axe.run({resultTypes: ['violations'], preload: false}).then(({violations}) =>
   violations.map(v => `${v.impact} ${v.id}: ${v.nodes[0].html.slice(0, 150)}`))"""

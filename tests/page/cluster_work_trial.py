@@ -28,7 +28,7 @@ class ClusterWork(daily_work_test.WebUiCase):
             ui.click("Review")
             ui.wait_text("would be restored", 60)
             self.assertIsNone(self.shown(name))
-            self.confirm("Restore", "Restore files")
+            self.confirm("Restore", "Restore files" + (f" as {name}" if name != "files" else ""))
             self.act(name, "start")
             self.assertEqual(self.shell(name, "cat /state"), "saved")
             for existing in {name, "files"}:
@@ -84,10 +84,17 @@ class ClusterWork(daily_work_test.WebUiCase):
         ui.fill("Instances", "2")
         ui.click("Roll out")
         ui.wait_until(lambda: runs([second] * 2), 90)
-        ui.click("Undo rollout")
+        ui.click("Undo last rollout")
         ui.click("Roll back")
         ui.wait_until(lambda: runs([first] * 2), 90)
         ui.wait_text("3 (latest)")
+
+    def test_a_join_token_can_be_revoked(self):
+        self.muster("token", "unwanted")
+        self.ui.click("Members")
+        self.ui.click("Revoke", "unwanted")
+        self.ui.click("Revoke", "Cancel")
+        self.ui.wait_until(lambda: "unwanted" not in str(self.api.get("/1.0/operations?recursion=1").metadata.get("running")))
 
     def test_the_shown_command_adds_a_member(self):
         ui = self.ui

@@ -97,6 +97,17 @@ class Instances(WebUiCase):
         self.assertIn("Another instance has taken this name", self.confirm("Delete", "Delete reused", "failed"))
         self.assertEqual(self.where("reused"), ("n1", "Running"))
 
+    def test_the_events_of_an_instance_lead_to_its_earlier_name_and_exclude_other_objects(self):
+        self.launch_temporary("neighbor", "n2")
+        self.launch("earlier", "n1", start=False)
+        self.api.done("POST", "/1.0/instances/earlier", {"name": "n2"})
+        self.addCleanup(self.remove, "n2")
+        self.ui.go("instance/default/n2/events")
+        self.ui.wait_text("renamed")
+        self.assertNotIn("neighbor", self.ui.text())
+        self.ui.click("Events under the earlier name")
+        self.ui.wait_text("Instance earlier created")
+
     def test_the_keyboard_alone_launches_an_instance_and_leaves_its_terminal(self):
         ui = self.ui
         ui.tab_to("Launch instance")
@@ -140,6 +151,11 @@ class Instances(WebUiCase):
         ui.wait_task("Acknowledge the warning")
         self.assertEqual([w["status"] for w in self.cluster.warnings() if w["type"] == "Instance went on from a replica"], ["acknowledged"])
         ui.wait_text("n3 was declared offline", 60)
+        ui.go("map?n2")
+        ui.wait_text("would have no quorum, with 1 of 3 voters left")
+        ui.click("scratch")
+        ui.wait_text("The member n3 cannot be reached")
+        self.assertFalse(ui.offers("Delete"))
         self.power_on("n3")
         ui.click("Timeline")
         ui.wait_text("n3 came back online", 60)

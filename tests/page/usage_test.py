@@ -1,4 +1,5 @@
 """Tests the usage history of real containers, and the other requests behind the web UI."""
+import subprocess
 import unittest
 
 from clients import run_in
@@ -33,6 +34,7 @@ class Usage(unittest.TestCase):
         self.addCleanup(self.cluster.restart, n1)
         n2.kill()
         n2.start()
+        wait_for(lambda: subprocess.run(n2.muster_command("log-level"), capture_output=True, check=False).returncode == 0)
         for period, step in (("hour", 30), ("day", 300), ("week", 1800)):
             usage = wait_for(lambda period=period: n2.unix().get(f"/1.0/instances/renamed/usage?period={period}&consistency=stale").metadata)
             self.assertEqual((usage["step"], usage["memory"][0] >> 25, list(usage["problems"])), (step, 1, ["n1"]))

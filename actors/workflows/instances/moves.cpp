@@ -104,6 +104,8 @@ std::shared_ptr<rpc::upload> begin_transfer(const context& ctx, const caller& by
 
 /// Raises a warning about an instance that stays stopped although it ran before a move.
 void warn_of_failed_resume(const context& ctx, const instance& i, const failure& why) {
+  if (ctx.drivers().processes->pid_of(i.head.id) != 0)
+    return;  // the member has started the instance meanwhile
   const auto text = i.name +
                     " was stopped for a move or an evacuation, and needs `incus start` because it "
                     "failed to start again: " +

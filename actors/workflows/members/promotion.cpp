@@ -60,7 +60,9 @@ void warn_of_loss(const context& ctx, const caller& by, const state_view& s, con
   const auto lost = s.row<member>({}, {i.owner.value}).value_or(member{}).name;
   auto text = "Up to " + std::to_string(loss_seconds(from.loss_ms)) + " s of writes were lost." +
               drop_missing_snapshots(ctx, by, s, i, from);
-  if (!awaits_promotion(i)) text += " " + lost + " keeps its own files for a week: muster undelete";
+  if (!awaits_promotion(i))
+    text += " The files with those writes stay on " + lost +
+            " for a week. To restore them as a copy, run: muster undelete";
   const auto raised = ctx.submit(
       by, raise_warning{data_lost_warning, from.on, key_of(i), text, severity::moderate});
   if (!raised)

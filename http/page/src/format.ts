@@ -16,11 +16,12 @@ export function plural(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
-export function duration(ms: number): string {
-  const seconds = Math.max(0, Math.round(ms / 1000));
+/** Pass Math.ceil for an upper bound. */
+export function duration(ms: number, round = Math.round): string {
+  const seconds = Math.max(0, round(ms / 1000));
   if (seconds < 90) return `${seconds}\u00a0s`;
-  if (seconds < 2 * 3_600) return `${Math.round(seconds / 60)}\u00a0min`;
-  return seconds < 2 * 86_400 ? `${Math.round(seconds / 3_600)}\u00a0h` : `${Math.round(seconds / 86_400)}\u00a0days`;
+  if (seconds < 2 * 3_600) return `${round(seconds / 60)}\u00a0min`;
+  return seconds < 2 * 86_400 ? `${round(seconds / 3_600)}\u00a0h` : `${round(seconds / 86_400)}\u00a0days`;
 }
 
 /** The API uses the year 1 or 1970 for a time that is not set. */

@@ -35,7 +35,9 @@ member_status status_of(api& a, const state_view& s, const member& m) {
                 "Lost: the member returns to service automatically when it is back online"};
       return {"Evacuated", "Unavailable due to maintenance"};
     case member_state::returned:
-      return {"Evacuated", "Back after a failure: it returns to service once it has stayed up"};
+      return {
+          "Evacuated",
+          "Back after a failure: it returns to service by itself once it has stayed up for 30 s"};
     case member_state::evacuating:
       return {"Evacuating", "Unavailable due to maintenance"};
     case member_state::restoring:

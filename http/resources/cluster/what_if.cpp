@@ -4,6 +4,7 @@
 #include "actors/scheduler/wishes.hpp"
 #include "actors/state/healing_conditions.hpp"
 #include "actors/workflows/members/evacuation_planner.hpp"
+#include "actors/workflows/placement/vm_support.hpp"
 #include "actors/workflows/rollouts/replica_steps.hpp"
 #include "http/resources/failover/failover_json.hpp"
 #include "http/resources/resources.hpp"
@@ -26,7 +27,8 @@ result<std::set<member_id>> lost_of(const state_view& s, const request& r) {
       if (one.starts_with(domain) ? m.failure_domain == one.substr(domain.size()) : m.name == one)
         lost.insert(m.id());
     if (lost.size() == before && !one.empty())
-      return fail(errc::not_found, "there is no other member \"" + one + "\"");
+      return fail(errc::not_found,
+                  "Cluster member or failure domain \"" + one + "\" is unknown, or is named twice");
   }
   if (lost.empty())
     return fail(errc::bad_request, "specify the members to treat as lost: ?lose=n2,n3");
@@ -102,7 +104,10 @@ response show_evacuation_plan(api& a, const request& r) {
     if (!i) continue;
     w.begin_object().field("name", project_name(s, i->head.project) + "/" + i->name);
     w.field("to", s.row<member>({}, {step.target.value}).value_or(member{}).name);
-    w.field("running", step.was_running).field("must_move", step.must_move);
+    w.field("running", step.was_running)
+        .field("must_move", step.must_move)
+        .field("force", step.force)
+        .field("live", workflows::wants_live_move(s, *i));
     const bool is_replaced = workflows::waits_for_successor(s, *i, step);
     w.field("why", (is_replaced ? "a successor replaces it if one can start; otherwise: " : "") +
                        step.reason)

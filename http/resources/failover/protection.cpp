@@ -60,6 +60,7 @@ void add_protection_routes(router& routes, api& a) {
     return show_protection_plan(a, r, r.parameter("project"), r.parameter("name"));
   });
   routes.add("GET", "/1.0/instances/{name}/protection", [&a](const request& r, const captures& c) {
+    if (c.at("name").empty()) return error(404, "Instance not found");
     return show_protection_plan(a, r, api::project_asked(r), c.at("name"));
   });
   routes.add("GET", "/internal/failover/size",

@@ -17,6 +17,7 @@
 #include "schemas/application_replicas.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
 #include "storage/disk/sha256.hpp"
@@ -152,6 +153,7 @@ std::string summary(const state_view& s, const instance& row, bool is_owner_onli
       .field("ephemeral", row.ephemeral);
   w.field("application", row.config.contains(replica_of_key))
       .field("healing", replica_policy_of(s, row).healing);
+  if (row.config.contains(origin_key)) w.field("evacuated_from", row.config.at(origin_key));
   w.key("replicas").begin_array();
   for (const auto holder : row.holders)
     if (const auto m = s.get({table::member, {}, {holder.value}}))

@@ -24,6 +24,8 @@ export function instancePath(instance: Named, below = ""): string {
   return url`/1.0/instances/${instance.name}` + below + url`?project=${instance.project}`;
 }
 
+export const unknownOutcome = "The request may have taken effect: check the timeline before you try again.";
+
 const requestTimeoutMs = 60_000;
 const operationTimeoutMs = 24 * 3_600_000;
 
@@ -37,7 +39,7 @@ async function exchange(method: string, path: string, body?: unknown): Promise<s
     response = await fetch(path, { method, signal: timeout.signal, ...content });
     text = await response.text();
   } catch {
-    const advice = method === "GET" ? "" : " The request may have taken effect: check the timeline before you try again.";
+    const advice = method === "GET" ? "" : ` ${unknownOutcome}`;
     throw new ApiError(0, `The member that serves this page does not answer.${advice}`);
   } finally {
     clearTimeout(timer);
@@ -65,7 +67,7 @@ export async function finish<T>(operation: Operation<T>): Promise<T> {
   for (const deadline = Date.now() + operationTimeoutMs; Date.now() < deadline;) {
     const now = await get<Operation<T>>(url`/1.0/operations/${operation.id}/wait?timeout=2`).catch((error: unknown) => {
       const isLost = error instanceof ApiError && (error.status === 0 || /^Operation not found|does not answer at/.test(error.message));
-      throw isLost ? new Error(`The outcome is unknown: check the timeline before you try again. ${error.message}`) : error;
+      throw isLost ? new Error(`${unknownOutcome} ${error.message}`) : error;
     });
     if (now.status_code === 200) return now.metadata;
     if (now.status_code > 200) throw new Error(now.err || now.status);

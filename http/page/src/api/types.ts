@@ -85,6 +85,7 @@ export interface InstanceSummary extends Named {
   ephemeral: boolean;
   application: boolean;
   healing: string;
+  evacuated_from?: string;
   replicas: string[];
 }
 

@@ -46,7 +46,7 @@ export function ApplicationView(named: Named): JSX.Element {
         <Action {...role} onClick={togglePause}>{pauseLabel}</Action>
         <Action {...role} onClick={() => openDialog(<RestartDialog application={application} />)}>Restart</Action>
         <Action {...role} obstacle={!previous && "No earlier revision has succeeded"}
-          onClick={() => previous && openDialog(<UndoDialog application={application} revision={previous} />)}>Undo rollout</Action>
+          onClick={() => previous && openDialog(<UndoDialog application={application} revision={previous} />)}>Undo last rollout</Action>
         <Action {...role} kind="primary" onClick={() => openDialog(<UpdateDialog application={application} />)}>Update or scale</Action>
       </Heading>
       {application.message && <Notice tone={application.state === "failed" ? "bad" : "warning"}><Message text={application.message} /></Notice>}

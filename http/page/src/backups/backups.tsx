@@ -25,7 +25,8 @@ function BackupTable({ vault, instance }: { vault: Vault; instance?: Named }): J
     : backup.name !== "records" && `${backup.name} ${backup.current_name}`.toLowerCase().includes(text.trim().toLowerCase());
   return <Loaded from={backups}>{(all) => <>
     {!instance && <input type="search" aria-label={`Search ${vault.name}`} placeholder="Search backups by name" value={text} onChange={(event) => setText(event.target.value)} />}
-    <Table rows={all.filter(isWanted).sort((a, b) => Date.parse(b.created_at) - Date.parse(a.created_at))} keyOf={(backup) => backup.id} pageSize={15} empty="No backups found." columns={{
+    <Table rows={all.filter(isWanted).sort((a, b) => Date.parse(b.created_at) - Date.parse(a.created_at))} keyOf={(backup) => backup.id} pageSize={15}
+      empty={instance ? "This vault has no backup of this instance." : "No backups found."} columns={{
       "Backup of": (backup) => <b>{nameOf(parseName(backup.name))}</b>,
       Taken: (backup) => dateTime(backup.created_at),
       Original: ({ name, current_name: current, own_cluster: isOwn }) =>
@@ -43,10 +44,10 @@ function VaultCard({ vault, instance }: { vault: Vault; instance?: Named }): JSX
     <Action needs="admin" onClick={() => run(`Back up to ${vault.name}`, "run")}>Back up now</Action>
   </>;
   return <Card title={`Vault ${vault.name}`} actions={actions}>
-    <Facts rows={{
+    {!instance && <Facts rows={{
       State: stateOf(vault), "Last complete backup": ago(vault.saved_at), "Last verified": ago(vault.restorable_at),
-      Interval: vault.config["every"] ?? "1d", Location: vault.config["to"],
-    }} />
+      Schedule: vault.config["every"] === "never" ? "Manual backups only" : `Every ${vault.config["every"] ?? "1d"}`, Location: vault.config["to"],
+    }} />}
     {[vault.error, vault.check_error].map((error, n) => error && <Notice key={n} tone="bad"><Message text={error} /></Notice>)}
     {useRole()("admin") && <BackupTable vault={vault} instance={instance} />}
   </Card>;

@@ -13,20 +13,21 @@ export function RestoreDialog({ vault, backup }: { vault: string; backup: Backup
   const original = backup.name.split("/").pop() ?? "";
   const review = async (value: Values): Promise<void> => {
     const request = { id: backup.id, cluster: backup.cluster, as: value("name") === original ? "" : value("name"), copy_volumes: !!value("volumes") };
+    const action = request.as ? `${title} as ${request.as}` : title;
     const plan = await change<VaultOutput>("POST", path, { ...request, dry_run: true });
     const restore = async (): Promise<void> => {
       const operation = await begin<VaultOutput>(path, request);
-      runTask(title, async () => (await finish(operation)).told?.join("\n"));
+      runTask(action, async () => (await finish(operation)).told?.join("\n"));
     };
-    openDialog(<Dialog title={`${title}?`} verb="Restore" onSubmit={restore}>
-      <pre tabIndex={0}>{plan.told?.join("\n")}</pre>
-      <p>A restored instance is stopped. Start it from the list of instances.</p>
+    openDialog(<Dialog title={`${action}?`} verb="Restore" onSubmit={restore}>
+      <ul className="steps">{plan.told?.map((line, n) => <li key={n}>{line}</li>)}</ul>
+      {backup.name.split("/").length === 2 && <p>A restored instance is stopped. Start it from the list of instances.</p>}
     </Dialog>);
   };
   return <Dialog title={title} verb="Review" onSubmit={review}>
     <p>From the backup of {dateTime(backup.created_at)} in the vault {vault}. A restore never overwrites anything.</p>
     <Field label="Restore as" name="name" required defaultValue={backup.current_name ? `${original}-restored` : original}
-      hint={backup.current_name && "The original still exists, so the copy needs another name."} />
-    {backup.volumes.length > 0 && <Checkbox name="volumes" label="Take attached volumes from the backup, even if they still exist" />}
+      hint={backup.current_name && "The original still exists, so this makes a copy, with its own copies of attached volumes."} />
+    {backup.volumes.length > 0 && !backup.current_name && <Checkbox name="volumes" label="Take attached volumes from the backup, even if they still exist" />}
   </Dialog>;
 }

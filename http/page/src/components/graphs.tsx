@@ -45,6 +45,7 @@ export function UsageCard({ path, children }: { path: string } & Parent): JSX.El
     <Loaded from={useUsage(path)}>{(usage) => <>
       {usage.time.length === 0 ? <Empty>No samples in this period. The graphs begin about a minute after a start.</Empty>
         : <div className="graphs">{graphs.map((graph) => <Figure key={graph.title} graph={graph} usage={usage} />)}</div>}
+      {usage.step > 60 && usage.time.length > 0 && <small>Each point is an average of {usage.step / 60} minutes, so short peaks appear lower.</small>}
       {Object.keys(usage.problems).length > 0 && <p className="muted">
         The graphs may lack samples from {listOf(Object.entries(usage.problems).map(([name, problem]) => `${name} (${problem})`), 3)}.</p>}
     </>}</Loaded>

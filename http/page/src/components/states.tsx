@@ -22,13 +22,13 @@ export function MemberStatus({ of }: { of: Member }): JSX.Element {
 }
 
 export function roleOf(member: Member): string {
-  return member.witness ? `${member.role}, witness` : member.role;
+  return member.role.replace(/^(stand-by|spare)$/, "$1 voter") + (member.witness ? ", witness" : "");
 }
 
 export function VerdictStatus({ of }: { of: Verdict }): JSX.Element {
   if (!of.possible) return <Status tone={of.protected ? "bad" : "neutral"}>Would not fail over: <Message text={of.why} /></Status>;
   const loss = of.loss_seconds === null ? "from its image, without its files"
-    : of.loss_seconds === 0 ? "losing no stored data" : `losing up to ${duration(1000 * of.loss_seconds)} of changes`;
+    : of.loss_seconds === 0 ? "losing no stored data" : `losing up to ${duration(1000 * of.loss_seconds, Math.ceil)} of changes`;
   return <Status tone="good">Would fail over to {of.to}, {loss}</Status>;
 }
 

@@ -18,7 +18,7 @@ export interface Loss {
   failover: Verdict[];
 }
 
-export interface Evacuation { steps: { name: string; to: string; running: boolean; must_move: boolean; why: string }[] }
+export interface Evacuation { steps: { name: string; to: string; running: boolean; live: boolean; force: boolean; must_move: boolean; why: string }[] }
 
 /** @param lost the name of a member, or "domain=NAME" */
 export function useLoss(lost: string | false): Loadable<Loss> {
@@ -38,7 +38,7 @@ export function LossReport({ loss, instances }: { loss: Loss; instances: Instanc
   return <>
     <Notice tone={!loss.quorum ? "bad" : saved < rows.length ? "warning" : "good"}>
       <b>{saved} of {plural(rows.length, "instance")} would fail over.</b>{" "}
-      The cluster would {loss.quorum ? "keep" : "lose"} its quorum, with {loss.left} of {plural(loss.voters, "voter")} left.
+      The cluster would {loss.quorum ? "keep its" : "have no"} quorum, with {loss.left} of {plural(loss.voters, "voter")} left.
       {promoted.map((role) => ` ${role.name} would become a ${role.after}.`)}
       {loss.fenced.length > 0 && ` The other members would stop their protected instances: ${listOf(loss.fenced.map(parseName).map(nameOf))}.`}
     </Notice>
@@ -56,8 +56,8 @@ export function EvacuationReport({ plan }: { plan: Evacuation }): JSX.Element {
   return <Table rows={steps} keyOf={(step) => step.name} pageSize={10} empty="The member has no instances." columns={{
     Instance: (step) => nameOf(parseName(step.name)),
     Outcome: (step) => <>
-      {step.to ? <Status tone="good">Moves to {step.to}</Status> : step.must_move ? <Status tone="bad">Cannot move</Status>
-        : <Status tone={step.running ? "warning" : "neutral"}>{step.running ? "Stops" : "Stays"}</Status>}
+      {step.to ? <Status tone="good">Moves to {step.to}{step.running && (step.live ? ", live if possible" : " and restarts")}</Status> : step.must_move ? <Status tone="bad">Cannot move</Status>
+        : <Status tone={step.running ? "warning" : "neutral"}>{!step.running ? "Stays" : step.force ? "Is stopped by force" : "Stops"}</Status>}
       <small><Message text={step.to ? step.why.split(";")[0] ?? "" : step.why} /></small>
     </>,
   }} />;

@@ -1,7 +1,7 @@
 /** The navigation, the header and the notifications around the current view. */
 import { Component, ReactNode, useEffect, useRef, useState } from "react";
 
-import { messageOf } from "../api/client";
+import { messageOf, unknownOutcome } from "../api/client";
 import { Icon, Notice, Parent, Status } from "../components/basics";
 import { DialogOutlet, Select } from "../components/dialog";
 import { healthOf } from "../overview/health";
@@ -31,7 +31,7 @@ function Tasks(): JSX.Element {
   const tones = { running: "busy", done: "good", failed: "bad" } as const;
   return <div className="tasks" role="log" aria-label="Your actions">{useStore(tasks).map(({ id, title, state, detail }) => <div key={id} className="card">
     <div className="heading">
-      <Status tone={tones[state]}>{title}{state === "running" ? "…" : `: ${state}`}</Status>
+      <Status tone={tones[state]}>{title}{state === "running" ? "…" : detail.includes(unknownOutcome) ? ": outcome unknown" : `: ${state}`}</Status>
       {state !== "running" && <button onClick={() => dismiss(id)}>Dismiss</button>}
     </div>
     {detail && <p tabIndex={0}>{detail}</p>}

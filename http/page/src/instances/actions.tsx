@@ -1,4 +1,6 @@
 /** Starts, stops, moves and deletes one or several instances. */
+import { useState } from "react";
+
 import { change, get, instancePath, url } from "../api/client";
 import type { Instance, InstanceSummary } from "../api/types";
 import { Action, Loaded, Notice } from "../components/basics";
@@ -47,15 +49,18 @@ export function useTargets(): Loadable<string[]> {
 
 function MoveDialog({ instances }: Selection): JSX.Element {
   const targets = useTargets();
+  const names = targets.data?.filter((name) => instances.some((instance) => instance.location !== name)) ?? [];
+  const [target, setTarget] = useState("");
+  const restarting = instances.filter((instance) => isActive(instance) && instance.location !== target);
   const move = (value: Values): void => runForEach("Move", instances, async (instance) => instance.location === value("target")
     || change("POST", instancePath(instance) + url`&target=${value("target")}`, { migration: true, live: isActive(instance) }));
   return <Dialog title={`Move ${subjectOf(instances)}`} verb="Move" isReady={!!targets.data} onSubmit={move}>
     <Names instances={instances} />
     <p>Now on {listOf([...new Set(instances.map((instance) => instance.location))])}. Files and snapshots move along.</p>
-    <Loaded from={targets}>{(names) => <Select label="Move to" name="target" required
-      options={names.filter((name) => instances.some((instance) => instance.location !== name))} />}</Loaded>
-    <Caveat instances={instances.filter((instance) => isActive(instance) && instance.type === "container")} text="A running container restarts" />
-    <Caveat instances={instances.filter((instance) => isActive(instance) && instance.type !== "container")} text="A running VM restarts, unless it has migration.stateful" />
+    <Loaded from={targets}>{() => <Select label="Move to" name="target" required value={target} onChange={setTarget}
+      options={[["", names.length > 0 ? "Choose a member" : "No other member is available"], ...names]} />}</Loaded>
+    <Caveat instances={restarting.filter((instance) => instance.type === "container")} text="A running container restarts" />
+    <Caveat instances={restarting.filter((instance) => instance.type !== "container")} text="A running VM restarts, unless it has migration.stateful" />
   </Dialog>;
 }
 
@@ -92,14 +97,15 @@ export function InstanceActions({ instances, isCompact }: Selection & { isCompac
   const active = instances.filter(isActive);
   const startable = instances.filter((instance) => ["Stopped", "Frozen", "Error"].includes(instance.status));
   const unprotected = instances.filter((instance) => !instance.healing && !instance.application);
-  const role = { needs: "operator", project: instances[0]?.project } as const;
+  const obstacle = instances.every((instance) => instance.status === "Unreachable") && "The member cannot be reached";
+  const role = { needs: "operator", project: instances[0]?.project, obstacle } as const;
   const start = (): void => runForEach("Start", startable, (instance) => setState(instance, instance.status === "Frozen" ? "unfreeze" : "start"));
   return <>
     {startable.length > 0 && <Action {...role} onClick={start}>Start</Action>}
     {active.length > 0 && <Action {...role} onClick={() => openDialog(<StopDialog verb="Stop" instances={active} />)}>Stop</Action>}
     {!isCompact && <>
       {active.length > 0 && <Action {...role} onClick={() => openDialog(<StopDialog verb="Restart" instances={active} />)}>Restart</Action>}
-      <Action {...role} onClick={() => openDialog(<MoveDialog instances={instances} />)}>Move</Action>
+      {instances[0]?.location !== "none" && <Action {...role} onClick={() => openDialog(<MoveDialog instances={instances} />)}>Move</Action>}
       {unprotected.length > 0 && <Action {...role} onClick={() => openDialog(<ProtectDialog instances={unprotected} />)}>Protect</Action>}
       <Action {...role} kind="danger" onClick={() => openDialog(<DeleteDialog instances={instances} />)}>Delete</Action>
     </>}

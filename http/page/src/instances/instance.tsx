@@ -1,18 +1,18 @@
 import { ReactNode } from "react";
 
-import { getText, instancePath, url } from "../api/client";
+import { getText, instancePath } from "../api/client";
 import type { Instance, InstanceSummary, Named } from "../api/types";
 import { InstanceBackups } from "../backups/backups";
-import { Card, Empty, Facts, Heading, Loaded, MemberLink } from "../components/basics";
+import { Card, Empty, Facts, Heading, Loaded, MemberLink, Message, Notice } from "../components/basics";
 import { UsageCard } from "../components/graphs";
 import { InstanceStatus, typeName } from "../components/states";
 import { bytes, capitalize, dateTime, isSet } from "../format";
 import { useResource } from "../state/resources";
 import { instanceHref } from "../state/route";
-import { useRole } from "../state/session";
-import { EventList } from "../timeline/timeline";
+import { useRole, useWarnings } from "../state/session";
+import { InstanceEvents } from "../timeline/timeline";
 import { InstanceActions } from "./actions";
-import { LimitsCard } from "./limits";
+import { LimitsCard, rootDiskOf } from "./limits";
 import { ProtectionCard } from "./protect";
 import { Session } from "./session";
 import { Snapshots } from "./snapshots";
@@ -37,14 +37,31 @@ function stateFacts(state: State): Record<string, ReactNode> {
   };
 }
 
+function Problems({ summary, instance }: { summary: InstanceSummary; instance: Instance }): JSX.Element {
+  const root = rootDiskOf(instance)?.[1];
+  const ofPool = useWarnings(`/1.0/storage-pools/${root?.["pool"]}`).filter((warning) => root?.["size"] || warning.type !== "Storage pool does not hold sizes");
+  const own = useWarnings(`/1.0/instances/${summary.name}`, summary.project).filter((warning) => warning.status === "new");
+  return <>
+    {summary.status === "Unreachable" && <Notice tone="bad">
+      The member {summary.location} cannot be reached. {summary.healing ? "The instance fails over by itself if it can." : "The instance is unavailable until that member returns."}
+      {summary.replicas.length > 0 && <> To use a replica by hand, an administrator makes sure that the member is off, and
+        runs <code>muster replica promote {summary.name} --project {summary.project}</code></>}
+    </Notice>}
+    {[...own, ...ofPool.filter((warning) => [warning.location, "none"].includes(summary.location))].map((warning) =>
+      <Notice key={warning.uuid} tone="warning">{warning.type}: <Message text={warning.last_message} /></Notice>)}
+  </>;
+}
+
 function About({ summary }: { summary: InstanceSummary }): JSX.Element {
   const state = useResource<State>(summary.status === "Running" && instancePath(summary, "/state"), { pollMs: () => 10_000 });
   return <Loaded from={useResource<Instance>(instancePath(summary))}>{(instance) => <>
+    <Problems summary={summary} instance={instance} />
     <div className="columns"><ProtectionCard instance={summary} /><LimitsCard summary={summary} instance={instance} /></div>
     <UsageCard path={instancePath(summary, "/usage")} />
     <Card title="Details">
       <Facts rows={{
         ...(state.error ? { State: state.error.message } : state.data && stateFacts(state.data)),
+        Networks: Object.values(instance.expanded_devices).flatMap((device) => device["network"] ?? device["parent"] ?? []).join(", "),
         Image: instance.config["image.description"], Profiles: instance.profiles.join(", "), Created: dateTime(instance.created_at),
         Placement: instance.config["volatile.placement"] ?? "Moved or restored to this member", Description: summary.description,
       }} />
@@ -70,7 +87,7 @@ export function InstanceView({ name, project, tab }: Named & { tab: string }): J
       "": <About summary={instance} />,
       snapshots: <Snapshots instance={instance} />,
       backups: hasRole("admin") && <InstanceBackups instance={instance} />,
-      events: <Card><EventList filter={url`&object=${name}&project=${project}`} /></Card>,
+      events: <InstanceEvents name={name} project={project} />,
       screen: instance.type === "virtual-machine" && session("screen"),
       terminal: session("terminal"),
       console: session("console"),

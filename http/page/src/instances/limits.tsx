@@ -10,7 +10,7 @@ export function parseSize(label: string, text: string): string {
   return text.replace(/\s/g, "");
 }
 
-function rootDiskOf(instance: Instance): [string, Config] | undefined {
+export function rootDiskOf(instance: Instance): [string, Config] | undefined {
   return Object.entries(instance.expanded_devices).find(([, device]) => device["type"] === "disk" && device["path"] === "/");
 }
 
@@ -32,9 +32,11 @@ export function LimitsCard({ summary, instance }: { summary: InstanceSummary; in
     runTask(`Change the limits of ${instance.name}`, () => Promise.resolve());
   };
   const dialog = <Dialog title={`Limits of ${instance.name}`} verb="Save" onSubmit={save}>
+    <p>{summary.type === "container" ? "New limits apply at once, without a restart." : "A running VM cannot take every change. Stop the VM if a change is refused."}</p>
     <Field label="CPUs" name="cpu" defaultValue={cpu} placeholder={unset} hint="A number, such as 2." />
     <Field label="Memory" name="memory" defaultValue={memory} placeholder={unset} hint="Such as 512MiB or 4GiB. Programs are killed if they need more." />
-    <Field label="Root disk" name="disk" defaultValue={disk} placeholder={unset} disabled={!rootDiskOf(instance)} hint="Such as 20GiB." />
+    <Field label="Root disk" name="disk" defaultValue={disk} placeholder={unset} disabled={!rootDiskOf(instance)}
+      hint="Such as 20GiB. For a container, the limit needs a pool that supports quotas." />
   </Dialog>;
   return <Card title="Limits" actions={<Action needs="operator" project={instance.project} onClick={() => openDialog(dialog)}>Change limits</Action>}>
     <Facts rows={{ CPUs: cpu || unset, Memory: memory || unset, "Root disk": disk || unset }} />

@@ -60,6 +60,8 @@ export function ProtectionCard({ instance }: { instance: InstanceSummary }): JSX
   return <Card title="Protection" actions={instance.replicas.length > 0 && <DrillAction instance={instance} />}>
     {hasVerdict ? <Loaded from={verdicts}>{({ instances: [verdict] }) => verdict && <>
       <VerdictStatus of={verdict} />
+      {!verdict.possible && verdict.replicas.every((replica) => replica.age_ms === undefined) && instance.healing === "replica" && <small>
+        This is normal just after you protect an instance: muster chooses a member and copies the files by itself.</small>}
       {verdict.replicas.map(({ member, age_ms: age, problem }) => <small key={member}>
         Replica on {member}: {problem ? <Message text={problem} /> : `${duration(age ?? 0)} old`}</small>)}
     </>}</Loaded>

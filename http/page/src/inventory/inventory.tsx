@@ -1,22 +1,17 @@
 /** The read-only lists of networks, storage pools and images. */
 import { url } from "../api/client";
-import type { Capacity, Image, Network, Pool, Warning } from "../api/types";
+import type { Capacity, Image, Network, Pool } from "../api/types";
 import { Card, Facts, Heading, Loaded, MemberLink, Message, Status } from "../components/basics";
 import { BytesMeter, typeName } from "../components/states";
 import { Table } from "../components/table";
 import { bytes, dateTime, nameOf, plural } from "../format";
 import { imageName } from "../instances/launch";
 import { useResource } from "../state/resources";
-import { decode } from "../state/route";
-import { useProjectQuery } from "../state/session";
+import { useProjectQuery, useWarnings } from "../state/session";
 
 /** Shows the status of an object, together with its unresolved warnings. */
-function ObjectState({ path, project = "default", status }: { path: string; project?: string; status: string }): JSX.Element {
-  const all = useResource<Warning[]>("/1.0/warnings?recursion=1&all-projects=true").data ?? [];
-  const warnings = all.filter((warning) => {
-    const [subject = "", query] = warning.entity_url.split("?");
-    return warning.status !== "resolved" && decode(subject) === path && (new URLSearchParams(query).get("project") ?? "default") === project;
-  });
+function ObjectState({ path, project, status }: { path: string; project?: string; status: string }): JSX.Element {
+  const warnings = useWarnings(path, project);
   return <>
     <Status tone={/^(Errored|Unavailable)$/.test(status) ? "bad" : status === "Pending" || warnings.length > 0 ? "warning" : "good"}>{status}</Status>
     {warnings.slice(0, 3).map((warning) => <small key={warning.uuid}>{warning.location && `${warning.location}: `}<Message text={warning.last_message} /></small>)}

@@ -52,6 +52,7 @@ export function MapView({ overview }: { overview: Overview }): JSX.Element {
     {member.memory && <div><small>Memory</small><BytesMeter of={member.memory} /></div>}
     <Chips of={hosted.get(member.name) ?? []} noun="instance" shownMax={shownMax} moreHref={instancesHref(`on ${member.name}`)} />
     <Chips of={replicated.get(member.name) ?? []} noun="replica" shownMax={shownMax} moreHref="#/protection" />
+    {!selection && <span className="hint" aria-hidden="true">Preview its failure →</span>}
     {arrivals.has(member.name) && <p className="arrivals">Would take {listOf(arrivals.get(member.name)?.map(nameOf) ?? [], shownMax)}</p>}
   </div>;
 

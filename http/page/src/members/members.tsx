@@ -9,7 +9,8 @@ import { bytes, cpus, nameOf, plural, sum } from "../format";
 import { useResource } from "../state/resources";
 import { instancesHref } from "../state/route";
 import { useRole } from "../state/session";
-import { AddMemberDialog, MemberAction } from "./dialogs";
+import { MemberAction } from "./dialogs";
+import { AddMemberDialog, PendingJoins } from "./joining";
 import { MaintenanceCard, MaintenanceDialog } from "./maintenance";
 
 export function Capacities({ members }: { members: Member[] }): JSX.Element {
@@ -54,7 +55,12 @@ export function MembersView({ overview }: { overview: Overview }): JSX.Element {
       <Action needs="admin" kind="primary" onClick={() => openDialog(<AddMemberDialog />)}>Add member</Action>
     </Heading>
     {plan && <MaintenanceCard plan={plan} />}
-    <Card><MemberTable members={overview.members} pageSize={100} /></Card>
+    <PendingJoins />
+    <Card>
+      <MemberTable members={overview.members} pageSize={100} />
+      <small>The role does not affect where instances run. A change needs a majority of the voters, called the quorum, and the leader is one of them.
+        Stand-bys and spares replace voters that fail.</small>
+    </Card>
   </>;
 }
 

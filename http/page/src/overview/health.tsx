@@ -1,5 +1,5 @@
 /** Answers "is my cluster healthy, and what do I do now?" */
-import { ReactNode } from "react";
+import { ReactNode, useContext } from "react";
 
 import { change, url } from "../api/client";
 import type { Member, Overview, Warning } from "../api/types";
@@ -8,6 +8,7 @@ import { Table } from "../components/table";
 import { plural, sum } from "../format";
 import { MemberAction } from "../members/dialogs";
 import { decode, instancesHref } from "../state/route";
+import { ReadOnlyContext } from "../state/session";
 import { runTask } from "../state/tasks";
 
 export function healthOf(overview: Overview): { tone: Tone; label: string; sentence: string } {
@@ -38,7 +39,7 @@ function Step({ text, advice, children }: { text: string; advice?: string; child
 
 function LostMember({ member }: { member: Member }): JSX.Element {
   return <Step text={`${member.name} cannot be reached${member.instances > 0 ? `, and still has ${plural(member.instances, "instance")}` : ""}.`}
-    advice={`Check its power and network, and whether musterd runs. If its disk is lost, run: muster token ${member.name} --replace`}>
+    advice={`Check its power and network, and whether musterd runs.${useContext(ReadOnlyContext) ? "" : ` If its disk is lost, run: muster token ${member.name} --replace`}`}>
     {member.instances > 0 && <a className="button" href={instancesHref(`on ${member.name}`)}>Show its instances</a>}
   </Step>;
 }

@@ -10,7 +10,7 @@ import { ProtectionTiles } from "./protection_tiles";
 
 export function ProtectionView(): JSX.Element {
   return <>
-    <Heading title="Protection" note="A protected instance restarts on another member when its own member fails.">
+    <Heading title="Protection" note="A protected instance restarts on another member when its own member fails. A drill tests that on an isolated copy.">
       <DrillAction />
       <a className="button" href={instancesHref("unprotected")}>Show unprotected instances</a>
     </Heading>

@@ -12,19 +12,20 @@ function failover({ state, protection, members }: Overview): Finding {
   const others = all - protection.protected;
   const details = [blocked > 0 && `${blocked} protected but not ready`, others > 0 && `${others} unprotected, stopped or part of an application`].filter(Boolean);
   return {
-    tone: blocked > 0 ? "bad" : protection.protected > 0 ? "good" : "neutral",
+    tone: blocked > 0 ? "bad" : all > 0 && protection.protected >= Math.max(1, sum(members, (member) => member.instances_running)) ? "good" : "neutral",
     value: `${protection.possible} of ${all}`,
     detail: details.join(", ") || (all > 0 ? "Every instance is protected" : "No instances yet"),
   };
 }
 
-function oldestReplica({ replicas = [] }: Overview): Finding {
+function oldestReplica({ replicas = [], members }: Overview): Finding {
   const [oldest] = [...replicas].sort((a, b) => (b.age_ms ?? Number.MAX_VALUE) - (a.age_ms ?? Number.MAX_VALUE));
   if (!oldest) return { tone: "neutral", value: "None", detail: "No reachable instance has replicas" };
   return {
     tone: replicas.some((replica) => replica.late) ? "bad" : oldest.age_ms === null ? "warning" : "good",
     value: oldest.age_ms === null ? "Not synced" : `${duration(oldest.age_ms)} old`,
-    detail: `Replica of ${nameOf(oldest)}${oldest.on && ` on ${oldest.on}`}`,
+    detail: `Replica of ${nameOf(oldest)}${oldest.on && ` on ${oldest.on}`}`
+      + (members.some((member) => member.name === oldest.on && !member.reachable) ? ", which cannot be reached" : ""),
   };
 }
 

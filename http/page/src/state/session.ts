@@ -2,8 +2,9 @@
 import { createContext, useContext } from "react";
 
 import { url } from "../api/client";
-import type { InstanceSummary, Overview } from "../api/types";
+import type { InstanceSummary, Overview, Warning } from "../api/types";
 import { Loadable, useResource } from "./resources";
+import { decode } from "./route";
 import { Store, useStore } from "./store";
 
 const roles = ["viewer", "user", "operator", "admin"] as const;
@@ -39,4 +40,12 @@ export function useOverview(): Loadable<Overview> {
 
 export function useInstances(projectQuery: string): Loadable<InstanceSummary[]> {
   return useResource(`/1.0/instances?recursion=1&summary=true&${projectQuery}`);
+}
+
+/** Returns the unresolved warnings about the object at a path, which is not percent-encoded. */
+export function useWarnings(path: string, project = "default"): Warning[] {
+  return (useResource<Warning[]>("/1.0/warnings?recursion=1&all-projects=true").data ?? []).filter((warning) => {
+    const [subject = "", query] = warning.entity_url.split("?");
+    return warning.status !== "resolved" && decode(subject) === path && (new URLSearchParams(query).get("project") ?? "default") === project;
+  });
 }

@@ -32,14 +32,15 @@ function sentenceOf(event: TimelineEvent): ReactNode {
 function EventEntry({ event }: { event: TimelineEvent }): JSX.Element {
   return <Entry at={event} tone={event.level === "error" ? "bad" : event.level === "warning" ? "warning" : "neutral"}>
     {sentenceOf(event)} <span className="muted">· {event.automatic ? "automatic" : `by ${event.person}`}</span>
+    {event.context["old_name"] && <> · <a href={url`#/timeline?object=${event.context["old_name"]}`}>Events under the earlier name</a></>}
   </Entry>;
 }
 
 function FailoverStep({ failover: { instance, moved, started } }: { failover: Failover }): JSX.Element {
   const lost = moved.context["lost_seconds"];
-  return <Entry at={started ?? moved} tone={started ? "good" : "warning"}>
+  return <Entry at={started ?? moved} tone={started ? "good" : "neutral"}>
     <InstanceLink to={instance} /> failed over to {moved.context["location"] ?? "another member"}{started && " and started"}.{" "}
-    {lost === undefined ? "It was recreated from its image, without its files." : `Up to ${duration(1000 * Number(lost))} of changes were lost.`}
+    {lost === undefined ? "It was recreated from its image, without its files." : `Up to ${duration(1000 * Number(lost), Math.ceil)} of changes were lost.`}
   </Entry>;
 }
 

@@ -36,6 +36,7 @@ function isReturn(story: Story, event: TimelineEvent): boolean {
 
 /** Adds the event to the story if it belongs there. */
 function extend(story: Story, event: TimelineEvent): boolean {
+  if (event.action === "cluster-member-renamed" && event.context["old_name"] === story.member) story.member = memberOf(event);
   if (isReturn(story, event)) story.returned ??= event;
   if (!event.automatic || (story.returned && !isSoonAfter(story.returned, event))) return false;
   const subject = event.context["entity_url"] ?? event.source;

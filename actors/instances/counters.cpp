@@ -7,7 +7,6 @@
 #include "storage/identity.hpp"
 
 #include <sstream>
-#include <unistd.h>
 
 namespace muster::instances {
 
@@ -86,13 +85,9 @@ std::map<std::string, host::net_counts> read_network_counters(const state_view& 
   for (const auto& n : nics_of(s, expand(s, i).devices, i.uuid, i.owner, i.head.project)) {
     if (!interfaces.contains(n.host_name)) continue;
     const auto& c = interfaces.at(n.host_name);
-    // The guest receives what the host sends to a tap. A macvtap counts from the guest's side.
-    const bool is_tap = ::access(("/sys/class/net/" + n.host_name + "/macvtap").c_str(), F_OK) != 0;
-    nics[n.device] =
-        is_tap ? host::net_counts{c.bytes_sent,      c.packets_sent,    c.errors_sent,
-                                  c.dropped_sent,    c.bytes_received,  c.packets_received,
-                                  c.errors_received, c.dropped_received}
-               : c;
+    // The guest receives what the host sends to the tap.
+    nics[n.device] = {c.bytes_sent,     c.packets_sent,     c.errors_sent,     c.dropped_sent,
+                      c.bytes_received, c.packets_received, c.errors_received, c.dropped_received};
   }
   return nics;
 }

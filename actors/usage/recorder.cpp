@@ -45,7 +45,7 @@ void recorder::finish_step(const counter_reading& host, std::uint64_t end_s, cur
     points.back().time_s = end_s - hour.step_s;
     return true;
   };
-  // The kernel counts in ticks, which can exceed the length of a short step.
+  // On an overloaded host, the counter and the clock are read at different times.
   if (add_point(host, 0) && now.cpu)
     points.back().cpu = std::min(points.back().cpu, now.cpu->total);
   const auto s = server_.local_view();

@@ -35,7 +35,7 @@ void add_verdicts(const state_view& s, const std::vector<instance>& all, const f
 /// Most instances ask for neither replicas nor failover. That can be seen from the keys of the
 /// instances, profiles and projects, which is cheaper than expanding the configuration of each
 /// instance.
-std::vector<instance> instances_with_protection(const state_view& s, member_id owner) {
+std::function<bool(const instance&)> protection_test(const state_view& s) {
   std::set<std::uint64_t> projects;
   std::set<std::string> profiles;
   for (const auto& p : s.all<project>())
@@ -44,14 +44,20 @@ std::vector<instance> instances_with_protection(const state_view& s, member_id o
     if (asks_for_protection(p.config)) profiles.insert(p.name);
   const bool has_shared_pool =
       std::ranges::any_of(s.all<storage_pool>(), is_shared_driver, &storage_pool::driver);
-  std::vector<instance> all;
-  const auto collect = [&](const instance& i) {
+  return [&s, projects, profiles, has_shared_pool](const instance& i) {
     const auto may_ask = [&](const std::string& name) { return profiles.contains(name); };
     const bool is_candidate = has_shared_pool || asks_for_protection(i.config) ||
                               projects.contains(i.head.project.value) ||
                               std::ranges::any_of(i.profiles, may_ask);
     const auto request = is_candidate ? replica_policy_of(s, i) : replica_policy{};
-    if (!i.holders.empty() || request.count != 0 || !request.healing.empty()) all.push_back(i);
+    return !i.holders.empty() || request.count != 0 || !request.healing.empty();
+  };
+}
+
+std::vector<instance> instances_with_protection(const state_view& s, member_id owner) {
+  std::vector<instance> all;
+  const auto collect = [&all, has_protection = protection_test(s)](const instance& i) {
+    if (has_protection(i)) all.push_back(i);
   };
   if (owner)
     for (const auto& i : s.referring<instance>(by_id(table::member, owner))) collect(i);

@@ -14,6 +14,8 @@ struct assessed {
 /// Returns the instances that have replicas, or ask for replicas or a failover.
 /// @param owner limits the result to this member's instances; unset for all members
 std::vector<instance> instances_with_protection(const state_view& s, member_id owner = {});
+/// Returns the test by which `instances_with_protection` selects. The view must outlive the test.
+std::function<bool(const instance&)> protection_test(const state_view& s);
 /// Decides for each instance whether and to which member it can fail over, assuming that all these
 /// instances are lost at the same time.
 result<std::vector<assessed>> assess(const workflows::context& ctx, const state_view& s,

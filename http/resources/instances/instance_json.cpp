@@ -14,12 +14,9 @@
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "http/config/instance_keys.hpp"
 #include "http/resources/instances/guest_state.hpp"
-#include "schemas/application_replicas.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/expanded.hpp"
-#include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
-#include "schemas/replica_policy.hpp"
 #include "storage/disk/sha256.hpp"
 
 #include <algorithm>
@@ -140,26 +137,6 @@ string_map with_interfaces(const state_view& s, const instance& row, const devic
 }
 
 }  // namespace
-
-std::string summary(const state_view& s, const instance& row, bool is_owner_online) {
-  json_writer w(256);
-  w.begin_object()
-      .field("id", row.head.id.value)
-      .field("name", row.name)
-      .field("project", project_name(s, row.head.project));
-  w.field("type", row.type).field("status", is_owner_online ? status_of(row).text : "Unreachable");
-  w.field("location", location_of(s, row))
-      .field("description", row.description)
-      .field("ephemeral", row.ephemeral);
-  w.field("application", row.config.contains(replica_of_key))
-      .field("healing", replica_policy_of(s, row).healing);
-  if (row.config.contains(origin_key)) w.field("evacuated_from", row.config.at(origin_key));
-  w.key("replicas").begin_array();
-  for (const auto holder : row.holders)
-    if (const auto m = s.get({table::member, {}, {holder.value}}))
-      w.value(std::get<member>(*m).name);
-  return w.end_array().end_object().take();
-}
 
 std::string whole(const state_view& s, const instance& row, bool is_owner_online,
                   const std::optional<details>& more) {

@@ -27,8 +27,6 @@ struct details {
 /// @param is_owner_online false: shown as Error.
 std::string whole(const state_view& s, const instance& row, bool is_owner_online,
                   const std::optional<details>& more);
-/// Returns the few fields that a table of instances needs.
-std::string summary(const state_view& s, const instance& row, bool is_owner_online);
 /// /1.0/instances/NAME/state of each of them, by id; they are on this member.
 std::map<object_id, std::string> states(api& a, const std::vector<instance>& rows);
 /// What a client may write back: the text behind the ETag.

@@ -21,6 +21,7 @@
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/instances/snapshots.hpp"
 #include "http/resources/instances/snapshots_json.hpp"
+#include "http/resources/instances/summaries.hpp"
 #include "http/resources/migration/migration.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/validation/instance_validation.hpp"
@@ -126,17 +127,16 @@ response list_instances(api& a, const request& r, const state_view& s) {
   if (recursion_of(r) == 0 && r.parameter("filter").empty())
     return list_answer(r, urls_of(r, s, rows), {});
   const auto online = a.online();
-  const bool is_summary = r.asks("summary");
-  auto more = recursion_of(r) == 2 && !is_summary ? details_of(a, s, rows) : all_details{};
+  if (r.asks("summary") && recursion_of(r) != 0)
+    return list_answer(r, {}, instance_summaries(s, rows, online));
+  auto more = recursion_of(r) == 2 ? details_of(a, s, rows) : all_details{};
   std::vector<std::string> objects(rows.size());
   const auto show = [&](std::size_t n) {
     const auto& i = rows[n];
     const auto its = more.find(i.head.id);
-    objects[n] =
-        is_summary ? instance_json::summary(s, i, online.contains(i.owner))
-                   : instance_json::whole(
-                         s, i, online.contains(i.owner),
-                         its == more.end() ? std::nullopt : std::optional(std::move(its->second)));
+    objects[n] = instance_json::whole(
+        s, i, online.contains(i.owner),
+        its == more.end() ? std::nullopt : std::optional(std::move(its->second)));
   };
   constexpr std::size_t worth_threads = 500;
   if (rows.size() >= worth_threads)
@@ -152,8 +152,7 @@ response show_instance(api& a, const request& r, const state_view& s, const std:
   if (!i) return no_instance();
   std::vector<instance> seen{*i};
   see_what_runs(a, seen);
-  if (r.asks("summary"))
-    return sync(instance_json::summary(s, seen.front(), a.online().contains(i->owner)));
+  if (r.asks("summary")) return sync(instance_summaries(s, seen, a.online()).front());
   std::optional<instance_json::details> more;
   if (recursion_of(r) > 0) more = std::move(details_of(a, s, {*i})[i->head.id]);
   auto answer = sync(instance_json::whole(s, seen.front(), a.online().contains(i->owner), more));

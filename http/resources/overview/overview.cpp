@@ -49,15 +49,6 @@ struct instance_counts {
   std::int64_t running = 0;
 };
 
-instance_counts count(const state_view& s, member_id owner) {
-  instance_counts n;
-  for (const auto& i : s.referring<instance>(by_id(table::member, owner))) {
-    ++n.all;
-    if (i.status == instance_status::running) ++n.running;
-  }
-  return n;
-}
-
 /// Ranks warnings by severity. A possible loss of data comes before others of its severity.
 int urgency_of(const warning& w) {
   return 2 * static_cast<int>(w.weight) + (w.type == "Instance went on from a replica" ? 1 : 0);
@@ -149,9 +140,25 @@ private:
     if (auto part = json_object::parse(text, limits::answer_bytes_max))
       parts_.emplace(part->text("name"), *part);
   }
+  /// Counts the instances, and returns those with protection. In a large cluster, this single pass
+  /// takes most of the request's time.
+  std::vector<instance> survey_instances(const state_view& s) {
+    std::vector<instance> guarded;
+    s.each(table::instance, std::nullopt,
+           [&, has_protection = failover::protection_test(s)](const object& row) {
+             const auto& i = std::get<instance>(row);
+             ++recorded_[i.owner].all;
+             if (i.status == instance_status::running) ++recorded_[i.owner].running;
+             if (i.status == instance_status::error && !awaits_promotion(i))
+               without_files_.push_back(i);
+             if (has_protection(i)) guarded.push_back(i);
+             return true;
+           });
+    return guarded;
+  }
   void judge_failover() {
     const auto s = now_->view();  // its own, as it runs in another thread
-    const auto all = failover::instances_with_protection(*s);
+    const auto all = survey_instances(*s);
     if (all.empty()) return;
     auto judged = failover::assess_each_member(api_.work(), *s, all);
     is_assessed_ = judged.ok();
@@ -305,8 +312,8 @@ private:
       s.data_dir = part->second.text("data_dir");
       s.actual_address = part->second.text("address");
     }
-    for (const auto& i : state_->referring<instance>(by_id(table::member, m.id())))
-      if (i.status == instance_status::error && !awaits_promotion(i) && s.without_files++ == 0) {
+    for (const auto& i : without_files_)
+      if (i.owner == m.id() && s.without_files++ == 0) {
         const auto in = project_name(*state_, i.head.project);
         s.one_without_files = i.name + (in == default_project ? "" : " --project " + in);
         const auto pool = root_pool_of(expand(*state_, i).devices);
@@ -355,7 +362,7 @@ private:
           .field("free", part->second.object("disk").number("free"))
           .end_object();
     const auto counted = part == parts_.end() || !part->second.has("instances")  // an older build
-                             ? count(*state_, m.id())
+                             ? recorded_[m.id()]
                              : instance_counts{part->second.number("instances"),
                                                part->second.number("instances_running")};
     w.field("instances", counted.all).field("instances_running", counted.running);
@@ -447,6 +454,8 @@ private:
   std::vector<warning> open_;
   std::vector<failover::assessed> verdicts_;
   bool is_assessed_ = true;
+  std::map<member_id, instance_counts> recorded_;
+  std::vector<instance> without_files_;
   std::map<std::array<std::string, 3>, std::string>
       replica_problems_;  ///< by project, name, member
   seen_cluster found_;

@@ -11,7 +11,7 @@ import { useStore } from "../state/store";
 import { InstanceActions } from "./actions";
 import { LaunchAction } from "./launch";
 
-interface Indexed { instance: InstanceSummary; words: string }
+interface Indexed { instance: InstanceSummary; words: string; order: string }
 
 /** Names the setting. Whether a failover would succeed now is the verdict on the instance's page. */
 function protectionOf({ healing, replicas, application }: InstanceSummary): string {
@@ -21,10 +21,10 @@ function protectionOf({ healing, replicas, application }: InstanceSummary): stri
 }
 
 function buildIndex(instances: InstanceSummary[]): Indexed[] {
-  const { compare } = new Intl.Collator("en", { numeric: true });
-  return [...instances].sort((a, b) => compare(a.name, b.name)).map((instance) => ({
+  return instances.map((instance) => ({
+    order: instance.name.toLowerCase().replace(/\d+/g, (digits) => digits.padStart(9, "0")),  // c2 comes before c10
     instance, words: [instance.name, instance.project, instance.status, instance.location, instance.description, typeName(instance.type)].join(" ").toLowerCase(),
-  }));
+  })).sort((a, b) => a.order < b.order ? -1 : Number(a.order > b.order));
 }
 
 /** Every word must match. "on n2" selects the instances of a member, and "protected" and "unprotected" select by protection. */
@@ -52,7 +52,8 @@ function InstanceTable({ instances }: { instances: InstanceSummary[] }): JSX.Ele
       <div className="buttons">{selected.length > 0 ? <><b>{selected.length} selected</b><InstanceActions instances={selected} /></>
         : operable.length > 0 && <span className="muted">Select instances to move, protect or delete them</span>}</div>
     </div>
-    <Table rows={rows} keyOf={(row) => row.id} headers={{ Select: selectAll }} empty={text ? "No instance matches the search." : "There are no instances yet."} columns={{
+    <Table rows={rows} keyOf={(row) => row.id} pageSize={25} headers={{ Select: selectAll }}
+      empty={text ? "No instance matches the search." : "There are no instances yet."} columns={{
       Select: operable.length > 0 && ((row) => hasRole("operator", row.project) && <input type="checkbox" aria-label={`Select ${nameOf(row)}`} checked={ids.has(row.id)}
         onChange={(event) => select(event.target.checked ? [...selected, row] : selected.filter((other) => other !== row))} />),
       Name: (row) => <><b><a href={instanceHref(row)}>{row.name}</a></b>{row.description && <small>{row.description.slice(0, 100)}</small>}</>,

@@ -1,5 +1,5 @@
 /** Answers "is my cluster healthy, and what do I do now?" */
-import { ReactNode, useContext } from "react";
+import { ReactNode, useContext, useState } from "react";
 
 import { change, url } from "../api/client";
 import type { Member, Overview, Warning } from "../api/types";
@@ -10,6 +10,8 @@ import { MemberAction } from "../members/dialogs";
 import { decode, instancesHref } from "../state/route";
 import { ReadOnlyContext } from "../state/session";
 import { runTask } from "../state/tasks";
+
+const reasonsShownMax = 6;
 
 export function healthOf(overview: Overview): { tone: Tone; label: string; sentence: string } {
   if (overview.state === "well") return { tone: "good", label: "Healthy", sentence: "The cluster is healthy" };
@@ -47,6 +49,8 @@ function LostMember({ member }: { member: Member }): JSX.Element {
 export function Health({ overview }: { overview: Overview }): JSX.Element {
   const { tone, sentence } = healthOf(overview);
   const { quorum, members } = overview;
+  const reasons = [...new Set(overview.reasons)];
+  const [showsAll, setShowsAll] = useState(false);
   const running = sum(members, (member) => member.reachable ? member.instances_running : 0);
   const evacuated = members.filter((member) => member.reachable && member.status === "Evacuated" && member.name !== overview.maintenance?.member);
   return <section className={`card health ${tone}`}>
@@ -60,11 +64,13 @@ export function Health({ overview }: { overview: Overview }): JSX.Element {
     </div></div>
     <ul className="steps" aria-label="Next steps">
       {tone === "bad" && <Step text="Start the offline members." advice="If they are permanently lost, stop this member, and then run: muster recover" />}
-      {[...new Set(overview.reasons)].map((reason) => {
+      {reasons.slice(0, showsAll ? undefined : reasonsShownMax).map((reason) => {
         const lost = members.find((member) => reason === `${member.name}: cannot be reached`);
         const warning = warningBehind(reason, overview);
         return lost ? <LostMember key={reason} member={lost} /> : <Step key={reason} text={reason}>{warning && <Acknowledge warning={warning} />}</Step>;
       })}
+      {!showsAll && reasons.length > reasonsShownMax && <Step text={`And ${plural(reasons.length - reasonsShownMax, "more problem")}.`}>
+        <button onClick={() => setShowsAll(true)}>Show all</button></Step>}
       {evacuated.map((member) => <Step key={member.name} text={`${member.name} is evacuated, and takes no instances.`} advice={member.message}>
         <MemberAction member={member} /></Step>)}
       {overview.mended?.map((text) => <Step key={text} text={`Repaired automatically: ${text}`} />)}

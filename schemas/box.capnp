@@ -7,7 +7,8 @@ $Cxx.namespace("muster::wire::box");
 
 struct Nic { device @0 :Text; name @1 :Text; type @2 :Text; link @3 :Text; hwaddr @4 :Text; hostName @5 :Text; mtu @6 :Text;
   queue @7 :Text; ingress @8 :Text; egress @9 :Text; filter @10 :Text; filterLabel @11 :Text; ipv4 @12 :Text; ipv6 @13 :Text;
-  gate @14 :Text; routes @15 :Text; vlan @16 :Text; own @17 :Text; gateway @18 :Text; bridgeMtu @19 :Text; }
+  gate @14 :Text; routes @15 :Text; vlan @16 :Text; own @17 :Text; gateway @18 :Text; bridgeMtu @19 :Text;
+  mode @20 :Text; hostAddresses @21 :Text; withoutGateway @22 :Text; ipv4Tables @23 :Text; ipv6Tables @24 :Text; }
 struct Disk { device @0 :Text; directory @1 :Text; path @2 :Text; hostPath @3 :Text; below @4 :Text; isReadOnly @5 :Bool;
   isRecursive @6 :Bool; isShifted @7 :Bool; isRequired @8 :Bool; node @9 :Text; owners @10 :Text; propagation @11 :Text; options @12 :Text;
   }

@@ -135,6 +135,13 @@ disk disk_at(const std::string& at, const std::string& name) {
   return d;
 }
 
+/// Returns the name of the first of udev's links in `directory` that leads to the device.
+std::string link_to(const std::string& directory, const std::string& device) {
+  for (const auto& name : names_in(directory))
+    if (name_behind(directory + "/" + name) == device) return name;
+  return {};
+}
+
 std::vector<disk> disks_in(const std::string& root) {
   const auto folder = root + "/sys/block";
   std::vector<disk> all;
@@ -143,6 +150,42 @@ std::vector<disk> disks_in(const std::string& root) {
     if (std::filesystem::exists(folder + "/" + name + "/device",
                                 failed))  // else it is made of others
       all.push_back(disk_at(folder + "/" + name, name));
+  for (auto& d : all) {
+    d.id_link = link_to(root + "/dev/disk/by-id", d.name);
+    d.path_link = link_to(root + "/dev/disk/by-path", d.name);
+  }
+  return all;
+}
+
+usb_device usb_at(const std::string& at) {
+  usb_device d;
+  d.bus = number_in(at + "/busnum");
+  d.device = number_in(at + "/devnum");
+  std::istringstream(text_in(at + "/speed")) >> d.mbit_per_s;
+  d.vendor = text_in(at + "/manufacturer");
+  d.vendor_id = text_in(at + "/idVendor");
+  d.product = text_in(at + "/product");
+  d.product_id = text_in(at + "/idProduct");
+  d.serial = text_in(at + "/serial");
+  return d;
+}
+
+std::vector<serial_device> serial_in(const std::string& root) {
+  const auto directory = root + "/sys/class/tty/";
+  std::vector<serial_device> all;
+  // An ACM port belongs to a USB interface, and other ports to a child of that interface.
+  for (const auto& [prefix, adapter] :
+       {std::pair{"ttyACM", "/device/.."}, {"ttyUSB", "/device/../.."}})
+    for (const auto& name : names_in(directory, prefix)) {
+      const auto link_in = [&](const std::string& links) {
+        const auto found = link_to(root + links, name);
+        return found.empty() ? found : links + found;
+      };
+      all.push_back({name, text_in(directory + name + "/dev"), link_in("/dev/serial/by-id/"),
+                     link_in("/dev/serial/by-path/"),
+                     name_behind(directory + name + "/device/driver"),
+                     usb_at(directory + name + adapter)});
+    }
   return all;
 }
 
@@ -153,16 +196,7 @@ std::vector<usb_device> usb_in(const std::string& root) {
     const auto at = folder + "/" + name;
     const auto vendor = text_in(at + "/idVendor");
     if (vendor.empty() || text_in(at + "/bDeviceClass") == "09") continue;  // an interface, a hub
-    usb_device d;
-    d.bus = number_in(at + "/busnum");
-    d.device = number_in(at + "/devnum");
-    std::istringstream(text_in(at + "/speed")) >> d.mbit_per_s;
-    d.vendor = text_in(at + "/manufacturer");
-    d.vendor_id = vendor;
-    d.product = text_in(at + "/product");
-    d.product_id = text_in(at + "/idProduct");
-    d.serial = text_in(at + "/serial");
-    all.push_back(std::move(d));
+    all.push_back(usb_at(at));
   }
   return all;
 }
@@ -176,6 +210,7 @@ devices look_at_devices(const std::string& root) {
     if (d.class_id.starts_with("02")) all.network.push_back(card_of(root, d));
   all.disks = disks_in(root);
   all.usb = usb_in(root);
+  all.serial = serial_in(root);
   return all;
 }
 

@@ -21,6 +21,7 @@ struct cpu_core {
   std::uint64_t mhz = 0;  ///< 0: not told
   std::vector<cpu_thread> threads;
   std::vector<std::string> flags;
+  std::uint64_t cluster = 0;  ///< on ARM, core numbers are unique only within a cluster
 };
 struct cpu_cache {
   std::uint64_t level = 0;
@@ -36,6 +37,8 @@ struct cpu_socket {
   std::uint64_t mhz_max = 0;
   std::vector<cpu_cache> caches;
   std::vector<cpu_core> cores;
+  std::uint64_t physical_address_bits = 0;
+  std::uint64_t virtual_address_bits = 0;
 };
 
 /// Of the whole machine, or of one NUMA node. In bytes.
@@ -115,6 +118,8 @@ struct disk {
   bool is_removable = false;
   bool rotates = false;
   std::vector<disk_partition> partitions;
+  std::string id_link;    ///< its name in /dev/disk/by-id
+  std::string path_link;  ///< its name in /dev/disk/by-path
 };
 struct usb_device {
   std::uint64_t bus = 0;
@@ -127,11 +132,22 @@ struct usb_device {
   std::string serial;
 };
 
+/// A serial port on USB.
+struct serial_device {
+  std::string name;
+  std::string device;
+  std::string id_link;
+  std::string path_link;
+  std::string driver;
+  usb_device adapter;
+};
+
 struct devices {
   std::vector<pci_device> pci;
   std::vector<network_card> network;
   std::vector<disk> disks;
   std::vector<usb_device> usb;
+  std::vector<serial_device> serial;
 };
 devices look_at_devices(const std::string& root = {});
 

@@ -60,10 +60,10 @@ T& one_of(std::vector<T>& all, std::uint64_t T::* number, std::uint64_t wanted) 
   return all.back();
 }
 
-cpu_core& core_of(cpu_socket& in, std::uint64_t die, std::uint64_t core) {
+cpu_core& core_of(cpu_socket& in, std::uint64_t die, std::uint64_t cluster, std::uint64_t core) {
   for (auto& c : in.cores)
-    if (c.die == die && c.core == core) return c;
-  in.cores.push_back({core, die, 0, {}, {}});
+    if (c.die == die && c.cluster == cluster && c.core == core) return c;
+  in.cores.push_back({core, die, 0, {}, {}, cluster});
   return in.cores.back();
 }
 
@@ -97,9 +97,13 @@ std::vector<cpu_socket> sockets_in(const std::string& root) {
       socket.mhz_min = mhz_in(at + "/cpufreq/cpuinfo_min_freq");
       socket.mhz_max = mhz_in(at + "/cpufreq/cpuinfo_max_freq");
       socket.caches = caches_of(at);
+      std::string word;  // "46 bits physical, 48 bits virtual"
+      std::istringstream(about["address sizes"]) >> socket.physical_address_bits >> word >> word >>
+          socket.virtual_address_bits;
     }
     auto& core =
-        core_of(socket, number_in(at + "/topology/die_id"), number_in(at + "/topology/core_id"));
+        core_of(socket, number_in(at + "/topology/die_id"), number_in(at + "/topology/cluster_id"),
+                number_in(at + "/topology/core_id"));
     if (core.threads.empty()) {
       core.mhz = mhz_in(at + "/cpufreq/scaling_cur_freq");
       core.flags = words_of(about.contains("flags") ? about["flags"] : about["Features"]);
@@ -209,7 +213,7 @@ machine look_at_machine(const std::string& root) {
 std::string os_release_field(const char* field) {
   auto content = storage::read_file("/etc/os-release");
   if (!content) return "";
-  const auto at = content->find(std::string(field) + "=");
+  const auto at = ("\n" + *content).find("\n" + std::string(field) + "=");
   if (at == std::string::npos) return "";
   auto value = content->substr(at + std::string(field).size() + 1);
   value = value.substr(0, value.find('\n'));

@@ -126,6 +126,8 @@ std::vector<nic> nics_of(const state_view& state, const device_map& devices,
       n.mtu = decimal_in(
           find_network(state, of, value_in(device, "network")).value_or(network{}).config, "mtu");
     n.queue = decimal_in(device, "queue.tx.length");
+    n.mode = units::is_true(value_in(device, "security.port_isolation")) ? isolated_port
+                                                                         : value_in(device, "mode");
     const auto rate = [&device = device](const char* key) {
       const auto own = bit_rate(value_in(device, key));
       const auto bits = own ? own : bit_rate(value_in(device, "limits.max"));
@@ -202,6 +204,20 @@ void add_filter(const state_view& state, const instance& row, const string_map& 
                                 sha256_hex(row.uuid + "/" + n.device).substr(0, 32));
 }
 
+void add_host_routing(const string_map& device, nic& n) {
+  const auto append = [](std::string& list, const std::string& item) {
+    if (!item.empty()) list += (list.empty() ? "" : ",") + item;
+  };
+  for (const auto& [family, tables] : {std::pair{"4", &n.ipv4_tables}, {"6", &n.ipv6_tables}}) {
+    const auto prefix = std::string("ipv") + family;
+    append(n.host_addresses, value_in(device, prefix + ".host_address"));
+    if (value_in(device, prefix + ".gateway") == "none") append(n.without_gateway, family);
+    *tables = value_in(device, prefix + ".host_tables");
+    if (const auto extra = value_in(device, prefix + ".host_table"); !extra.empty())
+      *tables = "254," + extra;  // 254 is the main table
+  }
+}
+
 /// What a wire needs to know of its network.
 void add_way(const state_view& state, const instance& row, const string_map& device,
              const string_map& leases, nic& n) {
@@ -209,6 +225,7 @@ void add_way(const state_view& state, const instance& row, const string_map& dev
   if (n.type == routed_type) {
     n.ipv4 = value_in(device, "ipv4.address");
     n.ipv6 = value_in(device, "ipv6.address");
+    add_host_routing(device, n);
   }
   if (n.type != wire_type || !on) return;
   n.ipv4 = value_in(leases, n.device);
@@ -475,6 +492,9 @@ container container_of(const state_view& state, const instance& row, const std::
   auto all = expand(state, row);
   std::erase_if(all.devices, [](const auto& device) {  // their names become those of files
     return !text_rules::check_path_name("device", device.first);
+  });
+  std::erase_if(all.devices, [](const auto& device) {
+    return units::flag(value_in(device.second, "attached")) == false;
   });
   const auto& devices = all.devices;
   c.config = std::move(all.config);

@@ -194,6 +194,26 @@ status check_vlan_of(const state_view& s, const instance_change& i, const std::s
   return ok();
 }
 
+/// Refuses a key that would have no effect on this type of NIC.
+status check_nic_type_keys(const state_view& s, const instance& i, const std::string& name,
+                           const string_map& device) {
+  if (value_in(device, "type") != "nic") return ok();
+  const auto on = find_network(s, i.head.project, value_in(device, "network"));
+  const auto type =
+      on ? std::string(kind_of_network(on->type).nictype) : value_in(device, "nictype");
+  for (const auto& [key, value] : device) {
+    const bool is_routing = key.starts_with("ipv") &&
+                            (key.ends_with(".gateway") || key.find(".host_") != std::string::npos);
+    const std::string needed = is_routing                         ? "routed"
+                               : key == "mode"                    ? "macvlan"
+                               : key == "security.port_isolation" ? "bridged"
+                                                                  : type;
+    if (!value.empty() && needed != type)
+      return bad_device(name, in_quotes(key) + " needs a NIC of type " + needed);
+  }
+  return ok();
+}
+
 /// Returns why a VM cannot have a disk that has a mount point.
 std::string share_obstacle(const state_view& s, const instance& i, const string_map& device) {
   if (const auto bus = value_in(device, "io.bus");
@@ -349,7 +369,7 @@ status check_type_supports_device(const state_view& s, const instance& i, const 
     return bad_device(name, "only virtual machines support devices of type " + type);
   if (!is_machine(i) && value_in(device, "type") == "disk" && value_in(device, "path").empty())
     return bad_device(name, "containers only support file system disks, each with a \"path\"");
-  return ok();
+  return check_nic_type_keys(s, i, name, device);
 }
 
 status check_instance_references(const state_view& s, const object* old, const object& next,

@@ -6,6 +6,7 @@
 #include "actors/networks/drivers/network_keys.hpp"
 #include "actors/state/instance_references.hpp"
 #include "http/config/passthrough_keys.hpp"
+#include "http/extensions/extensions.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
@@ -84,6 +85,19 @@ bool is_ranges(std::string_view v) {
 constexpr auto is_ranges4 = is_ranges<4>;
 constexpr auto is_ranges6 = is_ranges<6>;
 
+bool is_gateway_mode(std::string_view v) { return v == "auto" || v == "none"; }
+bool is_macvlan_mode(std::string_view v) {
+  return values::is_one_of(v, {"bridge", "vepa", "private", "passthru"});
+}
+/// Refuses 255, the kernel's table of local addresses.
+bool is_routing_table(std::string_view v) {
+  const auto id = units::number(v, UINT32_MAX).value_or(0);
+  return id != 0 && id != 255;
+}
+bool are_routing_tables(std::string_view v) {
+  const auto all = units::words(std::string(v));
+  return !all.empty() && all.size() <= 16 && std::ranges::all_of(all, is_routing_table);
+}
 bool is_nic_type(std::string_view v) {
   return v == "bridged" || v == "macvlan" || v == "physical" || v == "p2p" || v == "routed";
 }
@@ -129,6 +143,9 @@ status check_forward(const string_map& device) {
 /// are assigned to it; other NICs have at most one address per family.
 status check_addresses_of(const string_map& device, const std::string& kind) {
   const bool is_routed = kind == "routed";
+  for (const std::string key : {"ipv4.host_table", "ipv6.host_table"})
+    if (!value_in(device, key).empty() && !value_in(device, key + "s").empty())
+      return fail(errc::bad_request, "Set either " + key + " or " + key + "s");
   bool has_any = false;
   for (const std::string key : {"ipv4.address", "ipv6.address"}) {
     const auto value = value_in(device, key);
@@ -156,13 +173,15 @@ status check_device(const std::string& name, const string_map& device) {
   const auto of =
       std::find_if(all.begin(), all.end(), [&](const key_table& k) { return k.kind == type; });
   if (of == all.end())
-    return bad("Unsupported device type \"" + type +
-               "\": use disk, nic, proxy, gpu, pci, usb, tpm, unix-char, unix-block, unix-hotplug "
-               "or none");
+    return bad(explain_unsupported(
+        "type", type,
+        "Unsupported device type \"" + type +
+            "\": use disk, nic, proxy, gpu, pci, usb, tpm, unix-char, unix-block, unix-hotplug "
+            "or none"));
   for (const auto& [key, value] : device) {
     if (key == "type" || key.starts_with("user.") || value.empty()) continue;
     const auto* known = find_key(of->keys, key);
-    if (!known) return bad("Invalid device option \"" + key + "\"");
+    if (!known) return bad(explain_unsupported(type, key, "Invalid device option \"" + key + "\""));
     if (!known->takes.is_valid(value)) return bad(bad_value(key, value).detail);
   }
   if (type == "proxy")
@@ -188,6 +207,8 @@ status check_device(const std::string& name, const string_map& device) {
   if (type == "disk" &&
       ((path + source).empty() || (value_in(device, "pool").empty() && !is_of_host && !is_made)))
     return bad("Root disk entry must have a \"pool\" and \"path\" set to \"/\"");
+  if (path == "/" && units::flag(value_in(device, "attached")) == false)
+    return bad("the root disk cannot be detached");
   if (type == "disk" && normalized_path(path) == "/dev")
     return bad("a disk cannot be mounted at /dev, which holds the instance's own devices");
   if (type == "disk" && path != "/" && !is_memory && !value_in(device, "size").empty())
@@ -230,6 +251,28 @@ constexpr config_key nic_table[] = {
      harmless,
      allowed,
      "Static address in the network, assigned by DHCP; none: no address"},
+    {"ipv4.gateway",
+     {"string", is_gateway_mode},
+     acts,
+     harmless,
+     guarded,
+     "Whether a routed NIC gets a default route in a container: auto or none",
+     "auto"},
+    {"ipv4.host_address", networks::network_values::address4, acts, harmless, guarded,
+     "Gateway address of a routed NIC on the host", "169.254.0.1"},
+    {"ipv4.host_table",
+     {"integer", is_routing_table},
+     acts,
+     harmless,
+     guarded,
+     "Routing table that gets the routes to a routed NIC, in addition to the main table"},
+    {"ipv4.host_tables",
+     {"string", are_routing_tables},
+     acts,
+     harmless,
+     guarded,
+     "Up to 16 routing tables that get the routes to a routed NIC",
+     "254"},
     {"ipv4.routes",
      {"string", is_ranges4},
      acts,
@@ -248,6 +291,28 @@ constexpr config_key nic_table[] = {
      harmless,
      allowed,
      "Static address, on a network of type ovn or a bridge with stateful DHCPv6"},
+    {"ipv6.gateway",
+     {"string", is_gateway_mode},
+     acts,
+     harmless,
+     guarded,
+     "Whether a routed NIC gets a default route in a container: auto or none",
+     "auto"},
+    {"ipv6.host_address", networks::network_values::address6, acts, harmless, guarded,
+     "Gateway address of a routed NIC on the host", "fe80::1"},
+    {"ipv6.host_table",
+     {"integer", is_routing_table},
+     acts,
+     harmless,
+     guarded,
+     "Routing table that gets the routes to a routed NIC, in addition to the main table"},
+    {"ipv6.host_tables",
+     {"string", are_routing_tables},
+     acts,
+     harmless,
+     guarded,
+     "Up to 16 routing tables that get the routes to a routed NIC",
+     "254"},
     {"ipv6.routes",
      {"string", is_ranges6},
      acts,
@@ -279,6 +344,13 @@ constexpr config_key nic_table[] = {
      allowed,
      "Rate limit for both incoming and outgoing traffic"},
     {"limits.priority", values::count, none, harmless, allowed, "Priority of outgoing traffic"},
+    {"mode",
+     {"string", is_macvlan_mode},
+     acts,
+     harmless,
+     guarded,
+     "Mode of a macvlan NIC: bridge, vepa, private or passthru",
+     "bridge"},
     {"mtu", values::mtu, acts, harmless, allowed, "MTU"},
     {"name",
      {"string", is_new_interface},
@@ -317,12 +389,16 @@ constexpr config_key nic_table[] = {
      "Whether to prevent the instance from spoofing IPv6 addresses, on a bridge", "false"},
     {"security.mac_filtering", values::flag, acts, harmless, allowed,
      "Whether to prevent the instance from spoofing MAC addresses, on a bridge", "false"},
+    {"security.port_isolation", values::flag, acts, harmless, allowed,
+     "Whether the NIC is kept from other isolated NICs of its bridge", "false"},
     {"vlan", networks::network_values::vlan, acts, harmless, guarded,
      "VLAN ID of the NIC on its bridge or parent, 1 to 4094"}};
 
 std::vector<config_key> nic_keys() { return {std::begin(nic_table), std::end(nic_table)}; }
 
 constexpr config_key disk_table[] = {
+    {"attached", values::flag, acts, harmless, allowed,
+     "Whether the instance has the disk; false ejects the disk, and keeps the device", "true"},
     {"boot.priority", values::count, start, harmless, allowed,
      "Order in which virtual machines boot from disks, highest first"},
     {"initial.gid", values::count, acts, harmless, allowed,
@@ -364,7 +440,7 @@ constexpr config_key disk_table[] = {
      acts,
      harmless,
      allowed,
-     "Rate limit of reads: 30MB or 500iops"},
+     "Rate limit of reads: 30MB, 500iops, or both with a comma"},
     {"limits.write", {"string", is_disk_rate}, acts, harmless, allowed, "Rate limit of writes"},
     {"path",
      {"string", is_mount_point},
@@ -500,22 +576,6 @@ status check_disk_paths(const device_map& devices) {
                                                     !taken.insert(normalized_path(path)).second)
       return fail(errc::bad_request,
                   "Invalid devices: More than one disk device uses the same path \"" + path + "\"");
-  return ok();
-}
-
-status check_forwards(const device_map& devices) {
-  for (const auto& [name, device] : devices) {
-    if (value_in(device, "type") != "proxy" || !units::is_true(value_in(device, "nat"))) continue;
-    const auto to = instances::parse_proxy_address(value_in(device, "connect"));
-    const auto leads_there = [&](const auto& nic) {
-      const auto address = value_in(nic.second, "ipv4.address");
-      return to && !address.empty() && (to->host == "0.0.0.0" || to->host == address);
-    };
-    if (std::none_of(devices.begin(), devices.end(), leads_there))
-      return fail(errc::bad_request, "Invalid devices: Device validation failed for \"" + name +
-                                         "\": with \"nat\" the proxy must connect to the "
-                                         "\"ipv4.address\" of a NIC of the instance");
-  }
   return ok();
 }
 

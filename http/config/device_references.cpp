@@ -1,4 +1,5 @@
 #include "actors/host/instance_devices/host_interface.hpp"
+#include "actors/host/instance_devices/proxy_address.hpp"
 #include "actors/networks/drivers/network_keys.hpp"
 #include "actors/state/instance_references.hpp"
 #include "http/config/device_keys.hpp"
@@ -19,6 +20,13 @@ namespace muster::http {
 namespace {
 
 bool is_unknown_to_earlier_releases(const string_map& device) {
+  for (const auto& [key, value] : device) {
+    const bool is_new = key == "attached" || key == "security.port_isolation" ||
+                        key.ends_with(".gateway") || key.find(".host_") != std::string::npos ||
+                        (key == "mode" && value_in(device, "type") == "nic") ||
+                        (key.starts_with("limits.") && value.find(',') != std::string::npos);
+    if (is_new && !value.empty() && key.find("user.") == std::string::npos) return true;
+  }
   return is_passthrough(device) || value_in(device, "type") == "tpm" ||
          !values::is_one_of(value_in(device, "io.bus"), {"", "virtio-scsi", "virtio-blk", "nvme"});
 }
@@ -96,6 +104,22 @@ status check_pools_and_networks(const state_view& s, project_id of, const device
       if (auto good = check_fixed_address(s, of, device, family); !good)
         return fail(errc::bad_request, "Invalid devices: Device validation failed for " +
                                            in_quotes(name) + ": " + good.error().detail);
+  }
+  return ok();
+}
+
+status check_forwards(const device_map& devices) {
+  for (const auto& [name, device] : devices) {
+    if (value_in(device, "type") != "proxy" || !units::is_true(value_in(device, "nat"))) continue;
+    const auto to = instances::parse_proxy_address(value_in(device, "connect"));
+    const auto leads_there = [&](const auto& nic) {
+      const auto address = value_in(nic.second, "ipv4.address");
+      return to && !address.empty() && (to->host == "0.0.0.0" || to->host == address);
+    };
+    if (std::none_of(devices.begin(), devices.end(), leads_there))
+      return fail(errc::bad_request, "Invalid devices: Device validation failed for \"" + name +
+                                         "\": with \"nat\" the proxy must connect to the "
+                                         "\"ipv4.address\" of a NIC of the instance");
   }
   return ok();
 }

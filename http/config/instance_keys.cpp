@@ -4,6 +4,7 @@
 #include "actors/host/limits/lxc_lines.hpp"
 #include "actors/host/limits/shared_ids.hpp"
 #include "actors/host/process/box_client.hpp"
+#include "http/extensions/extensions.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
@@ -70,7 +71,9 @@ status check_instance_config(const string_map& config) {
   if (const auto files = configured_files_of(config); !files) return files.error();
   for (const auto& [key, value] : config) {
     const auto* known = find_key(instance_keys(), key);
-    if (!known) return fail(errc::bad_request, "Unknown configuration key: " + key);
+    if (!known)
+      return fail(errc::bad_request,
+                  explain_unsupported("instance", key, "Unknown configuration key: " + key));
     if (value.empty()) continue;
     if (known->does == effect::refused && units::flag(value).value_or(true)) return not_yet(key);
     if (known->does == effect::refused) continue;  // who wants none of it has none

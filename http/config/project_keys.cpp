@@ -1,6 +1,7 @@
 #include "http/config/project_keys.hpp"
 
 #include "http/config/server_keys.hpp"
+#include "http/extensions/extensions.hpp"
 #include "storage/images/image_writer.hpp"
 
 namespace muster::http {
@@ -262,7 +263,10 @@ const std::vector<config_key>& project_keys() {
 status check_project_config(const string_map& config) {
   for (const auto& [key, value] : config) {
     const auto* at = find_key(project_keys(), key);
-    if (!at) return fail(errc::bad_request, "Invalid project configuration key \"" + key + "\"");
+    if (!at)
+      return fail(
+          errc::bad_request,
+          explain_unsupported("project", key, "Invalid project configuration key \"" + key + "\""));
     if (!value.empty() && !at->takes.is_valid(value))
       return fail(errc::bad_request, at->takes.is_valid == values::is_flag
                                          ? "Invalid value for a boolean \"" + value + "\""

@@ -4,6 +4,7 @@
 #include "actors/host/limits/rates.hpp"
 #include "actors/workflows/images/remote/web_proxy.hpp"
 #include "http/config/service_keys.hpp"
+#include "http/extensions/extensions.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/net/address.hpp"
@@ -415,7 +416,8 @@ verdict take(const std::string& key, std::string value, const string_map& now,
     into.global[key] = std::move(value);
     return std::nullopt;
   }
-  if (known == all_keys().end()) return wrong(key, value, "unknown key");
+  if (known == all_keys().end())
+    return wrong(key, value, explain_unsupported("server", key, "unknown key"));
   const auto& k = *known;
   if (const auto old = now.find(key); !value.empty() && (old == now.end() || old->second != value))
     if (auto why = k.check(value)) return wrong(key, value, *why);

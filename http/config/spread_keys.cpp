@@ -3,7 +3,9 @@
 #include "actors/networks/drivers/network_driver.hpp"
 #include "actors/pools/pool_driver.hpp"
 #include "http/config/volume_keys.hpp"
+#include "http/extensions/extensions.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/codec/levels.hpp"
 
 namespace muster::http {
 
@@ -84,8 +86,10 @@ status check_kind(const spread_noun& n, const std::string& kind) {
   if (kind.empty())
     return fail(errc::bad_request, is_pool ? "No driver provided" : "No network type provided");
   if (driver_of(n, kind)) return ok();
-  return fail(errc::bad_request, (is_pool ? "Storage driver \"" : "Network type \"") + kind +
-                                     "\" is not supported: use " + choice_of(drivers_of(n)));
+  return fail(errc::bad_request,
+              explain_unsupported("type", kind,
+                                  (is_pool ? "Storage driver \"" : "Network type \"") + kind +
+                                      "\" is not supported: use " + choice_of(drivers_of(n))));
 }
 
 status check_keys(const spread_noun& n, const std::string& kind, const std::string& name,
@@ -103,8 +107,10 @@ status check_keys(const spread_noun& n, const std::string& kind, const std::stri
       at = find_key(volume_keys().keys, volume_key);
     }
     if (!at)
-      return fail(errc::bad_request, "Invalid option for " + std::string(n.noun) + " \"" + name +
-                                         "\" option \"" + key + "\"");
+      return fail(errc::bad_request,
+                  explain_unsupported(n.where == table::network ? "network" : "pool", key,
+                                      "Invalid option for " + std::string(n.noun) + " \"" + name +
+                                          "\" option \"" + key + "\""));
     if (!value.empty() && !at->takes.is_valid(value))
       return fail(errc::bad_request, "Invalid value for " + std::string(n.noun) + " \"" + name +
                                          "\" option \"" + key + "\": \"" + value + "\"");
@@ -121,6 +127,14 @@ status check_together(const spread_noun& n, std::string_view kind, const string_
 void fill_defaults(const spread_noun& n, std::string_view kind, const state_view& state,
                    string_map& config, const std::function<std::uint64_t()>& chance) {
   if (const auto* of = driver_of(n, kind)) of->fill(state, config, chance);
+}
+
+status check_keys_known_to_all(const state_view& s, const string_map& config) {
+  for (const std::string key : {"bridge.multicast_snooping", "ipv6.ra"})
+    if (!value_in(config, key).empty() &&
+        s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+      return fail(errc::bad_request, "Cannot set " + key + ": upgrade all cluster members first");
+  return ok();
 }
 
 }  // namespace muster::http

@@ -36,4 +36,7 @@ status check_together(const spread_noun& n, std::string_view kind, const string_
 void fill_defaults(const spread_noun& n, std::string_view kind, const state_view& state,
                    string_map& config, const std::function<std::uint64_t()>& chance);
 
+/// Refuses the keys that members of earlier releases would ignore.
+status check_keys_known_to_all(const state_view& s, const string_map& config);
+
 }  // namespace muster::http

@@ -1,6 +1,7 @@
 #include "http/config/volume_keys.hpp"
 
 #include "actors/pools/pool_driver.hpp"
+#include "http/extensions/extensions.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "storage/instances/schedule.hpp"
@@ -66,7 +67,9 @@ status check_volume_config(const string_map& config, const string_map& before) {
     if (key == kept_for_key)
       return fail(errc::bad_request, "The volume key \"" + key + "\" is set by the server only");
     const auto* known = find_key(volume_keys().keys, key);
-    if (!known) return fail(errc::bad_request, "Invalid option for volume: \"" + key + "\"");
+    if (!known)
+      return fail(errc::bad_request,
+                  explain_unsupported("volume", key, "Invalid option for volume: \"" + key + "\""));
     if (!value.empty() && !known->takes.is_valid(value)) return bad_value(key, value);
   }
   return ok();

@@ -1,5 +1,6 @@
 #include "actors/node/node.hpp"
 #include "actors/rpc/forwarding.hpp"
+#include "http/extensions/extensions.hpp"
 #include "http/identity/oidc_logins.hpp"
 #include "http/routing/api.hpp"
 #include "schemas/basic/log_lines.hpp"
@@ -391,7 +392,8 @@ std::optional<response> api::refused(const request& r, const caller& asks) const
   if (r.method == "OPTIONS") return std::nullopt;  // a browser's, which shows no certificate
   const bool is_hidden = r.peer.only_metrics && r.way && r.way->row->may != open_to::metrics &&
                          r.way->row->may != open_to::health;
-  if (r.is_nowhere || is_hidden) return error(404, "not found");
+  if (r.is_nowhere) return error(404, explain_unknown_path(r.segments));
+  if (is_hidden) return error(404, "not found");
   if (is_foreign(r, false) && !is_link_to_page(r))
     return error(403,
                  "not authorized: the request is from a page of another site, which "

@@ -33,6 +33,13 @@ struct nic {
   std::string own{};
   std::string gateway{};
   std::string bridge_mtu{};  ///< `bridge.mtu` of its managed bridge, unless it has an `mtu` itself
+  std::string mode{};  ///< of a macvlan, empty for "bridge"; `isolated_port` for an isolated port
+                       ///< of a bridge
+  // Comma-separated settings of a routed NIC.
+  std::string host_addresses{};   ///< replace the default gateway addresses
+  std::string without_gateway{};  ///< the address families, 4 and 6, that get no default route
+  std::string ipv4_tables{};      ///< the host's routing tables; empty for the main table
+  std::string ipv6_tables{};
   bool operator==(const nic&) const = default;
 };
 
@@ -147,6 +154,7 @@ inline constexpr const char* dhcp_search_key = "volatile.dns.search";
 constexpr const char* wire_type = "wire";
 /// The same of one that the server leads addresses to.
 constexpr const char* routed_type = "routed";
+constexpr const char* isolated_port = "isolated";
 
 /// Seconds that it has to end by itself when its server or member goes out of service:
 /// `boot.host_shutdown_timeout`.

@@ -9,7 +9,9 @@ MUSTER_STRUCT(instances::nic, (device, Device), (name, Name), (type, Type), (lin
               (hwaddr, Hwaddr), (host_name, HostName), (mtu, Mtu), (queue, Queue),
               (ingress, Ingress), (egress, Egress), (filter, Filter), (filter_label, FilterLabel),
               (ipv4, Ipv4), (ipv6, Ipv6), (gate, Gate), (routes, Routes), (vlan, Vlan), (own, Own),
-              (gateway, Gateway), (bridge_mtu, BridgeMtu))
+              (gateway, Gateway), (bridge_mtu, BridgeMtu), (mode, Mode),
+              (host_addresses, HostAddresses), (without_gateway, WithoutGateway),
+              (ipv4_tables, Ipv4Tables), (ipv6_tables, Ipv6Tables))
 MUSTER_STRUCT(instances::disk, (device, Device), (directory, Directory), (path, Path),
               (host_path, HostPath), (below, Below), (is_read_only, IsReadOnly),
               (is_recursive, IsRecursive), (is_shifted, IsShifted), (is_required, IsRequired),

@@ -67,8 +67,8 @@ bool is_allowance(std::string_view v) {
 }
 bool is_kernel_limit(std::string_view v) { return hard_process_limit(v).has_value(); }
 bool is_evacuation(std::string_view v) {
-  return values::is_one_of(
-      v, {"auto", "migrate", "live-migrate", "stop", "stateful-stop", "force-stop"});
+  return values::is_one_of(v, {"auto", "migrate", "live-migrate", "refresh-migrate", "stop",
+                               "stateful-stop", "force-stop"});
 }
 
 bool is_placement_policy(std::string_view v) { return values::is_one_of(v, {"spread", "compact"}); }
@@ -212,7 +212,8 @@ constexpr config_key instance_table[] = {
      acts,
      harmless,
      allowed,
-     "What an evacuation does with the instance: auto (move it if possible), migrate, stop or "
+     "What an evacuation does with the instance: auto (move it if possible), migrate, "
+     "refresh-migrate, stop or "
      "force-stop",
      "auto"},
     {"cluster.healing", replica_values::healing, acts, harmless, allowed,

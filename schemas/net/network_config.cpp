@@ -117,6 +117,8 @@ network_config parse_network_config(const string_map& config) {
   parsed.dhcp_routes = read.list("ipv4.dhcp.routes", parse_dhcp_routes);
   parsed.dhcp_expiry = read.value("ipv4.dhcp.expiry", lease_time::parse).value_or(lease_time{});
   parsed.has_stateful_dhcp6 = read.flag("ipv6.dhcp.stateful", false);
+  parsed.advertises_router = read.flag("ipv6.ra", true);
+  parsed.snoops_multicast = read.flag("bridge.multicast_snooping", true);
   parsed.mtu = read.value("bridge.mtu", parse_mtu);
   parsed.hwaddr = read.value("bridge.hwaddr", mac_address::parse);
   parsed.external_interfaces = read.list("bridge.external_interfaces", parse_interface_names);

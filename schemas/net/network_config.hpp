@@ -53,6 +53,8 @@ struct network_config {
   std::vector<dhcp_route> dhcp_routes;
   lease_time dhcp_expiry;
   bool has_stateful_dhcp6 = false;
+  bool advertises_router = true;
+  bool snoops_multicast = true;
   std::optional<unsigned> mtu;
   std::optional<mac_address> hwaddr;
   std::vector<interface_name> external_interfaces;

@@ -47,9 +47,21 @@ constexpr std::string nic::* nic_texts[]{&nic::device,  &nic::name,      &nic::t
                                          &nic::hwaddr,  &nic::host_name, &nic::mtu,  &nic::queue,
                                          &nic::ingress, &nic::egress};
 /// Each of these is a separate entry, which is written only if the text is not empty.
-constexpr std::string nic::* later_nic_texts[]{
-    &nic::filter, &nic::filter_label, &nic::ipv4, &nic::ipv6,    &nic::gate,
-    &nic::routes, &nic::vlan,         &nic::own,  &nic::gateway, &nic::bridge_mtu};
+constexpr std::string nic::* later_nic_texts[]{&nic::filter,
+                                               &nic::filter_label,
+                                               &nic::ipv4,
+                                               &nic::ipv6,
+                                               &nic::gate,
+                                               &nic::routes,
+                                               &nic::vlan,
+                                               &nic::own,
+                                               &nic::gateway,
+                                               &nic::bridge_mtu,
+                                               &nic::mode,
+                                               &nic::host_addresses,
+                                               &nic::without_gateway,
+                                               &nic::ipv4_tables,
+                                               &nic::ipv6_tables};
 constexpr std::string disk::* disk_texts[]{&disk::device,    &disk::directory, &disk::path,
                                            &disk::host_path, &disk::below,     &disk::node};
 constexpr bool disk::* disk_flags[]{&disk::is_read_only, &disk::is_recursive, &disk::is_shifted,

@@ -21,18 +21,20 @@ INSTANCE = {
     "limits.memory": ("64MiB", "50%"), "limits.memory.enforce": ("soft",), "limits.memory.swap": ("false", "true", "1MiB"),
     "limits.memory.swap.priority": ("0", "10"), "limits.processes": ("99",), "raw.idmap": ("both 0 7",)}
 DISK = {"limits.max": "2MB", "limits.read": "1MB", "limits.write": "50iops", "path": "/srv", "propagation": "rslave", "readonly": "true", "recursive": "true",
-        "required": "false", "shift": "true", "source": "/usr"}
+        "attached": "false", "required": "false", "shift": "true", "source": "/usr"}
 NIC = {"host_name": "", "hwaddr": "00:16:3e:00:00:08", "limits.ingress": "1Mbit", "mtu": "1300", "name": "lan", "queue.tx.length": "7"}
 # Other tests cover these keys.
 TESTED_ELSEWHERE = {"disk": ("initial.gid", "initial.mode", "initial.uid", "initial.user.*", "pool", "raw.mount.options", "size"), "nic": (
     "ipv4.address", "ipv6.address", "network", "nictype", "parent", "limits.egress", "limits.max", "security.mac_filtering",
     "security.ipv4_filtering", "security.ipv6_filtering", "security.acls", "security.acls.default.egress.action",
-    "security.acls.default.ingress.action", "ipv4.routes", "ipv4.routes.external", "ipv6.routes", "ipv6.routes.external", "vlan")}
+    "security.acls.default.ingress.action", "ipv4.routes", "ipv4.routes.external", "ipv6.routes", "ipv6.routes.external", "vlan",
+    "mode", "security.port_isolation", *(f"ipv{family}.{what}" for family in (4, 6) for what in ("gateway", "host_address", "host_table", "host_tables")))}
 BRIDGE = {
     "bridge.hwaddr": "00:16:3e:00:00:09", "bridge.mtu": "1400", "dns.domain": "a.example", "dns.mode": "none", "dns.nameservers": "9.9.9.9",
     "dns.search": "b.example", "ipv4.dhcp": "false", "ipv4.dhcp.expiry": "2h", "ipv4.dhcp.gateway": "10.214.3.9",
     "ipv4.dhcp.ranges": "10.214.3.20-10.214.3.29", "ipv4.dhcp.routes": "10.9.0.0/16,10.214.3.3", "ipv4.nat": "true",
-    "ipv6.address": "none", "ipv6.dhcp": "false", "ipv6.nat": "true", "bridge.external_interfaces": ""}
+    "ipv6.address": "none", "ipv6.dhcp": "false", "ipv6.nat": "true", "bridge.external_interfaces": "", "ipv6.ra": "false",
+    "bridge.multicast_snooping": "false"}
 BRIDGE_KEYS_TESTED_ELSEWHERE = {
     "ipv4.address", "ipv4.routing", "ipv6.routing", "ipv6.dhcp.stateful", "raw.dnsmasq", "security.acls", "security.isolation", "bridge.driver",
     "dns.zone.forward", "dns.zone.reverse.ipv4", "dns.zone.reverse.ipv6", "ipv4.nat.address", "ipv4.routes", "ipv6.nat.address", "ipv6.routes",

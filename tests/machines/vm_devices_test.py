@@ -33,7 +33,10 @@ NIC_KEYS = {
     "mtu": ("1400", PENDING), "name": ("other0", APPLIED), "network": ("br1", APPLIED), "nictype": ("p2p", APPLIED), "parent": ("br1", APPLIED),
     "queue.tx.length": ("500", APPLIED), "security.acls": ("open", APPLIED), "security.acls.default.egress.action": ("allow", APPLIED),
     "security.acls.default.ingress.action": ("allow", APPLIED), "security.ipv4_filtering": ("true", APPLIED),
-    "security.ipv6_filtering": ("true", APPLIED), "security.mac_filtering": ("true", APPLIED), "vlan": ("7", APPLIED)}
+    "security.ipv6_filtering": ("true", APPLIED), "security.mac_filtering": ("true", APPLIED), "vlan": ("7", APPLIED),
+    "security.port_isolation": ("true", APPLIED), "mode": ("vepa", REFUSED), "ipv4.host_address": ("169.254.0.2", REFUSED),
+    "ipv6.host_address": ("fe80::2", REFUSED),
+    **{f"ipv{family}.{key}": (value, REFUSED) for family in (4, 6) for key, value in (("gateway", "none"), ("host_table", "7"), ("host_tables", "7"))}}
 
 
 def kernel_has(*commands: str) -> bool:
@@ -111,7 +114,12 @@ class Devices(unittest.TestCase):
         documented = self.cluster[0].unix().get("/1.0/metadata/configuration").metadata["configs"]["devices"]
         for kind, table in (("disk", DISK_KEYS), ("nic", NIC_KEYS)):
             keys = {next(iter(row)) for row in documented[kind]["keys"]}
-            self.assertEqual({key for key in keys if not key.endswith("*")} - set(table), set())
+            self.assertEqual({key for key in keys if not key.endswith("*")} - set(table) - {"attached"}, set())
+        disks = self.inside("ls /sys/block")
+        for attached in ("true", "false"):  # the guest writes to "data", so another disk is ejected
+            self.assertEqual(self.patch("ejected", {"type": "disk", "pool": "default", "source": "spare", "attached": attached}).status, 200)
+            wait_for(lambda attached=attached: (self.inside("ls /sys/block") != disks) == (attached == "true"), 60, 0.2)
+        self.incus("config", "device", "remove", "v1", "ejected")
         bridge = "ip link add b type bridge"
         unsupported = set() if kernel_has(bridge + " vlan_filtering 1") else {"vlan"}
         if not kernel_has(bridge, "tc qdisc add dev b ingress", "tc filter add dev b parent ffff: matchall action police rate 1mbit burst 64k"):

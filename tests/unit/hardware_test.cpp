@@ -116,3 +116,33 @@ BOOST_AUTO_TEST_CASE(devices_have_names_where_there_is_a_list) {
   BOOST_CHECK(all.disks[0].size_bytes == 1U << 20);
   BOOST_CHECK(all.disks[0].partitions.size() == 1U);
 }
+
+BOOST_AUTO_TEST_CASE(cpu_clusters_and_address_sizes_are_reported) {
+  const made_tree t;
+  t.file("/sys/devices/system/cpu/cpu0/topology/cluster_id", "0");
+  t.file("/sys/devices/system/cpu/cpu1/topology/cluster_id", "1");
+  t.file("/proc/cpuinfo", "processor\t: 0\naddress sizes\t: 46 bits physical, 57 bits virtual");
+  const auto socket = look_at_machine(t.root).sockets.at(0);
+  BOOST_TEST(socket.cores.at(1).cluster == 1U);
+  BOOST_TEST(socket.physical_address_bits == 46U);
+  BOOST_TEST(socket.virtual_address_bits == 57U);
+}
+
+BOOST_AUTO_TEST_CASE(disks_and_serial_ports_have_their_stable_names) {
+  const made_tree t;
+  const auto link = [&](const std::string& path, const std::string& to) {
+    std::filesystem::create_directories(std::filesystem::path(t.root + path).parent_path());
+    std::filesystem::create_symlink(to, t.root + path);
+  };
+  t.file("/sys/block/sda/device/model", "Disk");
+  link("/dev/disk/by-id/ata-A-part1", "../../sda1");
+  link("/dev/disk/by-id/ata-B", "../../sda");
+  t.file("/sys/devices/1-1/idVendor", "0403");
+  t.file("/sys/devices/1-1/1-1:1.0/ttyUSB0/port_number", "0");
+  link("/sys/class/tty/ttyUSB0/device", "../../../devices/1-1/1-1:1.0/ttyUSB0");
+  link("/dev/serial/by-id/usb-FTDI", "../../ttyUSB0");
+  const auto all = look_at_devices(t.root);
+  BOOST_TEST(all.disks.at(0).id_link == "ata-B");
+  BOOST_TEST(all.serial.at(0).adapter.vendor_id == "0403");
+  BOOST_TEST(all.serial.at(0).id_link == "/dev/serial/by-id/usb-FTDI");
+}

@@ -1,7 +1,9 @@
+#include "actors/host/limits/rates.hpp"
 #include "http/config/device_keys.hpp"
 #include "http/config/instance_keys.hpp"
 #include "http/config/project_keys.hpp"
 #include "http/config/spread_keys.hpp"
+#include "http/extensions/extensions.hpp"
 #include "http/resources/validation/instance_validation.hpp"
 #include "http/routing/endpoints.hpp"
 #include "schemas/basic/units.hpp"
@@ -206,6 +208,34 @@ BOOST_AUTO_TEST_CASE(endpoints_are_the_ones_that_are_listed) {
   const bool is_there = listed.find(wanted) != std::string::npos;
   if (!is_there) std::ofstream("api.md") << wanted;
   BOOST_TEST(is_there);
+}
+
+BOOST_AUTO_TEST_CASE(every_api_extension_has_an_existing_test_or_a_reason) {
+  std::set<std::string_view> names;
+  for (const auto& extension : api_extensions()) {
+    names.insert(extension.name);
+    BOOST_TEST(extension.test.empty() != extension.note.empty(), extension.name);
+    if (extension.test.empty()) continue;
+    const auto space = extension.test.find(' ');
+    const auto source =
+        storage::read_file(MUSTER_DOCS "/../tests/" + std::string(extension.test.substr(0, space)));
+    BOOST_TEST((source && source->find(extension.test.substr(space + 1)) != std::string::npos),
+               extension.test);
+  }
+  BOOST_TEST(names.size() == 562U);
+  const auto wanted = extensions_as_text();
+  const bool is_current =
+      storage::read_file(MUSTER_DOCS "/reference/extensions.md").value().ends_with(wanted);
+  if (!is_current) std::ofstream("extensions.md") << wanted;
+  BOOST_TEST(is_current);
+}
+
+BOOST_AUTO_TEST_CASE(a_disk_limit_may_have_bytes_and_operations) {
+  const auto limits = instances::disk_limits("8:0", "500iops,2MiB", "");
+  BOOST_TEST(limits.at(0).v2.value == "8:0 rbps=2097152");
+  BOOST_TEST(limits.at(1).v2.value == "8:0 riops=500");
+  for (const char* text : {"1MB,2MB", "1MB,0iops", "1MB,x", ","})
+    BOOST_TEST(!instances::disk_rate_of(text).has_value(), text);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -81,4 +81,12 @@ status join_vlan(const nic& n) {
   return commands.run({});
 }
 
+status configure_bridge_port(const nic& n) {
+  if (n.mode == isolated_port)
+    if (auto set = host_net::set_link({}, n.host_name, {"type", "bridge_slave", "isolated", "on"});
+        !set)
+      return set;
+  return join_vlan(n);
+}
+
 }  // namespace muster::instances

@@ -15,4 +15,8 @@ status prepare_vlan(const nic& n);
 /// @errors errc::refused
 status join_vlan(const nic& n);
 
+/// Applies the isolation and the VLAN of a NIC whose host side has just become a port of its
+/// bridge.
+status configure_bridge_port(const nic& n);
+
 }  // namespace muster::instances

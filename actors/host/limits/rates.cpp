@@ -23,10 +23,15 @@ std::optional<std::uint64_t> copy_rate(std::string_view text) {
 std::optional<disk_rate> disk_rate_of(std::string_view text) {
   constexpr std::string_view operations = "iops";
   disk_rate r;
-  if (text.ends_with(operations))
-    r.operations = units::number(text.substr(0, text.size() - operations.size())).value_or(0);
-  else
-    r.bytes = units::bytes(text).value_or(0);
+  for (const std::string& part : units::list(std::string(text))) {
+    const bool is_operations = part.ends_with(operations);
+    auto& limit = is_operations ? r.operations : r.bytes;
+    if (limit != 0) return std::nullopt;
+    limit = (is_operations ? units::number(part.substr(0, part.size() - operations.size()))
+                           : units::bytes(part))
+                .value_or(0);
+    if (limit == 0) return std::nullopt;
+  }
   return r.bytes + r.operations != 0 ? std::optional(r) : std::nullopt;
 }
 

@@ -19,7 +19,7 @@ struct disk_rate {
   std::uint64_t bytes = 0;
   std::uint64_t operations = 0;
 };
-/// "30MB", or "500iops"; none: it is damaged, or 0.
+/// "30MB", "500iops" or "30MB,500iops"; none: it is damaged, or 0.
 std::optional<disk_rate> disk_rate_of(std::string_view text);
 
 /// Holds a container to such rates on a block device, "254:0". Damaged ones count as none.

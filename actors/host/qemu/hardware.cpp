@@ -125,6 +125,11 @@ vm_device make_nic_device(const container& c, const nic& n) {
                                 " " + n.gate + " " + (n.type == "veth" ? "" : n.routes)}};
   one.limits = {
       {"ingress", n.ingress}, {"egress", n.egress}, {"filter", n.filter}, {"queue", n.queue}};
+  for (const auto& [label, text] : {std::pair{" mode=", n.mode},
+                                    {" via=", n.host_addresses},
+                                    {" tables4=", n.ipv4_tables},
+                                    {" tables6=", n.ipv6_tables}})
+    if (!text.empty()) one.attributes["way"] += label + text;
   if (!n.bridge_mtu.empty()) one.limits["bridge_mtu"] = n.bridge_mtu;
   auto model = value_in(c.nic_models, n.device);
   if (model.empty()) model = lacks_virtio(c) ? "e1000" : "virtio";

@@ -138,6 +138,8 @@ status bridge_link::set_properties(const network_task& task, const host_net::lin
                       : needs_default ? net::mac_address::parse(default_hwaddr(task))
                                       : bridge.hwaddr;
   if (hwaddr != bridge.hwaddr) set({"address", hwaddr->text()});
+  if (!config.snoops_multicast || !previous_config(task).snoops_multicast)
+    set({"type", "bridge", "mcast_snooping", config.snoops_multicast ? "1" : "0"});
   if (!bridge.is_up) set({"up"});
   return commands.run({});
 }
@@ -201,7 +203,7 @@ status bridge_link::reconnect_instances() const {
         continue;
       auto joined = instances::prepare_vlan(nic);
       if (joined) joined = host_net::set_link({}, nic.host_name, {"master", name_});
-      if (joined) joined = instances::join_vlan(nic);
+      if (joined) joined = instances::configure_bridge_port(nic);
       if (!joined) all = joined;
     }
   }

@@ -46,6 +46,8 @@ constexpr config_key ovn_table[] = {
      "false"},
     {"ipv6.address", network_values::gateway6, acts, harmless, allowed,
      "Address of the gateway in CIDR notation, auto or none", "auto"},
+    {"ipv6.ra", values::flag, acts, harmless, allowed,
+     "Whether IPv6 router advertisements are sent", "true"},
     {"ipv6.nat", values::flag, acts, harmless, allowed,
      "Whether outbound traffic uses NAT; set to true if the network is created with the address "
      "auto",

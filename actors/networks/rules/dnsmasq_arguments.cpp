@@ -41,10 +41,14 @@ void add_dhcp4_options(argument_list& to, const net::network_config& config) {
 void add_bridge_ipv6(argument_list& to, const net::interface_name& bridge,
                      const net::network_config& config) {
   const auto& gateway = *config.ipv6.gateway;
-  to.emplace_back("--enable-ra");
+  if (config.advertises_router) to.emplace_back("--enable-ra");
   if (config.ipv6.has_dhcp && config.has_stateful_dhcp6)
     to.push_back("--dhcp-range=" + gateway.addresses().first.plus(2).text() + "," +
                  gateway.addresses().last.text() + "," + std::to_string(gateway.length) + ",1h");
+  else if (!config.advertises_router)
+    to.push_back(config.ipv6.has_dhcp ? "--dhcp-range=" + gateway.subnet().host.text() +
+                                            ",static," + std::to_string(gateway.length)
+                                      : "--quiet-ra");  // any argument makes dnsmasq run, for DNS
   else
     to.push_back("--dhcp-range=::,constructor:" + bridge.text() +
                  (config.ipv6.has_dhcp ? ",ra-stateless,ra-names" : ",ra-only"));
@@ -88,10 +92,13 @@ argument_list router_dnsmasq_arguments(const net::network_config& config) {
     add_dhcp4_options(all, config);
   }
   if (const auto& gateway = config.ipv6.gateway) {
-    all.insert(all.end(),
-               {"--enable-ra",
-                "--dhcp-range=" + gateway->subnet().host.text() + ",ra-stateless,off-link,64",
-                "--ra-param=gw0,mtu:" + mtu + ",60"});
+    if (!config.advertises_router)
+      all.push_back("--dhcp-range=" + gateway->subnet().host.text() + ",static,64");
+    else
+      all.insert(all.end(),
+                 {"--enable-ra",
+                  "--dhcp-range=" + gateway->subnet().host.text() + ",ra-stateless,off-link,64",
+                  "--ra-param=gw0,mtu:" + mtu + ",60"});
     if (const auto servers = name_servers_of(config, 6); !servers.empty())
       add_option(all, "option6:dns-server", servers);
     else

@@ -125,6 +125,8 @@ std::string refused_nic(const state_view& s, const project& p, const string_map&
     return "The project may not set routes on a NIC";
   if (rule == "managed" && level >= levels::fourth && !value_in(device, "vlan").empty())
     return "The project may not choose VLANs";
+  if (rule == "managed" && value_in(device, "mode") == "passthru")
+    return "The project may not take the parent interface for itself (mode=passthru)";
   const bool is_own = level >= levels::fourth && s.find(table::network, {p.head.id.value}, network);
   return is_own || may_use_network(p, network) ? "" : "Network is not allowed in project";
 }

@@ -4,6 +4,7 @@
 #include "http/resources/resources.hpp"
 #include "http/routing/file_sessions.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/projects.hpp"
 
 #include <charconv>
@@ -271,12 +272,46 @@ response make(api& a, const request& r) {
   return made ? empty_sync() : error(made.error());
 }
 
+/// Removes a directory with its contents, without following symbolic links.
+status remove_recursively(lease& files, const std::string& root) {
+  const auto deadline = clock::now() + std::chrono::minutes(10);
+  struct entry {
+    std::string path;
+    bool is_emptied = false;
+  };
+  for (std::vector<entry> pending{{root}}; !pending.empty();) {
+    if (clock::now() > deadline)
+      return fail(errc::timed_out,
+                  "Deleting " + root +
+                      " takes more than ten minutes: repeat the request to delete the rest");
+    const auto [path, is_emptied] = pending.back();
+    const auto facts = files->look(path, false);
+    if (!facts) return facts.error();
+    if (is_emptied || !S_ISDIR(facts->mode.value_or(0))) {
+      if (auto removed = files->remove(path); !removed) return removed;
+      pending.pop_back();
+      continue;
+    }
+    const auto names = files->list(path);
+    if (!names) return names.error();
+    pending.back().is_emptied = true;
+    for (const auto& name : *names)
+      if (name != "." && name != "..") pending.push_back({path + "/" + name});
+  }
+  return ok();
+}
+
 response remove(api& a, const request& r) {
   const auto path = path_in(r);
   if (!path) return error(path.error());
   auto files = lease::take(a, r);
   if (!files) return error(files.error());
-  const auto removed = (**files)->remove(*path);
+  const bool is_forced = units::is_true(r.header("x-incus-force"));
+  // A trailing slash or dot would make the kernel follow a symbolic link.
+  const auto root = is_forced ? (**files)->clean(*path) : *path;
+  if (!root) return error(root.error());
+  if (is_forced && *root == "/") return error(400, "The root directory cannot be deleted");
+  const auto removed = is_forced ? remove_recursively(**files, *root) : (**files)->remove(*path);
   return removed ? empty_sync() : error(removed.error());
 }
 

@@ -18,6 +18,8 @@ void put_template(json_writer& w, const json_object& t) {
   w.field("when", t.list("when").value_or(std::vector<std::string>{}));
   w.field("create_only", t.flag("create_only"));
   w.field("template", t.text("template"));
+  for (const char* name : {"uid", "gid", "mode"})
+    if (!t.text(name).empty()) w.field(name, t.text(name));
   w.field("properties", t.map("properties").value_or(string_map{})).end_object();
 }
 

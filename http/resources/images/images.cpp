@@ -19,7 +19,8 @@ namespace {
 constexpr std::size_t passed_on_bytes = 1u << 18;
 constexpr auto passed_on_time_max = std::chrono::seconds(10);
 
-std::string render_image(const state_view& s, const image& i) {
+std::string render_image(const request& r, const state_view& s, const image& i) {
+  const bool is_trusted = api::access_of(r) >= access::restricted;
   json_writer w;
   w.begin_object().field("auto_update", i.auto_update).field("properties", i.properties);
   w.field("public", i.is_public).field("expires_at", render::time_or_zero(i.expires_ms));
@@ -32,6 +33,10 @@ std::string render_image(const state_view& s, const image& i) {
   w.field("type", i.type).field("created_at", render::time_or_zero(i.made_ms));
   w.field("last_used_at", render::time_or_zero(i.last_used_ms));
   w.field("uploaded_at", render::time(i.head.created_ms));
+  w.key("locations").begin_array();
+  for (const auto id : i.locations)
+    if (const auto m = s.row<member>({}, {id.value}); m && is_trusted) w.value(m->name);
+  w.end_array();
   if (!i.origin.server.empty()) {
     w.key("update_source").begin_object().field("alias", i.origin.alias);
     w.field("certificate", i.origin.certificate).field("protocol", i.origin.protocol);
@@ -53,7 +58,7 @@ response show_image(api& a, const request& r, const state_view& s, const std::st
   const image_viewer who(a, r);
   const auto i = find_image(s, api::project_of(s, r, "images"), name, &who);
   if (!i) return no_image(name);
-  auto answer = sync(render_image(s, *i));
+  auto answer = sync(render_image(r, s, *i));
   answer.headers["ETag"] = etag_of(writable(*i));
   return answer;
 }
@@ -214,7 +219,7 @@ void add_image_routes(router& routes, api& a) {
                for (const auto& i : rows_asked<image>(a, s, r, "images")) {
                  if (!who.sees(i)) continue;
                  urls.push_back(state::path_of(s, i));
-                 objects.push_back(render_image(s, i));
+                 objects.push_back(render_image(r, s, i));
                }
                return list_answer(r, urls, objects);
              }));

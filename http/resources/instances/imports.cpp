@@ -11,11 +11,14 @@
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/validation/instance_validation.hpp"
 #include "schemas/basic/architectures.hpp"
+#include "schemas/basic/quotes.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/images/parts/backup_index.hpp"
+
+#include <sstream>
 
 /// Instances from the files of backups.
 namespace muster::http {
@@ -67,6 +70,30 @@ void settle_pool(const state_view& s, instance& i) {
   if (!pool.empty()) root->second["pool"] = pool;
 }
 
+/// Applies the headers of `incus import --config KEY=VALUE --device NAME,KEY=VALUE`.
+status apply_overrides(const state_view& s, const request& r, instance& i) {
+  for (const bool is_device : {false, true}) {
+    std::istringstream words(r.header(is_device ? "x-incus-devices" : "x-incus-config"));
+    for (std::string word; words >> word;) {
+      const auto equals = word.find('=');
+      const auto comma = word.find(',');
+      if (equals == std::string::npos || (is_device && comma > equals))
+        return fail(errc::bad_request, "Invalid override " + in_quotes(word) + ": use " +
+                                           (is_device ? "NAME," : "") + "KEY=VALUE without spaces");
+      const auto key =
+          is_device ? word.substr(comma + 1, equals - comma - 1) : word.substr(0, equals);
+      if (key.starts_with("volatile."))
+        return fail(errc::bad_request, key + " is managed by the server, and cannot be set");
+      const auto name = word.substr(0, comma);
+      auto& keys = is_device ? i.devices.try_emplace(name, expand(s, i).devices[name]).first->second
+                             : i.config;
+      keys[key] = word.substr(equals + 1);
+      if (keys[key].empty()) keys.erase(key);
+    }
+  }
+  return ok();
+}
+
 result<instance> read_instance(const state_view& s, const request& r, const json_object& from) {
   instance i;
   read_wishes(from, i);
@@ -90,6 +117,7 @@ result<instance> read_instance(const state_view& s, const request& r, const json
   } else {
     settle_pool(s, i);
   }
+  if (auto applied = apply_overrides(s, r, i); !applied) return applied.error();
   if (s.find(table::instance, i.head.project, i.name))
     return fail(errc::conflict, "Instance \"" + i.name + "\" already exists");
   if (auto good = from.good(); !good) return good.error();

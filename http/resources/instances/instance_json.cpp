@@ -15,6 +15,7 @@
 #include "http/config/instance_keys.hpp"
 #include "http/resources/instances/guest_state.hpp"
 #include "schemas/applications.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 #include "storage/disk/sha256.hpp"
@@ -195,7 +196,10 @@ std::string state(const state_view& s, const instance& row,
       .begin_object()
       .field("usage", u.memory_bytes)
       .field("usage_peak", u.memory_peak_bytes);
-  w.field("total", use ? instances::memory_total_bytes() : std::uint64_t{0});
+  const auto host_bytes = instances::memory_total_bytes();
+  const auto limit = units::bytes_or_percent(value_in(box.config, "limits.memory"), host_bytes)
+                         .value_or(host_bytes);
+  w.field("total", use ? std::min(limit, host_bytes) : std::uint64_t{0});
   w.field("swap_usage", 0).field("swap_usage_peak", 0).end_object();
   w.key("network").raw(use ? network_of(box, u, is_listed) : "null");
   w.field("pid", static_cast<std::int64_t>(u.pid)).field("processes", u.processes);

@@ -3,6 +3,7 @@
 #include "actors/state/spreads/pool_health.hpp"
 #include "http/resources/metrics/cluster_metrics.hpp"
 #include "http/resources/metrics/instance_metrics.hpp"
+#include "http/resources/projects/project_usage.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/projects.hpp"
 
@@ -84,6 +85,11 @@ response show_metrics(api& a, const request& r, const state_view& s, clock::time
   const auto of_instances = within_asked_project(who, r);
   write_counts(page, s, a.server().self(), of_instances);
   write_instance_metrics(page, a, s, of_instances);
+  auto projects = s.all<project>();
+  std::erase_if(projects, [&](const project& p) {
+    return of_instances.is_confined && !of_instances.sees(p.name);
+  });
+  write_project_metrics(page, s, projects);
   if (!who.is_confined) {
     write_server(page, a, s, began);
     write_cluster_metrics(page, a, s, r.parameter("project"));

@@ -8,6 +8,7 @@
 #include "actors/state/rules/projects.hpp"
 #include "actors/workflows/projects/emptying.hpp"
 #include "http/config/project_keys.hpp"
+#include "http/resources/projects/project_usage.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
@@ -176,48 +177,14 @@ response rename_project(api& a, const request& r, const std::string& name) {
                            });
 }
 
-/// How much of a limit is used; 0 where an instance has none of it.
-std::int64_t usage_of(const state_view& s, const project& p, const std::string& kind,
-                      std::int64_t instances, std::int64_t machines) {
-  if (kind == "instances") return instances;
-  if (kind == "containers") return instances - machines;
-  if (kind == "virtual-machines") return machines;
-  if (kind == "networks")
-    return static_cast<std::int64_t>(s.all<network>(project_id{p.head.id.value}).size());
-  const auto limit = "limits." + kind;
-  if (std::find(state::summed_limits.begin(), state::summed_limits.end(), limit) ==
-      state::summed_limits.end())
-    return 0;
-  const auto used = state::used_of(s, p, limit);
-  return used ? static_cast<std::int64_t>(*used) : 0;
-}
-
 /// What a project uses of what it may.
 response show_usage(const state_view& s, const std::string& name) {
   const auto p = s.by_name<project>({}, name);
   if (!p) return error(404, "Project not found");
-  std::int64_t instances = 0;
-  std::int64_t machines = 0;
-  s.each(table::instance, project_id{p->head.id.value}, [&](const object& row) {
-    ++instances;
-    if (is_machine(std::get<instance>(row))) ++machines;
-    return true;
-  });
   json_writer w;
   w.begin_object().key("resources").begin_object();
-  for (const std::string kind : {"containers", "cpu", "disk", "instances", "memory", "networks",
-                                 "processes", "virtual-machines"}) {
-    const auto most = units::bytes(value_in(p->config, "limits." + kind));
-    w.key(kind).begin_object();
-    w.field("Limit", most ? static_cast<std::int64_t>(*most) : std::int64_t{-1});
-    w.field("Usage", usage_of(s, *p, kind, instances, machines)).end_object();
-  }
-  for (const auto& quota : state::project_quotas) {
-    const auto most = state::quota_limit(*p, quota);
-    w.key(quota.key.substr(quota.key.find('.') + 1)).begin_object();
-    w.field("Limit", most ? static_cast<std::int64_t>(*most) : std::int64_t{-1});
-    w.field("Usage", state::quota_usage(s, *p, quota)).end_object();
-  }
+  for (const auto& [kind, limit, used] : project_allocations(s, *p))
+    w.key(kind).begin_object().field("Limit", limit).field("Usage", used).end_object();
   return sync(w.end_object().end_object().take());
 }
 

@@ -41,7 +41,7 @@ void write_decimal(json_writer& w, const char* name, double value) {
 }
 
 void write_core(json_writer& w, const cpu_core& c) {
-  w.field("core", c.core).field("die", c.die);
+  w.field("core", c.core).field("die", c.die).field("cluster", c.cluster);
   write_list(w, "threads", c.threads, [&](const cpu_thread& t) {
     w.field("id", t.id).field("numa_node", t.numa_node).field("thread", t.thread);
     w.field("online", t.is_online).field("isolated", t.is_isolated);
@@ -63,6 +63,9 @@ void write_cpu(json_writer& w, const machine& m, const std::string& architecture
     write_known(w, "frequency", s.mhz);
     write_known(w, "frequency_minimum", s.mhz_min);
     write_known(w, "frequency_turbo", s.mhz_max);
+    if (s.physical_address_bits == 0) return;
+    w.key("address_sizes").begin_object().field("physical_bits", s.physical_address_bits);
+    w.field("virtual_bits", s.virtual_address_bits).end_object();
   });
   w.field("total", m.cpus()).end_object();
 }
@@ -109,7 +112,8 @@ void write_disk(json_writer& w, const disk& d) {
   write_known(w, "firmware_version", d.firmware);
   w.field("rpm", d.rotates ? 1 : 0);
   write_known(w, "serial", d.serial);
-  w.field("device_id", "");
+  w.field("device_id", d.id_link);
+  write_known(w, "device_path", d.path_link);
   write_list(w, "partitions", d.partitions, [&](const disk_partition& p) {
     w.field("id", p.name).field("device", p.device).field("read_only", p.is_read_only);
     w.field("size", p.size_bytes).field("partition", p.number);
@@ -124,6 +128,13 @@ void write_usb(json_writer& w, const usb_device& d) {
   w.field("product", d.product).field("product_id", d.product_id);
   write_known(w, "serial", d.serial);
   write_decimal(w, "speed", d.mbit_per_s);
+}
+
+void write_serial(json_writer& w, const serial_device& d) {
+  w.field("id", d.name).field("device", d.device).field("driver", d.driver);
+  w.field("device_id", d.id_link).field("device_path", d.path_link);
+  w.field("vendor", d.adapter.vendor).field("vendor_id", d.adapter.vendor_id);
+  w.field("product", d.adapter.product).field("product_id", d.adapter.product_id);
 }
 
 /// `{NAME: [...], "total": n}` under `key`.
@@ -181,6 +192,7 @@ void write_devices(json_writer& w, const devices& all, const availability_writer
       write_list(to, "ports", c.ports, [&](const network_port& p) { write_port(to, p); });
   });
   write_counted(w, "storage", "disks", all.disks, write_disk);
+  write_counted(w, "serial", "devices", all.serial, write_serial);
   write_counted(w, "usb", "devices", all.usb, [&](json_writer& to, const usb_device& d) {
     write_usb(to, d);
     availability.write(

@@ -218,6 +218,7 @@ response create(api& a, const spread_noun& n, const request& r) {
   return a.changing(r, [&a, &n, w](const request& q, const state_view& s) -> api::change {
     const auto level = s.only<cluster>().value_or(cluster{}).level;
     if (auto known = check_known(n, w.kind, level); !known) return error(known.error());
+    if (auto known = check_keys_known_to_all(s, w.config); !known) return error(known.error());
     auto body =
         w.target.empty() ? create_on_all(s, w, node::random_number) : define_on_member(s, w);
     if (!body) return error(body.error());
@@ -260,6 +261,7 @@ response change(api& a, const spread_noun& n, const request& r) {
   if (r.method != "DELETE" && may_add_routes(*wish, false))
     workflows::refresh_host_reports(a.work());
   return a.changing(r, [&a, &n, w = *wish](const request& q, const state_view& s) -> api::change {
+    if (auto known = check_keys_known_to_all(s, w.config); !known) return error(known.error());
     const auto row = find_spread(s, n, q.found.at("name"), home_of_asked(s, q, n));
     if (!row || !is_shown(s, q, a.caller_of(q), *row)) return missing(n);
     const auto name = std::string(name_of(*row));

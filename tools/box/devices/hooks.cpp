@@ -61,7 +61,9 @@ status run_start_hook(const device_record& record) {
   const auto init = static_cast<pid_t>(*pid);
   for (const auto& n : record.has.nics) {
     if (record.notes.contains(n.device)) continue;
-    if (auto done = is_routed_nic(n) ? create_routed_nic(record.has, n, init) : join_vlan(n); !done)
+    if (auto done =
+            is_routed_nic(n) ? create_routed_nic(record.has, n, init) : configure_bridge_port(n);
+        !done)
       return fail(done.error().code, "device " + in_quotes(n.device) + ": " + done.error().detail);
   }
   return set_sysctls_inside(record.has.config, init);
@@ -100,7 +102,7 @@ result<lxc_lines> prepare_hooks(const container& c) {
     if (is_routed_nic(n)) {
       if (auto valid = check_routed_nic(c, n); !valid) return valid.error();
       needs_stop_hook = needs_stop_hook || !proxy_entries_of(n).empty();
-    } else if (n.type == "veth" && !n.vlan.empty()) {
+    } else if (n.type == "veth" && (!n.vlan.empty() || n.mode == isolated_port)) {
       n.host_name = initial_name(c.uuid, n);
     } else {
       continue;

@@ -38,7 +38,8 @@ status make_veth(const container& c, const nic& n, pid_t init) {
        [&] {
          return n.link.empty() ? ok() : host_net::set_link({}, n.host_name, {"master", n.link});
        },
-       [&] { return join_vlan(n); }, [&] { return host_net::set_link({}, n.host_name, {"up"}); }});
+       [&] { return configure_bridge_port(n); },
+       [&] { return host_net::set_link({}, n.host_name, {"up"}); }});
 }
 
 /// It gets its name inside: Linux 6.1 refuses one that the server has, too.
@@ -47,7 +48,7 @@ status make_macvlan(const nic& n, pid_t init) {
   const auto first = "mum" + there;
   if (auto made = host_net::add_link({}, first,
                                      {"link", n.link, "address", n.hwaddr, "netns", there, "type",
-                                      "macvlan", "mode", "bridge"});
+                                      "macvlan", "mode", n.mode.empty() ? "bridge" : n.mode});
       !made)
     return made;
   auto named = host_net::set_link(netns::of_process(init), first, {"name", n.name});
@@ -131,7 +132,7 @@ result<lxc_lines> nic_lines(const container& c) {
     add("name", n.name);
     add("flags", "up");
     add("mtu", n.mtu);
-    if (n.type == "macvlan") add("macvlan.mode", "bridge");
+    if (n.type == "macvlan") add("macvlan.mode", n.mode.empty() ? "bridge" : n.mode);
     if (n.type == "veth") add("veth.pair", initial_name(c.uuid, n));
     add("hwaddr", n.hwaddr);
     if (const auto own = net::prefix::parse(n.own))  // liblxc 5.0 miscounts the broadcast address

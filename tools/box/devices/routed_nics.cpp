@@ -9,6 +9,7 @@
 #include "tools/box/devices/borrowed_interface.hpp"
 
 #include <algorithm>
+#include <set>
 #include <sstream>
 
 namespace muster::instances {
@@ -22,6 +23,13 @@ constexpr unsigned overlay_ipv6_metric = 1025;
 
 /// The parsed values of a routed or overlay `nic`.
 struct routed_nic {
+  struct host_routing {
+    std::string gateway;  ///< the host's address on its side of the NIC
+    bool has_default_route = true;
+    std::set<unsigned> tables{};
+  };
+  /// By address family; used only with `nictype=routed`.
+  std::map<int, host_routing> routing{{4, {"169.254.0.1"}}, {6, {"fe80::1"}}};
   bool is_overlay = false;
   netns host_side;
   /// The interface's name in the container; empty for a VM. `name`, `host_name` and `parent` have
@@ -77,6 +85,16 @@ result<routed_nic> parse_routed_nic(const container& c, const nic& n) {
       r.addresses.push_back(parsed(text, net::address::parse(text)));
   for (const auto& text : units::words(n.routes))
     r.routes.push_back(parsed(text, net::prefix::parse_route(text)));
+  for (const auto& text : units::words(n.host_addresses)) {
+    const auto address = parsed(text, net::address::parse(text));
+    r.routing[address.family].gateway = address.text();
+  }
+  for (const auto& text : units::words(n.without_gateway))
+    r.routing[text == "4" ? 4 : 6].has_default_route = false;
+  for (const auto& [family, tables] : {std::pair{4, n.ipv4_tables}, {6, n.ipv6_tables}})
+    for (const auto& text : units::words(tables.empty() ? "254" : tables))
+      r.routing[family].tables.insert(
+          parsed(text, net::parse_number(text, UINT32_MAX, net::number_syntax::lenient)));
   if (!n.own.empty())
     r.static_address = parsed(n.own, net::prefix::parse(net::without_leading_zeros(n.own)));
   if (!n.gateway.empty())
@@ -90,9 +108,6 @@ result<routed_nic> parse_routed_nic(const container& c, const nic& n) {
                 "the network " + in_quotes(n.link) + " has not been created on this member yet");
   return r;
 }
-
-/// Returns the gateway address that the host has on the host side of every NIC of `nictype=routed`.
-const char* routed_gateway(int family) { return family == 4 ? "169.254.0.1" : "fe80::1"; }
 
 host_net::arguments add_address_command(const std::string& address, int family,
                                         const std::string& interface) {
@@ -113,14 +128,19 @@ void add_overlay_routes(host_net::batch& to, const routed_nic& r) {
 }
 
 void add_host_routes(host_net::batch& to, const routed_nic& r) {
+  const auto add_route = [&](const net::prefix& range) {
+    const auto& routing = r.routing.at(range.host.family);
+    for (const auto table : routing.tables)
+      to.add({"route", "add", range.text(), "dev", r.host_name, "table", std::to_string(table)});
+  };
   for (const int family : {4, 6})
     if (r.address_of(family))
-      to.add(add_address_command(routed_gateway(family), family, r.host_name));
+      to.add(add_address_command(r.routing.at(family).gateway, family, r.host_name));
   for (const auto& address : r.addresses) {
-    to.add({"route", "add", address.text(), "dev", r.host_name});
+    add_route(net::prefix::of(address));
     if (!r.parent.empty()) to.add({"neigh", "replace", "proxy", address.text(), "dev", r.parent});
   }
-  for (const auto& range : r.routes) to.add({"route", "add", range.text(), "dev", r.host_name});
+  for (const auto& range : r.routes) add_route(range);
 }
 
 std::vector<std::pair<std::string, const char*>> host_side_sysctls(const routed_nic& r) {
@@ -192,10 +212,10 @@ status configure_inside(const routed_nic& r, const netns& inside) {
   for (const auto& address : r.addresses)
     commands.add(add_address_command(address.text(), address.family, r.name));
   for (const int family : {4, 6}) {
-    if (!r.address_of(family)) continue;
-    commands.add({"route", "add", routed_gateway(family), "dev", r.name});
+    if (!r.address_of(family) || !r.routing.at(family).has_default_route) continue;
+    commands.add({"route", "add", r.routing.at(family).gateway, "dev", r.name});
     commands.add(
-        {"route", "add", "default", "via", routed_gateway(family), "dev", r.name, "onlink"});
+        {"route", "add", "default", "via", r.routing.at(family).gateway, "dev", r.name, "onlink"});
   }
   return commands.run(inside);
 }

@@ -52,7 +52,7 @@ status connect_to_bridge(const container& c, const nic& n) {
   if (!n.link.empty()) settings.insert(settings.end(), {"master", n.link});
   return run_steps({[&] { return mark_host_interface(c.uuid, n); }, [&] { return prepare_vlan(n); },
                     [&] { return host_net::set_link({}, n.host_name, settings); },
-                    [&] { return join_vlan(n); }, [&] { return apply_filter(c, n); },
+                    [&] { return configure_bridge_port(n); }, [&] { return apply_filter(c, n); },
                     [&] { return host_net::set_link({}, n.host_name, {"up"}); }});
 }
 

@@ -73,8 +73,10 @@ class Status(unittest.TestCase):
             client.done("GET", made.json["operation"] + "/wait?timeout=60")
             self.pool_that_cannot_be_made(client)
             running = client.ask("POST", "/1.0/instances/c1/exec", {"command": ["sleep", "1000"]})
+            wait_for(lambda: all(member["cpu"] for member in seen_by(c[0])[1]["members"]))  # a CPU rate needs two readings
             how, seen = seen_by(c[0])
             self.assertEqual(how, DEGRADED)
+
             self.assertEqual([(o["member"], o["description"]) for o in seen["operations"]], [("n2", "Executing command")])
             client.ask("DELETE", running.json["operation"])
             counts = {m["name"]: (m["instances"], m["instances_running"], m["warnings"]) for m in seen["members"]}

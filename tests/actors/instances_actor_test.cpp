@@ -1,6 +1,9 @@
 #include "actors/instances/instances_actor.hpp"
 
+#include "actors/instances/recovery/lost.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/instances/container_files.hpp"
 #include "tests/actors/fake_driver.hpp"
 #include "tests/actors/stepped.hpp"
 
@@ -201,6 +204,19 @@ BOOST_AUTO_TEST_CASE(emulation_warning_is_resolved_on_a_member_without_vms) {
   BOOST_REQUIRE(k.w.apply(raise_warning{type, {1}, {}, "no KVM", severity::moderate}).done);
   k.pass(2s);
   BOOST_TEST(!state::is_raised(k.w.state, type, {1}, {}));
+}
+
+BOOST_AUTO_TEST_CASE(record_file_is_written_only_after_the_instance_has_claimed_its_directory) {
+  instances_fixture k;
+  const auto i = k.make("a", power::stopped);
+  const auto directory = container_directory(k.data_dir, i.head.id);
+  std::filesystem::create_directories(directory + "/" + arrived_name);
+  log_index noted;
+  note_record(k.w.state, i, directory, noted);
+  BOOST_TEST(holds_nothing_own(directory));
+  BOOST_REQUIRE(store_container_identity(directory, {"u", i.uuid, i.generation, layout::copy}));
+  note_record(k.w.state, i, directory, noted);
+  BOOST_CHECK(read_last_record(directory));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

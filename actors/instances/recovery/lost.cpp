@@ -172,7 +172,11 @@ void note_record(const state_view& s, const object& row, const std::string& fold
   const auto all_kept = kept_of(s, row);
   auto last = head_of(row).modified;
   for (const auto& one : all_kept) last = std::max(last, head_of(one).modified);
-  if (std::exchange(noted, last) == last) return;
+  if (noted == last) return;
+  // An arriving instance claims its directory only if the directory contains no other files.
+  if (std::holds_alternative<instance>(row) && holds_nothing_own(folder)) return;
+  noted = last;
+
   const auto in = s.row<project>({}, {head_of(row).project.value});
   if (!in) return;
   std::string text;

@@ -29,7 +29,8 @@ result<profile> requested_application(const state_view& s, const request& r) {
 }
 
 response list_applications(const api& a, const request& r, const state_view& s) {
-  if (!api::project_of(s, r, "")) return error(404, "Project not found");
+  // With all-projects, access to the named project was not checked, so its existence stays hidden.
+  if (!r.asks("all-projects") && !api::project_of(s, r, "")) return error(404, "Project not found");
   std::vector<std::string> urls;
   std::vector<std::string> objects;
   for (const auto& p : rows_asked<profile>(a, s, r, "")) {

@@ -103,7 +103,11 @@ class Importing(unittest.TestCase):
         """(metadata of the operation, error)"""
         if started.status != 202:
             return None, started.json["error"]
-        ended = (c or self.client()).get(started.json["operation"].split("?")[0] + "/wait?timeout=60").json
+
+        def final_answer():
+            answer = (c or self.client()).get(started.json["operation"].split("?")[0] + "/wait?timeout=30").json
+            return answer if answer["type"] == "error" or answer["metadata"]["status"] != "Running" else None
+        ended = wait_for(final_answer, 240)  # archives are read at a low priority, which is slow on a busy host
         if ended["type"] == "error":
             return None, ended["error"]
         return ended["metadata"]["metadata"] or {}, ended["metadata"]["err"] or None

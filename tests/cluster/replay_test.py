@@ -131,6 +131,10 @@ ADDS = {
     "cluster/groups config": "clustering_groups_config",
     "cluster/groups config.user.x": "clustering_groups_config",
     "cluster/groups used_by": "cluster_group_usedby",
+    "images locations": "image_locations",
+    "resources serial": "resources_serial",
+    "resources serial.devices": "resources_serial",
+    "resources serial.total": "resources_serial",
 }
 # Keys that only muster has, and the row of docs/reference/differences.md.
 OWN = {f"instances {c}.volatile.placement": WHY for c in ("config", "expanded_config")}

@@ -148,7 +148,8 @@ class UnsetKeys(unittest.TestCase):
                 served = f.read().split("\0")
             addresses = [(a["local"], a["prefixlen"]) for a in json.loads(output("ip", "-j", "addr", "show", "dev", name))[0]["addr_info"]]
             own = [link[:4] + link[5:] for link in links() if link[0] in (name, port)]  # omits the link state: a bridge's state follows its ports
-            return served, addresses, own, [output("nft", "list", "table", family, "muster_" + name) for family in ("ip", "ip6")]
+            snooping = json.loads(output("ip", "-d", "-j", "link", "show", "dev", name))[0]["linkinfo"]["info_data"]["mcast_snooping"]
+            return served, addresses, own, snooping, [output("nft", "list", "table", family, "muster_" + name) for family in ("ip", "ip6")]
 
         before = bridge_now()
         for key, value in BRIDGE.items():

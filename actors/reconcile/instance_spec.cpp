@@ -1,14 +1,9 @@
 #include "actors/reconcile/instance_spec.hpp"
 
-#include "actors/host/instance_devices/host_interface.hpp"
-#include "actors/host/instance_devices/nic_filter.hpp"
-#include "actors/host/instance_devices/vlans.hpp"
 #include "actors/host/limits/rates.hpp"
 #include "actors/host/qemu/running_vm.hpp"
-#include "actors/reconcile/application_addresses.hpp"
 #include "actors/reconcile/passthrough_spec.hpp"
 #include "actors/reconcile/vm_spec.hpp"
-#include "actors/state/networks/leases.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/applications.hpp"
@@ -16,9 +11,6 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
-#include "schemas/net/ports.hpp"
-#include "schemas/network_kinds.hpp"
-#include "schemas/network_local_names.hpp"
 #include "schemas/passthrough.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
@@ -35,205 +27,6 @@
 namespace muster::instances {
 
 namespace {
-
-/// Type and link of a device: of its network, or as it says itself.
-nic nic_on(const state_view& state, const string_map& device, member_id self, project_id of) {
-  nic n;
-  auto kind = value_in(device, "nictype");
-  n.link = value_in(device, "parent");
-  const auto named = value_in(device, "network");
-  const auto row = find_network(state, of, named);
-  if (!named.empty() && !row) return {};  // its link is another one's
-  if (row) {
-    const auto on = kind_of_network(row->type);
-    kind = on.nictype;
-    const auto part = row->across.parts.find(self);
-    n.link = !on.has_parent                    ? local_network_name(*row)
-             : part == row->across.parts.end() ? std::string{}
-                                               : value_in(part->second.config, "parent");
-  }
-  if (row && kind_of_network(row->type).is_cluster_wide) n.type = wire_type;
-  if (kind == "bridged" || kind == "p2p") n.type = "veth";
-  if (kind == "p2p") n.link.clear();  // its other end is the host's
-  if (kind == "macvlan") n.type = "macvlan";
-  if (kind == "routed") n.type = routed_type;
-  if (kind == "physical") n.type = "phys";
-  const auto of_network = row ? value_in(row->config, "vlan") : std::string{};
-  assign_vlan(n, of_network.empty() ? value_in(device, "vlan") : of_network);
-  return n;
-}
-
-/// The same at each start: the lower half comes from the instance and the device.
-std::string address_for(const std::string& seed) {
-  const auto hash = sha256_hex(seed);
-  return generated_mac_prefix + hash.substr(0, 2) + ":" + hash.substr(2, 2) + ":" +
-         hash.substr(4, 2);
-}
-
-/// Other end of an interface for which nobody has chosen one.
-std::string host_name_for(const state_view& state, const std::string& uuid, const nic& n) {
-  const auto config = state.only<server_config>().value_or(server_config{}).config;
-  return generate_host_name(uuid, n, value_in(config, "instances.nic.host_name") == "mac");
-}
-
-/// `ip` and liblxc would read a number with leading zeros as octal.
-std::string decimal_in(const string_map& config, const char* key) {
-  const auto number =
-      net::parse_number(value_in(config, key), UINT32_MAX, net::number_syntax::lenient);
-  return number ? std::to_string(*number) : std::string{};
-}
-
-/// Returns the NIC's fixed IPv6 address, or else the one that it derives from its MAC address. On
-/// the overlay, a fixed address counts only if it is a free address of the network's subnet.
-std::optional<net::address> ipv6_address_of(const string_map& device, const nic& n,
-                                            const std::optional<network>& on) {
-  const auto text = value_in(device, "ipv6.address");
-  if (text == "none") return std::nullopt;
-  const auto fixed = net::address::parse(text);
-  if (fixed && n.type != wire_type) return fixed;
-  const auto subnet = on ? net::prefix::parse(value_in(on->config, "ipv6.address")) : std::nullopt;
-  const auto hwaddr = net::mac_address::parse(n.hwaddr);
-  if (!subnet || subnet->host.is_v4() || !hwaddr) return std::nullopt;
-  if (fixed && subnet->addresses().contains(*fixed) && *fixed != subnet->host) return fixed;
-  return net::eui64(*subnet, *hwaddr);
-}
-
-}  // namespace
-
-std::vector<nic> nics_of(const state_view& state, const device_map& devices,
-                         const std::string& seed, member_id self, project_id of) {
-  std::vector<nic> all;
-  for (const auto& [name, device] : devices) {
-    if (value_in(device, "type") != "nic") continue;
-    auto n = nic_on(state, device, self, of);
-    if (n.type.empty() ||
-        (n.link.empty() && value_in(device, "nictype") != "p2p" && n.type != routed_type))
-      continue;
-    n.device = name;
-    n.name = value_in(device, "name");
-    n.hwaddr = value_in(device, "hwaddr");
-    if (n.hwaddr.empty() && n.type != "phys") n.hwaddr = address_for(seed + "/" + name);
-    if (n.type == "veth") n.host_name = value_in(device, "host_name");
-    if ((n.type == "veth" || n.type == routed_type) && n.host_name.empty())
-      n.host_name = host_name_for(state, seed, n);
-    if (n.type == wire_type) n.host_name = "c" + sha256_hex(seed + "/" + name).substr(0, 12);
-    if (n.type == wire_type)
-      if (const auto address =
-              ipv6_address_of(device, n, find_network(state, of, value_in(device, "network"))))
-        n.ipv6 = address->text();
-    n.mtu = decimal_in(device, "mtu");
-    if (n.mtu.empty() && n.type == "phys")
-      n.mtu = decimal_in(
-          find_network(state, of, value_in(device, "network")).value_or(network{}).config, "mtu");
-    n.queue = decimal_in(device, "queue.tx.length");
-    n.mode = units::is_true(value_in(device, "security.port_isolation")) ? isolated_port
-                                                                         : value_in(device, "mode");
-    const auto rate = [&device = device](const char* key) {
-      const auto own = bit_rate(value_in(device, key));
-      const auto bits = own ? own : bit_rate(value_in(device, "limits.max"));
-      return bits ? std::to_string(*bits) : std::string{};
-    };
-    n.ingress = rate("limits.ingress");
-    n.egress = rate("limits.egress");
-    all.push_back(std::move(n));
-  }
-  return all;
-}
-
-namespace {
-
-/// Further ranges that lead to an interface. @param family ipv4 or ipv6
-std::vector<std::string> ranges_behind(const string_map& device, const std::string& family) {
-  auto all = units::words(value_in(device, family + ".routes"));
-  for (auto& one : units::words(value_in(device, family + ".routes.external")))
-    all.push_back(std::move(one));
-  return all;
-}
-
-/// ACLs on a bridge match by address, so a NIC that has its own must keep to its addresses.
-bool has_own_acls(const state_view& state, const string_map& device) {
-  return std::any_of(device.begin(), device.end(),
-                     [](const auto& item) {
-                       return item.first.starts_with("security.acls") && !item.second.empty();
-                     }) &&
-         state.only<cluster>().value_or(cluster{}).level >= levels::sixth;
-}
-
-/// A value that does not parse is left out, so the filter drops its packets.
-std::vector<net::prefix> prefixes_of(const string_map& device, const std::string& family,
-                                     const std::optional<net::address>& own) {
-  std::vector<net::prefix> all;
-  if (own) all.push_back(net::prefix::of(*own));
-  for (const auto& text : ranges_behind(device, family))
-    if (const auto range = net::prefix::parse_route(text)) all.push_back(*range);
-  return all;
-}
-
-/// Addresses that an interface may send under, and what a filter says of them.
-void add_filter(const state_view& state, const instance& row, const string_map& device,
-                const string_map& leases, nic& n) {
-  if (n.type != "veth") return;
-  const auto on = find_network(state, row.head.project, n.link);
-  if (on && n.mtu.empty()) {
-    n.bridge_mtu = decimal_in(on->config, "bridge.mtu");
-    // A tap does not know its former value, so it could not tell that the key was unset.
-    if (n.bridge_mtu.empty() && is_machine(row)) n.bridge_mtu = "1500";
-  }
-  const bool has_acls = on && has_own_acls(state, device);
-  const auto is_on = [&](const char* key) {
-    return has_acls || units::is_true(value_in(device, key));
-  };
-  const bool filters_v4 = is_on("security.ipv4_filtering");
-  const bool filters_v6 = is_on("security.ipv6_filtering");
-  if (!is_on("security.mac_filtering") && !filters_v4 && !filters_v6) return;
-  nic_filter filter{net::mac_address::parse(n.hwaddr).value_or(net::mac_address{})};
-  const auto fixed = value_in(device, "ipv4.address");
-  if (filters_v4)
-    filter.v4 = prefixes_of(
-        device, "ipv4", net::address::parse(fixed.empty() ? value_in(leases, n.device) : fixed));
-  if (filters_v6) filter.v6 = prefixes_of(device, "ipv6", ipv6_address_of(device, n, on));
-  filter.is_in_vlan = !n.vlan.empty();
-  filter.checks_destination = has_acls;
-  if (on)
-    if (const auto subnet =
-            net::prefix::parse(net::without_leading_zeros(value_in(on->config, "ipv4.address"))))
-      filter.broadcast = subnet->addresses().last;
-  n.filter = filter_rules(filter);
-  const auto in = project_name(state, row.head.project);
-  n.filter_label = filter_label(in == default_project ? "" : in, row.name, n.device,
-                                sha256_hex(row.uuid + "/" + n.device).substr(0, 32));
-}
-
-void add_host_routing(const string_map& device, nic& n) {
-  const auto append = [](std::string& list, const std::string& item) {
-    if (!item.empty()) list += (list.empty() ? "" : ",") + item;
-  };
-  for (const auto& [family, tables] : {std::pair{"4", &n.ipv4_tables}, {"6", &n.ipv6_tables}}) {
-    const auto prefix = std::string("ipv") + family;
-    append(n.host_addresses, value_in(device, prefix + ".host_address"));
-    if (value_in(device, prefix + ".gateway") == "none") append(n.without_gateway, family);
-    *tables = value_in(device, prefix + ".host_tables");
-    if (const auto extra = value_in(device, prefix + ".host_table"); !extra.empty())
-      *tables = "254," + extra;  // 254 is the main table
-  }
-}
-
-/// What a wire needs to know of its network.
-void add_way(const state_view& state, const instance& row, const string_map& device,
-             const string_map& leases, nic& n) {
-  const auto on = find_network(state, row.head.project, value_in(device, "network"));
-  if (n.type == routed_type) {
-    n.ipv4 = value_in(device, "ipv4.address");
-    n.ipv6 = value_in(device, "ipv6.address");
-    add_host_routing(device, n);
-  }
-  if (n.type != wire_type || !on) return;
-  n.ipv4 = value_in(leases, n.device);
-  n.gate = value_in(on->config, "bridge.hwaddr");
-  const auto most = decimal_in(on->config, "bridge.mtu");
-  if (n.mtu.empty() || units::number(most).value_or(0) < units::number(n.mtu).value_or(0))
-    n.mtu = most;
-}
 
 disk node_of(const std::string& name, const string_map& device) {
   const auto set = [&](const char* key, const char* otherwise) {
@@ -346,36 +139,6 @@ std::vector<proxy> proxies_of(const device_map& devices) {
   return all;
 }
 
-/// On the bridges that this cluster has made.
-std::vector<reservation> reservations_of(const state_view& state, const device_map& devices,
-                                         const instance& row, const std::vector<nic>& nics,
-                                         const string_map& leases) {
-  std::vector<reservation> all;
-  for (const auto& n : nics) {
-    const bool is_wire = n.type == wire_type;
-    if (n.type != "veth" && !is_wire) continue;
-    const auto named = is_wire ? value_in(devices.at(n.device), "network") : n.link;
-    const auto on = find_network(state, row.head.project, named);
-    if (!on || !kind_of_network(on->type).has_dhcp_and_dns) continue;
-    const auto name = state::dns_name_on(state, *on, row);
-    const auto mode = value_in(on->config, "dns.mode");
-    auto address = value_in(devices.at(n.device), "ipv4.address");
-    if (const auto lease = leases.find(n.device); lease != leases.end()) address = lease->second;
-    if (address == "none") continue;
-    // A filter lets only one address pass, so DHCPv6 must not give another.
-    const auto& device = devices.at(n.device);
-    const bool is_reserved =
-        !value_in(device, "ipv6.address").empty() ||
-        (!is_wire && units::is_true(value_in(on->config, "ipv6.dhcp.stateful")) &&
-         (units::is_true(value_in(device, "security.ipv6_filtering")) ||
-          has_own_acls(state, device)));
-    const auto address6 = is_reserved ? ipv6_address_of(device, n, on) : std::nullopt;
-    all.push_back({n.link, n.device, n.hwaddr, address, mode == "dynamic" ? "" : name,
-                   address6 ? address6->text() : ""});
-  }
-  return all;
-}
-
 /// Of the root disk and the others.
 std::vector<disk_bound> bounds_of(const device_map& devices, const container& c) {
   std::vector<disk_bound> all;
@@ -412,24 +175,6 @@ void make_machine(const state_view& state, const instance& row, const device_map
     if (const auto v = state::find_volume(state, home, value_in(device, "pool"), row.owner,
                                           value_in(device, "source")))
       drive["content"] = v->content;
-  }
-}
-
-/// A running guest keeps its MAC addresses, so filters, routes and DHCP must keep them too.
-void keep_running_addresses(container& c, device_map& devices) {
-  const auto has = vms::running_hardware(c);
-  if (!has) return;
-  for (const auto& [name, one] : has->devices) {
-    const auto device = devices.find(name);
-    if (one.kind() != "nic" || device == devices.end() || value_in(device->second, "type") != "nic")
-      continue;
-    auto next = value_in(device->second, "hwaddr");
-    if (next.empty()) next = address_for(c.uuid + "/" + name);
-    const auto running = value_in(one.attributes, "hwaddr");
-    if (next == running) continue;
-    device->second["hwaddr"] = running;
-    if (text_rules::lower(next) != text_rules::lower(running))
-      c.config[vms::next_hwaddr_key(name)] = next;
   }
 }
 
@@ -509,18 +254,7 @@ container container_of(const state_view& state, const instance& row, const std::
   for (const auto& [name, device] : devices)
     if (value_in(device, "type") == "disk" && value_in(device, "path") == "/")
       c.disk_size = units::bytes(value_in(device, "size")).value_or(0);
-  if (is_machine(row)) keep_running_addresses(c, all.devices);
-  c.nics = nics_of(state, devices, row.uuid, row.owner, row.head.project);
-  const auto leases = state::leases_of(state, row);
-  for (auto& n : c.nics) {
-    for (const char* family : {"ipv4", "ipv6"})
-      for (const auto& one : ranges_behind(devices.at(n.device), family))
-        n.routes += (n.routes.empty() ? "" : ",") + one;
-    add_filter(state, row, devices.at(n.device), leases, n);
-    add_way(state, row, devices.at(n.device), leases, n);
-  }
-  c.reservations = reservations_of(state, devices, row, c.nics, leases);
-  if (is_application(c.config)) configure_addresses(state, row, devices, c);
+  add_nics(state, row, all.devices, c);
   c.disks = disks_of(state, devices, row, data_dir);
   for (auto& d : c.disks)
     if (!d.host_path.empty() && !d.is_shifted && d.node.empty())

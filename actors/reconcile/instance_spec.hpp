@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/reconcile/nic_spec.hpp"
 #include "schemas/box/container.hpp"
 #include "schemas/state_view.hpp"
 
@@ -8,12 +9,6 @@
 /// for networks both act on this result.
 namespace muster::instances {
 
-/// Returns the NICs among the devices.
-/// @param seed the instance's UUID, from which MAC addresses and interface names are derived
-/// @param self the member whose parent interfaces are used
-/// @param of the instance's project; unset: the project has no networks of its own
-std::vector<nic> nics_of(const state_view& state, const device_map& devices,
-                         const std::string& seed, member_id self, project_id of = {});
 container container_of(const state_view& state, const instance& row, const std::string& data_dir);
 
 /// Returns the instance id for cloud-init, which configures the guest again when the id changes.

@@ -1,10 +1,9 @@
 #include "http/config/device_keys.hpp"
 
-#include "actors/host/instance_devices/host_interface.hpp"
 #include "actors/host/instance_devices/proxy_address.hpp"
 #include "actors/host/limits/rates.hpp"
-#include "actors/networks/drivers/network_keys.hpp"
 #include "actors/state/instance_references.hpp"
+#include "http/config/nic_keys.hpp"
 #include "http/config/passthrough_keys.hpp"
 #include "http/extensions/extensions.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -13,8 +12,6 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/keys/vm_device_models.hpp"
 #include "schemas/net/address.hpp"
-#include "schemas/net/names.hpp"
-#include "schemas/network_kinds.hpp"
 #include "schemas/passthrough.hpp"
 #include "schemas/projects.hpp"
 
@@ -29,8 +26,6 @@ bool is_major(std::string_view v) { return units::number(v, (1 << 12) - 1).has_v
 
 bool is_minor(std::string_view v) { return units::number(v, (1 << 20) - 1).has_value(); }
 
-bool is_interface_name(std::string_view v) { return net::interface_name::parse(v).has_value(); }
-
 /// Normalizes a path: "/mnt" for "/mnt/", "//mnt" and "/mnt/.".
 std::string normalized_path(const std::string& path) {
   std::string place;
@@ -39,68 +34,12 @@ std::string normalized_path(const std::string& path) {
   return place.empty() ? "/" : place;
 }
 
-/// Validates the name of a new interface. "lo" is refused, because every network namespace already
-/// has that interface.
-bool is_new_interface(std::string_view v) { return v != "lo" && is_interface_name(v); }
-
-/// Validates the name of a host-side interface. Names of the form that the server generates are
-/// refused, because the server recognizes such interfaces as its own by the name alone.
-bool is_host_interface_name(std::string_view v) {
-  return is_new_interface(v) && !instances::is_generated_name(std::string(v));
-}
-
 bool is_bus(std::string_view v) {
   return find_model(vm_disk_models, v) != nullptr || v == "auto" || v == "virtiofs";
 }
 
-bool is_nic_model(std::string_view v) { return find_model(vm_nic_models, v) != nullptr; }
 bool is_cache(std::string_view v) { return values::is_one_of(v, {"none", "writeback", "unsafe"}); }
 bool is_disk_rate(std::string_view v) { return instances::disk_rate_of(v).has_value(); }
-
-bool is_bit_rate(std::string_view v) { return instances::bit_rate(v).has_value(); }
-
-/// Validates a list of addresses. NICs of type "routed" can have several.
-template <int Family>
-bool is_address_list(std::string_view v) {
-  const auto all = units::words(std::string(v));
-  return v == "none" || (!all.empty() && v.size() <= 1024 &&
-                         std::all_of(all.begin(), all.end(), [](const std::string& one) {
-                           const auto at = net::address::parse(one);
-                           return at && at->family == Family;
-                         }));
-}
-constexpr auto is_address4 = is_address_list<4>;
-constexpr auto is_address6 = is_address_list<6>;
-
-/// Validates a list of subnets. The whole address space is refused: it would replace the host's
-/// default route.
-template <int Family>
-bool is_ranges(std::string_view v) {
-  const auto all = units::words(std::string(v));
-  return v.size() <= 1024 && std::all_of(all.begin(), all.end(), [](const std::string& one) {
-           const auto at = net::prefix::parse_route(one);
-           return at && at->host.family == Family && at->length != 0 && *at == at->subnet();
-         });
-}
-constexpr auto is_ranges4 = is_ranges<4>;
-constexpr auto is_ranges6 = is_ranges<6>;
-
-bool is_gateway_mode(std::string_view v) { return v == "auto" || v == "none"; }
-bool is_macvlan_mode(std::string_view v) {
-  return values::is_one_of(v, {"bridge", "vepa", "private", "passthru"});
-}
-/// Refuses 255, the kernel's table of local addresses.
-bool is_routing_table(std::string_view v) {
-  const auto id = units::number(v, UINT32_MAX).value_or(0);
-  return id != 0 && id != 255;
-}
-bool are_routing_tables(std::string_view v) {
-  const auto all = units::words(std::string(v));
-  return !all.empty() && all.size() <= 16 && std::ranges::all_of(all, is_routing_table);
-}
-bool is_nic_type(std::string_view v) {
-  return v == "bridged" || v == "macvlan" || v == "physical" || v == "p2p" || v == "routed";
-}
 
 bool is_container_path(std::string_view v) {
   return v.starts_with('/') && v.size() <= 4096 && v.find("/../") == std::string_view::npos &&
@@ -139,29 +78,6 @@ status check_forward(const string_map& device) {
   return ok();
 }
 
-/// Validates the number of a NIC's addresses. A routed NIC must name its addresses, because none
-/// are assigned to it; other NICs have at most one address per family.
-status check_addresses_of(const string_map& device, const std::string& kind) {
-  const bool is_routed = kind == "routed";
-  for (const std::string key : {"ipv4.host_table", "ipv6.host_table"})
-    if (!value_in(device, key).empty() && !value_in(device, key + "s").empty())
-      return fail(errc::bad_request, "Set either " + key + " or " + key + "s");
-  bool has_any = false;
-  for (const std::string key : {"ipv4.address", "ipv6.address"}) {
-    const auto value = value_in(device, key);
-    has_any = has_any || (!value.empty() && value != "none");
-    if (!is_routed && value.find(',') != std::string::npos)
-      return fail(errc::bad_request,
-                  "Only a NIC of type routed can have several addresses in \"" + key + "\"");
-    if (is_routed && value == "none")
-      return fail(errc::bad_request, "Leave out \"" + key + "\" if the NIC has no such address");
-  }
-  return has_any || !is_routed
-             ? ok()
-             : status(fail(errc::bad_request,
-                           "A NIC of type routed needs \"ipv4.address\" or \"ipv6.address\""));
-}
-
 status check_device(const std::string& name, const string_map& device) {
   const auto type = value_in(device, "type");
   const auto bad = [&](const std::string& why) {
@@ -190,8 +106,6 @@ status check_device(const std::string& name, const string_map& device) {
       return bad(good.error().detail);
   if (type == "proxy" && units::is_true(value_in(device, "nat")))
     if (auto good = check_forward(device); !good) return bad(good.error().detail);
-  const auto network = value_in(device, "network");
-  const auto kind = value_in(device, "nictype");
   const auto path = value_in(device, "path");
   const auto source = value_in(device, "source");
   if (const auto why = missing_selector(device); !why.empty()) return bad(why);
@@ -217,185 +131,12 @@ status check_device(const std::string& name, const string_map& device) {
     return bad(
         "a disk must either be the root disk, with \"path\" set to \"/\", or have a \"source\": "
         "the name of a custom volume of its pool, or without a pool a path on the server");
-  if (type == "nic" && network.empty() == kind.empty())
-    return bad("exactly one of \"network\" and \"nictype\" is needed");
   if (type == "nic")
-    if (auto good = check_addresses_of(device, kind); !good) return bad(good.error().detail);
-  if (type == "nic" && !kind.empty() && kind != "p2p" && kind != "routed" &&
-      value_in(device, "parent").empty())
-    return bad("\"parent\" is needed");
+    if (auto good = check_nic(device); !good) return bad(good.error().detail);
   return ok();
 }
 
 using namespace key_columns;
-constexpr config_key nic_table[] = {
-    {"boot.priority", values::count, start, harmless, allowed,
-     "Order in which virtual machines boot from networks, highest first"},
-    {"host_name",
-     {"string", is_host_interface_name},
-     acts,
-     harmless,
-     guarded,
-     "Name of the host-side interface"},
-    {"hwaddr", values::mac, acts, harmless, allowed, "MAC address"},
-    {"io.bus",
-     {"string", is_nic_model},
-     start,
-     harmless,
-     allowed,
-     "Model of the NIC in virtual machines: virtio, e1000, e1000e, pcnet, rtl8139 or vmxnet3. "
-     "Unset: by hardware.devices"},
-    {"ipv4.address",
-     {"string", is_address4},
-     acts,
-     harmless,
-     allowed,
-     "Static address in the network, assigned by DHCP; none: no address"},
-    {"ipv4.gateway",
-     {"string", is_gateway_mode},
-     acts,
-     harmless,
-     guarded,
-     "Whether a routed NIC gets a default route in a container: auto or none",
-     "auto"},
-    {"ipv4.host_address", networks::network_values::address4, acts, harmless, guarded,
-     "Gateway address of a routed NIC on the host", "169.254.0.1"},
-    {"ipv4.host_table",
-     {"integer", is_routing_table},
-     acts,
-     harmless,
-     guarded,
-     "Routing table that gets the routes to a routed NIC, in addition to the main table"},
-    {"ipv4.host_tables",
-     {"string", are_routing_tables},
-     acts,
-     harmless,
-     guarded,
-     "Up to 16 routing tables that get the routes to a routed NIC",
-     "254"},
-    {"ipv4.routes",
-     {"string", is_ranges4},
-     acts,
-     harmless,
-     guarded,
-     "Additional subnets routed to the NIC, comma-separated: 198.51.100.0/24"},
-    {"ipv4.routes.external",
-     {"string", is_ranges4},
-     acts,
-     harmless,
-     guarded,
-     "Additional IPv4 subnets routed to the NIC from outside, and announced by BGP"},
-    {"ipv6.address",
-     {"string", is_address6},
-     acts,
-     harmless,
-     allowed,
-     "Static address, on a network of type ovn or a bridge with stateful DHCPv6"},
-    {"ipv6.gateway",
-     {"string", is_gateway_mode},
-     acts,
-     harmless,
-     guarded,
-     "Whether a routed NIC gets a default route in a container: auto or none",
-     "auto"},
-    {"ipv6.host_address", networks::network_values::address6, acts, harmless, guarded,
-     "Gateway address of a routed NIC on the host", "fe80::1"},
-    {"ipv6.host_table",
-     {"integer", is_routing_table},
-     acts,
-     harmless,
-     guarded,
-     "Routing table that gets the routes to a routed NIC, in addition to the main table"},
-    {"ipv6.host_tables",
-     {"string", are_routing_tables},
-     acts,
-     harmless,
-     guarded,
-     "Up to 16 routing tables that get the routes to a routed NIC",
-     "254"},
-    {"ipv6.routes",
-     {"string", is_ranges6},
-     acts,
-     harmless,
-     guarded,
-     "Additional subnets routed to the NIC, comma-separated"},
-    {"ipv6.routes.external",
-     {"string", is_ranges6},
-     acts,
-     harmless,
-     guarded,
-     "Additional IPv6 subnets routed to the NIC from outside, and announced by BGP"},
-    {"limits.egress",
-     {"string", is_bit_rate},
-     acts,
-     harmless,
-     allowed,
-     "Rate limit for outgoing traffic: 100Mbit"},
-    {"limits.ingress",
-     {"string", is_bit_rate},
-     acts,
-     harmless,
-     allowed,
-     "Rate limit for incoming traffic"},
-    {"limits.max",
-     {"string", is_bit_rate},
-     acts,
-     harmless,
-     allowed,
-     "Rate limit for both incoming and outgoing traffic"},
-    {"limits.priority", values::count, none, harmless, allowed, "Priority of outgoing traffic"},
-    {"mode",
-     {"string", is_macvlan_mode},
-     acts,
-     harmless,
-     guarded,
-     "Mode of a macvlan NIC: bridge, vepa, private or passthru",
-     "bridge"},
-    {"mtu", values::mtu, acts, harmless, allowed, "MTU"},
-    {"name",
-     {"string", is_new_interface},
-     acts,
-     harmless,
-     allowed,
-     "Name of the interface inside the instance"},
-    {"network",
-     {"string", is_interface_name},
-     acts,
-     harmless,
-     allowed,
-     "Managed network that the NIC is connected to"},
-    {"nictype",
-     {"string", is_nic_type},
-     acts,
-     harmless,
-     guarded,
-     "bridged, macvlan, physical, p2p or routed, if no network is named"},
-    {"parent",
-     {"string", is_interface_name},
-     acts,
-     harmless,
-     guarded,
-     "Parent interface on the host"},
-    {"queue.tx.length", values::count, acts, harmless, allowed, "Length of the transmit queue"},
-    {"security.acls", values::any, acts, harmless, allowed,
-     "ACLs that apply to the NIC; on a bridge they turn on MAC and IP filtering"},
-    {"security.acls.default.egress.action", networks::network_values::verdict, acts, harmless,
-     allowed, "Action for egress traffic that no rule matches"},
-    {"security.acls.default.ingress.action", networks::network_values::verdict, acts, harmless,
-     allowed, "Action for ingress traffic that no rule matches"},
-    {"security.ipv4_filtering", values::flag, acts, harmless, allowed,
-     "Whether to prevent the instance from spoofing IPv4 addresses, on a bridge", "false"},
-    {"security.ipv6_filtering", values::flag, acts, harmless, allowed,
-     "Whether to prevent the instance from spoofing IPv6 addresses, on a bridge", "false"},
-    {"security.mac_filtering", values::flag, acts, harmless, allowed,
-     "Whether to prevent the instance from spoofing MAC addresses, on a bridge", "false"},
-    {"security.port_isolation", values::flag, acts, harmless, allowed,
-     "Whether the NIC is kept from other isolated NICs of its bridge", "false"},
-    {"vlan", networks::network_values::vlan, acts, harmless, guarded,
-     "VLAN ID of the NIC on its bridge or parent, 1 to 4094"}};
-
-std::vector<config_key> nic_keys() { return {std::begin(nic_table), std::end(nic_table)}; }
-
 constexpr config_key disk_table[] = {
     {"attached", values::flag, acts, harmless, allowed,
      "Whether the instance has the disk; false ejects the disk, and keeps the device", "true"},

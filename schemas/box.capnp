@@ -8,7 +8,9 @@ $Cxx.namespace("muster::wire::box");
 struct Nic { device @0 :Text; name @1 :Text; type @2 :Text; link @3 :Text; hwaddr @4 :Text; hostName @5 :Text; mtu @6 :Text;
   queue @7 :Text; ingress @8 :Text; egress @9 :Text; filter @10 :Text; filterLabel @11 :Text; ipv4 @12 :Text; ipv6 @13 :Text;
   gate @14 :Text; routes @15 :Text; vlan @16 :Text; own @17 :Text; gateway @18 :Text; bridgeMtu @19 :Text;
-  mode @20 :Text; hostAddresses @21 :Text; withoutGateway @22 :Text; ipv4Tables @23 :Text; ipv6Tables @24 :Text; }
+  mode @20 :Text; hostAddresses @21 :Text; withoutGateway @22 :Text; ipv4Tables @23 :Text; ipv6Tables @24 :Text;
+  unprobed @25 :Text; taggedVlans @26 :Text; priority @27 :Text; qdisc @28 :Text; qdiscAttachment @29 :Text;
+  own6 @30 :Text; gateway6 @31 :Text; ipvlanAddresses @32 :Text; hasGvrp @33 :Bool; isConnected @34 :Bool; }
 struct Disk { device @0 :Text; directory @1 :Text; path @2 :Text; hostPath @3 :Text; below @4 :Text; isReadOnly @5 :Bool;
   isRecursive @6 :Bool; isShifted @7 :Bool; isRequired @8 :Bool; node @9 :Text; owners @10 :Text; propagation @11 :Text; options @12 :Text;
   }
@@ -35,9 +37,9 @@ struct CopyRoot { target @0 :Instance; from @1 :Text; to @2 :Text; into @3 :Text
 struct StageDiskParts { target @0 :Instance; reader @1 :Text; to @2 :Text; volumes @3 :List(Records.Pair); }
 struct ProbeCpu { accelerator @0 :Text; }
 struct DropTrees { target @0 :Instance; trees @1 :List(Text); }
-struct Publish { target @0 :Instance; compression @1 :Text; metadata @2 :Text; isSnapshot @3 :Bool; }
+struct Publish { target @0 :Instance; compression @1 :Text; metadata @2 :Text; isSnapshot @3 :Bool; omitsRoot @4 :Bool; omitsMetadata @5 :Bool; }
 struct Backup { target @0 :Instance; tree @1 :Text; index @2 :Text; config @3 :Text; metadata @4 :Text; compression @5 :Text;
-  snapshots @6 :List(Records.Pair); }
+  snapshots @6 :List(Records.Pair); directories @7 :List(Records.Pair); }
 struct UnpackBackup { target @0 :Instance; file @1 :Text; trees @2 :List(Records.Pair); }
 struct SendTrees { target @0 :Instance; trees @1 :List(Records.Pair); }
 struct ReceiveTrees { target @0 :Instance; how @1 :UInt8; }

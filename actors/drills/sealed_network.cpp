@@ -66,6 +66,8 @@ status seal_network(const state_view& s, const instance& row, instances::contain
     if (!config.ipv4.gateway)
       config.ipv4.gateway =
           net::prefix::parse("198.18." + number + ".1/24");  // reserved for tests by RFC 2544
+    config.has_stateful_dhcp6 = false;  // the sealed router has no IPv6 reservations
+    config.ipv6.has_dhcp = true;
     if (!config.mtu) config.mtu = 1500;
     instances::nic sealed{n.device,
                           n.name,
@@ -76,16 +78,17 @@ status seal_network(const state_view& s, const instance& row, instances::contain
     sealed.mtu = n.mtu;
     sealed.gate = router_hwaddr;
     sealed.ipv4 = address_for(leases.contains(n.device) ? leases.at(n.device)
-                                                        : value_in(device, "ipv4.address"),
+                                                        : net::nic_address(device, "ipv4.address"),
                               *config.ipv4.gateway)
                       .text();
-    sealed.ipv6 = n.ipv6.empty() && net::address::parse(value_in(device, "ipv6.address"))
-                      ? device.at("ipv6.address")
+    sealed.ipv6 = n.ipv6.empty() && net::address::parse(net::nic_address(device, "ipv6.address"))
+                      ? net::nic_address(device, "ipv6.address")
                       : n.ipv6;
-    sealed.own = n.type == instances::routed_type ? sealed.ipv4 + "/32" : n.own;
+    sealed.own =
+        n.type == instances::routed_type || n.type == "ipvlan" ? sealed.ipv4 + "/32" : n.own;
     sealed.gateway = n.gateway;
-    if ((value_in(device, "ipv4.address") + value_in(device, "ipv6.address")).find(',') !=
-        std::string::npos)
+    if ((net::nic_address(device, "ipv4.address") + net::nic_address(device, "ipv6.address"))
+            .find(',') != std::string::npos)
       remarks.push_back("without the additional addresses of the NIC " + n.device);
     n = sealed;
     if (auto started = start_router(copy.data_dir, n, config); !started) return started;

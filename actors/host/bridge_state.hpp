@@ -1,5 +1,6 @@
 #pragma once
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,18 @@ struct bridge_state {
   bool filters_vlans = false;
   std::vector<std::string> ports;
 };
+struct bond_state {
+  std::string mode;
+  std::string transmit_policy;
+  std::uint64_t up_delay = 0;
+  std::uint64_t down_delay = 0;
+  std::uint64_t mii_frequency = 0;
+  std::string mii_state;
+  std::vector<std::string> ports{};
+};
+
+/// Returns nothing if the interface is not a bond.
+std::optional<bond_state> read_bond(const std::string& interface);
 bridge_state read_bridge(const std::string& interface);
 bool is_bridge(const std::string& interface);
 

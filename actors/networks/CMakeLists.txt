@@ -15,5 +15,5 @@ muster_library(muster_networks
           encryption/key_pair.cpp encryption/wireguard.cpp health/health_watch.cpp logs/acl_log.cpp
           zones/zone_hosts.cpp zones/zone_server.cpp zones/nsd_process.cpp instance_rules.cpp
           drivers/overlay_edge.cpp drivers/overlay_peers.cpp uplinks/edge.cpp uplinks/uplink_port.cpp uplinks/gateway_lease.cpp uplinks/gateway_selector.cpp
-          bgp/announcements.cpp bgp/bird_process.cpp bgp/bgp_job.cpp
+          bgp/announcements.cpp bgp/bird_process.cpp bgp/bgp_job.cpp drivers/created_ports.cpp
   LINKS muster_networks_core muster_reconcile muster_host OpenSSL::Crypto CAF::core)

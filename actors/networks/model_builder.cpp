@@ -17,6 +17,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
@@ -172,6 +173,19 @@ private:
       if (name && address.is_v4()) model_.application_names.emplace_back(*name, address);
   }
 
+  void add_external_addresses(const instance& user, const string_map& device, network_port& port) {
+    for (const char* key : {"ipv4.address.external", "ipv6.address.external"}) {
+      const auto address = net::address::parse(value_in(device, key));
+      if (!address) continue;
+      if (state::is_forwarded_on_uplink(s_, model_.row, *address))
+        port.external_addresses.push_back(*address);
+      else
+        model_.problems.push_back("Instance " + in_quotes(user.name) +
+                                  " does not use its external address " + address->text() +
+                                  ": create a network forward for that address.");
+    }
+  }
+
   network_port port_of(const instance& user, const string_map& device, const instances::nic& nic,
                        const std::string& lease) {
     network_port port;
@@ -181,15 +195,15 @@ private:
         is_overlay_ ? std::set{nic.host_name} : instances::possible_host_names(user.uuid, nic);
     for (const auto& name : names)
       if (const auto parsed = net::interface_name::parse(name)) port.interfaces.push_back(*parsed);
-    const auto fixed4 = is_overlay_ ? std::string{} : value_in(device, "ipv4.address");
+    const auto fixed4 = is_overlay_ ? std::string{} : net::nic_address(device, "ipv4.address");
     if (const auto v4 = net::parse_address4(lease.empty() ? fixed4 : lease))
       port.addresses.push_back(*v4);
     const auto hwaddr = net::mac_address::parse(nic.hwaddr);
     const auto& gateway6 = model_.config.ipv6.gateway;
-    const auto fixed6 = net::parse_address6(value_in(device, "ipv6.address"));
+    const auto fixed6 = net::parse_address6(net::nic_address(device, "ipv6.address"));
     if (fixed6 && (!is_overlay_ || (gateway6 && gateway6->addresses().contains(*fixed6))))
       port.addresses.push_back(*fixed6);
-    else if (gateway6 && hwaddr)
+    else if (gateway6 && hwaddr && (!is_overlay_ || !nic.ipv6.empty()))
       port.addresses.push_back(net::eui64(*gateway6, *hwaddr));
     if (is_overlay_ && fixed6 && gateway6 && hwaddr)
       port.derived_address = net::eui64(*gateway6, *hwaddr);
@@ -205,6 +219,8 @@ private:
           model_.problems.push_back("The route " + in_quotes(item) + " of instance " +
                                     in_quotes(user.name) + " is not valid, and is ignored.");
       }
+    port.priority = net::parse_number(nic.priority, UINT32_MAX).value_or(0);
+    add_external_addresses(user, device, port);
     port.policy = policy_of(device, model_.policy);
     if (port.policy.acls.empty()) port.policy = model_.policy;
     return port;
@@ -402,7 +418,9 @@ bool needs_rules_before_start(const state_view& s, const instance& row) {
   return std::any_of(devices.begin(), devices.end(), [&](const auto& named) {
     const auto& device = named.second;
     if (value_in(device, "type") != "nic") return false;
-    if (state::has_own_policy(device)) return true;
+    if (state::has_own_policy(device) || device.contains("ipv4.address.external") ||
+        device.contains("ipv6.address.external"))
+      return true;
     const auto on = find_network(s, row.head.project, state::link_of(device));
     return on && state::isolation_of(s, *on) == state::isolation::restricted_projects &&
            is_in_restricted_project(s, row);

@@ -7,12 +7,14 @@
 #include "actors/host/qemu/running_vm.hpp"
 #include "actors/reconcile/application_addresses.hpp"
 #include "actors/reconcile/vm_spec.hpp"
+#include "actors/state/network_users.hpp"
 #include "actors/state/networks/leases.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/net/network_config.hpp"
 #include "schemas/net/ports.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/network_local_names.hpp"
@@ -25,6 +27,10 @@
 namespace muster::instances {
 
 namespace {
+
+void append_item(std::string& list, const std::string& item) {
+  if (!item.empty()) list += (list.empty() ? "" : ",") + item;
+}
 
 /// Type and link of a device: of its network, or as it says itself.
 nic nic_on(const state_view& state, const string_map& device, member_id self, project_id of) {
@@ -45,11 +51,15 @@ nic nic_on(const state_view& state, const string_map& device, member_id self, pr
   if (row && kind_of_network(row->type).is_cluster_wide) n.type = wire_type;
   if (kind == "bridged" || kind == "p2p") n.type = "veth";
   if (kind == "p2p") n.link.clear();  // its other end is the host's
-  if (kind == "macvlan") n.type = "macvlan";
+  if (kind == "macvlan" || kind == "ipvlan") n.type = kind;
   if (kind == "routed") n.type = routed_type;
   if (kind == "physical") n.type = "phys";
   const auto of_network = row ? value_in(row->config, "vlan") : std::string{};
   assign_vlan(n, of_network.empty() ? value_in(device, "vlan") : of_network);
+  n.has_gvrp = units::is_true(value_in(of_network.empty() ? device : row->config, "gvrp"));
+  if (const auto tagged = value_in(device, "vlan.tagged"); !tagged.empty())
+    if (const auto ranges = net::parse_ports(tagged))
+      for (const auto& range : net::merged(*ranges)) append_item(n.tagged_vlans, range.text());
   return n;
 }
 
@@ -77,7 +87,7 @@ std::string decimal_in(const string_map& config, const char* key) {
 /// the overlay, a fixed address counts only if it is a free address of the network's subnet.
 std::optional<net::address> ipv6_address_of(const string_map& device, const nic& n,
                                             const std::optional<network>& on) {
-  const auto text = value_in(device, "ipv6.address");
+  const auto text = net::nic_address(device, "ipv6.address");
   if (text == "none") return std::nullopt;
   const auto fixed = net::address::parse(text);
   if (fixed && n.type != wire_type) return fixed;
@@ -102,8 +112,9 @@ std::vector<nic> nics_of(const state_view& state, const device_map& devices,
     n.device = name;
     n.name = value_in(device, "name");
     n.hwaddr = value_in(device, "hwaddr");
-    if (n.hwaddr.empty() && n.type != "phys") n.hwaddr = address_for(seed + "/" + name);
-    if (n.type == "veth") n.host_name = value_in(device, "host_name");
+    if (n.hwaddr.empty() && n.type != "phys" && n.type != "ipvlan")
+      n.hwaddr = address_for(seed + "/" + name);
+    if (n.type == "veth" || n.type == routed_type) n.host_name = value_in(device, "host_name");
     if ((n.type == "veth" || n.type == routed_type) && n.host_name.empty())
       n.host_name = host_name_for(state, seed, n);
     if (n.type == wire_type) n.host_name = "c" + sha256_hex(seed + "/" + name).substr(0, 12);
@@ -125,6 +136,12 @@ std::vector<nic> nics_of(const state_view& state, const device_map& devices,
     };
     n.ingress = rate("limits.ingress");
     n.egress = rate("limits.egress");
+    n.priority = decimal_in(device, "limits.priority");
+    if (n.priority == "0" || (!n.priority.empty() && !state::may_prioritize_traffic(state, of)))
+      n.priority.clear();
+    n.qdisc = value_in(device, "queue.discipline");
+    n.qdisc_attachment = value_in(device, "queue.discipline.attach");
+    n.is_connected = units::flag(value_in(device, "connected")).value_or(true);
     all.push_back(std::move(n));
   }
   return all;
@@ -165,7 +182,8 @@ void add_filter(const state_view& state, const instance& row, const string_map& 
   if (n.type != "veth") return;
   const auto on = find_network(state, row.head.project, n.link);
   if (on && n.mtu.empty()) {
-    n.bridge_mtu = decimal_in(on->config, "bridge.mtu");
+    if (const auto mtu = net::parse_network_config(on->config).mtu)
+      n.bridge_mtu = std::to_string(*mtu);
     // A tap does not know its former value, so it could not tell that the key was unset.
     if (n.bridge_mtu.empty() && is_machine(row)) n.bridge_mtu = "1500";
   }
@@ -177,7 +195,7 @@ void add_filter(const state_view& state, const instance& row, const string_map& 
   const bool filters_v6 = is_on("security.ipv6_filtering");
   if (!is_on("security.mac_filtering") && !filters_v4 && !filters_v6) return;
   nic_filter filter{net::mac_address::parse(n.hwaddr).value_or(net::mac_address{})};
-  const auto fixed = value_in(device, "ipv4.address");
+  const auto fixed = net::nic_address(device, "ipv4.address");
   if (filters_v4)
     filter.v4 = prefixes_of(
         device, "ipv4", net::address::parse(fixed.empty() ? value_in(leases, n.device) : fixed));
@@ -189,22 +207,42 @@ void add_filter(const state_view& state, const instance& row, const string_map& 
             net::prefix::parse(net::without_leading_zeros(value_in(on->config, "ipv4.address"))))
       filter.broadcast = subnet->addresses().last;
   n.filter = filter_rules(filter);
+}
+
+/// Adds the NIC's priority to its filter, and names the filter. On an overlay network, the router
+/// sets the priority.
+void complete_filter(const state_view& state, const instance& row, nic& n) {
+  if (!n.priority.empty() && (n.type == "veth" || n.type == routed_type))
+    n.filter.insert(0, "iifname \"%\" meta priority set " + n.priority + "\n");
+  if (n.filter.empty()) return;
   const auto in = project_name(state, row.head.project);
   n.filter_label = filter_label(in == default_project ? "" : in, row.name, n.device,
                                 sha256_hex(row.uuid + "/" + n.device).substr(0, 32));
 }
 
 void add_host_routing(const string_map& device, nic& n) {
-  const auto append = [](std::string& list, const std::string& item) {
-    if (!item.empty()) list += (list.empty() ? "" : ",") + item;
-  };
   for (const auto& [family, tables] : {std::pair{"4", &n.ipv4_tables}, {"6", &n.ipv6_tables}}) {
     const auto prefix = std::string("ipv") + family;
-    append(n.host_addresses, value_in(device, prefix + ".host_address"));
-    if (value_in(device, prefix + ".gateway") == "none") append(n.without_gateway, family);
+    append_item(n.host_addresses, value_in(device, prefix + ".host_address"));
+    if (value_in(device, prefix + ".gateway") == "none") append_item(n.without_gateway, family);
+    if (units::flag(value_in(device, prefix + ".neighbor_probe")) == false)
+      append_item(n.unprobed, family);
     *tables = value_in(device, prefix + ".host_tables");
     if (const auto extra = value_in(device, prefix + ".host_table"); !extra.empty())
       *tables = "254," + extra;  // 254 is the main table
+  }
+}
+
+void add_ipvlan_addresses(const string_map& device, nic& n) {
+  if (n.mode.empty()) n.mode = "l3s";
+  for (const auto& [family, usual_length, gateway] :
+       {std::tuple{std::string("ipv4"), "/24", &n.gateway}, {"ipv6", "/64", &n.gateway6}}) {
+    for (const auto& text : units::words(value_in(device, family + ".address")))
+      if (const auto address = net::prefix::parse_route(
+              n.mode == "l2" && text.find('/') == text.npos ? text + usual_length : text))
+        append_item(n.ipvlan_addresses, address->text());
+    if (const auto address = net::address::parse(value_in(device, family + ".gateway")))
+      *gateway = address->text();
   }
 }
 
@@ -212,13 +250,21 @@ void add_host_routing(const string_map& device, nic& n) {
 void add_way(const state_view& state, const instance& row, const string_map& device,
              const string_map& leases, nic& n) {
   const auto on = find_network(state, row.head.project, value_in(device, "network"));
-  if (n.type == routed_type) {
-    n.ipv4 = value_in(device, "ipv4.address");
-    n.ipv6 = value_in(device, "ipv6.address");
+  if (n.type == "ipvlan") add_ipvlan_addresses(device, n);
+  if (n.type == routed_type || n.type == "ipvlan") {
+    n.ipv4 = net::nic_address(device, "ipv4.address");
+    n.ipv6 = net::nic_address(device, "ipv6.address");
     add_host_routing(device, n);
+    // The probe cannot be turned off until all members are upgraded.
+    if (state.only<cluster>().value_or(cluster{}).level < levels::sixth) n.unprobed = "4,6";
   }
   if (n.type != wire_type || !on) return;
   n.ipv4 = value_in(leases, n.device);
+  if (value_in(device, "ipv6.address") == "none" ||
+      units::flag(value_in(on->config, "ipv6.dhcp")) == false)
+    n.own6 = "none";
+  else if (!n.ipv6.empty() && units::is_true(value_in(on->config, "ipv6.l3only")))
+    n.own6 = n.ipv6 + "/128";
   n.gate = value_in(on->config, "bridge.hwaddr");
   const auto most = decimal_in(on->config, "bridge.mtu");
   if (n.mtu.empty() || units::number(most).value_or(0) < units::number(n.mtu).value_or(0))
@@ -238,15 +284,15 @@ std::vector<reservation> reservations_of(const state_view& state, const device_m
     if (!on || !kind_of_network(on->type).has_dhcp_and_dns) continue;
     const auto name = state::dns_name_on(state, *on, row);
     const auto mode = value_in(on->config, "dns.mode");
-    auto address = value_in(devices.at(n.device), "ipv4.address");
+    auto address = net::nic_address(devices.at(n.device), "ipv4.address");
     if (const auto lease = leases.find(n.device); lease != leases.end()) address = lease->second;
     if (address == "none") continue;
     // A filter lets only one address pass, so DHCPv6 must not give another.
     const auto& device = devices.at(n.device);
     const bool is_reserved =
-        !value_in(device, "ipv6.address").empty() ||
-        (!is_wire && units::is_true(value_in(on->config, "ipv6.dhcp.stateful")) &&
-         (units::is_true(value_in(device, "security.ipv6_filtering")) ||
+        !net::nic_address(device, "ipv6.address").empty() ||
+        (units::is_true(value_in(on->config, "ipv6.dhcp.stateful")) &&
+         (is_wire || units::is_true(value_in(device, "security.ipv6_filtering")) ||
           has_own_acls(state, device)));
     const auto address6 = is_reserved ? ipv6_address_of(device, n, on) : std::nullopt;
     all.push_back({n.link, n.device, n.hwaddr, address, mode == "dynamic" ? "" : name,
@@ -284,6 +330,7 @@ void add_nics(const state_view& state, const instance& row, device_map& devices,
       for (const auto& one : ranges_behind(devices.at(n.device), family))
         n.routes += (n.routes.empty() ? "" : ",") + one;
     add_filter(state, row, devices.at(n.device), leases, n);
+    complete_filter(state, row, n);
     add_way(state, row, devices.at(n.device), leases, n);
   }
   c.reservations = reservations_of(state, devices, row, c.nics, leases);

@@ -9,12 +9,15 @@
 #include "actors/state/restrictions/redaction.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/volumes.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/config_key.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
@@ -82,7 +85,7 @@ status check_volume(const state_view& s, const instance_change& i, const std::st
 bool has(const device_map& devices, const std::string& link, const char* key,
          const std::string& value) {
   return std::any_of(devices.begin(), devices.end(), [&](const auto& device) {
-    const auto theirs = units::words(text_rules::lower(value_in(device.second, key)));
+    const auto theirs = units::words(text_rules::lower(net::nic_address(device.second, key)));
     return link_of(device.second) == link &&
            std::find(theirs.begin(), theirs.end(), value) != theirs.end();
   });
@@ -116,7 +119,7 @@ status check_addresses(const state_view& s, const instance_change& i, const std:
     const auto all = text_rules::lower(value_in(device, key));
     if (all.empty() || (all == "none" && may_be_none)) continue;
     if (link_of(before) == link && text_rules::lower(value_in(before, key)) == all) continue;
-    for (const auto& address : units::words(value_in(device, key)))
+    for (const auto& address : units::words(net::nic_address(device, key)))
       if (is_taken(s, i, link, key, text_rules::lower(address)))
         return bad_device(name, std::string(what) + " address " + in_quotes(address) +
                                     " already defined on another NIC");
@@ -194,6 +197,51 @@ status check_vlan_of(const state_view& s, const instance_change& i, const std::s
   return ok();
 }
 
+/// Returns the NIC types on which the setting has an effect; empty if it is not tied to a type.
+std::string nic_types_for(const std::string& key, const std::string& value) {
+  if (key == "mode") return value == "l2" || value == "l3s" ? "ipvlan" : "macvlan";
+  if (key == "security.port_isolation" || key == "vlan.tagged" ||
+      (key == "vlan" && value == "none"))
+    return "bridged";
+  if (key == "connected") return "bridged, ovn, p2p or routed";
+  if (key == "gvrp") return "ipvlan, macvlan, physical or routed";
+  if (key.starts_with("queue.discipline")) return "bridged, p2p or routed";
+  if (!key.starts_with("ipv")) return {};
+  if (key.ends_with(".address.external")) return "ovn";
+  if (key.ends_with(".host_table")) return "routed or ipvlan";
+  return key.find(".host_") != key.npos || key.ends_with(".neighbor_probe") ? "routed" : "";
+}
+
+bool is_ipvlan_key(const std::string& key, bool is_l2) {
+  return values::is_one_of(key, {"type", "nictype", "parent", "name", "attached", "mode", "mtu",
+                                 "queue.tx.length", "vlan", "gvrp"}) ||
+         key.starts_with("user.") || key.ends_with(".address") || key.ends_with(".gateway") ||
+         (key.ends_with(".host_table") && !is_l2);
+}
+
+/// Returns why the NIC cannot have its prefix length or gateway; empty if it can.
+std::string static_address_obstacle(const instance& i, const std::string& type,
+                                    const string_map& device, const std::string& family) {
+  const bool is_l2 = value_in(device, "mode") == "l2";
+  const bool is_routed = type == "routed" || (type == "ipvlan" && !is_l2);
+  const bool is_static = is_l2 || (!is_routed && is_application(i.config));
+  const auto address = value_in(device, family + ".address");
+  const auto gateway = value_in(device, family + ".gateway");
+  const bool has_length = address.find('/') != address.npos;
+  const bool has_gateway = net::address::parse(gateway).has_value();
+  if (!is_static && !is_routed && !gateway.empty())
+    return in_quotes(family + ".gateway") +
+           " needs a NIC of type routed or ipvlan, or an application container";
+  if (!is_static && (has_length || has_gateway))
+    return "a prefix length in " + family + ".address and an address in " + family +
+           ".gateway need ipvlan mode l2, or an application container whose NIC is not routed";
+  if (has_gateway && (is_l2 ? address.empty() : !has_length))
+    return in_quotes(family + ".gateway") + " needs " + family + ".address in CIDR notation";
+  if (is_l2 && gateway == "auto")
+    return "ipvlan mode l2 has no automatic gateway: set an address in " + family + ".gateway";
+  return {};
+}
+
 /// Refuses a key that would have no effect on this type of NIC.
 status check_nic_type_keys(const state_view& s, const instance& i, const std::string& name,
                            const string_map& device) {
@@ -202,15 +250,18 @@ status check_nic_type_keys(const state_view& s, const instance& i, const std::st
   const auto type =
       on ? std::string(kind_of_network(on->type).nictype) : value_in(device, "nictype");
   for (const auto& [key, value] : device) {
-    const bool is_routing = key.starts_with("ipv") &&
-                            (key.ends_with(".gateway") || key.find(".host_") != std::string::npos);
-    const std::string needed = is_routing                         ? "routed"
-                               : key == "mode"                    ? "macvlan"
-                               : key == "security.port_isolation" ? "bridged"
-                                                                  : type;
-    if (!value.empty() && needed != type)
+    if (value.empty()) continue;
+    if (const auto needed = nic_types_for(key, value);
+        !needed.empty() && needed.find(type) == needed.npos)
       return bad_device(name, in_quotes(key) + " needs a NIC of type " + needed);
+    if (type == "ipvlan" && !is_ipvlan_key(key, value_in(device, "mode") == "l2"))
+      return bad_device(name, in_quotes(key) + " has no effect on this ipvlan NIC: remove the key");
+    if (key == "queue.discipline.attach" && !is_machine(i))
+      return bad_device(name, in_quotes(key) + " needs a virtual machine");
   }
+  for (const char* family : {"ipv4", "ipv6"})
+    if (const auto why = static_address_obstacle(i, type, device, family); !why.empty())
+      return bad_device(name, why);
   return ok();
 }
 
@@ -243,7 +294,7 @@ std::string vm_device_obstacle(const state_view& s, const instance& i, const str
     const auto on = find_network(s, i.head.project, value_in(device, "network"));
     const auto how =
         on ? std::string(kind_of_network(on->type).nictype) : value_in(device, "nictype");
-    if (how == "macvlan" || how == "physical")
+    if (how == "macvlan" || how == "ipvlan" || how == "physical")
       return "Virtual machines do not support NICs of type " + how + " yet: use a bridge";
   }
   const auto source = value_in(device, "source");
@@ -316,6 +367,13 @@ status check_devices(const state_view& s, const instance_change& i) {
     if (auto good = check_nic_acls(s, i, name, device); !good) return good;
     if (auto good = check_vlan_of(s, i, name, device); !good) return good;
     const auto& old = before == i.was.devices.end() ? string_map{} : before->second;
+    if (const auto priority = value_in(device, "limits.priority");
+        !priority.empty() && priority != value_in(old, "limits.priority") &&
+        s.only<cluster>().value_or(cluster{}).level >= levels::sixth &&
+        !may_prioritize_traffic(s, i.row.head.project))
+      return bad_device(name,
+                        "limits.priority affects the traffic of other projects: it needs "
+                        "restricted.devices.nic=allow");
     if (auto good = check_addresses(s, i, name, device, old); !good) return good;
   }
   if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return ok();

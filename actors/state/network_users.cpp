@@ -47,16 +47,36 @@ failure invalid_nic(std::string why) { return fail(errc::bad_request, std::move(
 constexpr const char* vlan_without_acls =
     "ACLs do not apply to VLANs of a bridge: use a network for each VLAN";
 
+bool has_vlans(const string_map& nic) {
+  return !value_in(nic, "vlan").empty() || !value_in(nic, "vlan.tagged").empty();
+}
+
+status check_external_addresses(const state_view& s, const instance& of, const string_map& nic,
+                                const network& on) {
+  for (const std::string key : {"ipv4.address.external", "ipv6.address.external"}) {
+    const auto address = net::address::parse(value_in(nic, key));
+    if (!address) continue;
+    if (const auto in = s.row<project>({}, {of.head.project.value});
+        !on.head.project && in && is_restricted(*in))
+      return invalid_nic("A restricted project can set " + key + " only on its own networks");
+    if (!is_forwarded_on_uplink(s, on, *address))
+      return invalid_nic(key +
+                         " must be the listen address of a forward on the uplink of network " +
+                         in_quotes(on.name) + ": create that forward first");
+  }
+  return ok();
+}
+
 status check_nic_policy(const state_view& s, const instance& of, const string_map& nic,
                         const std::optional<network>& on) {
   const bool is_managed = on && is_nic_on(*on, nic) && kind_of_network(on->type).has_dhcp_and_dns;
-  if (is_managed && !value_in(nic, "vlan").empty() &&
+  if (is_managed && has_vlans(nic) &&
       (has_own_policy(nic) || !value_in(on->config, "security.acls").empty()))
     return invalid_nic(vlan_without_acls);
   if (!has_own_policy(nic)) return ok();
   if (!is_managed)
     return invalid_nic("\"security.acls\" needs a managed network of type bridge or ovn");
-  if (!kind_of_network(on->type).is_cluster_wide && value_in(nic, "ipv4.address").empty() &&
+  if (!kind_of_network(on->type).is_cluster_wide && net::nic_address(nic, "ipv4.address").empty() &&
       !net::parse_network_config(on->config).ipv4.gateway)
     return invalid_nic(
         "ACLs of a NIC on a bridge without \"ipv4.address\" need the NIC's own "
@@ -74,8 +94,8 @@ bool has_fixed_address(const network& on, const string_map& nic, const net::addr
   const auto subnet = net::parse_network_config(on.config).ipv6.gateway;
   const auto hwaddr = net::mac_address::parse(value_in(nic, "hwaddr"));
   if (subnet && hwaddr && net::eui64(*subnet, *hwaddr) == address) return true;
-  return net::address::parse(value_in(nic, address.is_v4() ? "ipv4.address" : "ipv6.address")) ==
-         address;
+  return net::address::parse(
+             net::nic_address(nic, address.is_v4() ? "ipv4.address" : "ipv6.address")) == address;
 }
 
 /// Returns whether a present or future NIC may derive the address from a generated MAC address.
@@ -108,7 +128,7 @@ status check_no_listen_address(const state_view& s, const string_map& nic, const
 /// overlay routes the address to exactly one NIC.
 status check_overlay_address6(const state_view& s, const instance& of, const string_map& nic,
                               const network& on) {
-  const auto address = net::parse_address6(value_in(nic, "ipv6.address"));
+  const auto address = net::parse_address6(net::nic_address(nic, "ipv6.address"));
   if (!address) return ok();
   const auto gateway = net::parse_network_config(on.config).ipv6.gateway;
   if (!gateway || !gateway->addresses().contains(*address) || gateway->host == *address)
@@ -123,8 +143,9 @@ status check_overlay_address6(const state_view& s, const instance& of, const str
   bool is_taken = false;
   each_instance_on(s, on, [&](const instance& other, const device_map& nics) {
     for (const auto& [name, theirs] : nics)
-      is_taken = is_taken || (other.head.id != of.head.id &&
-                              net::parse_address6(value_in(theirs, "ipv6.address")) == address);
+      is_taken =
+          is_taken || (other.head.id != of.head.id &&
+                       net::parse_address6(net::nic_address(theirs, "ipv6.address")) == address);
   });
   if (!is_taken) return ok();
   return invalid_nic("IP address " + in_quotes(address->text()) +
@@ -136,7 +157,7 @@ std::string nic_incompatibility(const net::network_config& old, const net::netwo
                                 const string_map& nic) {
   for (const int family : {4, 6}) {
     const auto key = "ipv" + std::to_string(family) + ".address";
-    const auto fixed = net::address::parse(value_in(nic, key));
+    const auto fixed = net::address::parse(net::nic_address(nic, key));
     const auto& before = old.family(family).gateway;
     const auto& after = next.family(family).gateway;
     // Without a subnet, a bridge carries whatever addresses its NICs have.
@@ -182,6 +203,7 @@ status check_nic_on_network(const state_view& s, const instance& of, const strin
   if (auto good = check_nic_policy(s, of, nic, on); !good) return good;
   if (!on || !is_nic_on(*on, nic) || !kind_of_network(on->type).is_cluster_wide) return ok();
   if (auto free = check_no_listen_address(s, nic, *on); !free) return free;
+  if (auto good = check_external_addresses(s, of, nic, *on); !good) return good;
   return check_overlay_address6(s, of, nic, *on);
 }
 
@@ -208,8 +230,9 @@ status check_nic_policy_author(const state_view& s, const requestor& who, const 
                          : string_map{};
     for (const auto& [key, value] : nic)
       if (key.starts_with("security.acls") && value != value_in(was, key) &&
-          (key == "security.acls" ? !value_in(on->config, key).empty()
-                                  : value.starts_with("allow")))
+          (key == "security.acls"
+               ? !value_in(on->config, key).empty()
+               : value.starts_with("allow") || (key.ends_with(".logged") && !value.empty())))
         return fail(errc::forbidden,
                     "A restricted client cannot set " + key + " of device " + in_quotes(name) +
                         ": it would weaken the ACLs of the shared network " + in_quotes(on->name));
@@ -229,7 +252,7 @@ status check_nics_stay_valid(const state_view& s, const network& old, const netw
   each_instance_on(s, old, [&](const instance& user, const device_map& nics) {
     for (const auto& [name, nic] : nics) {
       auto why = nic_incompatibility(before, after, nic);
-      if (gains_acls && !value_in(nic, "vlan").empty()) why = vlan_without_acls;
+      if (gains_acls && has_vlans(nic)) why = vlan_without_acls;
       if (verdict && !why.empty())
         verdict =
             invalid_nic("Cannot change network " + in_quotes(next.name) + " because of device " +
@@ -246,6 +269,19 @@ std::vector<net::prefix> routes_of_nic(const string_map& nic, const char* key_su
     for (const auto& item : units::words(value_in(nic, family + key_suffix)))
       if (const auto route = net::prefix::parse_route(item)) all.push_back(route->subnet());
   return all;
+}
+
+bool is_forwarded_on_uplink(const state_view& s, const network& on, const net::address& address) {
+  const auto config = net::parse_network_config(on.config);
+  return !config.uplink_network.empty() && !config.is_in_subnet(address) &&
+         std::ranges::any_of(
+             s.all<network_forward>(project_id{on.head.id.value}),
+             [&](const network_forward& one) { return net::address::parse(one.name) == address; });
+}
+
+bool may_prioritize_traffic(const state_view& s, project_id of) {
+  const auto in = s.row<project>({}, {of.value});
+  return !in || !is_restricted(*in) || value_in(in->config, "restricted.devices.nic") == "allow";
 }
 
 }  // namespace muster::state

@@ -32,4 +32,10 @@ status check_nics_stay_valid(const state_view& s, const network& old, const netw
 /// @param key_suffix ".routes" or ".routes.external"
 std::vector<net::prefix> routes_of_nic(const string_map& nic, const char* key_suffix);
 
+/// Returns whether the overlay network has a forward that listens at this address on its uplink.
+bool is_forwarded_on_uplink(const state_view& s, const network& on, const net::address& address);
+
+/// Returns whether the NICs of the project may have `limits.priority`.
+bool may_prioritize_traffic(const state_view& s, project_id of);
+
 }  // namespace muster::state

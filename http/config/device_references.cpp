@@ -9,6 +9,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/net/address.hpp"
 #include "schemas/net/names.hpp"
+#include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/passthrough.hpp"
 #include "schemas/projects.hpp"
@@ -19,10 +20,21 @@ namespace muster::http {
 
 namespace {
 
+bool is_recent_nic_setting(const std::string& key, const std::string& value) {
+  return values::is_one_of(key, {"connected", "gvrp", "vlan.tagged"}) ||
+         key.starts_with("queue.discipline") || key.ends_with(".logged") ||
+         key.ends_with(".neighbor_probe") || key.ends_with(".address.external") ||
+         (key == "nictype" && value == "ipvlan") || (key == "vlan" && value == "none") ||
+         (key.ends_with(".address") && value.find('/') != value.npos);
+}
+
 bool is_unknown_to_earlier_releases(const string_map& device) {
   for (const auto& [key, value] : device) {
-    const bool is_new = key == "attached" || key == "security.port_isolation" ||
-                        key.ends_with(".gateway") || key.find(".host_") != std::string::npos ||
+    const bool is_new = is_recent_nic_setting(key, value) || key == "attached" || key == "wwn" ||
+                        (key == "source" && value == "tmpfs-overlay:") ||
+                        (key.starts_with("limits.") && value_in(device, "type") == "unix-block") ||
+                        key == "security.port_isolation" || key.ends_with(".gateway") ||
+                        key.find(".host_") != std::string::npos ||
                         (key == "mode" && value_in(device, "type") == "nic") ||
                         (key.starts_with("limits.") && value.find(',') != std::string::npos);
     if (is_new && !value.empty() && key.find("user.") == std::string::npos) return true;
@@ -51,8 +63,10 @@ status check_filtered(const state_view& s, project_id of, const std::string& nam
 /// checked only on overlay networks, where they are routed.
 status check_fixed_address(const state_view& s, project_id of, const string_map& device,
                            const std::string& family) {
-  const auto text = value_in(device, family + ".address");
-  if (text.empty() || text == "none" || value_in(device, "nictype") == "routed") return ok();
+  const auto text = net::nic_address(device, family + ".address");
+  if (text.empty() || text == "none" ||
+      values::is_one_of(value_in(device, "nictype"), {"routed", "ipvlan"}))
+    return ok();
   const auto on = find_network(s, of, state::link_of(device));
   if (family == "ipv6" && (!on || !kind_of_network(on->type).is_cluster_wide)) return ok();
   const auto setting = [&](const char* key) {
@@ -60,6 +74,9 @@ status check_fixed_address(const state_view& s, project_id of, const string_map&
     return family == "ipv4" ? net::without_leading_zeros(value) : value;
   };
   const auto subnet = net::prefix::parse(setting(".address"));
+  if (!subnet && net::prefix::parse(value_in(device, family + ".address")) &&
+      !(on && kind_of_network(on->type).is_cluster_wide))
+    return ok();  // the address is configured inside the container
   // On a bridge that assigns no addresses, the static address only tells the IP filter which
   // address to allow, so any value is accepted.
   const bool is_bare_bridge = !on || (!subnet && on->type == "bridge");
@@ -113,7 +130,7 @@ status check_forwards(const device_map& devices) {
     if (value_in(device, "type") != "proxy" || !units::is_true(value_in(device, "nat"))) continue;
     const auto to = instances::parse_proxy_address(value_in(device, "connect"));
     const auto leads_there = [&](const auto& nic) {
-      const auto address = value_in(nic.second, "ipv4.address");
+      const auto address = net::nic_address(nic.second, "ipv4.address");
       return to && !address.empty() && (to->host == "0.0.0.0" || to->host == address);
     };
     if (std::none_of(devices.begin(), devices.end(), leads_there))

@@ -13,7 +13,7 @@ namespace muster::instances {
 struct nic {
   std::string device;
   std::string name;  ///< inside; empty: the first that is free
-  std::string type;  ///< of liblxc: veth, macvlan or phys; or wire_type, routed_type
+  std::string type;  ///< of liblxc: veth, macvlan, ipvlan or phys; or wire_type, routed_type
   std::string link;  ///< on this server
   std::string hwaddr;
   std::string host_name;  ///< of a veth: its other end
@@ -40,6 +40,18 @@ struct nic {
   std::string without_gateway{};  ///< the address families, 4 and 6, that get no default route
   std::string ipv4_tables{};      ///< the host's routing tables; empty for the main table
   std::string ipv6_tables{};
+  std::string unprobed{};      ///< the address families, 4 and 6, without a neighbour probe
+  std::string tagged_vlans{};  ///< comma-separated ids and ranges
+  std::string priority{};      ///< of the packets that the instance sends
+  std::string qdisc{};
+  std::string qdisc_attachment{};  ///< "root", or else each queue of a tap has the `qdisc`
+  /// The IPv6 address to configure inside, in CIDR notation, and the gateway. Each is empty for
+  /// automatic configuration, or "none".
+  std::string own6{};
+  std::string gateway6{};
+  std::string ipvlan_addresses{};  ///< comma-separated, in CIDR notation
+  bool has_gvrp = false;
+  bool is_connected = true;
   bool operator==(const nic&) const = default;
 };
 

@@ -11,7 +11,10 @@ MUSTER_STRUCT(instances::nic, (device, Device), (name, Name), (type, Type), (lin
               (ipv4, Ipv4), (ipv6, Ipv6), (gate, Gate), (routes, Routes), (vlan, Vlan), (own, Own),
               (gateway, Gateway), (bridge_mtu, BridgeMtu), (mode, Mode),
               (host_addresses, HostAddresses), (without_gateway, WithoutGateway),
-              (ipv4_tables, Ipv4Tables), (ipv6_tables, Ipv6Tables))
+              (ipv4_tables, Ipv4Tables), (ipv6_tables, Ipv6Tables), (unprobed, Unprobed),
+              (tagged_vlans, TaggedVlans), (priority, Priority), (qdisc, Qdisc),
+              (qdisc_attachment, QdiscAttachment), (own6, Own6), (gateway6, Gateway6),
+              (ipvlan_addresses, IpvlanAddresses), (has_gvrp, HasGvrp), (is_connected, IsConnected))
 MUSTER_STRUCT(instances::disk, (device, Device), (directory, Directory), (path, Path),
               (host_path, HostPath), (below, Below), (is_read_only, IsReadOnly),
               (is_recursive, IsRecursive), (is_shifted, IsShifted), (is_required, IsRequired),
@@ -55,10 +58,11 @@ MUSTER_ALTERNATIVE(box::copy_root, CopyRoot, (target, Target), (from, From), (to
                    (volumes, Volumes), (with_memory, WithMemory))
 MUSTER_ALTERNATIVE(box::drop_trees, DropTrees, (target, Target), (trees, Trees))
 MUSTER_ALTERNATIVE(box::publish, Publish, (target, Target), (compression, Compression),
-                   (metadata, Metadata), (is_snapshot, IsSnapshot))
+                   (metadata, Metadata), (is_snapshot, IsSnapshot), (omits_root, OmitsRoot),
+                   (omits_metadata, OmitsMetadata))
 MUSTER_ALTERNATIVE(box::backup, Backup, (target, Target), (tree, Tree), (index, Index),
                    (config, Config), (metadata, Metadata), (compression, Compression),
-                   (snapshots, Snapshots))
+                   (snapshots, Snapshots), (directories, Directories))
 MUSTER_ALTERNATIVE(box::unpack_backup, UnpackBackup, (target, Target), (file, File), (trees, Trees))
 MUSTER_ALTERNATIVE(box::send_trees, SendTrees, (target, Target), (trees, Trees))
 MUSTER_ALTERNATIVE(box::receive_trees, ReceiveTrees, (target, Target), (how, How))

@@ -94,6 +94,8 @@ struct publish {
   std::string compression{};
   std::string metadata{};
   bool is_snapshot = false;
+  bool omits_root = false;      ///< writes the first file of a split image
+  bool omits_metadata = false;  ///< writes the second file of a split image
 };
 /// Writes a backup to stdout. `snapshots` has the name and the tree of each snapshot.
 struct backup {
@@ -104,6 +106,7 @@ struct backup {
   std::string metadata{};
   std::string compression{};
   name_pairs snapshots{};
+  name_pairs directories{};  ///< paths of dependent volumes, and their names in the backup
 };
 /// Unpacks directories of a backup file, each into a tree.
 struct unpack_backup {

@@ -42,6 +42,8 @@ result<std::vector<bgp_peer>> parse_bgp_peers(const string_map& config) {
     };
     if (!dns_name::parse(name))
       return invalid("use at most 63 letters, digits, hyphens and underscores for its name");
+    peer.interface = interface_name::parse(value(".interface"));
+    if (peer.interface && peer.remote) return invalid("set either its address or its interface");
     if (!is_bgp_password(peer.password))
       return invalid(
           "use at most 80 ASCII characters for its password, without double quotes and "

@@ -1,6 +1,7 @@
 #pragma once
 #include "schemas/basic/result.hpp"
 #include "schemas/net/address.hpp"
+#include "schemas/net/names.hpp"
 #include "schemas/tables.hpp"
 
 /// The BGP peers of a network as typed values. Does no I/O.
@@ -15,9 +16,15 @@ struct bgp_peer {
   std::optional<std::uint32_t> asn;
   std::string password;  ///< contains neither quotes nor backslashes
   unsigned hold_time_s = 180;
+  /// Set for an unnumbered session, whose `remote` is unset until the member has discovered it.
+  std::optional<interface_name> interface{};
 
   /// Clients set the keys one by one, so a stored peer may lack some of them.
-  [[nodiscard]] bool is_complete() const { return remote && asn; }
+  [[nodiscard]] bool is_complete() const { return (remote || interface) && asn; }
+  /// Returns the interface or the address, which identifies the session of a complete peer.
+  [[nodiscard]] std::string endpoint() const {
+    return interface ? interface->text() : remote->text();
+  }
 };
 
 std::optional<std::uint32_t> parse_asn(std::string_view text);

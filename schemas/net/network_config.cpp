@@ -73,12 +73,44 @@ struct config_reader {
   }
   [[nodiscard]] family_config family(const std::string& name) const {
     const bool is_v4 = name == "ipv4";
+    const auto order = value_in(config, name + ".nat.order");
     return {value(name + ".address", is_v4 ? parse_gateway4 : parse_gateway6),
             flag(name + ".nat", false),
             value(name + ".nat.address", is_v4 ? parse_address4 : parse_address6),
             flag(name + ".dhcp", true),
             flag(name + ".routing", true),
-            list(name + ".routes", parse_routes)};
+            list(name + ".routes", parse_routes),
+            std::nullopt,
+            flag(name + ".firewall", true),
+            flag(name + ".l3only", false),
+            order == "before"  ? rule_order::before
+            : order == "after" ? rule_order::after
+                               : rule_order::unspecified};
+  }
+
+  /// Returns the tunnels that have a protocol. Clients set the keys one by one, and some of them
+  /// for each member.
+  [[nodiscard]] std::vector<bridge_tunnel> tunnels() const {
+    constexpr std::string_view start = "tunnel.";
+    std::vector<bridge_tunnel> all;
+    for (const auto& [key, protocol] : config) {
+      if (!key.starts_with(start) || !key.ends_with(".protocol") || protocol.empty()) continue;
+      const auto stem = key.substr(0, key.rfind('.'));
+      if (stem.size() < start.size()) continue;
+      all.push_back(
+          {stem.substr(start.size()), protocol == "gre", value(stem + ".local", address::parse),
+           value(stem + ".remote", address::parse),
+           value(stem + ".group", parse_multicast_group).value_or(*address::parse("239.0.0.1")),
+           value(stem + ".interface", interface_name::parse),
+           value(stem + ".id", parse_tunnel_id).value_or(1),
+           value(stem + ".port", parse_tunnel_port).value_or(0), value(stem + ".ttl", parse_ttl)});
+      if (all.back().is_gre && !all.back().remote) {
+        problems.push_back("The GRE tunnel " + in_quotes(all.back().name) +
+                           " is not created: set " + stem + ".remote.");
+        all.pop_back();
+      }
+    }
+    return all;
   }
 };
 
@@ -116,12 +148,19 @@ network_config parse_network_config(const string_map& config) {
   parsed.announces_gateway = value_in(config, "ipv4.dhcp.gateway") != "none";
   parsed.dhcp_routes = read.list("ipv4.dhcp.routes", parse_dhcp_routes);
   parsed.dhcp_expiry = read.value("ipv4.dhcp.expiry", lease_time::parse).value_or(lease_time{});
+  parsed.dhcp6_expiry = read.value("ipv6.dhcp.expiry", lease_time::parse).value_or(lease_time{});
   parsed.has_stateful_dhcp6 = read.flag("ipv6.dhcp.stateful", false);
   parsed.advertises_router = read.flag("ipv6.ra", true);
   parsed.snoops_multicast = read.flag("bridge.multicast_snooping", true);
   parsed.mtu = read.value("bridge.mtu", parse_mtu);
   parsed.hwaddr = read.value("bridge.hwaddr", mac_address::parse);
-  parsed.external_interfaces = read.list("bridge.external_interfaces", parse_interface_names);
+  auto ports = read.list("bridge.external_interfaces", parse_external_ports);
+  parsed.external_interfaces = std::move(ports.names);
+  parsed.external_vlans = std::move(ports.vlans);
+  parsed.tunnels = read.tunnels();
+  constexpr unsigned tunnel_mtu = 1400;
+  if (!parsed.mtu && !parsed.tunnels.empty()) parsed.mtu = tunnel_mtu;
+  parsed.serves_hosts_file = read.flag("dns.include_hosts", false);
   parsed.domain = read.value("dns.domain", dns_name::parse).value_or(parsed.domain);
   if (value_in(config, "dns.mode") == "dynamic") parsed.names = dns_mode::dynamic;
   if (value_in(config, "dns.mode") == "none") parsed.names = dns_mode::none;
@@ -209,6 +248,48 @@ std::optional<std::vector<interface_name>> parse_interface_names(std::string_vie
   std::string with_commas(text);
   std::replace(with_commas.begin(), with_commas.end(), ' ', ',');
   return parse_items<interface_name>(with_commas);
+}
+
+std::optional<external_ports> parse_external_ports(std::string_view text) {
+  constexpr unsigned vlan_max = 4094;
+  external_ports all;
+  for (const auto item : list_items(text)) {
+    const auto first = item.find('/');
+    const auto last = item.rfind('/');
+    const auto names = parse_interface_names(item.substr(0, first));
+    if (!names) return std::nullopt;
+    all.names.insert(all.names.end(), names->begin(), names->end());
+    if (first == item.npos) continue;
+    const auto parent = interface_name::parse(item.substr(first + 1, last - first - 1));
+    const auto id = parse_number(item.substr(last + 1), vlan_max).value_or(0);
+    if (names->size() != 1 || first == last || !parent || id == 0) return std::nullopt;
+    all.vlans.push_back({names->front(), *parent, id});
+  }
+  return all;
+}
+
+std::optional<address> parse_multicast_group(std::string_view text) {
+  const auto parsed = address::parse(text);
+  return parsed && range::parse(parsed->is_v4() ? "224.0.0.0/4" : "ff00::/8")->contains(*parsed)
+             ? parsed
+             : std::nullopt;
+}
+
+std::optional<unsigned> parse_tunnel_id(std::string_view text) {
+  return parse_number(text, (1U << 24) - 1);
+}
+
+std::optional<unsigned> parse_tunnel_port(std::string_view text) {
+  return parse_number(text, UINT16_MAX);
+}
+
+std::optional<unsigned> parse_ttl(std::string_view text) { return parse_number(text, UINT8_MAX); }
+
+std::string nic_address(const string_map& nic, const std::string& key) {
+  auto text = value_in(nic, key);
+  for (auto slash = text.find('/'); slash != text.npos; slash = text.find('/', slash))
+    text.erase(slash, text.find(',', slash) - slash);
+  return text;
 }
 
 range default_dhcp_range(const prefix& gateway) {

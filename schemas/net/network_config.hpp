@@ -30,6 +30,36 @@ struct lease_time {
   [[nodiscard]] std::string text() const;
 };
 
+/// The position of a bridge's NAT rule, relative to the NAT rules of other software.
+enum class rule_order : unsigned char { unspecified, before, after };
+
+/// A VLAN interface that `bridge.external_interfaces` defines as "NAME/PARENT/ID".
+struct vlan_interface {
+  interface_name name;
+  interface_name parent;
+  unsigned id = 0;
+  bool operator==(const vlan_interface&) const = default;
+};
+
+struct external_ports {
+  std::vector<interface_name> names;  ///< includes the names of `vlans`
+  std::vector<vlan_interface> vlans;
+};
+
+/// A VXLAN or GRE tunnel of a bridge, parsed from the keys "tunnel.NAME.*".
+struct bridge_tunnel {
+  std::string name;
+  bool is_gre = false;
+  std::optional<address> local;
+  std::optional<address> remote;  ///< unset: the tunnel sends to `group`
+  address group;
+  std::optional<interface_name> interface;
+  unsigned id = 1;
+  unsigned port = 0;  ///< 0 selects the kernel's default
+  std::optional<unsigned> ttl;
+  bool operator==(const bridge_tunnel&) const = default;
+};
+
 /// The settings of one address family, parsed from the keys "ipv4.*" or "ipv6.*".
 struct family_config {
   std::optional<prefix> gateway;  ///< unset if the network does not use this address family
@@ -39,6 +69,9 @@ struct family_config {
   bool is_routed = true;
   std::vector<prefix> routes;
   std::optional<address> outside_address{};  ///< an overlay network's address on its uplink network
+  bool has_firewall = true;
+  bool is_l3_only = false;
+  rule_order nat_order = rule_order::unspecified;
   bool operator==(const family_config&) const = default;
 };
 
@@ -52,12 +85,16 @@ struct network_config {
   bool announces_gateway = true;
   std::vector<dhcp_route> dhcp_routes;
   lease_time dhcp_expiry;
+  lease_time dhcp6_expiry;
   bool has_stateful_dhcp6 = false;
   bool advertises_router = true;
   bool snoops_multicast = true;
   std::optional<unsigned> mtu;
   std::optional<mac_address> hwaddr;
   std::vector<interface_name> external_interfaces;
+  std::vector<vlan_interface> external_vlans;
+  std::vector<bridge_tunnel> tunnels;
+  bool serves_hosts_file = false;
   dns_name domain = *dns_name::parse("incus");
   dns_mode names = dns_mode::managed;
   std::vector<address> name_servers;
@@ -103,6 +140,15 @@ std::optional<std::vector<prefix>> parse_routes(std::string_view text);
 std::optional<std::vector<dns_name>> parse_dns_names(std::string_view text);
 /// Parses a list of interface names that are separated by commas or spaces.
 std::optional<std::vector<interface_name>> parse_interface_names(std::string_view text);
+/// Parses a list like `parse_interface_names`, whose items may also be "NAME/PARENT/VLAN".
+std::optional<external_ports> parse_external_ports(std::string_view text);
+std::optional<address> parse_multicast_group(std::string_view text);
+std::optional<unsigned> parse_tunnel_id(std::string_view text);
+std::optional<unsigned> parse_tunnel_port(std::string_view text);
+std::optional<unsigned> parse_ttl(std::string_view text);
+
+/// Returns the value of a NIC's address key without the prefix lengths that it may contain.
+std::string nic_address(const string_map& nic, const std::string& key);
 
 /// Returns the addresses that DHCP assigns when `ipv4.dhcp.ranges` is not set.
 range default_dhcp_range(const prefix& gateway);

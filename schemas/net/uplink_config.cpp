@@ -25,7 +25,7 @@ uplink_family read_uplink_family(const string_map& config, const family_config& 
       of_bridge.gateway ? of_bridge.gateway : prefix::parse(value_in(config, name + ".gateway")),
       parse_ranges_of(value_in(config, name + ".ovn.ranges"), family)
           .value_or(std::vector<range>{}),
-      of_bridge.routes};
+      of_bridge.routes, mac_address::parse(value_in(config, name + ".gateway.hwaddr"))};
 }
 
 }  // namespace

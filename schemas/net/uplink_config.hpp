@@ -9,6 +9,7 @@ struct uplink_family {
   std::optional<prefix> gateway;  ///< the external router, with the length of the link's subnet
   std::vector<range> ranges;      ///< the outside addresses for overlay networks
   std::vector<prefix> routes;     ///< further subnets that overlay networks may use
+  std::optional<mac_address> gateway_hwaddr{};
   bool operator==(const uplink_family&) const = default;
 };
 

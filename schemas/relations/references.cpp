@@ -1,6 +1,7 @@
 #include "schemas/relations/references.hpp"
 
 #include "schemas/basic/units.hpp"
+#include "schemas/net/network_config.hpp"
 #include "schemas/relations/identities.hpp"
 
 #include <algorithm>
@@ -12,7 +13,7 @@ namespace {
 void add_devices(std::vector<target>& all, const device_map& devices) {
   for (const auto& [name, device] : devices) {
     const auto on = value_in(device, value_in(device, "network").empty() ? "parent" : "network");
-    for (const auto& address : units::words(value_in(device, "ipv4.address")))
+    for (const auto& address : units::words(net::nic_address(device, "ipv4.address")))
       all.push_back(by_address(on, address));
     if (const auto address = value_in(device, "hwaddr"); !address.empty())
       all.push_back(by_hwaddr(on, address));

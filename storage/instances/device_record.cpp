@@ -61,7 +61,15 @@ constexpr std::string nic::* later_nic_texts[]{&nic::filter,
                                                &nic::host_addresses,
                                                &nic::without_gateway,
                                                &nic::ipv4_tables,
-                                               &nic::ipv6_tables};
+                                               &nic::ipv6_tables,
+                                               &nic::unprobed,
+                                               &nic::tagged_vlans,
+                                               &nic::priority,
+                                               &nic::qdisc,
+                                               &nic::qdisc_attachment,
+                                               &nic::own6,
+                                               &nic::gateway6,
+                                               &nic::ipvlan_addresses};
 constexpr std::string disk::* disk_texts[]{&disk::device,    &disk::directory, &disk::path,
                                            &disk::host_path, &disk::below,     &disk::node};
 constexpr bool disk::* disk_flags[]{&disk::is_read_only, &disk::is_recursive, &disk::is_shifted,
@@ -97,12 +105,15 @@ status store_device_record(const std::string& path, const device_record& record)
   const auto& c = record.has;
   to.put({"field", "data_dir", c.data_dir});
   to.put({"field", "id", std::to_string(c.id.value)});
+  if (!c.uuid.empty()) to.put({"field", "uuid", c.uuid});
   for (const auto& n : c.nics) {
     to.put({"nic"});
     for (const auto text : nic_texts) to.put({n.*text});
     for (std::size_t i = 0; i < std::size(later_nic_texts); ++i)
       if (const auto& text = n.*later_nic_texts[i]; !text.empty())
         to.put({"of nic", std::to_string(i), text});
+    if (n.has_gvrp) to.put({"gvrp", "", ""});
+    if (!n.is_connected) to.put({"disconnected", "", ""});
   }
   for (const auto& d : c.disks) {
     to.put({"disk"});
@@ -136,6 +147,7 @@ result<device_record> load_device_record(const std::string& path) {
     const auto key = from.next();
     const auto value = from.next();
     if (kind == "field" && key == "data_dir") c.data_dir = value;
+    if (kind == "field" && key == "uuid") c.uuid = value;
     if (kind == "field" && key == "id") c.id = {units::number(value).value_or(0)};
     if (kind == "owners" && !c.disks.empty()) c.disks.back().owners = value;
     if (kind == "propagation" && !c.disks.empty()) c.disks.back().propagation = value;
@@ -143,6 +155,8 @@ result<device_record> load_device_record(const std::string& path) {
     if (const auto i = units::number(key, std::size(later_nic_texts) - 1);
         kind == "of nic" && i && !c.nics.empty())
       c.nics.back().*later_nic_texts[*i] = value;
+    if (kind == "gvrp" && !c.nics.empty()) c.nics.back().has_gvrp = true;
+    if (kind == "disconnected" && !c.nics.empty()) c.nics.back().is_connected = false;
     if (kind == "config") c.config[key] = value;
     if (kind == "option") record.notes[key] = value;
   }

@@ -22,24 +22,29 @@ INSTANCE = {
     "limits.memory.swap.priority": ("0", "10"), "limits.processes": ("99",), "raw.idmap": ("both 0 7",)}
 DISK = {"limits.max": "2MB", "limits.read": "1MB", "limits.write": "50iops", "path": "/srv", "propagation": "rslave", "readonly": "true", "recursive": "true",
         "attached": "false", "required": "false", "shift": "true", "source": "/usr"}
-NIC = {"host_name": "", "hwaddr": "00:16:3e:00:00:08", "limits.ingress": "1Mbit", "mtu": "1300", "name": "lan", "queue.tx.length": "7"}
+NIC = {"host_name": "", "hwaddr": "00:16:3e:00:00:08", "limits.ingress": "1Mbit", "mtu": "1300", "name": "lan", "queue.tx.length": "7",
+       "attached": "false", "limits.priority": "5", "queue.discipline": "pfifo"}
 # Other tests cover these keys.
 TESTED_ELSEWHERE = {"disk": ("initial.gid", "initial.mode", "initial.uid", "initial.user.*", "pool", "raw.mount.options", "size"), "nic": (
     "ipv4.address", "ipv6.address", "network", "nictype", "parent", "limits.egress", "limits.max", "security.mac_filtering",
     "security.ipv4_filtering", "security.ipv6_filtering", "security.acls", "security.acls.default.egress.action",
     "security.acls.default.ingress.action", "ipv4.routes", "ipv4.routes.external", "ipv6.routes", "ipv6.routes.external", "vlan",
+    "connected", "gvrp", "vlan.tagged", "queue.discipline.attach", "security.acls.default.egress.logged", "security.acls.default.ingress.logged",
+    "ipv4.address.external", "ipv6.address.external", "ipv4.neighbor_probe", "ipv6.neighbor_probe",
     "mode", "security.port_isolation", *(f"ipv{family}.{what}" for family in (4, 6) for what in ("gateway", "host_address", "host_table", "host_tables")))}
 BRIDGE = {
     "bridge.hwaddr": "00:16:3e:00:00:09", "bridge.mtu": "1400", "dns.domain": "a.example", "dns.mode": "none", "dns.nameservers": "9.9.9.9",
     "dns.search": "b.example", "ipv4.dhcp": "false", "ipv4.dhcp.expiry": "2h", "ipv4.dhcp.gateway": "10.214.3.9",
     "ipv4.dhcp.ranges": "10.214.3.20-10.214.3.29", "ipv4.dhcp.routes": "10.9.0.0/16,10.214.3.3", "ipv4.nat": "true",
     "ipv6.address": "none", "ipv6.dhcp": "false", "ipv6.nat": "true", "bridge.external_interfaces": "", "ipv6.ra": "false",
-    "bridge.multicast_snooping": "false"}
+    "bridge.multicast_snooping": "false", "dns.include_hosts": "true"}
 BRIDGE_KEYS_TESTED_ELSEWHERE = {
     "ipv4.address", "ipv4.routing", "ipv6.routing", "ipv6.dhcp.stateful", "raw.dnsmasq", "security.acls", "security.isolation", "bridge.driver",
     "dns.zone.forward", "dns.zone.reverse.ipv4", "dns.zone.reverse.ipv6", "ipv4.nat.address", "ipv4.routes", "ipv6.nat.address", "ipv6.routes",
     "ipv4.ovn.ranges", "ipv6.ovn.ranges", *(f"bgp.ipv{family}.{what}" for family in (4, 6) for what in ("instances", "nexthop")),
-    *(f"bgp.peers.NAME.{what}" for what in ("address", "asn", "holdtime", "password")),
+    *(f"bgp.peers.NAME.{what}" for what in ("address", "asn", "holdtime", "interface", "password")),
+    *(f"tunnel.NAME.{what}" for what in ("group", "id", "interface", "local", "port", "protocol", "remote", "ttl")),
+    "ipv4.firewall", "ipv6.firewall", "ipv4.nat.order", "ipv6.nat.order", "ipv6.dhcp.expiry",
     *(f"security.acls.default.{direction}.{what}" for direction in ("egress", "ingress") for what in ("action", "logged"))}
 NO_LIMIT = re.compile("stat|usage|procs|tasks|current|events|pressure|peak|failcnt|io_|sectors|time|numa|control|force_empty|kill|reclaim|clone|"
                       "cache|sched_load|notify|release|threads")

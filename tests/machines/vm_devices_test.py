@@ -35,7 +35,10 @@ NIC_KEYS = {
     "security.acls.default.ingress.action": ("allow", APPLIED), "security.ipv4_filtering": ("true", APPLIED),
     "security.ipv6_filtering": ("true", APPLIED), "security.mac_filtering": ("true", APPLIED), "vlan": ("7", APPLIED),
     "security.port_isolation": ("true", APPLIED), "mode": ("vepa", REFUSED), "ipv4.host_address": ("169.254.0.2", REFUSED),
-    "ipv6.host_address": ("fe80::2", REFUSED),
+    "ipv6.host_address": ("fe80::2", REFUSED), "gvrp": ("true", REFUSED), "vlan.tagged": ("8", APPLIED), "queue.discipline": ("pfifo", APPLIED),
+    "queue.discipline.attach": ("root", REFUSED), "ipv4.address.external": ("192.0.2.1", REFUSED), "ipv6.address.external": ("2001:db8::1", REFUSED),
+    "ipv4.neighbor_probe": ("false", REFUSED), "ipv6.neighbor_probe": ("false", REFUSED), "connected": ("false", APPLIED),
+    "security.acls.default.egress.logged": ("true", APPLIED), "security.acls.default.ingress.logged": ("true", APPLIED),
     **{f"ipv{family}.{key}": (value, REFUSED) for family in (4, 6) for key, value in (("gateway", "none"), ("host_table", "7"), ("host_tables", "7"))}}
 
 
@@ -121,7 +124,7 @@ class Devices(unittest.TestCase):
             wait_for(lambda attached=attached: (self.inside("ls /sys/block") != disks) == (attached == "true"), 60, 0.2)
         self.incus("config", "device", "remove", "v1", "ejected")
         bridge = "ip link add b type bridge"
-        unsupported = set() if kernel_has(bridge + " vlan_filtering 1") else {"vlan"}
+        unsupported = set() if kernel_has(bridge + " vlan_filtering 1") else {"vlan", "vlan.tagged"}
         if not kernel_has(bridge, "tc qdisc add dev b ingress", "tc filter add dev b parent ffff: matchall action police rate 1mbit burst 64k"):
             unsupported |= {"limits.egress", "limits.max"}
         for key, (value, outcome) in DISK_KEYS.items():
@@ -135,6 +138,13 @@ class Devices(unittest.TestCase):
             self.change_and_change_back("eth0", {"network": "lan"}, "mtu", PENDING, ASKS_FOR_AN_ADDRESS)
         with self.subTest(nic="routed"):
             self.change_and_change_back("eth0", {"network": None, "nictype": "routed", "ipv4.address": "192.0.2.9"}, "nictype", APPLIED)
+
+    def test_step_1_queuing_discipline_is_attached_to_each_queue_or_to_the_root(self) -> None:
+        device = self.cluster.shown("v1")["expanded_devices"]["eth0"]
+        self.addCleanup(self.patch, "eth0", device)
+        for place, kinds in (("queue", {"mq", "pfifo"}), ("root", {"pfifo"})):
+            self.assertEqual(self.patch("eth0", {**device, "host_name": "queued0", "queue.discipline": "pfifo", "queue.discipline.attach": place}).status, 200)
+            self.assertEqual({qdisc["kind"] for qdisc in json.loads(self.cluster[0].run("tc", "-j", "qdisc", "show", "dev", "queued0"))}, kinds)
 
     def test_step_2_ip_filter_applies_immediately_although_other_changes_are_pending_or_failed(self) -> None:
         def forges() -> bool:

@@ -25,9 +25,11 @@ nic fixed_part(nic n) {
   n.filter.clear();
   n.filter_label.clear();
   if (n.type == "veth") n.routes.clear();  // the server has these
-  if (n.type == wire_type) n.ipv6 = n.gate = {};
+  if (n.type == wire_type) n.ipv6 = n.own6 = n.gate = {};
+  n.priority = n.qdisc = n.qdisc_attachment = n.unprobed = {};
+  n.is_connected = true;
   n.bridge_mtu.clear();
-  n.host_name.clear();
+  if (n.type != routed_type) n.host_name.clear();
   if (n.type == "phys") n.hwaddr.clear();
   return n;
 }

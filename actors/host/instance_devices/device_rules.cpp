@@ -45,12 +45,36 @@ std::string table_deletion(const host_net::table_name& table) {
   return "add table " + name + "\ndelete table " + name + "\n";
 }
 
+host_net::table_name priority_table(const std::string& directory, const std::string& device) {
+  return {"inet", "muster_" + sha256_hex(directory + "/" + device).substr(0, 12)};
+}
+
+/// Returns the commands that set the priority of the NIC's packets when the host routes them, which
+/// resets the priority that the bridge has set.
+std::string priority_commands(const container& c, const nic& n) {
+  const auto hwaddr = net::mac_address::parse(n.hwaddr);
+  const auto interface =
+      net::interface_name::parse(n.type == "veth" && !n.link.empty() ? n.link : n.host_name);
+  if (n.priority.empty() || !hwaddr || !interface) return {};
+  const auto table = priority_table(container_directory(c.data_dir, c.id), n.device);
+  return table_deletion(table) + "table inet " + table.name +
+         " {\nchain routed { type filter hook forward priority mangle;\niifname " +
+         in_quotes(interface->text()) + " ether saddr " + hwaddr->text() + " meta priority set " +
+         n.priority + "\n}\n}\n";
+}
+
+bool sets_priority(const device_rules& rules) {
+  return rules.commands.find("meta priority") != std::string::npos;
+}
+
 /// Returns the nft commands that delete the rules. Returns no commands for a NIC filter whose label
 /// (the suffix of its chain names) is invalid. An earlier release may have stored such a label,
 /// although nftables never accepted it.
 std::string rules_deletion(const std::string& directory, const device_rules& rules) {
   if (rules.of == rules_kind::forward) return table_deletion(table_of(directory, rules));
-  return is_filter_label(rules.subject) ? filter_deletion(rules.subject) : std::string{};
+  if (!is_filter_label(rules.subject)) return {};
+  return filter_deletion(rules.subject) +
+         (sets_priority(rules) ? table_deletion(priority_table(directory, rules.device)) : "");
 }
 
 /// The listen address, the target address and the port mapping of a proxy device with `nat`.
@@ -166,10 +190,10 @@ status stored_rules::store(const device_rules& rules) const {
 
 status stored_rules::apply(const device_rules& rules) const {
   const auto before = find(rules.of, rules.device);
-  const bool is_renamed = before && before->subject != rules.subject;
+  const bool leaves_rules = before && (before->subject != rules.subject || sets_priority(*before));
   if (auto stored = store(rules); !stored) return stored;
   auto loaded = host_net::load_ruleset(
-      {}, (is_renamed ? rules_deletion(directory_, *before) : "") + rules.commands);
+      {}, (leaves_rules ? rules_deletion(directory_, *before) : "") + rules.commands);
   if (loaded) return delete_misdirected_flows(rules);
   if (!before) ::unlink(rules_file(directory_, rules.of, rules.device).c_str());
   const auto restored = before ? store(*before) : ok();
@@ -205,8 +229,9 @@ result<device_rules> filter_of(const container& c, const nic& n, const std::stri
                                          " has an invalid host_name: choose another one");
     if (std::ranges::find(interfaces, *name) == interfaces.end()) interfaces.push_back(*name);
   }
-  return device_rules{rules_kind::filter, n.device, n.filter_label,
-                      filter_commands(n.filter_label, n.filter, interfaces)};
+  return device_rules{
+      rules_kind::filter, n.device, n.filter_label,
+      filter_commands(n.filter_label, n.filter, interfaces) + priority_commands(c, n)};
 }
 
 result<device_rules> forward_of(const container& c, const proxy& p) {

@@ -1,6 +1,7 @@
 #include "actors/host/instance_devices/vlans.hpp"
 
 #include "actors/host/instance_devices/interfaces.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/net/ports.hpp"
 #include "storage/disk/sha256.hpp"
 
@@ -33,7 +34,8 @@ status keep_host_out_of_vlan(const nic& n) {
   return host_net::set_link({}, n.link, {"addrgenmode", "none"});
 }
 
-status ensure_vlan_link(const nic& n) {
+status ensure_vlan_link(nic n) {
+  n.link = parent_link(n);
   auto made = host_net::add_link({}, n.link,
                                  {"link", vlan_parent(n), "type", "vlan", "id", vlan_number(n)});
   if (made) {
@@ -43,6 +45,8 @@ status ensure_vlan_link(const nic& n) {
     return made;
   }
   if (auto up = host_net::set_link({}, vlan_parent(n), {"up"}); !up) return up;
+  if (n.has_gvrp)
+    if (auto set = host_net::set_link({}, n.link, {"type", "vlan", "gvrp", "on"}); !set) return set;
   return host_net::set_link({}, n.link, {"up"});
 }
 
@@ -54,14 +58,31 @@ void assign_vlan(nic& n, const std::string& text) {
   constexpr unsigned vlan_max = 4094;
   const auto number =
       std::to_string(net::parse_number(text, vlan_max, net::number_syntax::lenient).value_or(0));
-  n.vlan = n.link + "." + number;
+  n.vlan = n.link + "." + (text == "none" && n.type == "veth" ? text : number);
   if (n.type == "veth") return;
   n.link =
       n.vlan.size() < IFNAMSIZ ? n.vlan : "muv" + sha256_hex(n.link).substr(0, 7) + "." + number;
 }
 
+std::optional<vlan_link> read_vlan(const std::string& name) {
+  const auto link = read_interface({}, name);
+  if (!link || link->kind != "vlan") return std::nullopt;
+  char parent[IF_NAMESIZE] = "";
+  return vlan_link{::if_indextoname(link->peer, parent) ? parent : "", link->tag};
+}
+
+std::string parent_link(const nic& n) {
+  if (n.vlan.empty() || n.type == "veth" || interface_index({}, n.link) != 0) return n.link;
+  const auto parent = interface_index({}, vlan_parent(n));
+  if (const auto all = host_net::links({}))
+    for (const auto& one : *all)
+      if (one.kind == "vlan" && one.peer == parent && std::to_string(one.tag) == vlan_number(n))
+        return one.name;
+  return n.link;
+}
+
 status prepare_vlan(const nic& n) {
-  if (n.vlan.empty()) return ok();
+  if (n.vlan.empty()) return n.tagged_vlans.empty() ? ok() : enable_vlan_filtering(n.link);
   if (vlan_number(n) == "0") return fail(errc::bad_request, "Invalid \"vlan\": use 1 to 4094");
   const auto there = n.type == "veth" ? enable_vlan_filtering(n.link) : ensure_vlan_link(n);
   if (there) return ok();
@@ -70,14 +91,18 @@ status prepare_vlan(const nic& n) {
 }
 
 status join_vlan(const nic& n) {
-  if (n.vlan.empty() || n.type != "veth") return ok();
+  if ((n.vlan.empty() && n.tagged_vlans.empty()) || n.type != "veth") return ok();
   const auto bridge = read_interface({}, n.link);
   if (!bridge) return bridge.error();
   auto commands = host_net::batch::for_bridges();
-  commands.add({"vlan", "add", "dev", n.host_name, "vid", vlan_number(n), "pvid", "untagged"});
-  if (const auto usual = std::to_string(bridge->default_vlan);
-      usual != "0" && usual != vlan_number(n))
+  const auto usual = std::to_string(bridge->default_vlan);
+  const auto untagged = n.vlan.empty() ? usual : vlan_number(n);
+  if (usual != "0" && usual != untagged)
     commands.add({"vlan", "del", "dev", n.host_name, "vid", usual});
+  for (const auto& range : units::words(n.tagged_vlans))
+    commands.add({"vlan", "add", "dev", n.host_name, "vid", range});
+  if (untagged != "none" && untagged != "0")
+    commands.add({"vlan", "add", "dev", n.host_name, "vid", untagged, "pvid", "untagged"});
   return commands.run({});
 }
 

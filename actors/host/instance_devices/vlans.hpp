@@ -8,10 +8,19 @@ namespace muster::instances {
 
 /// Assigns the NIC to the VLAN whose id is `text`; empty means no VLAN. Does no I/O.
 void assign_vlan(nic& n, const std::string& text);
+struct vlan_link {
+  std::string parent;
+  unsigned id = 0;
+};
+/// Returns nothing unless the host has a VLAN interface of this name.
+std::optional<vlan_link> read_vlan(const std::string& name);
+/// Returns the NIC's `link`, or the other name under which the host already has that VLAN
+/// interface.
+std::string parent_link(const nic& n);
 /// Prepares the host for the NIC's VLAN.
 /// @errors errc::refused
 status prepare_vlan(const nic& n);
-/// Makes the NIC's bridge port a member of its VLAN only.
+/// Makes the NIC's bridge port a member of its untagged and tagged VLANs only.
 /// @errors errc::refused
 status join_vlan(const nic& n);
 

@@ -16,6 +16,9 @@ void read_link_details(link& to, const attributes& details) {
     to.passes_bridged_to_firewall = details.number(IFLA_BR_NF_CALL_IPTABLES) != 0;
     to.filters_vlans = details.number(IFLA_BR_VLAN_FILTERING) != 0;
     to.default_vlan = details.number(IFLA_BR_VLAN_DEFAULT_PVID);
+  } else if (to.kind == "tun") {
+    to.tap_queues =
+        details.number(IFLA_TUN_NUM_QUEUES) + details.number(IFLA_TUN_NUM_DISABLED_QUEUES);
   } else if (to.kind == "vlan") {
     to.tag = details.number(IFLA_VLAN_ID);
   } else if (to.kind == "vxlan") {

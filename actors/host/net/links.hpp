@@ -25,6 +25,7 @@ struct link {
   unsigned tag = 0;            ///< the VLAN id or the VXLAN network identifier
   unsigned tunnel_port = 0;    ///< the destination UDP port of a VXLAN interface
   std::optional<net::address> tunnel_source;
+  unsigned tap_queues = 0;  ///< the number of queues of a multi-queue tap, including disabled ones
 };
 
 struct link_address {

@@ -10,6 +10,7 @@
 #include "actors/state/networks/uplinks.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
 
 namespace muster::networks {
@@ -90,7 +91,7 @@ private:
     if (!of.gateway) return;
     const bool is_v4 = of.gateway->host.is_v4();
     for (const auto& nic : instances::nics_of(s_, nics, user.uuid, self_, user.head.project)) {
-      auto text = value_in(nics.at(nic.device), is_v4 ? "ipv4.address" : "ipv6.address");
+      auto text = net::nic_address(nics.at(nic.device), is_v4 ? "ipv4.address" : "ipv6.address");
       if (text.empty() && is_v4) text = value_in(state::leases_of(s_, user), nic.device);
       if (text.empty() && is_v4)
         text = value_in(instances::lent_addresses(data_dir_, bridge.name),

@@ -1,9 +1,13 @@
 #include "actors/networks/bgp/bgp_job.hpp"
 
+#include "actors/host/net/links.hpp"
+#include "actors/host/net/neighbour_discovery.hpp"
 #include "actors/networks/bgp/announcements.hpp"
 #include "actors/networks/bgp/bird_process.hpp"
 #include "actors/networks/warning_types.hpp"
 #include "schemas/basic/quotes.hpp"
+
+#include <net/if.h>
 
 namespace muster::networks {
 
@@ -11,6 +15,15 @@ namespace {
 
 /// A session that comes up within this time raises no warning.
 constexpr std::chrono::seconds session_setup_time{15};
+
+std::optional<net::address> link_local_address(const std::string& interface) {
+  const auto index = ::if_nametoindex(interface.c_str());
+  if (const auto all = host_net::addresses({}))
+    for (const auto& one : *all)
+      if (one.link_index == index && net::range::parse("fe80::/10")->contains(one.value.host))
+        return one.value.host;
+  return std::nullopt;
+}
 
 class bgp_job final : public job {
 public:
@@ -41,8 +54,38 @@ public:
   }
 
 private:
+  /// Sets the address of each unnumbered peer to that of the only neighbour on its interface. An
+  /// established session keeps its peer.
+  void discover_peers(bgp_speaker& speaker) {
+    for (auto& peer : speaker.peers) {
+      if (!peer.interface) continue;
+      const auto& name = peer.interface->text();
+      const auto own = link_local_address(name);
+      if (!own) {
+        speaker.problems.push_back(
+            "The BGP interface " + in_quotes(name) +
+            " has no IPv6 link-local address: bring it up, with IPv6 enabled.");
+        continue;
+      }
+      speaker.link_addresses[name] = *own;
+      if (const auto known = discovered_.find(name); known != discovered_.end())
+        peer.remote = known->second;
+      if (peer.remote && !down_since_.contains(name)) continue;
+      const auto found = host_net::link_local_neighbours(name);
+      if (found && found->size() == 1)
+        peer.remote = discovered_[name] = *found->begin();
+      else if (!found || !found->empty())
+        speaker.problems.push_back(
+            "Cannot discover the BGP peer on " + in_quotes(name) + ": " +
+            (found ? "the link has several neighbours, so set the peer's address instead"
+                   : found.error().detail) +
+            ".");
+    }
+  }
+
   status apply(const acting_member& me, bgp_speaker& speaker) {
     if (speaker.peers.empty()) return bird_.remove();
+    discover_peers(speaker);
     const auto routes = announcements_of(*me.view, me.self, access_.data_dir);
     if (auto why = unannounced_route(speaker, routes); !why.empty())
       speaker.problems.push_back(std::move(why));
@@ -61,11 +104,10 @@ private:
       if (session.is_established()) continue;
       // BIRD tries to listen again only when its configuration is reloaded.
       if (session.reason.find("No listening socket") != std::string::npos) loaded_.clear();
-      const auto& remote = *session.peer.remote;
+      const auto remote = session.peer.endpoint();
       const auto since = down_since_[remote] = before.try_emplace(remote, now).first->second;
       if (now - since > session_setup_time)
-        names +=
-            (names.empty() ? "" : ", ") + in_quotes(session.peer.name) + " (" + remote.text() + ")";
+        names += (names.empty() ? "" : ", ") + in_quotes(session.peer.name) + " (" + remote + ")";
     }
     down_sessions_ = names.empty() ? ""
                                    : "There is no session with " + names +
@@ -77,7 +119,8 @@ private:
   const member_access& access_;
   bird_process bird_;
   std::string loaded_;
-  std::map<net::address, std::chrono::steady_clock::time_point> down_since_;
+  std::map<std::string, net::address> discovered_;  ///< the unnumbered peers, by interface
+  std::map<std::string, std::chrono::steady_clock::time_point> down_since_;
   std::string down_sessions_;
   warning_reporter warnings_;
 };

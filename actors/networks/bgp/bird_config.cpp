@@ -11,6 +11,11 @@ namespace muster::networks {
 namespace {
 
 std::string protocol_name(const net::bgp_peer& peer) {
+  if (peer.interface) {  // a name in BIRD cannot contain every character of an interface name
+    std::string encoded = "link";
+    for (const char c : peer.interface->text()) encoded += std::to_string(int{c});
+    return encoded;
+  }
   auto name = "peer" + std::to_string(peer.remote->family) + "_" + peer.remote->text();
   std::ranges::replace_if(name, [](char c) { return c == '.' || c == ':'; }, '_');
   return name;
@@ -23,7 +28,7 @@ void add_bgp_peers(bgp_speaker& to, const network& row) {
     if (!peer.is_complete())
       to.problems.push_back("Peer " + in_quotes(peer.name) + " of network " + in_quotes(row.name) +
                             " needs both an address and an asn.");
-    else if (std::ranges::count(to.peers, peer.remote, &net::bgp_peer::remote) == 0)
+    else if (std::ranges::count(to.peers, peer.endpoint(), &net::bgp_peer::endpoint) == 0)
       to.peers.push_back(peer);
 }
 
@@ -41,21 +46,38 @@ bool read_bgp_address(bgp_speaker& to, const std::string& text) {
   return to.port != 0 && (address || host.empty());
 }
 
+/// Returns the address at which a session listens; nothing for all addresses. An unnumbered session
+/// cannot have its own socket if another session listens at all IPv6 addresses.
+std::optional<net::address> bound_address(const bgp_speaker& speaker, const net::bgp_peer& peer) {
+  const auto has_family = [&](int family) {
+    return speaker.address && speaker.address->family == family;
+  };
+  if (!peer.interface) return has_family(peer.remote->family) ? speaker.address : std::nullopt;
+  const auto is_numbered6 = [](const net::bgp_peer& one) {
+    return !one.interface && !one.remote->is_v4();
+  };
+  if (!has_family(6) && std::ranges::any_of(speaker.peers, is_numbered6)) return std::nullopt;
+  return speaker.link_addresses.at(peer.interface->text());
+}
+
 /// Graceful restart is off, so that the peer drops the routes as soon as the connection ends.
 std::string session_config(const bgp_speaker& speaker, const net::bgp_peer& peer) {
-  const bool is_bound = speaker.address && speaker.address->family == peer.remote->family;
+  const auto bound = bound_address(speaker, peer);
   auto text = "protocol bgp " + protocol_name(peer) + " {\n  local " +
-              (is_bound ? speaker.address->text() : "") + " port " + std::to_string(speaker.port) +
-              " as " + std::to_string(speaker.asn) + ";\n  neighbor " + peer.remote->text() +
-              " as " + std::to_string(*peer.asn) + ";\n  hold time " +
-              std::to_string(peer.hold_time_s) +
-              ";\n  multihop; graceful restart off; long lived graceful restart off;\n  connect "
+              (bound ? bound->text() : "") + " port " + std::to_string(speaker.port) + " as " +
+              std::to_string(speaker.asn) + ";\n  neighbor " + peer.remote->text() + " as " +
+              std::to_string(*peer.asn) + ";\n  hold time " + std::to_string(peer.hold_time_s) +
+              ";\n  graceful restart off; long lived graceful restart off;\n  connect "
               "delay time 1; connect retry time 5; error wait time 1, 10;\n";
-  if (is_bound) text += "  strict bind; free bind;\n";
+  text += peer.interface ? "  interface \"" + peer.interface->text() + "\"; direct;\n"
+                         : "  multihop;\n";
+  if (bound) text += "  strict bind; free bind;\n";
   if (!peer.password.empty()) text += "  password \"" + peer.password + "\";\n";
   for (const int family : {4, 6})
-    text += "  ipv" + std::to_string(family) + " { import none; next hop keep; export " +
-            (family == peer.remote->family ? "all" : "where defined(bgp_next_hop)") + "; };\n";
+    text +=
+        "  ipv" + std::to_string(family) + " { import none; next hop keep; export " +
+        (peer.interface || family == peer.remote->family ? "all" : "where defined(bgp_next_hop)") +
+        (peer.interface && family == 4 ? "; extended next hop" : "") + "; };\n";
   return text + "}\n";
 }
 
@@ -101,14 +123,15 @@ std::string bird_config(const bgp_speaker& speaker, const bgp_routes& routes) {
                 ";\n";
     text += "}\n";
   }
-  for (const auto& peer : speaker.peers) text += session_config(speaker, peer);
+  for (const auto& peer : speaker.peers)
+    if (peer.remote) text += session_config(speaker, peer);
   return text;
 }
 
 std::string unannounced_route(const bgp_speaker& speaker, const bgp_routes& routes) {
   for (const auto& [prefix, route] : routes) {
     const auto has_family = [family = prefix.host.family](const net::bgp_peer& peer) {
-      return peer.remote->family == family;
+      return peer.interface || peer.remote->family == family;
     };
     if (route.next_hop || std::ranges::any_of(speaker.peers, has_family)) continue;
     const auto family = std::to_string(prefix.host.family);

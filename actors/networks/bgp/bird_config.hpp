@@ -18,6 +18,8 @@ struct bgp_speaker {
   net::address router_id;
   std::vector<net::bgp_peer> peers;   ///< empty if the member does not speak BGP
   std::vector<std::string> problems;  ///< sentences about settings that have no effect
+  std::map<std::string, net::address>
+      link_addresses;  ///< the own address on the interface of each unnumbered peer
 };
 
 bgp_speaker bgp_speaker_of(const state_view& s, member_id self);

@@ -6,6 +6,8 @@ namespace muster::networks {
 namespace {
 
 bool is_native(std::string_view v) { return v == "native"; }
+bool is_rule_order(std::string_view v) { return v == "before" || v == "after"; }
+bool is_tunnel_protocol(std::string_view v) { return v == "vxlan" || v == "gre"; }
 bool is_options(std::string_view v) { return v.size() <= 16384; }
 bool is_dns_mode(std::string_view v) { return v == "managed" || v == "dynamic" || v == "none"; }
 
@@ -37,12 +39,13 @@ constexpr config_key bridge_key_table[] = {
      "Whether outbound traffic uses NAT; set to true if the network is created with the address "
      "auto",
      "false"},
-    {"bridge.mtu", values::mtu, acts, harmless, denied, "MTU", "1500"},
+    {"bridge.mtu", values::mtu, acts, harmless, denied, "MTU; with tunnels, the default is 1400",
+     "1500"},
     {"bridge.multicast_snooping", values::flag, acts, harmless, denied,
      "Whether multicast goes only to the ports that have joined its group", "true"},
     {"bridge.hwaddr", values::mac, acts, harmless, denied, "MAC address"},
     {"bridge.external_interfaces", network_values::interface_names, acts, harmless, denied,
-     "Host interfaces to add to the bridge as ports"},
+     "Host interfaces to add to the bridge as ports; NAME/PARENT/VLAN creates a VLAN interface"},
     {"dns.domain", network_values::dns_name, acts, harmless, denied,
      "DNS domain of the network's instances", "incus"},
     {"dns.mode",
@@ -77,6 +80,77 @@ constexpr config_key bridge_key_table[] = {
      "Whether IPv6 traffic is routed into and out of the bridge", "true"},
     {"ipv6.dhcp.stateful", values::flag, acts, harmless, denied,
      "Whether DHCPv6 also assigns addresses", "false"},
+    {"ipv6.dhcp.expiry", network_values::lease_time, acts, harmless, denied,
+     "Lease time of stateful DHCPv6", "1h"},
+    {"ipv4.firewall", values::flag, acts, harmless, denied,
+     "Whether to add the rules that enforce ipv4.routing=false; NAT, ACLs and isolation always "
+     "apply",
+     "true"},
+    {"ipv6.firewall", values::flag, acts, harmless, denied,
+     "Whether to add the rules that enforce ipv6.routing=false; NAT, ACLs and isolation always "
+     "apply",
+     "true"},
+    {"ipv4.nat.order",
+     {"string", is_rule_order},
+     acts,
+     harmless,
+     denied,
+     "Whether NAT applies before or after the NAT rules of other software"},
+    {"ipv6.nat.order",
+     {"string", is_rule_order},
+     acts,
+     harmless,
+     denied,
+     "Whether NAT applies before or after the NAT rules of other software"},
+    {"dns.include_hosts", values::flag, acts, harmless, denied,
+     "Whether DNS serves the names in the host's /etc/hosts", "false"},
+    {"tunnel.NAME.protocol",
+     {"string", is_tunnel_protocol},
+     acts,
+     harmless,
+     denied,
+     "Protocol of a tunnel that is a port of the bridge: vxlan or gre"},
+    {"tunnel.NAME.local",
+     {"string", network_values::parses<net::address::parse>},
+     acts,
+     harmless,
+     denied,
+     "Local address of the tunnel"},
+    {"tunnel.NAME.remote",
+     {"string", network_values::parses<net::address::parse>},
+     acts,
+     harmless,
+     denied,
+     "Remote address of the tunnel; if unset, VXLAN uses multicast"},
+    {"tunnel.NAME.group",
+     {"string", network_values::parses<net::parse_multicast_group>},
+     acts,
+     harmless,
+     denied,
+     "Multicast group of a VXLAN tunnel",
+     "239.0.0.1"},
+    {"tunnel.NAME.interface", network_values::interface_name, acts, harmless, denied,
+     "Host interface of the tunnel; if unset, multicast uses that of the default route"},
+    {"tunnel.NAME.id",
+     {"integer", network_values::parses<net::parse_tunnel_id>},
+     acts,
+     harmless,
+     denied,
+     "VXLAN network identifier",
+     "1"},
+    {"tunnel.NAME.port",
+     {"integer", network_values::parses<net::parse_tunnel_port>},
+     acts,
+     harmless,
+     denied,
+     "UDP port of a VXLAN tunnel",
+     "8472"},
+    {"tunnel.NAME.ttl",
+     {"integer", network_values::parses<net::parse_ttl>},
+     acts,
+     harmless,
+     denied,
+     "TTL of the tunnel's packets; the default for multicast is 1"},
     {"raw.dnsmasq",
      {"string", is_options},
      acts,
@@ -100,6 +174,14 @@ status check_bridge(const string_map& before, const string_map& config) {
   if ((old.mtu != next.mtu || old.ipv6.gateway != next.ipv6.gateway) && next.ipv6.gateway &&
       next.mtu.value_or(ipv6_mtu_min) < ipv6_mtu_min)
     return fail(errc::bad_request, "The minimum MTU for an IPv6 network is 1280");
+  for (const auto& tunnel : next.tunnels) {
+    const auto stem = "tunnel." + tunnel.name;
+    if (!net::interface_name::parse(tunnel.name))
+      return fail(errc::bad_request, "Invalid name in " + stem + ": use a few letters and digits");
+    for (const char* key : {".group", ".id", ".port"})
+      if (tunnel.is_gre && !value_in(config, stem + key).empty())
+        return fail(errc::bad_request, stem + key + " needs the protocol vxlan");
+  }
   if (auto valid = check_uplink_ranges(config); !valid) return valid;
   return check_dhcp(before, config);
 }

@@ -3,6 +3,7 @@
 #include "actors/host/instance_devices/host_interface.hpp"
 #include "actors/host/instance_devices/vlans.hpp"
 #include "actors/host/net/programs.hpp"
+#include "actors/networks/drivers/created_ports.hpp"
 #include "actors/networks/drivers/host_settings.hpp"
 #include "actors/networks/rules/bridge_rules.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -33,6 +34,18 @@ std::string default_hwaddr(const network_task& task) {
                                task.model.row.name);
   return generated_mac_prefix + hash.substr(0, 2) + ":" + hash.substr(2, 2) + ":" +
          hash.substr(4, 2);
+}
+
+std::string port_mark(const std::string& data_dir, const std::string& bridge) {
+  return interface_mark(data_dir) + "/" + bridge;
+}
+
+std::set<net::interface_name> port_names(const std::string& bridge,
+                                         const net::network_config& config) {
+  std::set all(config.external_interfaces.begin(), config.external_interfaces.end());
+  for (const auto& tunnel : config.tunnels)
+    if (const auto name = net::interface_name::parse(bridge + "-" + tunnel.name)) all.insert(*name);
+  return all;
 }
 
 net::network_config previous_config(const network_task& task) {
@@ -146,12 +159,20 @@ status bridge_link::set_properties(const network_task& task, const host_net::lin
 
 status bridge_link::set_ports(const network_task& task, const host_net::link& bridge,
                               const additions& added) const {
-  const auto& wanted = task.model.config.external_interfaces;
+  const auto wanted = port_names(name_, task.model.config);
+  const auto defined = defined_ports(name_, task.model.config);
+  if (!defined) return defined.error();
+  // Former ports are deleted first, because a new port may need their VLAN or tunnel id.
+  for (const bool is_defined : {false, true})
+    for (const auto& name : added.ports)
+      if (defined->contains(name) == is_defined)
+        if (auto done = reconcile_created_port(port_mark(data_dir_, name_), name, *defined); !done)
+          return done;
   host_net::batch commands;
   for (const auto& name : added.ports) {
     const auto port = host_net::link_named({}, name.text());
     if (!port) return port.error();
-    const bool is_wanted = std::find(wanted.begin(), wanted.end(), name) != wanted.end();
+    const bool is_wanted = wanted.contains(name);
     const bool is_port = *port && (*port)->master == bridge.index;
     if (is_wanted && !*port)
       return fail(errc::refused, "External interface " + in_quotes(name.text()) + " not found");
@@ -221,10 +242,10 @@ status bridge_link::reconcile(const network_task& task, std::string& missing) co
   if (!bridge) return bridge.error();
   if (!*bridge) return fail(errc::refused, "The bridge " + name_ + " was deleted meanwhile");
   if (!is_new && !(*bridge)->is_up) missing = "the bridge was down";
-  const auto additions_of = [](const net::network_config& config, additions to) {
+  const auto additions_of = [this](const net::network_config& config, additions to) {
     for (const auto* one : {&config.ipv4, &config.ipv6})
       if (one->gateway) to.addresses.insert(*one->gateway);
-    to.ports.insert(config.external_interfaces.begin(), config.external_interfaces.end());
+    to.ports.merge(port_names(name_, config));
     return to;
   };
   const auto added =
@@ -249,6 +270,10 @@ status bridge_link::rename_to(const bridge_link& next) const {
 }
 
 status bridge_link::remove() const {
+  const auto added = recorded();
+  for (const auto& port : added.ports)
+    if (auto gone = reconcile_created_port(port_mark(data_dir_, name_), port, {}); !gone)
+      return gone;
   const auto bridge = host_net::link_named({}, name_);
   if (!bridge) return bridge.error();
   if (!*bridge || (*bridge)->alias != interface_mark(data_dir_)) return ok();

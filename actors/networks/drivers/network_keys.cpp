@@ -75,7 +75,7 @@ net::prefix random_subnet6(std::uint64_t random) {
 const char* oversized_option(const net::network_config& config) {
   constexpr std::size_t option_bytes_max = 255;
   std::size_t search = 0;
-  std::size_t routes = 0;
+  std::size_t routes = config.ipv4.is_l3_only ? 18 : 0;  // two routes of at most 9 bytes
   std::size_t servers = 0;
   for (const auto& domain : config.search_domains) search += domain.text().size() + 2;
   for (const auto& route : config.dhcp_routes) routes += 5 + (route.destination.length + 7) / 8;

@@ -37,7 +37,7 @@ constexpr value_kind dns_name{"string", parses<net::dns_name::parse>};
 constexpr value_kind dns_names{"string", parses<net::parse_dns_names>};
 constexpr value_kind object_names = dns_names;  ///< names of ACLs or zones
 constexpr value_kind interface_name{"string", parses<net::interface_name::parse>};
-constexpr value_kind interface_names{"string", parses<net::parse_interface_names>};
+constexpr value_kind interface_names{"string", parses<net::parse_external_ports>};
 constexpr value_kind verdict{"string", is_verdict};
 constexpr value_kind vlan{"integer", is_vlan};
 

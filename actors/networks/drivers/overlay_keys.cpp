@@ -46,6 +46,14 @@ constexpr config_key ovn_table[] = {
      "false"},
     {"ipv6.address", network_values::gateway6, acts, harmless, allowed,
      "Address of the gateway in CIDR notation, auto or none", "auto"},
+    {"ipv6.dhcp", values::flag, acts, harmless, allowed,
+     "Whether instances get their IPv6 configuration automatically", "true"},
+    {"ipv6.dhcp.stateful", values::flag, acts, harmless, allowed,
+     "Whether DHCPv6 assigns the addresses, instead of SLAAC", "false"},
+    {"ipv4.l3only", values::flag, acts, harmless, allowed,
+     "Whether instances get a single IPv4 address instead of the subnet's prefix length", "false"},
+    {"ipv6.l3only", values::flag, acts, harmless, allowed,
+     "Whether instances get a single IPv6 address instead of the subnet's prefix length", "false"},
     {"ipv6.ra", values::flag, acts, harmless, allowed,
      "Whether IPv6 router advertisements are sent", "true"},
     {"ipv6.nat", values::flag, acts, harmless, allowed,
@@ -88,6 +96,10 @@ status check_overlay(const string_map& before, const string_map& config) {
   if (next.uplink_network.empty() && (next.ipv4.nat_address || next.ipv6.nat_address))
     return fail(errc::bad_request,
                 R"(A NAT address needs an uplink network: set the key "network")");
+  if (next.ipv6.is_l3_only && next.ipv6.has_dhcp && !next.has_stateful_dhcp6)
+    return fail(errc::bad_request,
+                "SLAAC cannot assign single addresses: set ipv6.dhcp.stateful=true together with "
+                "ipv6.l3only");
   return check_dhcp(before, config);
 }
 

@@ -1,6 +1,7 @@
 #include "actors/networks/drivers/network_driver.hpp"
 #include "actors/networks/drivers/network_keys.hpp"
 #include "actors/networks/drivers/uplink_keys.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/net/uplink_config.hpp"
 
 #include <net/if.h>
@@ -36,12 +37,20 @@ private:
   std::uint64_t checked_version_ = 0;
 };
 
+status check_gvrp(const string_map&, const string_map& config) {
+  if (!units::is_true(value_in(config, "gvrp")) || !value_in(config, "vlan").empty()) return ok();
+  return fail(errc::bad_request, "GVRP registers a VLAN: set vlan together with gvrp");
+}
+
 network_driver with_parent(std::string_view name) {
   using namespace key_columns;
   network_driver d;
   d.name = name;
+  d.check = check_gvrp;
   d.keys = {{"parent", network_values::interface_name, acts, harmless, denied,
              "Parent interface on the host"},
+            {"gvrp", values::flag, acts, harmless, denied,
+             "Whether the VLAN is registered with the switch by GVRP", "false"},
             {"vlan", network_values::vlan, acts, harmless, denied, "VLAN on it, 1 to 4094"}};
   d.create = [](const std::string&, wireguard&) { return std::make_unique<parent_reconciler>(); };
   return d;
@@ -52,7 +61,10 @@ network_driver with_parent(std::string_view name) {
 network_driver physical_driver() {
   auto d = with_parent("physical");
   for (const auto& key : physical_uplink_keys()) d.keys.push_back(key);
-  d.check = [](const string_map&, const string_map& config) { return check_uplink_ranges(config); };
+  d.check = [](const string_map& before, const string_map& config) {
+    auto valid = check_gvrp(before, config);
+    return valid ? check_uplink_ranges(config) : valid;
+  };
   return d;
 }
 network_driver macvlan_driver() { return with_parent("macvlan"); }

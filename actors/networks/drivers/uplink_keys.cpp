@@ -34,6 +34,8 @@ constexpr config_key shared_uplink_table[] = {
      harmless,
      denied,
      "Address of a BGP peer"},
+    {"bgp.peers.NAME.interface", network_values::interface_name, acts, harmless, denied,
+     "Point-to-point interface of an unnumbered session, instead of the peer's address"},
     {"bgp.peers.NAME.asn",
      {"integer", parses<net::parse_asn>},
      acts,
@@ -66,6 +68,10 @@ constexpr config_key physical_uplink_table[] = {
      harmless,
      denied,
      "IPv6 address of the external router in CIDR notation"},
+    {"ipv4.gateway.hwaddr", values::mac, acts, harmless, denied,
+     "MAC address of the IPv4 gateway; if unset, it is discovered"},
+    {"ipv6.gateway.hwaddr", values::mac, acts, harmless, denied,
+     "MAC address of the IPv6 gateway; if unset, it is discovered"},
     {"ipv4.routes", network_values::routes, acts, harmless, denied,
      "Comma-separated subnets that overlay networks may use outside"},
     {"ipv6.routes", network_values::routes, acts, harmless, denied,
@@ -132,9 +138,15 @@ status check_uplink_ranges(const string_map& config) {
   return ok();
 }
 
-bool is_uplink_setting(std::string_view type, const std::string& key, const std::string& value) {
+bool is_recent_setting(std::string_view type, const std::string& key, const std::string& value) {
   if (value.empty()) return false;
-  if (type == "ovn") return key == "network" && value != "none";
+  if (key.starts_with("tunnel.") ||
+      values::is_one_of(
+          key, {"dns.include_hosts", "gvrp", "ipv4.firewall", "ipv6.firewall", "ipv4.l3only",
+                "ipv6.l3only", "ipv4.nat.order", "ipv6.nat.order", "ipv6.dhcp.expiry"}))
+    return true;
+  if (key == "bridge.external_interfaces") return value.find('/') != value.npos;
+  if (type == "ovn") return (key == "network" && value != "none") || key.starts_with("ipv6.dhcp");
   return find_key(type == "physical" ? physical_uplink_keys() : bridge_uplink_keys(), key) !=
          nullptr;
 }

@@ -13,6 +13,6 @@ std::vector<config_key> bridge_uplink_keys();
 status check_uplink_ranges(const string_map& config);
 
 /// Returns whether members below format level 11 would ignore this value of a network's key.
-bool is_uplink_setting(std::string_view type, const std::string& key, const std::string& value);
+bool is_recent_setting(std::string_view type, const std::string& key, const std::string& value);
 
 }  // namespace muster::networks

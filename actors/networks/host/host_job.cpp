@@ -31,13 +31,13 @@ bool is_host_warning(const warning& stored) {
          (stored.type == rules_missing && stored.about.where != table::network);
 }
 
-bool has_logged_rule(const state_view& s, project_id home) {
+/// Returns whether the project has an ACL. Any ACL can lead to logging, by a rule or by the default
+/// action of a NIC.
+bool has_any_acl(const state_view& s, project_id home) {
   bool is_found = false;
-  s.each(table::network_acl, home, [&](const object& row) {
-    const auto& acl = std::get<network_acl>(row);
-    for (const auto* rules : {&acl.ingress, &acl.egress})
-      for (const auto& rule : *rules) is_found = is_found || rule.state == "logged";
-    return !is_found;
+  s.each(table::network_acl, home, [&](const object&) {
+    is_found = true;
+    return false;
   });
   return is_found;
 }
@@ -167,15 +167,12 @@ private:
   std::map<log_namespace, std::uint64_t> logging_namespaces(const acting_member& me,
                                                             const std::vector<network>& networks) {
     std::map<log_namespace, std::uint64_t> places;
-    std::map<project_id, bool> has_logged_rules;
+    std::map<project_id, bool> may_log;
     for (const auto& row : networks) {
       const auto home = state::home_of_acls(*me.view, row);
-      const auto [known, is_new] = has_logged_rules.try_emplace(home);
-      if (is_new) known->second = has_logged_rule(*me.view, home);
-      if (!known->second &&
-          !units::is_true(value_in(row.config, "security.acls.default.ingress.logged")) &&
-          !units::is_true(value_in(row.config, "security.acls.default.egress.logged")))
-        continue;
+      const auto [known, is_new] = may_log.try_emplace(home);
+      if (is_new) known->second = has_any_acl(*me.view, home);
+      if (!known->second) continue;
       const auto space =
           kind_of_network(row.type).is_cluster_wide ? router_of(row) : host_net::netns{};
       if (space.exists()) places[{space.file(), home}] = space.file().empty() ? 0 : space.inode();

@@ -28,7 +28,8 @@ void add_ranges(link_routes& to, const std::string& ranges, const std::string& l
 /// interface if it has no bridge.
 void add_routes_of(const instances::container& c, link_routes& to) {
   for (const auto& n : c.nics)
-    if (n.type == "veth") add_ranges(to, n.routes, n.link.empty() ? n.host_name : n.link);
+    if (n.type == "veth" && (n.is_connected || !n.link.empty()))
+      add_ranges(to, n.routes, n.link.empty() ? n.host_name : n.link);
 }
 
 }  // namespace

@@ -181,8 +181,12 @@ private:
       if (!rule.is_enabled || rule.action != action) continue;
       const auto log = log_statement(acl, which, std::to_string(i),
                                      rule.is_stateless ? "allow-stateless" : name_of(action));
-      lines +=
-          rule_lines(rule, (may_log && rule.is_logged ? log : "") + verdict_of(action, dialect_));
+      const auto mark =
+          rule.is_stateless && dialect_.marks_stateless
+              ? "meta mark set meta mark | " + std::to_string(stateless_bit(which)) + " "
+              : "";
+      lines += rule_lines(
+          rule, (may_log && rule.is_logged ? log : "") + mark + verdict_of(action, dialect_));
     }
     if (!lines.empty()) known->second = "jump " + add_chain("rules", lines) + "\n";
     return known->second;

@@ -11,6 +11,8 @@ namespace muster::networks {
 
 enum class direction : unsigned char { egress, ingress };
 
+constexpr unsigned stateless_bit(direction which) { return which == direction::egress ? 2 : 4; }
+
 /// The ways in which the compiled ACLs of a bridge and of an overlay router differ.
 struct acl_dialect {
   std::string suffix;  ///< suffix of all chain and set names
@@ -23,6 +25,8 @@ struct acl_dialect {
   /// this flag is true, that requires the default actions of both directions to be "allow". If it
   /// is false, only the default action of the rule's own direction counts.
   bool orders_by_both_defaults = false;
+  /// Whether a stateless rule sets its `stateless_bit` in the packet mark.
+  bool marks_stateless = false;
 };
 
 /// Returns the nftables sets and chains for the network's ACLs; empty if neither the network nor a

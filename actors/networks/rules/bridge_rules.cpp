@@ -97,14 +97,13 @@ struct bridge_writer {
   /// must get the replies through the host.
   static std::string hairpin_rules(const state::published_address& published) {
     const auto family = nft::family_word(published.listen.family);
-    const auto match = [&](const net::address& target, bool has_snat) {
-      return (has_snat ? "" : family + " saddr " + target.text() + " ") + family + " daddr " +
-             target.text() + " ";
+    const auto match = [&](const net::address& target) {
+      return family + " saddr " + target.text() + " " + family + " daddr " + target.text() + " ";
     };
     std::vector<std::pair<std::string, net::port_range>> lines;
     for (const auto& mapping : published.ports) {
       const auto& target = mapping.targets.front();
-      const auto start = match(target.address, mapping.has_snat) + net::text_of(mapping.protocol);
+      const auto start = match(target.address) + net::text_of(mapping.protocol);
       const auto ports =
           target.port == 0 ? mapping.listen : net::port_range{target.port, target.port};
       if (!lines.empty() && lines.back().first == start && target.port != 0 &&
@@ -124,8 +123,42 @@ struct bridge_writer {
     }
     for (const auto& [start, ports] : by_target)
       rules += start + " dport " + nft::ports(ports) + " masquerade\n";
-    if (published.default_target) rules += match(*published.default_target, false) + "masquerade\n";
+    if (published.default_target) rules += match(*published.default_target) + "masquerade\n";
     return rules;
+  }
+
+  /// Returns the rules for ports with `snat`: a connection from the target's port leaves from the
+  /// listen address and port.
+  static std::string snat_rules(const state::published_address& published) {
+    const auto family = nft::family_word(published.listen.family);
+    const auto snat = "snat " + family + " to ";
+    std::string rules;
+    std::map<net::transport, std::map<state::port_target, unsigned>> listen_ports;
+    for (const auto& mapping : published.ports) {
+      if (!mapping.has_snat) continue;
+      const auto& target = mapping.targets.front();
+      if (target.port != 0)
+        listen_ports[mapping.protocol].try_emplace(target, mapping.listen.first);
+      else
+        rules += family + " saddr " + target.address.text() + " " + net::text_of(mapping.protocol) +
+                 " sport " + mapping.listen.text() + " " + snat + published.listen.text() + "\n";
+    }
+    for (const auto& [protocol, ports] : listen_ports) {
+      rules += snat + family + " saddr . " + net::text_of(protocol) + " sport map { ";
+      for (const auto& [target, port] : ports)
+        rules += target.address.text() + " . " + std::to_string(target.port) + " : " +
+                 published.listen.text() + " . " + std::to_string(port) + ", ";
+      rules += "}\n";
+    }
+    return rules;
+  }
+
+  [[nodiscard]] std::string snat_chain() const {
+    std::string rules;
+    for (const auto& service : model.services) rules += snat_rules(service.published);
+    if (rules.empty()) return {};
+    return nft::chain("fwdsnat" + suffix, "nat hook postrouting priority srcnat - 2",
+                      to + "accept\n" + rules);
   }
 
   [[nodiscard]] std::string forward_chains() const {
@@ -148,7 +181,8 @@ struct bridge_writer {
   [[nodiscard]] std::string routing_chain() const {
     std::string rules;
     for (const int family : {4, 6}) {
-      if (model.config.family(family).is_routed) continue;
+      if (const auto& one = model.config.family(family); one.is_routed || !one.has_firewall)
+        continue;
       const auto match = "meta nfproto ipv" + std::to_string(family) + " ";
       rules += match + from + "oifname != " + name + " reject\n" + match + "iifname != " + name +
                " " + to + "reject\n";
@@ -165,8 +199,11 @@ struct bridge_writer {
     const auto rule =
         family + " saddr " + subnet + " " + family + " daddr != " + subnet +
         (config.nat_address ? " snat to " + config.nat_address->text() : " masquerade");
+    std::string hook = "nat hook postrouting priority srcnat";
+    if (config.nat_order != net::rule_order::unspecified)
+      hook += config.nat_order == net::rule_order::before ? " - 1" : " + 1";
     return nft::table(family + " muster_" + model.row.name,
-                      nft::chain("outgoing", "nat hook postrouting priority srcnat", rule + "\n"));
+                      nft::chain("outgoing", hook, rule + "\n"));
   }
 
   /// Returns the bridge-family table, which marks the packets of isolated NICs and drops
@@ -190,7 +227,8 @@ std::map<bridge_table, std::string> bridge_rules(const network_model& model) {
   const bridge_writer writer{model};
   return {{bridge_table::filter,
            nft::table("inet incus", writer.acl_chains() + writer.isolation_chains() +
-                                        writer.forward_chains() + writer.routing_chain())},
+                                        writer.forward_chains() + writer.snat_chain() +
+                                        writer.routing_chain())},
           {bridge_table::nat4, writer.nat_table(4)},
           {bridge_table::nat6, writer.nat_table(6)},
           {bridge_table::ports, writer.ports_table()}};

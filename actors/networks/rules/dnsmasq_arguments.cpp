@@ -30,6 +30,14 @@ void add_dhcp4_options(argument_list& to, const net::network_config& config) {
   for (const auto& domain : config.search_domains) domains += "," + domain.text();
   add_option(to, "119", domains);
   std::string routes;
+  if (config.ipv4.is_l3_only) {
+    add_option(to, "1", ",255.255.255.255");
+    // A client that gets classless routes ignores the router option.
+    const auto gateway = config.dhcp_gateway.value_or(config.ipv4.gateway->host).text();
+    routes = "," + gateway + "/32,0.0.0.0," +
+             (config.announces_gateway ? "0.0.0.0/0" : config.ipv4.gateway->subnet().text()) + "," +
+             gateway;
+  }
   for (const auto& [destination, gateway] : config.dhcp_routes)
     routes += "," + destination.text() + "," + gateway.text();
   add_option(to, "121", routes);
@@ -44,7 +52,8 @@ void add_bridge_ipv6(argument_list& to, const net::interface_name& bridge,
   if (config.advertises_router) to.emplace_back("--enable-ra");
   if (config.ipv6.has_dhcp && config.has_stateful_dhcp6)
     to.push_back("--dhcp-range=" + gateway.addresses().first.plus(2).text() + "," +
-                 gateway.addresses().last.text() + "," + std::to_string(gateway.length) + ",1h");
+                 gateway.addresses().last.text() + "," + std::to_string(gateway.length) + "," +
+                 config.dhcp6_expiry.text());
   else if (!config.advertises_router)
     to.push_back(config.ipv6.has_dhcp ? "--dhcp-range=" + gateway.subnet().host.text() +
                                             ",static," + std::to_string(gateway.length)
@@ -71,6 +80,7 @@ argument_list bridge_dnsmasq_arguments(const net::interface_name& bridge,
   if (config.ipv6.gateway) add_bridge_ipv6(all, bridge, config);
   if (all.empty()) return all;
   all.push_back("--interface=" + bridge.text());
+  if (config.serves_hosts_file) all.emplace_back("--addn-hosts=/etc/hosts");
   const auto& domain = config.domain.text();
   if (config.names == net::dns_mode::none)
     all.emplace_back("--port=0");
@@ -91,13 +101,14 @@ argument_list router_dnsmasq_arguments(const net::network_config& config) {
     add_option(all, "26", "," + mtu);
     add_dhcp4_options(all, config);
   }
-  if (const auto& gateway = config.ipv6.gateway) {
+  if (const auto& gateway = config.ipv6.gateway; gateway && config.ipv6.has_dhcp) {
     if (!config.advertises_router)
       all.push_back("--dhcp-range=" + gateway->subnet().host.text() + ",static,64");
     else
       all.insert(all.end(),
                  {"--enable-ra",
-                  "--dhcp-range=" + gateway->subnet().host.text() + ",ra-stateless,off-link,64",
+                  "--dhcp-range=" + gateway->subnet().host.text() +
+                      (config.has_stateful_dhcp6 ? ",static" : ",ra-stateless") + ",off-link,64",
                   "--ra-param=gw0,mtu:" + mtu + ",60"});
     if (const auto servers = name_servers_of(config, 6); !servers.empty())
       add_option(all, "option6:dns-server", servers);

@@ -45,6 +45,9 @@ struct network_port {
   std::vector<net::prefix> external_routes;  ///< the subnets in `routes` that the host also routes
   acl_policy policy;
 
+  std::vector<net::address> external_addresses;  ///< the NIC's source addresses on the uplink
+  unsigned priority = 0;                         ///< of the packets that the NIC sends
+
   /// Returns the NIC's addresses and routes.
   [[nodiscard]] std::vector<net::range> ranges() const;
 };

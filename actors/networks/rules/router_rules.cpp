@@ -6,11 +6,16 @@
 #include "actors/networks/rules/service_rules.hpp"
 #include "actors/networks/rules/uplink_rules.hpp"
 
+#include <algorithm>
+
 namespace muster::networks {
 
 namespace {
 
 constexpr const char* refused_mark = "0xffff";
+/// The mark of a connection that a stateless rule has allowed, without the `stateless_bit` of that
+/// rule.
+constexpr unsigned stateless_mark = 0xfff0;
 
 std::string verdict_chains() {
   const auto refuse = std::string("ct mark set ct mark | ") + refused_mark + "\n";
@@ -116,11 +121,61 @@ std::string from_isolated(const network_model& model) {
   return interfaces.empty() ? "" : leaving + "iifname " + nft::one_or_set(interfaces) + " ";
 }
 
-/// Hashes the rules to a number from 1 to 65534. Different rules collide with a chance of 1 in
-/// 65534.
+/// Hashes the rules to a number from 1 to 65519. Different rules collide with a chance of 1 in
+/// 65519.
 std::string version_of(const std::string& rules) {
-  constexpr std::size_t versions = 65534;
+  constexpr std::size_t versions = 65519;
   return std::to_string(1 + std::hash<std::string>{}(rules) % versions);
+}
+
+struct stateless_filter {
+  std::string chains;
+  std::string sender;
+  std::string receiver;
+  std::string remember;
+};
+
+/// Returns the rules for connections that a stateless ACL rule has allowed. Their replies must pass
+/// the ACLs of the same NIC in the opposite direction.
+stateless_filter stateless_rules(const network_model& model, const acl_dialect& dialect) {
+  const auto has_stateless = [](const auto& acl) {
+    return acl.second &&
+           (std::ranges::any_of(acl.second->ingress, &state::parsed_rule::is_stateless) ||
+            std::ranges::any_of(acl.second->egress, &state::parsed_rule::is_stateless));
+  };
+  stateless_filter all;
+  if (std::ranges::none_of(model.acls, has_stateless)) return all;
+  const auto check_replies = [&](direction allowed, direction opposite, const std::string& name) {
+    all.chains +=
+        nft::chain("reply_" + name, {},
+                   "jump " + name + "\n" + network_default(model, dialect, opposite) + "\n");
+    const auto mark = std::to_string(stateless_mark | stateless_bit(allowed));
+    return "ct direction reply ct state established ct mark & " + mark + " == " + mark +
+           " goto reply_" + name + "\n";
+  };
+  all.sender = "iifname \"c*\" " + check_replies(direction::ingress, direction::egress, "egress");
+  all.receiver =
+      "oifname \"c*\" " + check_replies(direction::egress, direction::ingress, "ingress");
+  all.chains += nft::chain("stateless_unmark", "filter hook postrouting priority filter",
+                           "meta mark set meta mark & 0xffff0000\n");
+  constexpr auto both = stateless_bit(direction::egress) | stateless_bit(direction::ingress);
+  for (const auto bits :
+       {stateless_bit(direction::egress), stateless_bit(direction::ingress), both})
+    all.remember += "meta mark & " + std::to_string(both) + " == " + std::to_string(bits) +
+                    " ct mark set ct mark & 0xffff0000 | " + std::to_string(stateless_mark | bits) +
+                    " accept\n";
+  return all;
+}
+
+std::string priority_chain(const network_model& model) {
+  std::string rules;
+  for (const auto& port : model.ports)
+    for (const auto& interface : port.interfaces)
+      if (port.priority != 0)
+        rules += "iifname " + nft::quoted(interface.text()) + " meta priority set " +
+                 std::to_string(port.priority) + "\n";
+  return rules.empty() ? rules
+                       : nft::chain("priorities", "filter hook forward priority mangle", rules);
 }
 
 std::string filter_chains(const network_model& model) {
@@ -129,9 +184,11 @@ std::string filter_chains(const network_model& model) {
       .drop = "goto do_drop",
       .reject = "goto do_reject",
       .to_network = has_other_networks(model) ? "meta mark & 1 == 0 " : "oifname != \"out0\" ",
-      .selects_by_interface = true};
+      .selects_by_interface = true,
+      .marks_stateless = true};
   const auto acls = compile_acls(model, dialect);
-  auto objects = acls;
+  const auto stateless = stateless_rules(model, dialect);
+  auto objects = acls + stateless.chains;
   std::string sender;
   if (const auto isolated = from_isolated(model); !isolated.empty()) {
     objects += nft::chain("isolation", {}, isolation_rules(model.protect, dialect.reject));
@@ -159,7 +216,8 @@ std::string filter_chains(const network_model& model) {
       + is_allowed + "iifname \"out0\" ip saddr " + hop_subnet4().text() + " drop\n" + transit +
       (model.has_older_members && !acls.empty() ? "drop\n" : "accept\n") +
       "ct state invalid drop\nct direction reply ct mark & 0xffff == " + refused_mark + " drop\n" +
-      replies + "iifname \"out0\" oifname \"out0\" goto do_reject\n"  // the port is not forwarded
+      stateless.sender + replies +
+      "iifname \"out0\" oifname \"out0\" goto do_reject\n"  // the port is not forwarded
       +
       (model.uplink ? "" : "oifname \"out0\" ct state new tcp flags & (syn | ack) != syn drop\n") +
       sender;
@@ -167,8 +225,10 @@ std::string filter_chains(const network_model& model) {
     return objects + nft::chain("sender", "filter hook forward priority filter", first + remember);
   const auto decided = is_allowed + "ct state invalid accept\n" + replies;
   return objects + nft::chain("sender", "filter hook forward priority filter", first) +
-         nft::chain("receiver", "filter hook forward priority filter + 1", decided + receiver) +
-         nft::chain("allowed", "filter hook forward priority filter + 2", decided + remember);
+         nft::chain("receiver", "filter hook forward priority filter + 1",
+                    stateless.receiver + decided + receiver) +
+         nft::chain("allowed", "filter hook forward priority filter + 2",
+                    decided + stateless.remember + remember);
 }
 
 }  // namespace
@@ -177,7 +237,7 @@ std::string router_rules(const network_model& model) {
   return nft::table("inet muster", verdict_chains() + guard_chains() + return_path_chains(model) +
                                        nat_chains(model) + boundary_chains(model) +
                                        (model.uplink ? uplink_router_chains(model) : "") +
-                                       filter_chains(model));
+                                       priority_chain(model) + filter_chains(model));
 }
 
 }  // namespace muster::networks

@@ -23,6 +23,12 @@ std::string replaced_table(const std::string& name, const std::string& objects) 
 
 std::string uplink_nat_rules(const network_model& model) {
   std::string rules;
+  for (const auto& port : model.ports)
+    for (const auto& external : port.external_addresses)
+      for (const auto& own : port.addresses)
+        if (const auto family = nft::family_word(own.family); own.family == external.family)
+          rules += "oifname \"out0\" " + family + " saddr " + own.text() + " snat " + family +
+                   " to " + external.text() + "\n";
   for (const int number : {4, 6}) {
     const auto& one = model.config.family(number);
     if (!one.outside_address) continue;

@@ -10,6 +10,7 @@
 #include "actors/networks/uplinks/gateway_choice.hpp"
 #include "actors/state/networks/uplinks.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/basic/units.hpp"
 #include "storage/disk/sha256.hpp"
 
 namespace muster::networks {
@@ -31,13 +32,14 @@ status create_port(const host_net::netns& edge, const network& uplink, const hos
   way.type = parent.kind == "bridge" ? "veth" : "macvlan";
   way.link = parent.name;
   way.host_name = "muop" + sha256_hex(edge.file()).substr(0, 8);
+  way.has_gvrp = units::is_true(value_in(uplink.config, "gvrp"));
   instances::assign_vlan(way, value_in(uplink.config, "vlan"));
   if (auto prepared = instances::prepare_vlan(way); !prepared) return prepared;
   const auto mtu = std::to_string(net::parse_uplink_config(uplink.config).mtu.value_or(parent.mtu));
   if (way.type == "macvlan")
     return host_net::add_link({}, "port",
-                              {"link", way.link, "netns", edge.file(), "address", hwaddr.text(),
-                               "mtu", mtu, "type", "macvlan", "mode", "bridge"});
+                              {"link", instances::parent_link(way), "netns", edge.file(), "address",
+                               hwaddr.text(), "mtu", mtu, "type", "macvlan", "mode", "bridge"});
   // A bridge adopts the lowest MAC address and the lowest MTU of its ports, and must keep its own.
   auto added =
       host_net::add_link({}, way.host_name,
@@ -52,8 +54,8 @@ std::string port_identity(const acting_member& me, const network& uplink,
                           const host_net::link& parent) {
   auto text = me.cluster + " " + std::to_string(uplink.gateway_term) + " " +
               std::to_string(parent.index) + " " + std::to_string(parent.mtu);
-  for (const char* key :
-       {"vlan", "mtu", "ipv4.gateway", "ipv6.gateway", "ipv4.address", "ipv6.address"})
+  for (const char* key : {"vlan", "mtu", "ipv4.gateway", "ipv6.gateway", "ipv4.address",
+                          "ipv6.address", "gvrp", "ipv4.gateway.hwaddr", "ipv6.gateway.hwaddr"})
     text += " " + value_in(uplink.config, key);
   return sha256_hex(text);
 }
@@ -108,6 +110,9 @@ status uplink_port::bring_up(const net::uplink_config& config) const {
   commands.add({"neigh", "flush", "proxy", "dev", "port"});
   for (const auto& gateway : {config.ipv4.gateway, config.ipv6.gateway}) {
     if (!gateway || (!gateway->host.is_v4() && !host_net::has_ipv6())) continue;
+    if (const auto& hwaddr = config.family(gateway->host.family).gateway_hwaddr)
+      commands.add({"neigh", "replace", gateway->host.text(), "lladdr", hwaddr->text(), "dev",
+                    "port", "nud", "permanent"});
     commands.add({"route", "replace", gateway->subnet().text(), "dev", "port"});
     commands.add({"route", "replace", gateway->host.is_v4() ? "0.0.0.0/0" : "::/0", "via",
                   gateway->host.text(), "dev", "port"});

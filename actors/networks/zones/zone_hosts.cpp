@@ -6,6 +6,7 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
@@ -59,8 +60,8 @@ struct zone_network {
     for (const auto& nic : instances::nics_of(s, devices, i.uuid, i.owner, i.head.project)) {
       if (nic.link != local_network_name(of)) continue;
       const auto& device = devices.at(nic.device);
-      const auto v4 = value_in(device, "ipv4.address");
-      const auto v6 = value_in(device, "ipv6.address");
+      const auto v4 = net::nic_address(device, "ipv4.address");
+      const auto v6 = net::nic_address(device, "ipv6.address");
       const auto given = value_in(leases, nic.device);
       add(i.name, !given.empty()       ? given
                   : !v4.empty()        ? v4

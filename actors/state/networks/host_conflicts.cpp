@@ -269,10 +269,12 @@ status check_device_on_hosts(const state_view& s, const instance& of, const stri
   for (const std::string family : {"ipv4", "ipv6"}) {
     keys.push_back(family + ".routes.external");
     if (!is_on_overlay) keys.push_back(family + ".routes");
-    if (value_in(device, "nictype") == "routed") keys.push_back(family + ".address");
+    if (const auto type = value_in(device, "nictype"); type == "routed" || type == "ipvlan")
+      keys.push_back(family + ".address");
   }
   for (const auto& key : keys)
-    for (const auto& item : units::words(value_in(device, key))) {
+    for (const auto& item : units::words(key.ends_with(".address") ? net::nic_address(device, key)
+                                                                   : value_in(device, key))) {
       const auto addresses = net::range::parse(item);
       const auto what = addresses ? address_conflict(member_hosts(s), *addresses) : std::string{};
       if (!what.empty())

@@ -8,6 +8,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
 
@@ -44,7 +45,7 @@ std::vector<lease_request> lease_requests_of(const state_view& s, const instance
     if (!on || (!kind_of_network(on->type).is_cluster_wide && !is_filtered && !asks_no_dhcp))
       continue;
     const auto range = ip_text::parse(value_in(on->config, "ipv4.address"));
-    const auto fixed = value_in(device, "ipv4.address");
+    const auto fixed = net::nic_address(device, "ipv4.address");
     if (range && fixed != "none")
       all.push_back({name, *std::move(on), fixed, *range,
                      units::words(value_in(of.config, lent_key)),

@@ -179,11 +179,11 @@ status check_shared_bgp_peers(const state_view& s, const network& next) {
     if (!theirs) return theirs.error();
     for (const auto& a : *own)
       for (const auto& b : *theirs)
-        if (a.is_complete() && b.is_complete() && a.remote == b.remote &&
+        if (a.is_complete() && b.is_complete() && a.endpoint() == b.endpoint() &&
             std::tie(a.asn, a.password, a.hold_time_s) !=
                 std::tie(b.asn, b.password, b.hold_time_s))
           return fail(errc::bad_request, "Network " + in_quotes(other.name) +
-                                             " already has the BGP peer " + a.remote->text() +
+                                             " already has the BGP peer " + a.endpoint() +
                                              " with other settings: keep the peer in one place, "
                                              "because it gets the routes of all networks");
   }
@@ -236,7 +236,7 @@ status check_nic_on_uplink(const state_view& s, const instance& of, const device
                                        " is an uplink and needs its parent interface: use a "
                                        "network of type macvlan on the same parent");
   for (const char* key : {"ipv4.address", "ipv6.address"})
-    if (const auto fixed = net::address::parse(value_in(nic, key));
+    if (const auto fixed = net::address::parse(net::nic_address(nic, key));
         fixed && net::parse_uplink_config(on->config).is_in_ranges(*fixed))
       return fail(errc::bad_request, "The address " + fixed->text() +
                                          " is reserved for the overlay networks on " +

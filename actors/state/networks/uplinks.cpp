@@ -35,7 +35,7 @@ public:
       for (const auto& used : external_prefixes(s, overlay)) routed_.push_back(used.addresses());
     each_instance_on(s, uplink, [&](const instance&, const device_map& nics) {
       for (const auto& [name, nic] : nics)
-        for (const char* key : {"ipv4.address", "ipv6.address"}) take(value_in(nic, key));
+        for (const char* key : {"ipv4.address", "ipv6.address"}) take(net::nic_address(nic, key));
     });
     for (const auto where : {table::network_forward, table::load_balancer})
       s.each(where, std::nullopt, [&](const object& row) { return take(name_of(row)); });

@@ -203,7 +203,7 @@ void write_outside_links(metric_page& page, api& a, const state_view& s) {
               "1 while this member's session with a BGP peer is established."});
   for (const auto& one :
        networks::bird_process(a.server().data_dir()).sessions(networks::bgp_speaker_of(s, self)))
-    page.line({{"address", one.peer.remote->text()}, {"peer", one.peer.name}},
+    page.line({{"address", one.peer.endpoint()}, {"peer", one.peer.name}},
               std::uint64_t{one.is_established()});
   page.begin({"muster_uplink_gateway", gauge,
               "1 if this member is assigned as the gateway of an uplink network."});

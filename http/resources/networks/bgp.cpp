@@ -18,7 +18,7 @@ std::string bgp_document(const state_view& s, member_id self, const std::string&
       .end_object();
   w.key("peers").begin_array();
   for (const auto& peer : speaker.peers) {
-    w.begin_object().field("address", peer.remote->text()).field("asn", std::uint64_t{*peer.asn});
+    w.begin_object().field("address", peer.endpoint()).field("asn", std::uint64_t{*peer.asn});
     w.field("holdtime", std::uint64_t{peer.hold_time_s}).end_object();
   }
   w.end_array().key("prefixes").begin_array();

@@ -12,7 +12,7 @@ void write_own_sessions(json_writer& w, const state_view& s, member_id self,
        networks::bird_process(data_dir).sessions(networks::bgp_speaker_of(s, self))) {
     w.begin_object()
         .field("peer", peer.name)
-        .field("address", peer.remote->text())
+        .field("address", peer.endpoint())
         .field("asn", std::uint64_t{*peer.asn});
     w.field("state", state).field("reason", reason).end_object();
   }

@@ -1,4 +1,5 @@
 #include "actors/host/bridge_state.hpp"
+#include "actors/host/instance_devices/vlans.hpp"
 #include "actors/networks/drivers/network_driver.hpp"
 #include "actors/node/node.hpp"
 #include "actors/state/networks/host_reports.hpp"
@@ -23,7 +24,13 @@ namespace {
 std::string interface_of(const network& n, member_id here) {
   if (!kind_of_network(n.type).has_parent) return n.name;
   const auto part = n.across.parts.find(here);
-  return part == n.across.parts.end() ? std::string{} : value_in(part->second.config, "parent");
+  if (part == n.across.parts.end()) return {};
+  instances::nic way;
+  auto parent = way.link = value_in(part->second.config, "parent");
+  instances::assign_vlan(way, value_in(n.config, "vlan"));
+  // The VLAN interface is created when the first NIC needs it.
+  auto vlan = instances::parent_link(way);
+  return instances::read_vlan(vlan) ? vlan : parent;
 }
 
 void write_bridge(json_writer& w, const std::string& name) {
@@ -33,6 +40,34 @@ void write_bridge(json_writer& w, const std::string& name) {
   w.field("vlan_filtering", bridge.filters_vlans).key("upper_devices").begin_array();
   for (const auto& port : bridge.ports) w.value(port);
   w.end_array().end_object();
+}
+
+void write_bond(json_writer& w, const std::string& name) {
+  const auto bond = host::read_bond(name);
+  if (!bond) {
+    w.key("bond").null();
+    return;
+  }
+  w.key("bond")
+      .begin_object()
+      .field("mode", bond->mode)
+      .field("transmit_policy", bond->transmit_policy);
+  w.field("up_delay", bond->up_delay).field("down_delay", bond->down_delay);
+  w.field("mii_frequency", bond->mii_frequency).field("mii_state", bond->mii_state);
+  w.key("lower_devices").begin_array();
+  for (const auto& port : bond->ports) w.value(port);
+  w.end_array().end_object();
+}
+
+void write_vlan(json_writer& w, const std::string& name) {
+  w.key("vlan");
+  if (const auto vlan = instances::read_vlan(name))
+    w.begin_object()
+        .field("lower_device", vlan->parent)
+        .field("vid", std::uint64_t{vlan->id})
+        .end_object();
+  else
+    w.null();
 }
 
 /// The members that hold the listen addresses of the network, separated by commas.
@@ -104,14 +139,15 @@ response show_state(api& a, const request& r, const state_view& s) {
   if (at == all.end()) return error(404, n ? "Network interface not found" : "Network not found");
   json_writer w;
   write_interface(w.begin_object(), at->second, false);
-  w.key("bond").null();
+  write_bond(w, interface);
   // /sys may show another network namespace.
   const bool is_ours = n && kind_of_network(n->type).nictype == "bridged";
   if (is_ours || host::is_bridge(interface))
     write_bridge(w, interface);
   else
     w.key("bridge").null();
-  return sync(w.key("vlan").null().key("ovn").null().end_object().take());
+  write_vlan(w, interface);
+  return sync(w.key("ovn").null().end_object().take());
 }
 
 /// Null: its addresses are given out by others.

@@ -101,7 +101,7 @@ status check_uplink_support(const state_view& s, const object& row, const spread
       s.only<cluster>().value_or(cluster{}).level >= levels::sixth)
     return ok();
   for (const auto& [key, value] : w.config)
-    if (networks::is_uplink_setting(kind_of(row), key, value))
+    if (networks::is_recent_setting(kind_of(row), key, value))
       return fail(errc::unavailable, "Members of an earlier version do not support the key " +
                                          in_quotes(key) + ": upgrade them first");
   return ok();
@@ -230,6 +230,7 @@ result<command_body> create_on_all(const state_view& s, const spread_wish& w,
     return good.error();
   description_of(row) = w.description;
   if (auto good = check_parents(s, row); !good) return good.error();
+  if (auto good = check_pool_keys_apply(row, nullptr); !good) return good.error();
   if (auto good = check_same_source(row); !good) return good.error();
   spread_of(row)->is_pending = false;
   const auto seen = head_of(row).modified;
@@ -334,6 +335,7 @@ result<command_body> change_spread(const state_view& s, object row, spread_wish 
     config_of(row).try_emplace("bridge.hwaddr", value_in(before, "bridge.hwaddr"));
   if (auto good = check_together(*w.noun, kind_of(row), before, shown_config(row, of)); !good)
     return good.error();
+  if (auto good = check_pool_keys_apply(row, &before); !good) return good.error();
   if (w.target.empty() && w.has_description) description_of(row) = w.description;
   const auto seen = head_of(row).modified;
   return command_body{replace_object{std::move(row), seen}};

@@ -150,7 +150,7 @@ status return_interface_to_host(const container& c, const nic& n, pid_t init) {
   const auto link = read_borrowed_interface(file);
   const auto name = link.inside == 0 ? n.name : name_in_container(link, netns::of_process(init));
   if (!name) return name.error();
-  auto back = move_to_host(*name, netns::of_process(init), n.link);
+  auto back = move_to_host(*name, netns::of_process(init), link.name.empty() ? n.link : link.name);
   if (back) restore_interface(file);
   return back;
 }

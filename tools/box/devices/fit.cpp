@@ -120,7 +120,8 @@ void cut_off(const container& c) {
   for (const auto* name : {devices_name, start_devices_name})  // it may have started itself anew
     if (const auto there = load_device_record(container_directory(c.data_dir, c.id) + name))
       for (const auto& n : there->has.nics)
-        if (std::ranges::find(had, n.host_name, &nic::host_name) == had.end()) had.push_back(n);
+        if (n.type == "ipvlan" || std::ranges::find(had, n.host_name, &nic::host_name) == had.end())
+          had.push_back(n);
   for (const auto& n : had) cut_off(c, n);
   for (const auto* name :
        {devices_name, start_devices_name})  // their names may soon be those of others

@@ -1,6 +1,7 @@
 #include "tools/box/devices/hooks.hpp"
 
 #include "actors/host/instance_devices/host_interface.hpp"
+#include "actors/host/instance_devices/run_steps.hpp"
 #include "actors/host/instance_devices/vlans.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
@@ -8,7 +9,9 @@
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/device_record.hpp"
+#include "tools/box/devices/nics.hpp"
 #include "tools/box/devices/routed_nics.hpp"
+#include "tools/box/devices/static_addresses.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -54,6 +57,19 @@ status set_sysctls_inside(const string_map& sysctls, pid_t init) {
   return ok();
 }
 
+status set_up_nic(const container& c, const nic& n, pid_t init) {
+  if (n.type == "ipvlan") return configure_ipvlan(n, netns::of_process(init));
+  return run_steps(
+      {[&] { return is_routed_nic(n) ? create_routed_nic(c, n, init) : configure_bridge_port(n); },
+       [&] { return is_routed_nic(n) ? ok() : configure_static_ipv6(n, netns::of_process(init)); },
+       [&] { return n.is_connected ? ok() : set_carrier(c, n); }});
+}
+
+bool needs_start_hook(const nic& n) {
+  return n.type == "ipvlan" || !n.is_connected || !(n.own6 + n.gateway6 + n.tagged_vlans).empty() ||
+         (n.type == "veth" && (!n.vlan.empty() || n.mode == isolated_port));
+}
+
 status run_start_hook(const device_record& record) {
   const char* pid_text = std::getenv("LXC_PID");
   const auto pid = units::number(pid_text ? pid_text : "", std::numeric_limits<pid_t>::max());
@@ -61,9 +77,7 @@ status run_start_hook(const device_record& record) {
   const auto init = static_cast<pid_t>(*pid);
   for (const auto& n : record.has.nics) {
     if (record.notes.contains(n.device)) continue;
-    if (auto done =
-            is_routed_nic(n) ? create_routed_nic(record.has, n, init) : configure_bridge_port(n);
-        !done)
+    if (auto done = set_up_nic(record.has, n, init); !done)
       return fail(done.error().code, "device " + in_quotes(n.device) + ": " + done.error().detail);
   }
   return set_sysctls_inside(record.has.config, init);
@@ -73,6 +87,8 @@ status run_stop_hook(const device_record& record) {
   std::string entries;
   for (const auto& n : record.has.nics)
     if (!record.notes.contains(n.device)) entries += proxy_entries_of(n);
+  for (const auto& n : record.has.nics)
+    if (auto removed = unroute_ipvlan(n); !removed) return removed;
   return remove_proxy_entries(entries);
 }
 
@@ -96,17 +112,17 @@ result<lxc_lines> prepare_hooks(const container& c) {
   device_record record;
   record.has.data_dir = c.data_dir;
   record.has.id = c.id;
+  record.has.uuid = c.uuid;
   record.has.config = sysctls_set_by_host(c.config);
   bool needs_stop_hook = false;
   for (auto n : c.nics) {
     if (is_routed_nic(n)) {
       if (auto valid = check_routed_nic(c, n); !valid) return valid.error();
-      needs_stop_hook = needs_stop_hook || !proxy_entries_of(n).empty();
-    } else if (n.type == "veth" && (!n.vlan.empty() || n.mode == isolated_port)) {
-      n.host_name = initial_name(c.uuid, n);
-    } else {
+    } else if (!needs_start_hook(n)) {
       continue;
     }
+    if (n.type == "veth") n.host_name = initial_name(c.uuid, n);
+    needs_stop_hook = needs_stop_hook || !proxy_entries_of(n).empty();
     record.has.nics.push_back(std::move(n));
   }
   lxc_lines lines;

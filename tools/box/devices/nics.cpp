@@ -10,8 +10,10 @@
 #include "tools/box/devices/borrowed_interface.hpp"
 #include "tools/box/devices/hooks.hpp"
 #include "tools/box/devices/routed_nics.hpp"
+#include "tools/box/devices/static_addresses.hpp"
 
 #include <algorithm>
+#include <sstream>
 #include <unistd.h>
 
 namespace muster::instances {
@@ -21,7 +23,7 @@ namespace {
 /// One of the server is as it was there, others as the link that they are on.
 interface_settings usual_sizes(const container& c, const nic& n) {
   if (n.type == "phys") return original_settings(c, n);
-  const auto above = read_interface_settings(n.link);
+  const auto above = read_interface_settings(parent_link(n));
   return {{}, above ? above->mtu : "1500", "1000"};
 }
 
@@ -39,25 +41,26 @@ status make_veth(const container& c, const nic& n, pid_t init) {
          return n.link.empty() ? ok() : host_net::set_link({}, n.host_name, {"master", n.link});
        },
        [&] { return configure_bridge_port(n); },
-       [&] { return host_net::set_link({}, n.host_name, {"up"}); }});
+       [&] { return host_net::set_link({}, n.host_name, {n.is_connected ? "up" : "down"}); }});
 }
 
 /// It gets its name inside: Linux 6.1 refuses one that the server has, too.
-status make_macvlan(const nic& n, pid_t init) {
+status make_on_parent(const nic& n, pid_t init) {
   const auto there = std::to_string(init);
   const auto first = "mum" + there;
-  if (auto made = host_net::add_link({}, first,
-                                     {"link", n.link, "address", n.hwaddr, "netns", there, "type",
-                                      "macvlan", "mode", n.mode.empty() ? "bridge" : n.mode});
-      !made)
-    return made;
+  host_net::arguments settings{"link", n.link, "netns", there};
+  if (!n.hwaddr.empty()) settings.insert(settings.end(), {"address", n.hwaddr});
+  settings.insert(settings.end(), {"type", n.type, "mode", n.mode.empty() ? "bridge" : n.mode});
+  if (auto made = host_net::add_link({}, first, settings); !made) return made;
   auto named = host_net::set_link(netns::of_process(init), first, {"name", n.name});
   if (!named) (void)delete_interface(netns::of_process(init), first).ok();
   return named;
 }
 
 status give_address(const nic& n, pid_t init) {
-  if (n.own.empty()) return ok();
+  if (n.type == "ipvlan") return configure_ipvlan(n, netns::of_process(init));
+  if (auto done = configure_static_ipv6(n, netns::of_process(init)); !done || n.own.empty())
+    return done;
   host_net::batch commands;
   commands.add({"addr", "add", n.own, "dev", n.name});
   if (!n.gateway.empty())
@@ -65,13 +68,36 @@ status give_address(const nic& n, pid_t init) {
   return commands.run(netns::of_process(init));
 }
 
-status make(const container& c, const nic& n, pid_t init) {
+/// Returns whether the host-side interface is not that of another NIC with the same `host_name`.
+bool has_own_host_side(const container& c, const nic& n) {
+  return n.type != routed_type || provably_owns_host_interface(c.uuid, n);
+}
+
+bool has_host_rules(const nic& n) { return n.type == "veth" || n.type == routed_type; }
+
+/// Adds the NIC's queuing discipline: below its rate limit, at each queue of a tap, or at the root.
+void add_qdisc(host_net::batch& to, const nic& n, unsigned queues) {
+  const auto add = [&](const std::string& parent) {
+    to.add({"qdisc", "add", "dev", n.host_name, "parent", parent, n.qdisc});
+  };
+  if (!n.ingress.empty()) return add("1:1");
+  if (queues <= 1 || n.qdisc_attachment == "root") return add("root");
+  to.add({"qdisc", "add", "dev", n.host_name, "root", "handle", "1:", "mq"});
+  for (unsigned queue = 1; queue <= queues; ++queue) {
+    std::ostringstream parent;
+    parent << "1:" << std::hex << queue;
+    add(parent.str());
+  }
+}
+
+status make(const container& c, nic n, pid_t init) {
   if (is_routed_nic(n))
     return run_steps(
         {[&] { return create_routed_nic(c, n, init); }, [&] { return update_hooked_nic(c, n); }});
   if (n.type == "veth") return make_veth(c, n, init);
-  if (n.type == "macvlan") return make_macvlan(n, init);
-  return_interface_after_reboot(c, n);
+  if (n.type == "phys") return_interface_after_reboot(c, n);
+  n.link = parent_link(n);
+  if (n.type != "phys") return make_on_parent(n, init);
   record_borrowed_interface(c, n);
   return run_steps(
       {[&] { return host_net::set_link({}, n.link, {"down"}); },
@@ -99,14 +125,28 @@ status hold_to_rates(const container& c, const nic& n) {
   if (present->has_root) commands.add({"qdisc", "del", "dev", end, "root"});
   if (present->has_ingress) commands.add({"qdisc", "del", "dev", end, "ingress"});
   if (!n.ingress.empty())
-    commands.add({"qdisc", "add", "dev", end, "root", "tbf", "rate", n.ingress + "bit", "burst",
-                  burst(n.ingress), "latency", "100ms"});
+    commands.add({"qdisc", "add", "dev", end, "root", "handle", "1:", "tbf", "rate",
+                  n.ingress + "bit", "burst", burst(n.ingress), "latency", "100ms"});
+  if (!n.qdisc.empty()) {
+    const auto link = read_interface(where, end);
+    if (!link) return link.error();
+    add_qdisc(commands, n, link->tap_queues);
+  }
   if (!n.egress.empty()) {
     commands.add({"qdisc", "add", "dev", end, "ingress"});
     commands.add({"filter", "add", "dev", end, "parent", "ffff:", "matchall", "action", "police",
                   "rate", n.egress + "bit", "burst", burst(n.egress), "conform-exceed", "drop"});
   }
   return commands.run(where);
+}
+
+status set_carrier(const container& c, const nic& n) {
+  if (n.type != "veth" && !is_routed_nic(n)) return ok();
+  const auto link = read_interface(host_side_of(c, n), n.host_name);
+  if (!link) return link.error();
+  if (link->is_up == n.is_connected) return ok();
+  if (n.is_connected && is_routed_nic(n)) return reconnect_routed_nic(c, n);
+  return host_net::set_link(host_side_of(c, n), n.host_name, {n.is_connected ? "up" : "down"});
 }
 
 result<lxc_lines> nic_lines(const container& c) {
@@ -119,11 +159,13 @@ result<lxc_lines> nic_lines(const container& c) {
   if (has_wires_only) all.emplace_back("lxc.net.0.type", "empty");
   if (has_wires_only && is_application(c.config)) all.emplace_back("lxc.net.0.flags", "up");  // lo
   std::size_t i = 0;
-  for (const auto& n : c.nics) {
-    if (is_routed_nic(n)) continue;
+  for (auto n : c.nics) {
+    if (auto unused = probe_neighbours(n); !unused) return unused.error();
     if (auto free = check_name_is_free(c.uuid, n); !free) return free.error();
-    if (n.type == "veth")  // it is held from its first packet on
+    if (has_host_rules(n))  // it is held from its first packet on
       if (auto held = apply_filter(c, n); !held) return held.error();
+    if (is_routed_nic(n)) continue;
+    n.link = parent_link(n);
     const auto add = [&](const char* key, const std::string& value) {
       if (!value.empty()) all.emplace_back("lxc.net." + std::to_string(i) + "." + key, value);
     };
@@ -132,12 +174,13 @@ result<lxc_lines> nic_lines(const container& c) {
     add("name", n.name);
     add("flags", "up");
     add("mtu", n.mtu);
+    if (n.type == "ipvlan") add("ipvlan.mode", n.mode);
     if (n.type == "macvlan") add("macvlan.mode", n.mode.empty() ? "bridge" : n.mode);
     if (n.type == "veth") add("veth.pair", initial_name(c.uuid, n));
     add("hwaddr", n.hwaddr);
     if (const auto own = net::prefix::parse(n.own))  // liblxc 5.0 miscounts the broadcast address
       add("ipv4.address", own->text() + " " + own->addresses().last.text());
-    add("ipv4.gateway", n.gateway);
+    if (!n.own.empty()) add("ipv4.gateway", n.gateway);
     record_borrowed_interface(c, n);
     ++i;
   }
@@ -145,10 +188,10 @@ result<lxc_lines> nic_lines(const container& c) {
 }
 
 status plug(const container& c, const nic& n, pid_t init) {
-  const bool is_usual = (n.mtu + n.queue + n.ingress + n.egress + n.filter).empty() &&
-                        (n.type != "phys" || n.hwaddr.empty());
-  return run_steps({[&] { return prepare_vlan(n); },
-                    [&] { return n.type == "veth" ? apply_filter(c, n) : ok(); },
+  const bool is_usual = (n.mtu + n.queue + n.ingress + n.egress + n.filter + n.qdisc).empty() &&
+                        n.is_connected && (n.type != "phys" || n.hwaddr.empty());
+  return run_steps({[&] { return prepare_vlan(n); }, [&] { return probe_neighbours(n); },
+                    [&] { return has_host_rules(n) ? apply_filter(c, n) : ok(); },
                     [&] { return make(c, n, init); },
                     [&] { return is_usual ? ok() : tune(c, n, n, init); },
                     [&] { return host_net::set_link(netns::of_process(init), n.name, {"up"}); },
@@ -159,7 +202,15 @@ status unplug(const container& c, const nic& n, pid_t init) {
   if (is_routed_nic(n))
     return run_steps({[&] { return disable_hooked_nic(c, n); },
                       [&] { return remove_proxy_entries(proxy_entries_of(n)); },
-                      [&] { return delete_interface(host_side_of(c, n), n.host_name); }});
+                      [&] {
+                        return has_own_host_side(c, n)
+                                   ? delete_interface(host_side_of(c, n), n.host_name)
+                                   : ok();
+                      },
+                      [&] {
+                        return remove_device_rules(container_directory(c.data_dir, c.id),
+                                                   device_rules::kind::filter, n.device);
+                      }});
   if (n.type == "veth") {  // one that has gone is nobody else's
     if (auto gone = owns_host_interface(c.uuid, n) ? delete_interface({}, n.host_name) : ok();
         !gone)
@@ -167,7 +218,8 @@ status unplug(const container& c, const nic& n, pid_t init) {
     return remove_device_rules(container_directory(c.data_dir, c.id), device_rules::kind::filter,
                                n.device);
   }
-  if (n.type == "macvlan") return delete_interface(netns::of_process(init), n.name);
+  if (auto removed = unroute_ipvlan(n); !removed) return removed;
+  if (n.type != "phys") return delete_interface(netns::of_process(init), n.name);
   return return_interface_to_host(c, n, init);
 }
 
@@ -175,7 +227,8 @@ void cut_off(const container& c, const nic& n) {
   if (is_named_by_address(n.host_name)) return;          // another instance may have both by now
   (void)remove_proxy_entries(proxy_entries_of(n)).ok();  // no hook knows one that came later
   const auto where = host_side_of(c, n);
-  if (interface_index(where, n.host_name) == 0) return;
+  (void)unroute_ipvlan(n).ok();  // the next NIC with these addresses replaces what is left
+  if (interface_index(where, n.host_name) == 0 || !has_own_host_side(c, n)) return;
   if (is_routed_nic(n))
     (void)host_net::set_link(where, n.host_name, {"down"}).ok();  // quicker than to go
   else if (n.type == "veth" && provably_owns_host_interface(c.uuid, n))
@@ -184,22 +237,23 @@ void cut_off(const container& c, const nic& n) {
 
 nic as_begun(const container& c, nic n) {
   if (n.type == "veth") n.host_name = initial_name(c.uuid, n);
-  n.queue = n.ingress = n.egress = {};  // filters are there from the beginning
+  n.queue = n.qdisc = n.ingress = n.egress = {};  // filters are there from the beginning
   return n;
 }
 
 status tune(const container& c, const nic& was, const nic& n, pid_t init) {
-  if (n.type == "veth" && !owns_host_interface(c.uuid, was))
+  if (has_host_rules(n) && !owns_host_interface(c.uuid, was))
     return fail(errc::refused,
                 "the NIC's host-side interface no longer exists: restart the instance");
   const bool is_renamed = was.host_name != n.host_name;
-  if (n.type == "veth" &&
+  if (has_host_rules(n) &&
       (is_renamed || was.filter != n.filter || was.filter_label != n.filter_label))
     if (auto held = apply_filter(c, n, was.host_name); !held) return held;
   if (is_renamed) {
     if (auto named = rename_host_interface(c.uuid, was, n); !named) return named;
     if (auto held = apply_filter(c, n); !held) return held;
   }
+  if (auto set = set_carrier(c, n); !set) return set;
   auto wanted = usual_sizes(c, n);
   // The bridge itself may get its new MTU a moment later.
   if (was.bridge_mtu != n.bridge_mtu) wanted.mtu = n.bridge_mtu.empty() ? "1500" : n.bridge_mtu;

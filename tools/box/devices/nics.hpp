@@ -20,7 +20,9 @@ void cut_off(const container& c, const nic& n);
 /// Its sizes, its rates and its name on the server, after a start or a change. @param was what it
 /// is now. @errors errc::refused: the kernel has no such bound, or the name is taken
 status tune(const container& c, const nic& was, const nic& n, pid_t init);
-/// Its rates alone. @errors errc::refused
+/// Sets the state of a container's host-side interface according to `is_connected`.
+status set_carrier(const container& c, const nic& n);
+/// Applies the rate limits and the queuing discipline. @errors errc::refused
 status hold_to_rates(const container& c, const nic& n);
 /// As liblxc makes it, also when the container starts itself anew.
 nic as_begun(const container& c, nic n);

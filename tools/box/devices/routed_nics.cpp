@@ -1,6 +1,9 @@
 #include "tools/box/devices/routed_nics.hpp"
 
+#include "actors/host/instance_devices/host_interface.hpp"
 #include "actors/host/instance_devices/interfaces.hpp"
+#include "actors/host/instance_devices/vlans.hpp"
+#include "actors/host/net/neighbour_discovery.hpp"
 #include "actors/host/net/routes.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
@@ -11,6 +14,7 @@
 #include <algorithm>
 #include <set>
 #include <sstream>
+#include <utility>
 
 namespace muster::instances {
 
@@ -45,6 +49,11 @@ struct routed_nic {
   /// The address to configure in the container; set only for application containers.
   std::optional<net::prefix> static_address;
   std::optional<net::address> static_gateway;
+  /// The IPv6 address and gateway to configure in a container on an overlay network.
+  std::optional<net::prefix> inside6;
+  std::optional<net::address> gateway6;
+  bool has_automatic_address6 = true;
+  bool has_automatic_gateway6 = true;
 
   [[nodiscard]] std::optional<net::address> address_of(int family) const {
     const auto at = std::ranges::find(addresses, family, &net::address::family);
@@ -54,8 +63,20 @@ struct routed_nic {
 
 std::string mtu_of_routed(const nic& n) {
   if (!n.mtu.empty()) return n.mtu;
-  const auto parent = n.type == routed_type ? read_interface_settings(n.link) : std::nullopt;
+  const auto parent =
+      n.type == routed_type ? read_interface_settings(parent_link(n)) : std::nullopt;
   return parent ? parent->mtu : "1500";
+}
+
+void read_inside_ipv6(routed_nic& r, const nic& n) {
+  constexpr unsigned subnet_length = 64;
+  r.has_automatic_address6 = n.own6.empty();
+  r.has_automatic_gateway6 = n.gateway6.empty();
+  r.inside6 = net::prefix::parse(n.own6);
+  if (const auto address = r.address_of(6); address && n.own6.empty())
+    r.inside6 = {*address, subnet_length};
+  r.gateway6 = n.gateway6.empty() ? net::eui64(*net::prefix::parse("fe80::/64"), r.gateway_hwaddr)
+                                  : net::address::parse(n.gateway6);
 }
 
 result<routed_nic> parse_routed_nic(const container& c, const nic& n) {
@@ -78,7 +99,7 @@ result<routed_nic> parse_routed_nic(const container& c, const nic& n) {
   if (r.is_overlay)
     r.gateway_hwaddr = parsed(n.gate, net::mac_address::parse(n.gate));
   else
-    r.parent = interface(n.link);
+    r.parent = interface(parent_link(n));
   r.mtu = parsed(n.mtu, net::parse_number(mtu_of_routed(n), mtu_max, net::number_syntax::lenient));
   for (const auto* list : {&n.ipv4, &n.ipv6})
     for (const auto& text : units::words(*list))
@@ -100,6 +121,7 @@ result<routed_nic> parse_routed_nic(const container& c, const nic& n) {
   if (!n.gateway.empty())
     r.static_gateway =
         parsed(n.gateway, net::address::parse(net::without_leading_zeros(n.gateway)));
+  read_inside_ipv6(r, n);
   if (invalid)
     return fail(errc::bad_request, "The NIC " + in_quotes(n.device) + " has the invalid value " +
                                        in_quotes(*invalid) + ": correct the device or its network");
@@ -173,27 +195,38 @@ status configure_host_side(host_net::batch commands, const routed_nic& r) {
 /// Adds the commands that give an overlay NIC its IPv6 address and default route without waiting
 /// for a router advertisement. Adds none if the container has IPv6 disabled.
 status add_overlay_ipv6(host_net::batch& to, const routed_nic& r, const netns& inside) {
-  constexpr unsigned subnet_length = 64;
-  const auto address = r.address_of(6);
   const auto settings = "ipv6/conf/" + r.name;
   const auto disabled = host_net::sysctl(inside, settings + "/disable_ipv6");
-  if (!address || !disabled || *disabled != "0") return ok();
+  if ((!r.inside6 && r.has_automatic_address6) || !disabled || *disabled != "0") return ok();
   // IPv6 autoconfiguration (SLAAC) is disabled unless it would produce the address that the cluster
   // assigned. The container would prefer any other autoconfigured address as its source address,
   // but the router has no route to it.
-  const net::prefix own{*address, subnet_length};
-  const bool is_derived = net::eui64(own, r.hwaddr) == *address;
-  if (auto set = host_net::set_sysctl(inside, settings + "/autoconf", is_derived ? "1" : "0"); !set)
-    return set;
-  to.add({"addr", "replace", own.text(), "dev", r.name, "nodad", "noprefixroute"});
+  const bool is_derived =
+      r.has_automatic_address6 && net::eui64(*r.inside6, r.hwaddr) == r.inside6->host;
+  for (const auto& [name, is_on] : {std::pair{"/autoconf", is_derived},
+                                    {"/accept_ra_defrtr", r.inside6 && r.has_automatic_gateway6}})
+    if (auto set = host_net::set_sysctl(inside, settings + name, is_on ? "1" : "0"); !set)
+      return set;
+  if (!r.inside6) return ok();
+  to.add({"addr", "replace", r.inside6->text(), "dev", r.name, "nodad", "noprefixroute"});
+  const auto router = net::eui64(*net::prefix::parse("fe80::/64"), r.gateway_hwaddr);
+  if (!r.has_automatic_gateway6)
+    to.add({"route", "replace", net::prefix{r.inside6->host, 64}.subnet().text(), "via",
+            router.text(), "dev", r.name});
+  if (!r.gateway6) return ok();
+  // The router forwards all packets, but answers NDP only for its link-local address.
+  if (r.gateway6 != router) {
+    to.add(
+        {"neigh", "replace", r.gateway6->text(), "lladdr", r.gateway_hwaddr.text(), "dev", r.name});
+    to.add({"route", "replace", r.gateway6->text(), "dev", r.name});
+  }
   const auto routes = host_net::routes(inside);
   if (!routes) return routes.error();
   const bool has_default = std::ranges::any_of(*routes, [](const host_net::route& route) {
     return route.destination == *net::prefix::parse("::/0") && route.metric == overlay_ipv6_metric;
   });
-  const auto gateway = net::eui64(*net::prefix::parse("fe80::/64"), r.gateway_hwaddr);
   if (!has_default)
-    to.add({"route", "add", "::/0", "via", gateway.text(), "dev", r.name, "metric",
+    to.add({"route", "add", "::/0", "via", r.gateway6->text(), "dev", r.name, "metric",
             std::to_string(overlay_ipv6_metric)});
   return ok();
 }
@@ -259,7 +292,11 @@ status check_routed_nic(const container& c, const nic& n) {
 status create_routed_nic(const container& c, const nic& n, pid_t init) {
   const auto r = parse_routed_nic(c, n);
   if (!r) return r.error();
-  if (auto deleted = delete_interface(r->host_side, r->host_name); !deleted) return deleted;
+  const bool has_chosen_name = !r->is_overlay && !is_generated_name(n.host_name);
+  if (auto free = has_chosen_name ? check_name_is_free(c.uuid, n)
+                                  : delete_interface(r->host_side, r->host_name);
+      !free)
+    return free;
   const auto mtu = std::to_string(r->mtu);
   // On an overlay network, the router's end of the veth pair gets the maximum MTU, so that the
   // router receives an oversized packet and can answer it with an ICMP error.
@@ -270,9 +307,39 @@ status create_routed_nic(const container& c, const nic& n, pid_t init) {
                            "mtu", mtu, "netns", std::to_string(init)});
   host_net::batch commands;
   commands.add(pair);
+  if (has_chosen_name) {
+    auto marked = std::exchange(commands, {}).run({});
+    if (marked) marked = mark_host_interface(c.uuid, n);
+    if (!marked) return marked;
+  }
   if (auto configured = configure_host_side(std::move(commands), *r); !configured)
     return configured;
   return configure_inside(*r, netns::of_process(init));
+}
+
+status probe_neighbours(const nic& n) {
+  if (n.type != routed_type || n.link.empty()) return ok();
+  if (auto prepared = prepare_vlan(n); !prepared) return prepared;
+  const auto parent = parent_link(n);
+  for (const auto& text : units::words(n.ipv4 + "," + n.ipv6)) {
+    const auto address = net::address::parse(text);
+    if (!address || n.unprobed.find(std::to_string(address->family)) != std::string::npos) continue;
+    const auto is_used = host_net::is_address_in_use(parent, *address);
+    if (!is_used) return is_used.error();
+    if (*is_used)
+      return fail(errc::refused, "IP address " + in_quotes(text) + " in use on parent network " +
+                                     in_quotes(parent) + ": choose another address for the NIC " +
+                                     in_quotes(n.device) + ", or set ipv" +
+                                     std::to_string(address->family) + ".neighbor_probe=false");
+  }
+  return ok();
+}
+
+status reconnect_routed_nic(const container& c, const nic& n) {
+  const auto r = parse_routed_nic(c, n);
+  if (!r) return r.error();
+  auto flushed = host_net::run_ip(r->host_side, {"addr", "flush", "dev", r->host_name});
+  return flushed ? configure_host_side({}, *r) : flushed;
 }
 
 status route_to_tap(const container& c, const nic& n) {
@@ -288,7 +355,8 @@ status route_to_tap(const container& c, const nic& n) {
 }
 
 status update_overlay_nic(const container& c, const nic& was, const nic& n, pid_t init) {
-  if (was.mtu == n.mtu && was.ipv6 == n.ipv6 && was.gate == n.gate) return ok();
+  if (was.mtu == n.mtu && was.ipv6 == n.ipv6 && was.own6 == n.own6 && was.gate == n.gate)
+    return ok();
   const auto r = parse_routed_nic(c, n);
   if (!r) return r.error();
   const auto old = net::address::parse(was.ipv6);
@@ -298,17 +366,18 @@ status update_overlay_nic(const container& c, const nic& was, const nic& n, pid_
   host_net::batch commands;
   if (was.gate != n.gate)
     commands.add({"link", "set", "dev", r->host_name, "address", r->gateway_hwaddr.text()});
-  add_overlay_routes(commands, *r);
-  if (auto routed = commands.run(r->host_side); !routed || !has_new_address) return routed;
+  if (n.is_connected) add_overlay_routes(commands, *r);
+  if (auto routed = commands.run(r->host_side); !routed || (!has_new_address && was.own6 == n.own6))
+    return routed;
   return replace_ipv6_inside(*r, old, netns::of_process(init));
 }
 
 std::string proxy_entries_of(const nic& n) {
   std::string lines;
-  if (n.type != routed_type || n.link.empty()) return lines;
+  if ((n.type != routed_type && n.mode != "l3s") || n.link.empty()) return lines;
   for (const auto* list : {&n.ipv4, &n.ipv6})
     for (const auto& address : units::words(*list))
-      lines += "proxy " + address + " dev " + n.link + "\n";
+      lines += "proxy " + address + " dev " + parent_link(n) + "\n";
   return lines;
 }
 

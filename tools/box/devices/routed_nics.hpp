@@ -12,6 +12,11 @@ bool is_routed_nic(const nic& n);
 /// Checks that the NIC's values parse and that its network exists on this member.
 /// @errors errc::bad_request, errc::unavailable
 status check_routed_nic(const container& c, const nic& n);
+/// Checks that no other host on the parent's network uses an address of a NIC of `nictype=routed`.
+/// @errors errc::refused
+status probe_neighbours(const nic& n);
+/// Brings the host-side interface up again, and restores the routes that it lost when it went down.
+status reconnect_routed_nic(const container& c, const nic& n);
 /// Creates a container's veth pair with its addresses and routes. Replaces a pair that is left from
 /// an earlier run.
 status create_routed_nic(const container& c, const nic& n, pid_t init);

@@ -35,7 +35,9 @@ status connect_by_routes(const container& c, const nic& n) {
             container_directory(c.data_dir, c.id) + "/" + undo_name(n.device), entries);
         !noted)
       return noted;
-  return route_to_tap(c, n);
+  if (n.type == wire_type) return route_to_tap(c, n);
+  return run_steps({[&] { return mark_host_interface(c.uuid, n); }, [&] { return prepare_vlan(n); },
+                    [&] { return apply_filter(c, n); }, [&] { return route_to_tap(c, n); }});
 }
 
 /// Returns the MTU for a tap on a bridge. The configured values take precedence over the bridge's
@@ -82,8 +84,8 @@ status open_tap(const container& c, const nic& n, std::uint64_t count,
 
 status connect_tap(const container& c, const nic& n) {
   auto connected = is_routed_nic(n) ? connect_by_routes(c, n) : connect_to_bridge(c, n);
-  return connected && !(n.ingress + n.egress + n.queue).empty() ? apply_tap_settings(c, n)
-                                                                : connected;
+  return connected && !(n.ingress + n.egress + n.queue + n.qdisc).empty() ? apply_tap_settings(c, n)
+                                                                          : connected;
 }
 
 status disconnect_tap(const container& c, const nic& n) {
@@ -117,7 +119,7 @@ status apply_tap_settings(const container& c, const nic& n) {
   const interface_settings sizes{
       {}, is_port ? mtu_of_port(n) : "", n.queue.empty() ? "1000" : n.queue};
   return run_steps(
-      {[&] { return is_port ? apply_filter(c, n) : ok(); },
+      {[&] { return n.type != wire_type ? apply_filter(c, n) : ok(); },
        [&] { return apply_interface_settings(host_side_of(c, n), n.host_name, sizes); },
        [&] { return hold_to_rates(c, n); }});
 }

@@ -1,5 +1,6 @@
 #include "schemas/attached_volumes.hpp"
 
+#include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
@@ -100,6 +101,36 @@ bool has_volume_with_same_name(const state_view& s, const volume& v, member_id o
   const auto in = s.row<storage_pool>({}, v.pool);
   const auto all = volumes_with_same_name(s, v.head.project, in ? in->name : std::string{}, v.name);
   return std::any_of(all.begin(), all.end(), [&](const volume& one) { return one.owner == on; });
+}
+
+bool is_dependent_disk(const string_map& device) {
+  return value_in(device, "type") == "disk" && units::is_true(value_in(device, dependent_key));
+}
+
+device_map dependent_disks_in(device_map devices) {
+  std::erase_if(devices, [](const auto& device) { return !is_dependent_disk(device.second); });
+  return devices;
+}
+
+std::map<std::string, attached_volume> dependent_volumes_of(const state_view& s,
+                                                            const instance& i) {
+  std::map<std::string, attached_volume> all;
+  for (const auto& [name, device] : i.devices)
+    if (is_dependent_disk(device))
+      for (auto& v : volumes_of(s, i))
+        if (v.pool == value_in(device, "pool") &&
+            v.row.name == volume_in(value_in(device, "source")))
+          all.emplace(name, std::move(v));
+  return all;
+}
+
+std::optional<instance> instance_owning(const state_view& s, const volume& v) {
+  const auto pool = s.row<storage_pool>({}, v.pool);
+  if (!pool) return std::nullopt;
+  for (const auto& i : s.referring<instance>(by_place(pool->name, v.name), v.head.project))
+    for (const auto& [device, own] : dependent_volumes_of(s, i))
+      if (own.row.head.id == v.head.id) return i;
+  return std::nullopt;
 }
 
 }  // namespace muster

@@ -31,4 +31,14 @@ std::string volume_move_obstacle(const attached_volume& v, const std::string& ro
 /// Returns whether the member `on` has a volume with the same project, pool and name as `v`.
 bool has_volume_with_same_name(const state_view& s, const volume& v, member_id on);
 
+/// The key of a disk device that ties its volume to the instance. A volume's record never has the
+/// key: the API derives it from the device.
+constexpr const char* dependent_key = "dependent";
+bool is_dependent_disk(const string_map& device);
+device_map dependent_disks_in(device_map devices);
+/// Returns the instance's dependent volumes on its member, by the names of their devices.
+std::map<std::string, attached_volume> dependent_volumes_of(const state_view& s, const instance& i);
+/// Returns the instance that the volume depends on, if there is one.
+std::optional<instance> instance_owning(const state_view& s, const volume& v);
+
 }  // namespace muster

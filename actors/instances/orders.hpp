@@ -96,11 +96,12 @@ struct snapshot {
 struct restore {
   instance_snapshot from;
   bool is_stateful = false;
+  bool is_disk_only = false;  ///< the instance keeps its configuration
 };
 struct back_up {
   /// The backup request. The directories of the instance and its snapshots are not filled in yet.
   std::shared_ptr<const backup_request> files;
-  /// The backup to create; unset if the files are sent to another server.
+  /// The backup to create; unset if the files are streamed to a client or another server.
   std::optional<backup> made{};
 };
 /// Removes the files of a deleted snapshot or backup.

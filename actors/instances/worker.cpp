@@ -81,6 +81,11 @@ public:
       if (auto made = (*this)(orders::create{}); !made) return made;
     if (what_.is_own) return start_again(action);
     if (is_member_evacuated()) return fail(errc::forbidden, "Cluster member is evacuated");
+    if (intent_of(row_) == power::stopped && !row_.config.contains(was_running_key) &&
+        !std::holds_alternative<orders::restart>(what_.what) &&
+        units::is_true(value_in(box_.config, "security.protection.start")))
+      return fail(errc::bad_request,
+                  "Instance is protected against being started: unset security.protection.start");
     const bool was_wanted = row_.wanted != power::stopped;  // then it is tried again by itself
     if (auto wanted = want(power::running); !wanted) return wanted;
     auto started = begin();
@@ -179,7 +184,7 @@ public:
     return take_snapshot(subject_, how.made, how.is_stateful);
   }
   status operator()(const orders::restore& how) {
-    auto restored = restore_snapshot(subject_, how.from, how.is_stateful);
+    auto restored = restore_snapshot(subject_, how);
     return restored && how.is_stateful ? resume_restored() : restored;
   }
   status operator()(const orders::back_up& how) { return back_up(subject_, how); }

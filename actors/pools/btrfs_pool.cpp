@@ -125,12 +125,54 @@ status make_on_device(const pool_request& w, const std::string& device) {
   return made ? ok() : status(made.error());
 }
 
-status mount(const std::string& what, const std::string& place, bool is_file) {
+constexpr const char* mount_options_key = "btrfs.mount_options";
+
+/// Accepts only options that leave the same files visible, writable and executable. Values are
+/// checked too, because a failed mount makes the pool unavailable.
+bool is_mount_option(std::string_view option) {
+  const auto equals = option.find('=');
+  const auto name = option.substr(0, equals);
+  if (equals == option.npos)
+    return values::is_one_of(
+        name, {"autodefrag",    "noautodefrag",    "compress",    "compress-force",
+               "datacow",       "nodatacow",       "datasum",     "nodatasum",
+               "defaults",      "degraded",        "discard",     "nodiscard",
+               "flushoncommit", "noflushoncommit", "lazytime",    "noatime",
+               "nodiratime",    "relatime",        "strictatime", "rw",
+               "ssd",           "nossd",           "ssd_spread",  "user_subvol_rm_allowed"});
+  const auto value = option.substr(equals + 1);
+  if (values::is_one_of(name, {"commit", "max_inline", "metadata_ratio", "thread_pool"}))
+    return units::number(value, 65535).value_or(0) != 0;
+  if (name != "compress" && name != "compress-force")
+    return values::is_one_of(option, {"discard=sync", "discard=async", "space_cache=v2"});
+  const bool has_level = value.starts_with("zstd:") || value.starts_with("zlib:");
+  return has_level ? units::number(value.substr(5), 15).has_value()
+                   : values::is_one_of(value, {"zstd", "zlib", "lzo", "no"});
+}
+
+bool is_mount_options(std::string_view text) {
+  return text.size() <= 512 && text.find_first_of(" \t\n") == text.npos &&
+         std::ranges::all_of(units::list(text), is_mount_option);
+}
+
+/// A remount keeps the options that it does not name, so the common ones are reset first.
+status apply_changed_options(const pool_request& w, const std::string& place) {
+  if (!w.before || value_in(*w.before, mount_options_key) == w.value(mount_options_key))
+    return ok();
+  const auto options = "remount,compress=no,noautodefrag,datacow,datasum,atime,diratime,relatime," +
+                       w.value(mount_options_key, "defaults");
+  const auto done = run_program({"mount", "-o", options, place}, mount_time_max);
+  return done ? ok() : status(done.error());
+}
+
+status mount(const std::string& what, const std::string& place, bool is_file,
+             const std::string& options = "defaults") {
   std::error_code failed;
   fs::create_directories(place, failed);
   if (failed) return fail(errc::refused, "cannot create " + place + ": " + failed.message());
-  auto done = run_program(
-      {"mount", "-t", "btrfs", "-o", is_file ? "loop" : "defaults", what, place}, mount_time_max);
+  auto done =
+      run_program({"mount", "-t", "btrfs", "-o", (is_file ? "loop," : "") + options, what, place},
+                  mount_time_max);
   return done ? ok() : status(done.error());
 }
 
@@ -139,10 +181,12 @@ status mount_own(const pool_request& w, const std::string& what, bool is_file) {
   const auto place = pool_place(w.data_dir, w.name);
   const bool was_mounted = !mounted_at(place).empty();
   if (!was_mounted)
-    if (auto mounted = mount(what, place, is_file); !mounted) return mounted;
+    if (auto mounted = mount(what, place, is_file, w.value(mount_options_key, "defaults"));
+        !mounted)
+      return mounted;
   auto claimed = claim_pool(w, place, is_file);
   if (!claimed && !was_mounted) (void)run_program({"umount", place}, mount_time_max).ok();
-  return claimed;
+  return claimed && was_mounted ? apply_changed_options(w, place) : claimed;
 }
 
 /// Larger only; what is on it stays.
@@ -246,6 +290,10 @@ status remove_btrfs_pool(const pool_request& w) {
   return ok();
 }
 
+bool is_btrfs_compression(std::string_view v) {
+  return values::is_one_of(v, {"zstd", "lzo", "zlib", "none", "no"});
+}
+
 bool is_positive_size(std::string_view v) { return units::bytes(v).value_or(0) != 0; }
 
 }  // namespace
@@ -263,7 +311,21 @@ pool_driver btrfs_driver() {
              acts,
              harmless,
              denied,
-             "Size of the loop file that holds the pool"}};
+             "Size of the loop file that holds the pool"},
+            {mount_options_key,
+             {"string", is_mount_options},
+             acts,
+             harmless,
+             denied,
+             "Mount options for a block device or loop file, such as noatime,compress=zstd"}};
+  static constexpr config_key of_volumes[] = {
+      {"btrfs.compression",
+       {"string", is_btrfs_compression},
+       acts,
+       harmless,
+       allowed,
+       "Compression of new files in the volume: zstd, lzo, zlib or none"}};
+  d.volume_keys = of_volumes;
   d.programs = {"mkfs.btrfs", "btrfs"};
   d.chosen = {"source", "size"};
   d.make = make_btrfs_pool;

@@ -20,8 +20,8 @@ pool_driver with_copy_keys(pool_driver d) {
       d.keys.end(),
       {{"rsync.bwlimit", rate, acts, harmless, denied,
         "Bandwidth limit per second for copies to other servers, such as 500 (KiB) or 20M", "0"},
-       {"rsync.compression", values::flag, none, harmless, denied,
-        "Whether copies to other servers are compressed", "true"}});
+       {"rsync.compression", values::flag, acts, harmless, denied,
+        "Whether copies to and from other servers are compressed", "true"}});
   return d;
 }
 
@@ -29,7 +29,8 @@ pool_driver with_copy_keys(pool_driver d) {
 
 const std::vector<pool_driver>& pool_drivers() {
   static const auto all = [] {
-    std::vector<pool_driver> drivers{with_copy_keys(dir_driver()), btrfs_driver(), tmpfs_driver()};
+    std::vector<pool_driver> drivers{with_copy_keys(dir_driver()), with_copy_keys(btrfs_driver()),
+                                     tmpfs_driver()};
     for (const auto* one : host::volume_drivers())
       drivers.push_back(with_copy_keys(volume_pool_driver(*one)));
     return drivers;

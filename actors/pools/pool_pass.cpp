@@ -256,6 +256,9 @@ private:
     auto w = wish_of(row);
     if (auto same = adopt_shared_source(row, w); !same) chosen = same.error();
     if (chosen) chosen = (*how)->make(w);
+    if (const auto given = value_in(config_on(row, self_), "source");
+        chosen && !given.empty() && !w.before && !w.was_made)
+      (*chosen)["volatile.initial_source"] = given;
     fault_point("keeper.after_make");
     const auto place = pool_place(with_.data_dir, w.name);
     with_.told_pool(w.name, chosen ? ok() : status(chosen.error()), is_mount_point(place));

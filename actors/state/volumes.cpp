@@ -1,9 +1,13 @@
 #include "actors/state/volumes.hpp"
 
+#include "actors/state/lifecycle.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/basic/text_rules.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/row_scopes.hpp"
 #include "schemas/shared_pools.hpp"
 
 #include <algorithm>
@@ -97,6 +101,7 @@ const device_map* devices_of(const object* row) {
 }  // namespace
 
 status check_disks(const state_view& s, const object* before, const object& next) {
+  if (auto good = check_dependent_disks(s, before, next); !good) return good;
   const auto* devices = devices_of(&next);
   const auto* had = devices_of(before);
   if (!devices || (had && *had == *devices)) return ok();
@@ -152,6 +157,118 @@ result<volume> volume_for_server(const state_view& s, member_id owner, std::stri
   if (!s.all<volume_snapshot>(project_id{v->head.id.value}).empty())
     return fail(errc::bad_request, "Storage volumes for use by Incus itself cannot have snapshots");
   return *std::move(v);
+}
+
+status check_dependent_config(const volume& v) {
+  for (const auto& [key, value] : v.config)
+    if (!value.empty() && key.starts_with("snapshots."))
+      return fail(errc::bad_request, "The dependent volume " + in_quotes(v.name) +
+                                         " cannot have the key " + key +
+                                         ": set that key on its instance instead");
+  return ok();
+}
+
+status check_can_become_dependent(const state_view& s, const volume& v) {
+  if (s.all<volume_snapshot>(within(v)).empty()) return ok();
+  return fail(errc::bad_request,
+              "Cannot attach volume with snapshots as dependent: delete the snapshots of " +
+                  in_quotes(v.name) + " first");
+}
+
+namespace {
+
+/// Returns why the disk `name` cannot be dependent, or an empty text.
+std::string dependent_disk_obstacle(const state_view& s, const instance& i,
+                                    const std::string& name) {
+  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+    return "upgrade all cluster members first";
+  if (home_of(s, i.head.project, "storage.volumes") != i.head.project)
+    return "the project needs features.storage.volumes";
+  if (name.find('/') != name.npos || name.starts_with('.') || name.starts_with("virtual-machine") ||
+      name == "container" || name == "snapshots" || name == "index.yaml")
+    return "its name cannot be a directory in a backup; choose another device name";
+  const auto all = dependent_volumes_of(s, i);
+  const auto own = all.find(name);
+  if (own == all.end() || own->second.row.content == "iso")
+    return "its source must be a custom volume on the instance's member, and no ISO or CephFS "
+           "volume";
+  for (const auto& [other, v] : all)
+    if (other != name && v.row.head.id == own->second.row.head.id)
+      return "the dependent disk " + in_quotes(other) + " has the same volume";
+  for (const auto& user : users_of_volume(s, own->second.row))
+    if (head_of(user).id != i.head.id)
+      return "detach its volume from other instances and profiles first";
+  return {};
+}
+
+/// Refuses a device whose volume depends on another instance than `user`, which is null for a
+/// profile.
+status check_not_owned(const state_view& s, project_id project, const instance* user,
+                       const string_map& device) {
+  const auto source = value_in(device, "source");
+  if (source.empty()) return ok();
+  for (const auto& v :
+       volumes_named(s, home_of(s, project, "storage.volumes"), value_in(device, "pool"), source))
+    if (const auto owner = instance_owning(s, v);
+        owner && (!user || (user->owner == v.owner && user->head.id != owner->head.id)))
+      return fail(
+          errc::bad_request,
+          "Storage volume " + in_quotes(v.name) +
+              " depends on another instance: unset \"dependent\" on that instance's disk first");
+  return ok();
+}
+
+}  // namespace
+
+status check_dependent_disks(const state_view& s, const object* before, const object& next) {
+  const auto* devices = devices_of(&next);
+  const auto* had = devices_of(before);
+  if (!devices) return ok();
+  const auto* i = std::get_if<instance>(&next);
+  for (const auto& [name, device] : *devices) {
+    if (had && had->contains(name) && had->at(name) == device) continue;
+    if (auto free = check_not_owned(s, head_of(next).project, i, device); !free) return free;
+    if (!is_dependent_disk(device)) continue;
+    const auto why =
+        i ? dependent_disk_obstacle(s, *i, name) : "add it to an instance instead of a profile";
+    if (!i || !why.empty())
+      return fail(errc::bad_request,
+                  "The disk " + in_quotes(name) + " cannot be dependent: " + why);
+    const auto v = dependent_volumes_of(s, *i).at(name).row;
+    auto good = check_dependent_config(v);
+    // A new instance may arrive with its snapshots, and with those of its volumes.
+    if (good && before && !instance_owning(s, v)) good = check_can_become_dependent(s, v);
+    if (!good) return good;
+  }
+  return ok();
+}
+
+std::vector<volume_snapshot> dependent_snapshots_of(const state_view& s, const object& row) {
+  std::vector<volume_snapshot> all;
+  const auto parent =
+      std::holds_alternative<instance_snapshot>(row) ? s.get(parent_of(row)) : nullptr;
+  if (!parent) return all;
+  for (const auto& [device, v] : dependent_volumes_of(s, std::get<instance>(*parent)))
+    if (auto one = s.by_name<volume_snapshot>(within(v.row), name_of(row)))
+      all.push_back(*std::move(one));
+  return all;
+}
+
+std::vector<volume> volumes_deleted_with(const state_view& s, const instance& i) {
+  std::vector<volume> all;
+  if (i.status == instance_status::creating) return all;
+  for (const auto& [device, v] : dependent_volumes_of(s, i))
+    if (!v.is_shared) all.push_back(v.row);
+  return all;
+}
+
+std::string located_path_of(const state_view& s, const volume& v) {
+  auto url = path_of(s, v);
+  const auto owner = s.row<member>({}, {v.owner.value});
+  if (owner && s.only<cluster>().value_or(cluster{}).enabled && !is_shared_pool(s, pool_name(s, v)))
+    url += (url.find('?') == url.npos ? "?target=" : "&target=") +
+           text_rules::percent_encode(owner->name);
+  return url;
 }
 
 }  // namespace muster::state

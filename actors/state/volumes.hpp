@@ -33,4 +33,21 @@ inline constexpr std::string_view volume_keys[] = {"storage.backups_volume",
 /// The volume that such a value of a member names. @errors in Incus's words
 result<volume> volume_for_server(const state_view& s, member_id owner, std::string_view value);
 
+/// Checks the dependent disks of an instance or profile, and that it takes no other instance's
+/// dependent volume.
+status check_dependent_disks(const state_view& s, const object* before, const object& next);
+/// Refuses the keys that a dependent volume cannot have.
+status check_dependent_config(const volume& v);
+/// Checks that the volume has no snapshots of its own, which would be deleted with those of an
+/// instance.
+status check_can_become_dependent(const state_view& s, const volume& v);
+/// Returns the snapshots of dependent volumes that belong to `row`, if it is an instance snapshot.
+std::vector<volume_snapshot> dependent_snapshots_of(const state_view& s, const object& row);
+/// Returns the volumes that are deleted with the instance. The rollback of a failed creation
+/// deletes none.
+std::vector<volume> volumes_deleted_with(const state_view& s, const instance& i);
+/// Returns the volume's URL for `used_by` lists, which names the member if only one can have the
+/// volume.
+std::string located_path_of(const state_view& s, const volume& v);
+
 }  // namespace muster::state

@@ -43,7 +43,8 @@ MUSTER_PART(workflows::calls::refresh, (of, Of), (source, Source), (image, Image
 MUSTER_MESSAGE(workflows::calls::begin_refresh, BeginRefresh, (what, What))
 MUSTER_MESSAGE(workflows::calls::receive_refresh, ReceiveRefresh, (what, What), (how, How),
                (is_difference, IsDifference))
-MUSTER_MESSAGE(workflows::calls::end_refresh, EndRefresh, (what, What))
+MUSTER_MESSAGE(workflows::calls::end_refresh, EndRefresh, (what, What),
+               (excludes_older, ExcludesOlder))
 MUSTER_PART(workflows::calls::volume_directories, (pool, Pool), (uuids, Uuids))
 MUSTER_MESSAGE(workflows::calls::receive_volumes, ReceiveVolumes, (what, What))
 MUSTER_MESSAGE(workflows::calls::check_volumes, CheckVolumes, (what, What))

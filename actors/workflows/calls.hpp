@@ -151,6 +151,7 @@ struct receive_refresh {
 /// Switches the instance to the uploaded files.
 struct end_refresh {
   refresh what{};
+  bool excludes_older = false;  ///< see `older_missing_snapshots`
 };
 struct volume_directories {
   std::string pool{};

@@ -41,7 +41,7 @@ bool is_volume_default(const spread_noun& n, const std::string& key) {
     return key.starts_with(std::string(of_volumes) + std::string(name));
   };
   return n.where == table::storage_pool && key.starts_with(of_volumes) && !is_free("user.") &&
-         !is_free("volatile.");
+         !is_free("volatile.") && !is_free("dependent");
 }
 
 /// "dir or btrfs"
@@ -130,10 +130,30 @@ void fill_defaults(const spread_noun& n, std::string_view kind, const state_view
 }
 
 status check_keys_known_to_all(const state_view& s, const string_map& config) {
-  for (const std::string key : {"bridge.multicast_snooping", "ipv6.ra"})
+  for (const std::string key : {"bridge.multicast_snooping", "ipv6.ra", "btrfs.compression",
+                                "volume.btrfs.compression", "btrfs.mount_options"})
     if (!value_in(config, key).empty() &&
         s.only<cluster>().value_or(cluster{}).level < levels::sixth)
       return fail(errc::bad_request, "Cannot set " + key + ": upgrade all cluster members first");
+  return ok();
+}
+
+status check_pool_keys_apply(const object& row, const string_map* before) {
+  const auto& config = config_of(row);
+  const bool has_errors = std::ranges::any_of(spread_of(row)->parts, [](const auto& one) {
+    return one.second.state == part_state::errored;
+  });
+  for (const auto& [id, p] : spread_of(row)->parts)
+    if (const auto source = value_in(p.config, "source");
+        config.contains("btrfs.mount_options") && !source.empty() && !source.starts_with("/dev/") &&
+        !source.ends_with(".img"))
+      return fail(errc::bad_request, "btrfs.mount_options does not apply to the directory " +
+                                         source + ": change the mount of its file system instead");
+  for (const std::string key : {"lvm.metadata_size", "lvm.thinpool_metadata_size",
+                                "volume.lvm.stripes", "volume.lvm.stripes.size"})
+    if (before && !has_errors && value_in(*before, key) != value_in(config, key))
+      return fail(errc::bad_request,
+                  key + " cannot be changed: it applies when the pool is created");
   return ok();
 }
 

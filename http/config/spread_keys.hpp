@@ -39,4 +39,8 @@ void fill_defaults(const spread_noun& n, std::string_view kind, const state_view
 /// Refuses the keys that members of earlier releases would ignore.
 status check_keys_known_to_all(const state_view& s, const string_map& config);
 
+/// Refuses the keys of a pool that cannot take effect on one of its members.
+/// @param before the configuration with which the pool was set up; null for a new pool
+status check_pool_keys_apply(const object& row, const string_map* before);
+
 }  // namespace muster::http

@@ -36,7 +36,9 @@ const key_table& volume_keys() {
   static const auto all = with_driver_keys(
       {"storage-volume",
        "common",
-       {{"initial.gid", values::count, acts, harmless, allowed,
+       {{dependent_key, values::flag, acts, harmless, allowed,
+         "Whether the volume is tied to an instance; read-only, set on the disk device", "false"},
+        {"initial.gid", values::count, acts, harmless, allowed,
          "Group of the volume's directory at creation", "0"},
         {"initial.mode", values::mode, acts, harmless, allowed,
          "Mode of the volume's directory at creation", "0711"},
@@ -93,6 +95,7 @@ status check_driver_keys(std::string_view driver, const string_map& config,
 }
 
 void drop_foreign_keys(std::string_view driver, string_map& config) {
+  config.erase(dependent_key);
   std::erase_if(config, [&](const auto& item) { return !check_driver_keys(driver, {item}); });
 }
 

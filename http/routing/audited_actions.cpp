@@ -30,6 +30,8 @@ constexpr audited_action audited_actions[] = {
     {"DELETE", "/1.0/instances/{name}/metadata/templates", "instance-metadata-template-deleted", 5},
     {"GET", "/1.0/instances/{name}/backups/{backup}/export", "instance-backup-retrieved", 5},
     {"GET", "/1.0/instances/{name}/sftp", "instance-sftp-opened", 3},
+    {"POST", "/1.0/instances/{name}/port-forward", "instance-port-forwarded", 3},
+    {"GET", "/1.0/instances/{name}/debug/memory", "instance-memory-retrieved", 3},
     {"DELETE", "/1.0/instances/{name}/logs/exec-output/{file}", "instance-log-deleted", 6},
     {"GET", "/1.0/storage-pools/{pool}/volumes/{type}/{name}/sftp", "storage-volume-sftp-opened",
      6},

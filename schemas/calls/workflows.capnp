@@ -32,7 +32,7 @@ struct ConnectToVm { of @0 :Rpc.ObjectRef; forMemory @1 :Bool; }
 struct Refresh { of @0 :Rpc.ObjectRef; source @1 :Rpc.ObjectRef; image @2 :Text; tree @3 :Text; withSnapshots @4 :Bool; }
 struct BeginRefresh { what @0 :Refresh; }
 struct ReceiveRefresh { what @0 :Refresh; how @1 :UInt8; isDifference @2 :Bool; }
-struct EndRefresh { what @0 :Refresh; }
+struct EndRefresh { what @0 :Refresh; excludesOlder @1 :Bool; }
 struct VolumeDirectories { pool @0 :Text; uuids @1 :List(Text); }
 struct ReceiveVolumes { what @0 :VolumeDirectories; }
 struct CheckVolumes { what @0 :VolumeDirectories; }

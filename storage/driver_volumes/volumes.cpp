@@ -4,6 +4,7 @@
 
 #include <cstring>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 
 namespace muster::storage {
 
@@ -12,6 +13,21 @@ namespace {
 /// Passes the pages that were changed through memory mappings to the file system.
 status flush_volume(const anchor& of) {
   return of.id.is_checkpoint ? ok() : write_error_watch(of.path).sync();
+}
+
+/// Sets the property that new files of a custom volume inherit. The volume's outer directory gets
+/// it last, and so records what was applied: without the key, a user's own setting stays.
+status apply_btrfs_compression(const std::string& path, const string_map& config) {
+  constexpr const char* key = "btrfs.compression";
+  const auto wanted = value_in(config, key);
+  char applied[16] = "";
+  if (::lgetxattr(path.c_str(), key, applied, sizeof applied - 1) < 0) applied[0] = '\0';
+  if (wanted == applied) return ok();
+  for (const auto& directory : {path + "/files", path})
+    if (::lsetxattr(directory.c_str(), key, wanted.data(), wanted.size(), 0) != 0)
+      return fail(errc::refused,
+                  "Failed to set the compression of " + directory + ": " + std::strerror(errno));
+  return ok();
 }
 
 }  // namespace
@@ -47,7 +63,7 @@ status clone_volume(const anchor& from, const std::string& to,
 status configure_volume(const std::string& path, const string_map& config) {
   constexpr const char* applied = "config";
   const auto found = find_anchor(path);
-  if (!found) return ok();
+  if (!found) return apply_btrfs_compression(path, config);
   std::string wanted;
   for (const auto& [key, value] : config)
     if (find_key(found->pool.driver->facts().volume_keys, key)) wanted += key + "=" + value + " ";

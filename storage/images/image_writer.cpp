@@ -213,7 +213,7 @@ result<std::string> changed_metadata(const std::string& before, const metadata_c
 }
 
 bool is_compression(std::string_view name) {
-  return find_compression(std::string(name)).has_value();
+  return name == "squashfs" || find_compression(std::string(name)).has_value();
 }
 
 void image_writer::free_archive::operator()(archive* a) const { archive_write_free(a); }

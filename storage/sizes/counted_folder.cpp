@@ -7,6 +7,7 @@
 #include "storage/write_error_watch.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <fcntl.h>
 #include <filesystem>
 #include <sys/stat.h>
@@ -124,6 +125,23 @@ std::optional<counted_bytes> bytes_in(const std::string& folder) {
   const auto it = open_folder(folder);
   const auto* way = way_of(it.fd);
   return way ? way->bytes_in(it.fd) : std::nullopt;
+}
+
+std::optional<std::uint64_t> disk_usage(const std::string& directory) {
+  if (const auto counted = bytes_in(directory)) return counted->used;
+  if (find_anchor(directory)) return std::nullopt;
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(2);
+  std::uint64_t bytes = 0;
+  std::error_code failed;
+  std::filesystem::recursive_directory_iterator at(directory, failed);
+  for (; !failed && at != std::filesystem::recursive_directory_iterator(); at.increment(failed)) {
+    struct stat about{};
+    if (::lstat(at->path().c_str(), &about) != 0 || std::chrono::steady_clock::now() > deadline)
+      return std::nullopt;
+    const auto names = S_ISDIR(about.st_mode) ? 1 : std::max<std::uint64_t>(about.st_nlink, 1);
+    bytes += static_cast<std::uint64_t>(about.st_blocks) * S_BLKSIZE / names;
+  }
+  return failed ? std::nullopt : std::optional(bytes);
 }
 
 }  // namespace muster::storage

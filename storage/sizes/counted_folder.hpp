@@ -39,4 +39,8 @@ struct counted_bytes {
 /// None: it is not counted, or not yet.
 std::optional<counted_bytes> bytes_in(const std::string& folder);
 
+/// Returns the space that a directory takes. Without a quota the files are added up, which is given
+/// up after two seconds.
+std::optional<std::uint64_t> disk_usage(const std::string& directory);
+
 }  // namespace muster::storage

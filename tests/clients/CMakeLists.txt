@@ -28,6 +28,7 @@ endforeach()
 # Applications. The cases of the long tier wait for the offline threshold or for retries.
 set(with_client_7 FIXTURES_REQUIRED incus_client ENVIRONMENT_MODIFICATION MUSTER_INCUS=set:${CMAKE_SOURCE_DIR}/build/incus-client-7/incus)
 set(run_rollouts python3 -W ignore ${CMAKE_SOURCE_DIR}/tests/support/run_cases.py rollouts_test)
+muster_server_test(clients_storage_extensions_test storage_extensions_test TIER extended PROPERTIES ${with_client_7})
 muster_server_test(clients_oci_images_test oci_images_test TIER extended PROPERTIES ${with_client_7})
 muster_add_test(clients_rollouts_test TIER extended NEEDS test_programs COMMAND ${run_rollouts} --except LostMember RemovedMember Data
   PROPERTIES COST 100 ${with_client_7})

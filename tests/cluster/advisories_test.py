@@ -421,7 +421,7 @@ class Advisories(unittest.TestCase):
         unix = self.node.unix()
         for key in ("images.compression_algorithm", "backups.compression_algorithm"):
             for value in ("gzip -S /x", "gzip -9 --suffix=/x", "gzip; id", "$(id)", "`id`", "gzip\n", "gzip\0", " gzip", "gzip ", "/bin/gzip",
-                          "sh -c id", "-9", "zstd -o /x", "tar2sqfs", "squashfs", "pigz", "xz -T0 /etc/passwd", "GZIP", "none -1", "../gzip", "*"):
+                          "sh -c id", "-9", "zstd -o /x", "tar2sqfs", "squashfs -f", "pigz", "xz -T0 /etc/passwd", "GZIP", "none -1", "../gzip", "*"):
                 self.refused("PATCH", "/1.0", {"config": {key: value}})
             for value in ("none", "gzip", "zstd", "xz", "bzip2", "lz4", ""):
                 self.assertEqual(unix.ask("PATCH", "/1.0", {"config": {key: value}}).status, 200, value)

@@ -126,7 +126,7 @@ class DataSafety(unittest.TestCase):
             device = subprocess.run(["losetup", "-f", "--show", disks[0]], capture_output=True, text=True, check=True).stdout.strip()
             self.addCleanup(subprocess.run, ["losetup", "-d", device], capture_output=True)
             n1.unix(60).done("POST", POOLS, {"name": "fast", "driver": "btrfs", "config": {"source": device, "source.wipe": "true"}})
-            self.assertEqual(n1.unix().get(POOLS + "/fast?target=n1").metadata["config"], {"source": device})
+            self.assertEqual(n1.unix().get(POOLS + "/fast?target=n1").metadata["config"], {"source": device, "volatile.initial_source": device})
             file = os.path.join(c.folder, "backup")
             self.assertEqual(n1.muster("backup", file).returncode, 0)
             n1.kill()

@@ -311,7 +311,6 @@ class EverydayFeatures(WithImage):
         for wrong in ({"properties": []}, {"compression_algorithm": 3}):
             said = self.unix.ask("POST", "/1.0/images", {"source": {"type": "instance", "name": "t1"}, **wrong})
             self.assertEqual((said.status, next(iter(wrong)) in said.json["error"]), (400, True))
-        self.assertIn("disk_only", self.unix.ask("PUT", at, {"restore": "s", "disk_only": True}).json["error"])
         self.assertIn("S3", self.unix.ask("POST", at + "/backups", {"target": {"url": "https://s3.invalid"}}).json["error"])
         self.assertEqual(self.unix.get(at).metadata, before)
 

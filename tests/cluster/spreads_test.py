@@ -41,7 +41,7 @@ class TwoPhases(OnThree):
         self.assertEqual((made.status, made.headers["Location"]), (201, "/1.0/storage-pools/p"))
         shown = c.get(f"{pools}/p").metadata
         self.assertEqual((shown["status"], shown["config"]), ("Created", {"user.a": "1"}))
-        self.assertEqual(c.get(f"{pools}/p?target=n1").metadata["config"], {"user.a": "1", "source": own})
+        self.assertEqual(c.get(f"{pools}/p?target=n1").metadata["config"], {"user.a": "1", "source": own, "volatile.initial_source": own})
         self.assertEqual(os.readlink(os.path.join(self.cluster[0].dir, "storage-pools/p")), own)
         self.assertTrue(os.path.isdir(os.path.join(self.cluster[2].dir, "storage-pools/p")))
         self.assertGreater(c.get(f"{pools}/p/resources?target=n3").metadata["space"]["total"], 0)
@@ -254,7 +254,7 @@ class AJoiner(unittest.TestCase):
         self.assertEqual(os.readlink(os.path.join(joiner.dir, "storage-pools/data")), own)
         self.assertEqual(c.get("/1.0/storage-pools/data").metadata["locations"], ["n1", "n2"])
         shown = joiner.unix().get("/1.0/storage-pools/data?target=n2").metadata
-        self.assertEqual((shown["status"], shown["config"]), ("Created", {"source": own, "user.a": "1"}))
+        self.assertEqual((shown["status"], shown["config"]), ("Created", {"source": own, "user.a": "1", "volatile.initial_source": own}))
 
 
 if __name__ == "__main__":

@@ -71,6 +71,29 @@ class Btrfs(conformance.Files, conformance.Moves, conformance.Replicas, conforma
     driver = "btrfs"
     config = {"size": "300MiB"}
 
+    def test_mount_options_apply_at_creation_and_when_changed(self):
+        self.cluster_config = {"btrfs.mount_options": "noatime,compress=lzo"}
+        self.create_pool()
+        options = f"findmnt -no OPTIONS {self.rig.directory}/n2/storage-pools/{self.pool}"
+        self.assertRegex(self.rig.run(options), "noatime.*compress=lzo")
+        self.done("PATCH", self.url, {"config": {"btrfs.mount_options": "commit=77"}})
+        self.until(lambda: "commit=77" in self.rig.run(options))
+        self.assertNotRegex(self.rig.run(options), "noatime|compress")
+        for wrong in ("subvol=/custom", "compress=rar"):
+            self.assertEqual(self.rig.api().ask("PATCH", self.url, {"config": {"btrfs.mount_options": wrong}}).status, 400)
+
+    def test_new_files_get_the_compression_of_their_volume(self):
+        def compression_of_new(name):
+            self.done("POST", f"{self.v1}/files?path=/{name}", "data")
+            return self.rig.run(f"btrfs property get {self.rig.directory}/n2/storage-pools/{self.pool}/custom/*/files/{name} compression")
+        self.cluster_config = {"volume.btrfs.compression": "zstd"}
+        self.create_pool()
+        self.done("POST", f"{self.url}/volumes/custom?target=n2", {"name": "v1"})
+        self.assertEqual(compression_of_new("first"), "compression=zstd")
+        for value, shown in (("lzo", "compression=lzo"), ("", "")):
+            self.done("PATCH", self.v1, {"config": {"btrfs.compression": value}})
+            self.assertEqual(compression_of_new(f"with-{value}"), shown)
+
     def test_checksum_error_raises_a_warning_until_the_counters_are_reset(self):
         self.create_pool()
         self.launch()

@@ -13,6 +13,7 @@
 #include "storage/driver_volumes/shared_disks.hpp"
 #include "storage/identity.hpp"
 #include "storage/images/image_files.hpp"
+#include "storage/images/parts/tar_bytes.hpp"
 #include "storage/instances/arrivals.hpp"
 #include "storage/instances/image_texts.hpp"
 #include "storage/instances/replica_store.hpp"
@@ -237,7 +238,19 @@ status directory_store::publish(const container& c, const publish_request& what)
   if (!metadata) return metadata.error();
   box::publish request{c, what.compression, *std::move(metadata), !what.snapshot.empty()};
   if (request.is_snapshot) request.target.tree = what.snapshot;
-  return run_long(c, request, what.take);
+  const auto write = [&](const std::string& compression, const part_sink& take) {
+    request.compression = compression;
+    return run_long(c, request, take);
+  };
+  if (what.begin_root) {
+    request.omits_root = true;
+    auto done = write(what.compression == "squashfs" ? "xz" : what.compression, what.take);
+    if (done) done = what.begin_root();
+    if (!done) return done;
+    std::swap(request.omits_root, request.omits_metadata);
+    if (c.is_machine) return write("none", what.take);  // a qcow2 file
+  }
+  return storage::pack_archive(what.compression, data_dir_, write, what.take);
 }
 
 status directory_store::copy_files(const container& c, const std::string& to,
@@ -334,10 +347,13 @@ status directory_store::back_up(const container& c, const backup_request& what) 
   if (!who) return who.error();
   if (who->how == layout::overlay)
     if (auto unpacked = unpack(pool, c); !unpacked) return unpacked;
-  return run_long(c,
-                  box::backup{c, what.tree, what.index, what.config, metadata_of(c),
-                              what.compression, what.snapshots},
-                  what.take);
+  const auto write = [&](const std::string& compression, const part_sink& take) {
+    return run_long(c,
+                    box::backup{c, what.tree, what.index, what.config, metadata_of(c), compression,
+                                what.snapshots, what.volumes},
+                    take);
+  };
+  return storage::pack_archive(what.compression, data_dir_, write, what.take);
 }
 
 status directory_store::send(const container& c,

@@ -16,6 +16,8 @@ struct publish_request {
   /// The directory of the snapshot to publish. If empty, the instance itself is published and must
   /// be stopped.
   std::string snapshot{};
+  /// If set, the image is split, and this function is called between its two files.
+  std::function<status()> begin_root{};
 };
 
 /// The contents of a backup, and its source or destination.
@@ -37,6 +39,8 @@ struct backup_request {
   /// Used instead of `file` and `talk` if the root file system is already complete: its directory,
   /// on the pool's disk.
   std::string ready{};
+  /// The directories of dependent volumes, each with its name in the backup.
+  std::vector<std::pair<std::string, std::string>> volumes{};
 };
 
 /// Stores, copies and transfers the root disks of this member's instances. A runtime does not know

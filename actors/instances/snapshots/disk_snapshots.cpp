@@ -40,9 +40,10 @@ std::vector<attached_volume> volumes_in_use(const state_view& s, const subject& 
   return all;
 }
 
-class vm_snapshot {
+class snapshot_with_volumes {
 public:
-  vm_snapshot(const subject& of, instance_snapshot made) : of_(of), made_(std::move(made)) {}
+  snapshot_with_volumes(const subject& of, instance_snapshot made)
+      : of_(of), made_(std::move(made)) {}
 
   status take() {
     const auto me = of_.with.acting();
@@ -50,10 +51,8 @@ public:
       return fail(errc::unavailable, "this server is not currently an active cluster member");
     auto done = of_.with.drivers.store->check_pool(of_.box.pool);
     for (const auto& v : volumes_in_use(*me->view, of_))
-      if (done && v.row.content == "block" && !v.is_shared) done = add_volume(*me->view, v);
-    if (done)
-      done = copy_disks(of_.box, snapshot_tree(made_), {}, copies_,
-                        made_.was.config.contains(snapshot_stateful_key));
+      if (done) done = add_volume(*me->view, v);
+    if (done) done = copy_all();
     const auto copy = load_copy_outcome(container_directory(of_.box.data_dir, of_.box.id));
     if (copy && me->view->only<cluster>().value_or(cluster{}).level >= levels::sixth)
       made_.was.config[snapshot_frozen_key] = copy->is_frozen ? "true" : "false";
@@ -70,7 +69,11 @@ public:
 private:
   status add_volume(const state_view& s, const attached_volume& v) {
     const volumes::place from{of_.box.data_dir, v.pool, v.row.uuid};
-    if (!is_written_by(of_.box, from)) return ok();
+    const auto owner = instance_owning(s, v.row);
+    const bool is_dependent = owner && owner->head.id == of_.row.head.id;
+    const bool is_vm_disk =
+        v.row.content == "block" && !v.is_shared && is_written_by(of_.box, from);
+    if (!is_dependent && !is_vm_disk) return ok();
     auto unnamed = v.row;
     unnamed.config.erase("snapshots.pattern");
     auto row = volumes::next_snapshot(s, unnamed, wall_ms());
@@ -81,18 +84,63 @@ private:
     row->config = v.row.config;
     row->description = description_for(made_);
     row->expires_ms = made_.expires_ms;
+    if (auto named = is_dependent ? tie_to_instance(s, v.row, *row) : ok(); !named) return named;
     const volumes::place to{from.data_dir, from.pool, row->uuid};
     if (auto there = of_.with.drivers.store->check_pool(v.pool); !there) return there;
     places_.push_back(to);
-    if (auto begun = volumes::make(to, of_.box.cluster); !begun) return begun;
-    for (const auto& one : {from, to}) {
-      auto held = lock_volume(one.directory(), v.row.name);
-      if (!held) return held.error();
-      locks_.push_back(*std::move(held));
+    rows_.push_back(*std::move(row));
+    if (!is_vm_disk) {
+      directories_.emplace_back(from, to);
+      return lock(from, v.row.name);
     }
     copies_.emplace_back(from.directory(), to.files());
-    rows_.push_back(*std::move(row));
+    auto done = volumes::make(to, of_.box.cluster);
+    if (done) done = lock(from, v.row.name);
+    return done ? lock(to, v.row.name) : done;
+  }
+
+  /// Gives the snapshot of a dependent volume the name and the lifetime of the instance's snapshot.
+  /// Deletes the snapshot that an interrupted attempt has left under that name.
+  status tie_to_instance(const state_view& s, const volume& v, volume_snapshot& row) const {
+    row.name = made_.name;
+    row.expires_ms = 0;
+    const auto left = s.by_name<volume_snapshot>(row.head.project, row.name);
+    if (left && left->description.starts_with(description_for({})) &&
+        !s.find(table::instance_snapshot, made_.head.project, made_.name))
+      if (auto erased = of_.with.write(erase_object{key_of(*left), left->head.modified},
+                                       of_.what.who, of_.what.trace);
+          !erased)
+        return erased.error();
+    return volumes::attach_shared(s, of_.box.data_dir, v, false);
+  }
+
+  status lock(const volumes::place& files, const std::string& name) {
+    auto held = lock_volume(files.directory(), name);
+    if (!held) return held.error();
+    locks_.push_back(*std::move(held));
     return ok();
+  }
+
+  /// QEMU copies the disks of a VM at one point in time. For all other files the instance is
+  /// paused.
+  status copy_all() {
+    const auto& drivers = of_.with.drivers;
+    const auto tree = snapshot_tree(made_);
+    auto done = of_.box.is_machine ? copy_disks(of_.box, tree, {}, copies_,
+                                                made_.was.config.contains(snapshot_stateful_key))
+                                   : ok();
+    const auto is_running = [&] { return drivers.processes->pid_of(of_.box.id) != 0; };
+    const bool pauses =
+        done && !directories_.empty() && is_running() && of_.row.wanted != power::frozen;
+    if (pauses) done = drivers.runtime_of(of_.box).freeze(of_.box, true);
+    if (done && !of_.box.is_machine) done = drivers.store->copy_files(of_.box, tree);
+    for (const auto& [from, to] : directories_) {
+      if (done) done = volumes::copy(from, to, of_.box.cluster);
+      if (done) done = lock(to, made_.name);
+    }
+    const auto resumed =
+        pauses && is_running() ? drivers.runtime_of(of_.box).freeze(of_.box, false) : ok();
+    return done ? resumed : done;
   }
 
   status write(const object& row) const {
@@ -113,6 +161,7 @@ private:
   std::vector<volume_snapshot> rows_;
   volumes::places places_;
   box::name_pairs copies_;
+  std::vector<std::pair<volumes::place, volumes::place>> directories_;
   std::vector<volumes::volume_lock> locks_;
 };
 
@@ -121,8 +170,8 @@ private:
 status snapshot_disks(const subject& of, instance_snapshot made) {
   // If an earlier disk copy has left an unreported result (whether the guest was frozen), report
   // and delete that result first, so that it is not attributed to this snapshot.
-  update_vm_warnings(of.with, of.row, of.box);
-  return vm_snapshot(of, std::move(made)).take();
+  if (of.box.is_machine) update_vm_warnings(of.with, of.row, of.box);
+  return snapshot_with_volumes(of, std::move(made)).take();
 }
 
 status drop_volume_snapshots(const subject& of, const instance_snapshot& gone) {

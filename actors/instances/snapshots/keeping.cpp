@@ -1,10 +1,13 @@
 #include "actors/instances/snapshots/keeping.hpp"
 
+#include "actors/instances/holding.hpp"
 #include "actors/instances/shared/root_disks.hpp"
+#include "actors/instances/snapshots/dependent_volumes.hpp"
 #include "actors/instances/snapshots/disk_snapshots.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/instances/snapshots/vm_memory.hpp"
 #include "actors/reconcile/vm_spec.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "storage/data_layout.hpp"
@@ -114,7 +117,8 @@ status take_snapshot(const subject& of, instance_snapshot made, bool with_memory
   made.was = of.row;
   made.was.head = {};
   if (with_memory) made.was.config[vms::snapshot_stateful_key] = "true";
-  if (of.box.is_machine) return vms::snapshot_disks(of, std::move(made));
+  if (of.box.is_machine || !dependent_disks_in(of.row.devices).empty())
+    return vms::snapshot_disks(of, std::move(made));
   const auto tree = snapshot_tree(made);
   if (auto copied = of.with.drivers.store->copy_files(of.box, tree); !copied) {
     (void)of.with.drivers.store->drop(of.box, {tree}).ok();
@@ -127,12 +131,16 @@ status take_snapshot(const subject& of, instance_snapshot made, bool with_memory
   return done ? ok() : status(done.error());
 }
 
-status restore_snapshot(const subject& of, const instance_snapshot& from, bool with_memory) {
+status restore_snapshot(const subject& of, const orders::restore& how) {
+  const auto& from = how.from;
+  const bool with_memory = how.is_stateful;
   const auto me = of.with.acting();
   if (!me) return fail(errc::unavailable, not_acting);
   if (!me->view->row<instance_snapshot>(from.head.project, from.head.id))
     return fail(errc::not_found, "Instance snapshot not found");
   if (auto can = with_memory ? vms::check_can_resume(*me->view, of, from) : ok(); !can) return can;
+  dependent_restore dependents(of);
+  if (auto copied = dependents.prepare(*me->view, how); !copied) return copied;
   const auto tree = new_tree();
   const auto& drivers = of.with.drivers;
   const auto shut =
@@ -147,13 +155,17 @@ status restore_snapshot(const subject& of, const instance_snapshot& from, bool w
     if (auto stopped = drivers.runtime_of(of.box).stop(of.box, true, 0); !stopped) return stopped;
   fault_point("restore.before_record");
   const auto done = of.with.write(
-      restore_instance{key_of(of.row), of.row.generation, from.head.id, tree, of.row.tree},
+      restore_instance{key_of(of.row), of.row.generation,
+                       how.is_disk_only ? object_id{} : from.head.id, tree, of.row.tree},
       of.what.who, of.what.trace);
   fault_point("restore.after_record");
   // Which files it has now only the cluster knows. Until it can be asked, it does not run: it is
   // wanted, and begins once its record is known.
   if (!done && done.error().code == errc::unknown_outcome)
     if (auto fresh = of.with.readable(); !fresh) return done.error();
+  if (auto switched = done ? dependents.commit() : ok(); !switched) return switched;
+  dependents.release();
+  volumes::hold_volumes_of(state_of(of.with), of.with.data_dir, key_of(of.row));
   const auto started = runs && !(with_memory && done) ? start_again(of) : ok();
   if (is_refused(done)) (void)drivers.store->drop(of.box, {tree}).ok();
   if (!done) return done.error();
@@ -179,16 +191,18 @@ status hand_out(const subject& of, backup_request request) {
 
 /// What runs stands still only while its files are copied, not while they are packed.
 status back_up(const subject& of, const orders::back_up& how) {
-  if (!how.made) return hand_out(of, *how.files);
-  const auto& made = *how.made;
+  if (how.files->talk) return hand_out(of, *how.files);
   const auto& drivers = of.with.drivers;
   auto archive = *how.files;
   archive.tree = of.row.tree;
   const bool runs = drivers.processes->pid_of(of.row.head.id) != 0;
   if (runs) archive.tree = new_tree();
   auto packed = runs ? drivers.store->copy_files(of.box, archive.tree) : ok();
-  if (packed) packed = pack_into(of, made, archive);
+  if (packed)
+    packed = how.made ? pack_into(of, *how.made, archive) : drivers.store->back_up(of.box, archive);
   if (runs) (void)drivers.store->drop(of.box, {archive.tree}).ok();
+  if (!how.made) return packed;
+  const auto& made = *how.made;
   fault_point("backup.before_record");
   const auto done = packed ? of.with.write(create_object{made}, of.what.who, of.what.trace)
                            : result<outcome>(packed.error());

@@ -23,9 +23,9 @@ result<instance> source_now(const subject& of, const instance& asked, bool takes
 
 status take_snapshot(const subject& of, instance_snapshot made, bool with_memory = false);
 /// If the instance runs, it runs again afterwards.
-/// @param with_memory the VM stays stopped, and its next start continues from the memory in the
-/// snapshot
-status restore_snapshot(const subject& of, const instance_snapshot& from, bool with_memory);
+/// After a stateful restore the VM stays stopped, and its next start continues from the memory in
+/// the snapshot.
+status restore_snapshot(const subject& of, const orders::restore& how);
 status back_up(const subject& of, const orders::back_up& how);
 /// `backup_request::ready` becomes its tree.
 status take_ready(const container& c, const std::string& folder);

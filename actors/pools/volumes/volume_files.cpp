@@ -10,6 +10,7 @@
 #include "storage/disk/disk_room.hpp"
 #include "storage/driver_volumes/volumes.hpp"
 #include "storage/identity.hpp"
+#include "storage/images/parts/tar_bytes.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/owners/provenance.hpp"
@@ -222,7 +223,11 @@ status pack(const places& from, const std::vector<std::string>& names, const std
   box::pack_directories request{compression, index};
   for (std::size_t i = 0; i < from.size(); ++i)
     request.directories.emplace_back(from[i].files(), names[i]);
-  return box::run_into(request, silence_max, take);
+  const auto write = [&](const std::string& used, const part_sink& to) {
+    request.compression = used;
+    return box::run_into(request, silence_max, to);
+  };
+  return storage::pack_archive(compression, from[0].data_dir, write, take);
 }
 
 status unpack(const std::string& file, const std::vector<std::string>& names, const places& to,
@@ -252,10 +257,12 @@ status hand_out(const places& from, const box::rsync_options& way, const talker&
   return ok();
 }
 
-/// What has come so far lies in the last.
+/// Receives each pass into the last directory. A pass whose place has no uuid is not kept.
 status receive(const places& to, const std::string& cluster, const box::rsync_options& way,
                const talker& talk) {
-  const auto held = begin_all(to, cluster);
+  auto kept = to;
+  std::erase_if(kept, [](const place& one) { return one.uuid.empty(); });
+  const auto held = begin_all(kept, cluster);
   if (!held) return held.error();
   const auto& last = to.back();
   const storage::write_error_watch disk(last.directory());
@@ -266,12 +273,12 @@ status receive(const places& to, const std::string& cluster, const box::rsync_op
             box::run_with(box::rsync_receive_directory{last.files(), way}, silence_max, talk);
         !taken)
       return taken;
-    if (&one == &last) break;
+    if (&one == &last || one.uuid.empty()) continue;
     if (auto copied = copy_folder(last.files(), one.directory() + unfinished); !copied)
       return copied;
   }
   if (auto synced = disk.sync(); !synced) return synced;
-  return finish({to.begin(), to.end() - 1});
+  return finish({kept.begin(), kept.end() - 1});
 }
 
 status copy_folder(const std::string& from, const std::string& to) {

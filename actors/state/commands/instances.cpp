@@ -8,6 +8,7 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/state/rules.hpp"
+#include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/intent.hpp"
@@ -38,6 +39,10 @@ outcome handle(transaction& tx, const requestor& who, const move_instance& b) {
   if (!target) return refuse(errc::not_found, "Cluster member not found");
   if (row->owner == b.owner)
     return refuse(errc::bad_request, "Requested target server is the same as current server");
+  if (!dependent_volumes_of(tx, *row).empty())
+    return refuse(
+        errc::bad_request,
+        "The instance cannot be recreated on another member without its dependent volumes");
   if (b.lost_generation != 0 && tx.level() >= levels::third) {
     if (auto lost = check_lost(tx, *row, b.lost_generation); !lost) return refuse(lost.error());
     if (!may_receive(*target)) return refuse(errc::unavailable, "Cluster member is evacuated");
@@ -139,7 +144,9 @@ outcome handle(transaction& tx, const requestor& who, const restore_instance& b)
     return refuse(errc::changed, "the instance was moved to another member in the meantime");
   if (tx.level() >= levels::third && row->tree != b.replaces)
     return refuse(errc::changed, "the instance was restored or refreshed in the meantime");
-  const auto from = tx.row<instance_snapshot>({b.key.id.value}, b.from);
+  auto from = tx.row<instance_snapshot>({b.key.id.value}, b.from);
+  if (!b.from && tx.level() >= levels::sixth)
+    from.emplace().was = *row;  // only the disk is restored
   if (!from) return refuse(errc::not_found, "Instance snapshot not found");
   const object before = *row;
   const bool is_guarded = tx.level() >= levels::third;
@@ -157,6 +164,7 @@ outcome handle(transaction& tx, const requestor& who, const restore_instance& b)
           is_guarded ? check_wish(tx, who, &before, *row) : check_restrictions(tx, &before, *row);
       !may)
     return refuse(may.error());
+  if (auto good = check_dependent_disks(tx, &before, *row); !good) return refuse(good.error());
   tx.put(*row);
   after_network_change(tx, nullptr, *row);
   emit_for(tx, who, *row, "restored", {{"snapshot", from->name}});

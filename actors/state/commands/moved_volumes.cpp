@@ -46,7 +46,8 @@ status move_volumes_with_instance(transaction& tx, const requestor& who, const i
   std::vector<object> next;
   for (const auto& v : volumes_of(tx, i)) {
     const bool is_taken = to != i.owner && has_volume_with_same_name(tx, v.row, to);
-    if (is_taken && !must_go && !directories.contains(v.row.uuid)) continue;
+    if (is_taken && !must_go && !instance_owning(tx, v.row) && !directories.contains(v.row.uuid))
+      continue;
     if (is_taken)
       return fail(errc::conflict,
                   "the target member has another storage volume \"" + v.row.name + "\": rename it");

@@ -216,6 +216,12 @@ outcome handle(transaction& tx, const requestor& who, const erase_object& b) {
   if (auto may = check_network_deletion(tx, who, *row); !may) return refuse(may.error());
   emit_for(tx, who, *row, "deleted");
   if (const auto* grant = std::get_if<access_grant>(row.get())) emit_grant_reset(tx, who, *grant);
+  if (const auto* i = std::get_if<instance>(row.get()))
+    for (const auto& v : volumes_deleted_with(tx, *i)) erase_kept_volume(tx, v);
+  for (const auto& one : dependent_snapshots_of(tx, *row)) {
+    emit_for(tx, who, one, "deleted");
+    tx.erase(key_of(one));
+  }
   erase_dependents(tx, *row);
   leave_over(tx, *row);
   tx.erase(b.key);
@@ -250,6 +256,14 @@ outcome handle(transaction& tx, const requestor& who, const rename_object& b) {
       return refuse(tied.error());
   if (auto* const i = std::get_if<instance>(&row); i && tx.level() >= levels::second)
     i->config.try_emplace(due_templates_key, "rename");
+  auto of_volumes = dependent_snapshots_of(tx, *old);
+  if (!dependent_snapshots_of(tx, row).empty())
+    return refuse(errc::conflict,
+                  "A dependent volume has a leftover snapshot \"" + b.name + "\": delete it first");
+  for (auto& one : of_volumes) {
+    one.name = b.name;
+    tx.put(one);
+  }
   settle_spread(tx, old.get(), row);
   if (const auto* p = std::get_if<profile>(old.get())) rename_in_backends(tx, *p, b.name);
   tx.put(row);

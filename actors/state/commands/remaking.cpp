@@ -5,7 +5,9 @@
 #include "actors/state/rules.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/state/volumes.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 
 #include <algorithm>
@@ -61,7 +63,12 @@ void replace_snapshots(transaction& tx, const object& of, std::vector<object> ne
                         [&](const object& row) { return head_of(row).id == id; });
   };
   for (const auto& row : old)
-    if (find(next, head_of(row).id) == next.end()) tx.erase(key_of(row));
+    if (find(next, head_of(row).id) == next.end()) {
+      auto moved = row;
+      set_home(moved, head_of(of).project);
+      for (const auto& one : dependent_snapshots_of(tx, moved)) tx.erase(key_of(one));
+      tx.erase(key_of(row));
+    }
   for (auto& row : next) {
     const auto before = find(old, head_of(row).id);
     if (before != old.end()) {
@@ -100,6 +107,43 @@ status check_kept(transaction& tx, const requestor& who, const object& old, cons
   return tx.level() < levels::third ? ok() : check_arriving(tx, who, old, next, kept);
 }
 
+/// Moves the dependent volumes of an instance to the project `to`. A failure leaves changes behind.
+status move_dependent_volumes(transaction& tx, const requestor& who, const object& row,
+                              project_id to) {
+  const auto* i = std::get_if<instance>(&row);
+  if (!i || i->head.project == to) return ok();
+  for (const auto& [device, v] : dependent_volumes_of(tx, *i)) {
+    if (home_of(tx, to, "storage.volumes") != to)
+      return fail(errc::bad_request, "The dependent disk \"" + device +
+                                         "\" needs a project with features.storage.volumes");
+    auto next = v.row;
+    next.head.project = to;
+    auto snapshots = snapshots_of(tx, v.row);
+    auto may = rules_of(table::volume).may_create(tx, next);
+    if (may) may = check_wish(tx, who, nullptr, next);
+    if (may) may = check_kept(tx, who, v.row, next, snapshots);
+    if (!may)
+      return fail(may.error().code,
+                  "Cannot move the dependent volume \"" + next.name + "\": " + may.error().detail);
+    forget_warnings(tx, std::nullopt, key_of(v.row));
+    tx.erase(key_of(v.row));
+    tx.add(next);
+    for (auto& one : snapshots) {
+      set_home(one, to);
+      tx.put(one);
+    }
+  }
+  return ok();
+}
+
+/// Checks `next` against a temporary state in which its dependent volumes have already moved.
+status check_with_volumes(const state_view& s, const requestor& who, const object& old,
+                          const object& next) {
+  transaction trial(s);
+  const auto moved = move_dependent_volumes(trial, who, old, head_of(next).project);
+  return moved ? check(trial, who, old, next) : moved;
+}
+
 }  // namespace
 
 outcome handle(transaction& tx, const requestor& who, const remake_object& b) {
@@ -127,13 +171,15 @@ outcome handle(transaction& tx, const requestor& who, const remake_object& b) {
     i->seeded.clear();  // it gets other files
     i->claims.clear();
   }
-  if (auto may = check(tx, who, *old, next); !may) return refuse(may.error());
+  if (auto may = check_with_volumes(tx, who, *old, next); !may) return refuse(may.error());
   auto kept = b.replaces_kept ? b.kept : snapshots_of(tx, *old);
   auto all = kept;
   if (where != b.key.project)
     for (auto& row : all_of<backup>(tx, b.key.id)) all.push_back(std::move(row));
   if (auto may = check_kept(tx, who, *old, next, all); !may) return refuse(may.error());
   if (where != b.key.project) {
+    if (auto moved = move_dependent_volumes(tx, who, *old, where); !moved)
+      return refuse(moved.error());
     for (auto& row : kept) set_home(row, where);
     for (auto& row : all_of<backup>(tx, b.key.id)) {
       set_home(row, where);

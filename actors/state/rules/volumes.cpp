@@ -1,6 +1,7 @@
 #include "actors/state/rules/volumes.hpp"
 
 #include "actors/state/volumes.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/shared_pools.hpp"
@@ -94,6 +95,8 @@ status may_create_volume(const state_view& s, const object& row) {
 /// Its files change with a restore.
 status may_replace_volume(const state_view& s, const object& old, const object& next) {
   const auto& v = std::get<volume>(old);
+  // The restore of a running instance replaces the files while the instance is briefly stopped.
+  if (instance_owning(s, v)) return check_dependent_config(std::get<volume>(next));
   if (std::get<volume>(next).uuid == v.uuid) return ok();
   if (!server_key_of(s, v).empty())
     return fail(errc::bad_request, "Volumes used by Incus itself cannot be restored");
@@ -122,6 +125,9 @@ status may_rename_volume(const state_view& s, const object& row, std::string_vie
 status may_remake_volume(const state_view& s, const object& old, const object& next) {
   const auto& v = std::get<volume>(old);
   const auto& now = std::get<volume>(next);
+  if (instance_owning(s, v))
+    return fail(errc::bad_request, "Cannot move or refresh the dependent volume \"" + v.name +
+                                       "\": unset \"dependent\" on its disk first");
   if (v.pool == now.pool && v.owner == now.owner && v.head.project == now.head.project &&
       v.name == now.name)
     return may_replace_volume(s, old, next);

@@ -193,6 +193,10 @@ void choose_recreation(const state_view& s, const instance& i, const facts& know
     v.reason = "it has snapshots, which cluster.healing=recreate would lose";
     return;
   }
+  if (!dependent_disks_in(i.devices).empty()) {
+    v.reason = "its dependent volumes cannot be recreated: use cluster.healing=replica";
+    return;
+  }
   if (i.image_fingerprint.empty()) {
     v.reason = "it has no base image to be recreated from: use cluster.healing=replica";
     return;

@@ -94,7 +94,8 @@ status serve(const context& ctx, const rpc::incoming& from, const calls::receive
 }
 
 status serve(const context& ctx, const rpc::incoming& from, const calls::end_refresh& r) {
-  const auto about = notice_of(ctx, r.what);
+  auto about = notice_of(ctx, r.what);
+  if (about) about->excludes_older = r.excludes_older;
   return about ? end_refresh(ctx, from.by, *about) : about.error();
 }
 

@@ -175,6 +175,8 @@ result<bool> refresh_image(const context& ctx, const caller& by, const image& ol
         errc::not_found,
         "Image source not found: only public images that were copied by alias can be refreshed");
   const auto view = ctx.server().local_view();
+  if (auto may = state::check_image_server(*view, old.head.project, old.origin.server); !may)
+    return may.error();
   const bool is_trusted = !by.is_restricted() && !has_restricted_source(*view, old);
   const auto newest = download_newest(ctx, by, old,
                                       {old.origin,

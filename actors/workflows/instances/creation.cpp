@@ -6,10 +6,12 @@
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/shared/root_disks.hpp"
 #include "actors/instances/vms/vm_disks.hpp"
+#include "actors/state/volumes.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/networks/applied_changes.hpp"
 #include "actors/workflows/placement/placement.hpp"
+#include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
@@ -29,7 +31,9 @@ namespace orders = instances::orders;
 
 status create_instance(const context& ctx, const caller& by, instance i, bool start,
                        const image_source& bring_image, node::operations::handle& h) {
-  const auto here = bring_image ? bring_image(h) : ok();
+  auto here = bring_image ? bring_image(h) : ok();
+  for (const auto& [device, v] : dependent_volumes_of(*ctx.server().local_view(), i))
+    if (here) here = state::check_can_become_dependent(*ctx.server().local_view(), v.row);
   const auto made = here ? ctx.submit(by, create_object{i}) : result<outcome>(here.error());
   if (!made) {
     release_reservation(ctx, i);
@@ -136,7 +140,8 @@ status delete_instance(const context& ctx, const caller& by, const instance& i) 
   log_index noted;
   const auto directory = instances::container_directory(ctx.server().data_dir(), i.head.id);
   instances::note_record(*ctx.server().local_view(), i, directory, noted);
-  auto done = ctx.submit(by, erase_object{key_of(i), {}});
+  auto done = delete_volumes_by(ctx, state::volumes_deleted_with(*ctx.server().local_view(), i),
+                                [&] { return ctx.submit(by, erase_object{key_of(i), {}}); });
   return done ? ctx.order(by, key_of(i), orders::remove{i}) : status(done.error());
 }
 

@@ -66,6 +66,10 @@ status check_volumes_on(const state_view& s, const instance& i, const member& to
       std::string conflict;
       if (is_its_alone && same_name->is_shared)
         conflict = "belongs to another instance";
+      else if (is_dependent_disk(device))
+        conflict = "is not the instance's dependent volume";
+      else if (instance_owning(s, same_name->row))
+        conflict = "depends on another instance";
       else if (at != own.end() && at->row.content != same_name->row.content)
         conflict = "has another content type";
       else if (is_its_alone && is_replica && !units::is_true(value_in(device, "readonly")))

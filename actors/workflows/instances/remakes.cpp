@@ -6,6 +6,7 @@
 #include "actors/workflows/calls.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/instances/refresh_changes.hpp"
+#include "actors/workflows/older_snapshots.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
@@ -146,7 +147,7 @@ namespace {
 /// Builds the request that gives `i` the files of the instance `from` (`incus copy --refresh`).
 /// @param own_tree name of the directory for the new files of `i`
 remake refreshed(const state_view& s, const instance& i, const instance& from, bool with_snapshots,
-                 const std::string& own_tree) {
+                 bool excludes_older, const std::string& own_tree) {
   string_map properties;
   for (const auto& [key, value] : from.config)
     if (key.starts_with("image.")) properties[key] = value;
@@ -156,8 +157,11 @@ remake refreshed(const state_view& s, const instance& i, const instance& from, b
   if (!own_tree.empty()) next.tree = own_tree;
   request.what.value = next;
   request.trees.emplace_back(own_tree, next.tree);
+  const auto offered = s.all<instance_snapshot>(within(from));
+  const auto older = older_missing_snapshots(offered, s.all<instance_snapshot>(within(i)));
   if (with_snapshots)
-    for (auto one : s.all<instance_snapshot>(within(from))) {
+    for (auto one : offered) {
+      if (excludes_older && older.contains(one.name)) continue;
       const auto old = instances::snapshot_tree(one);
       one.head = head_of_copy(one);
       one.home = i.head.project;
@@ -171,7 +175,7 @@ remake refreshed(const state_view& s, const instance& i, const instance& from, b
 /// On the source's member: sends a copy of the source's files to the member of `i`, which then
 /// switches `i` to them.
 status refresh_on_other_member(const context& ctx, const caller& by, instance i,
-                               const instance& from, bool with_snapshots) {
+                               const instance& from, bool with_snapshots, bool excludes_older) {
   const auto now = ctx.server().local_view();
   const auto to = now->row<member>({}, {i.owner.value});
   if (!to)
@@ -183,7 +187,7 @@ status refresh_on_other_member(const context& ctx, const caller& by, instance i,
   i.image_fingerprint = from.image_fingerprint;
   const outgoing_transfer files{from, std::move(i), *to, refresh, own_tree, with_snapshots, {}};
   if (auto sent = send_refresh(ctx, by, files); !sent) return sent;
-  return ctx.peers().call(by, *to, calls::end_refresh{refresh});
+  return ctx.peers().call(by, *to, calls::end_refresh{refresh, excludes_older});
 }
 
 /// Returns the change that the refresh makes to the instance's current record.
@@ -197,7 +201,8 @@ result<remake> requested_refresh(const context& ctx, const refresh_notice& about
     return fail(errc::changed, "The source instance was changed during the refresh");
   if (!about.tree.starts_with("tree-") || about.tree.find('/') != std::string::npos)
     return fail(errc::bad_request, "the refresh request names no valid directory");
-  auto request = refreshed(*now, about.of, *from, about.with_snapshots, about.tree);
+  auto request =
+      refreshed(*now, about.of, *from, about.with_snapshots, about.excludes_older, about.tree);
   request.how = remake::files::received;
   return request;
 }
@@ -205,10 +210,12 @@ result<remake> requested_refresh(const context& ctx, const refresh_notice& about
 }  // namespace
 
 status refresh_instance(const context& ctx, const caller& by, const instance& i,
-                        const instance& from, bool with_snapshots) {
-  if (i.owner != from.owner) return refresh_on_other_member(ctx, by, i, from, with_snapshots);
-  return order_remake(ctx, by, key_of(i),
-                      refreshed(*ctx.server().local_view(), i, from, with_snapshots, ""));
+                        const instance& from, bool with_snapshots, bool excludes_older) {
+  if (i.owner != from.owner)
+    return refresh_on_other_member(ctx, by, i, from, with_snapshots, excludes_older);
+  return order_remake(
+      ctx, by, key_of(i),
+      refreshed(*ctx.server().local_view(), i, from, with_snapshots, excludes_older, ""));
 }
 
 status refresh_instance(const context& ctx, const caller& by, const instance& i, instance next,

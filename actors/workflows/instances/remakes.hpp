@@ -33,7 +33,7 @@ status rebuild_instance(const context& ctx, const caller& by, const instance& i,
 /// Refreshes `i` with the files and snapshots of `from`, which is on this member. Blocks the
 /// calling thread.
 status refresh_instance(const context& ctx, const caller& by, const instance& i,
-                        const instance& from, bool with_snapshots);
+                        const instance& from, bool with_snapshots, bool excludes_older = false);
 
 /// Refreshes `i` with the files and snapshots of an instance on another server. Blocks the calling
 /// thread.
@@ -52,6 +52,7 @@ struct refresh_notice {
   bool with_snapshots = false;
   /// Whether only the differences from the file list that `begin_refresh` returned are sent.
   bool is_difference = false;
+  bool excludes_older = false;  ///< see `older_missing_snapshots`
 };
 /// Begins a refresh on the copy's member, and returns the list of the copy's current files. Blocks
 /// the calling thread.

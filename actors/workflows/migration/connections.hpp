@@ -12,6 +12,8 @@ namespace muster::workflows {
 struct migration_connections {
   std::shared_ptr<blocking_websocket> control;
   std::shared_ptr<blocking_websocket> files;
+  /// Called with the size of each chunk on `files`, from the threads of both directions.
+  std::function<void(std::size_t)> count{};
 };
 
 /// The migration operation on the other server, as the client's request describes it.
@@ -56,5 +58,8 @@ private:
 /// The migrations that await or have connections, by the id of their operation.
 class pending_connections_map
     : public storage::shared_map<std::string, std::shared_ptr<pending_connections>> {};
+
+/// The snapshots that the target of a migration keeps. For `newer`, see `older_missing_snapshots`.
+enum class wanted_snapshots : unsigned char { none, newer, all };
 
 }  // namespace muster::workflows

@@ -5,6 +5,8 @@
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/instances/remakes.hpp"
+#include "actors/workflows/older_snapshots.hpp"
+#include "schemas/expanded.hpp"
 #include "schemas/relations/identities.hpp"
 
 namespace muster::workflows {
@@ -29,6 +31,10 @@ instance_snapshot arriving_snapshot(const instance& i, instance_snapshot from) {
   return from;
 }
 
+bool root_allows_compression(const state_view& s, const instance& i) {
+  return allows_compression(s, root_pool_of(expand(s, i).devices));
+}
+
 struct arriving_files {
   std::vector<object> kept;  ///< records of the received snapshots
   std::shared_ptr<const instances::backup_request> files;
@@ -38,7 +44,8 @@ struct arriving_files {
 /// only the differences from these directories.
 struct known_trees {
   std::string own{};
-  string_map snapshots{};  ///< directory of each snapshot, by snapshot name
+  std::set<std::string> excluded{};  ///< snapshots that are received but not kept
+  string_map snapshots{};            ///< directory of each snapshot, by snapshot name
 };
 
 /// Returns the instance's existing directories that a refresh can start from. Returns none if the
@@ -65,6 +72,10 @@ arriving_files files_for(const instance& i, const wire::offer& agreed, const tra
   arriving_files all;
   instances::backup_request files;
   for (const auto& offered : agreed.snapshots) {
+    if (known.excluded.contains(offered.name)) {
+      files.snapshots.emplace_back(like({}), "");
+      continue;
+    }
     auto one = arriving_snapshot(i, offered);
     files.snapshots.emplace_back(like(one.name), instances::snapshot_tree(one));
     all.kept.emplace_back(std::move(one));
@@ -90,16 +101,21 @@ status receive_new_instance_files(const context& ctx, const caller& by, const in
 
 status receive_refreshed_files(const context& ctx, const caller& by, const instance& i,
                                const wire::offer& agreed, const transfer_channel& way,
-                               bool with_snapshots) {
+                               wanted_snapshots wanted) {
   string_map notes;
   if (const auto base = value_in(i.config, state::base_image_key); !base.empty())
     notes[state::base_image_key] = base;
   const auto next = with_image(i, "", i.architecture, notes);
-  auto received =
-      files_for(next, agreed, way, reusable_trees(*ctx.server().local_view(), i, agreed));
-  return refresh_instance(ctx, by, i, next,
-                          with_snapshots ? std::optional(std::move(received.kept)) : std::nullopt,
-                          received.files);
+  const auto s = ctx.server().local_view();
+  auto known = reusable_trees(*s, i, agreed);
+  if (wanted == wanted_snapshots::newer)
+    known.excluded =
+        older_missing_snapshots(agreed.snapshots, s->all<instance_snapshot>(within(i)));
+  auto received = files_for(next, agreed, way, known);
+  return refresh_instance(
+      ctx, by, i, next,
+      wanted != wanted_snapshots::none ? std::optional(std::move(received.kept)) : std::nullopt,
+      received.files);
 }
 
 /// Sends an instance's files to the other server.
@@ -120,10 +136,11 @@ status send_instance_files(const context& ctx, const caller& by, const instance&
 result<node::operation> receive_instance(const context& ctx, const caller& by, const instance& i,
                                          node::operation o,
                                          const std::optional<remote_operation>& from,
-                                         bool with_snapshots) {
+                                         wanted_snapshots wanted) {
   auto made = i;
   made.tree = "tree-" + i.uuid;
-  return begin_receiving(ctx, std::move(o), from, with_snapshots,
+  return begin_receiving(ctx, std::move(o), from, wanted != wanted_snapshots::none,
+                         root_allows_compression(*ctx.server().local_view(), i),
                          [&ctx, by, made](const wire::offer& agreed, const transfer_channel& way) {
                            return receive_new_instance_files(ctx, by, made, agreed, way);
                          });
@@ -132,11 +149,12 @@ result<node::operation> receive_instance(const context& ctx, const caller& by, c
 result<node::operation> receive_instance_refresh(const context& ctx, const caller& by,
                                                  const instance& i, node::operation o,
                                                  const std::optional<remote_operation>& from,
-                                                 bool with_snapshots) {
+                                                 wanted_snapshots wanted) {
   return begin_receiving(
-      ctx, std::move(o), from, with_snapshots,
-      [&ctx, by, i, with_snapshots](const wire::offer& agreed, const transfer_channel& way) {
-        return receive_refreshed_files(ctx, by, i, agreed, way, with_snapshots);
+      ctx, std::move(o), from, wanted != wanted_snapshots::none,
+      root_allows_compression(*ctx.server().local_view(), i),
+      [&ctx, by, i, wanted](const wire::offer& agreed, const transfer_channel& way) {
+        return receive_refreshed_files(ctx, by, i, agreed, way, wanted);
       });
 }
 
@@ -145,6 +163,7 @@ result<node::operation> send_instance(const context& ctx, const caller& by, cons
                                       const std::optional<remote_operation>& to,
                                       bool with_snapshots) {
   wire::offer what;
+  what.is_compressed = root_allows_compression(s, i);
   if (!at && with_snapshots) what.snapshots = s.all<instance_snapshot>(within(i));
   const auto tree = at ? instances::snapshot_tree(*at) : std::string{};
   return begin_sending(

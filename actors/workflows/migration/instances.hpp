@@ -8,13 +8,13 @@ namespace muster::workflows {
 result<node::operation> receive_instance(const context& ctx, const caller& by, const instance& i,
                                          node::operation o,
                                          const std::optional<remote_operation>& from,
-                                         bool with_snapshots);
+                                         wanted_snapshots wanted);
 /// Replaces an existing instance's files with those that another server sends. The instance keeps
 /// its own files until the transfer is complete.
 result<node::operation> receive_instance_refresh(const context& ctx, const caller& by,
                                                  const instance& i, node::operation o,
                                                  const std::optional<remote_operation>& from,
-                                                 bool with_snapshots);
+                                                 wanted_snapshots wanted);
 /// Sends the files of an instance, or of one of its snapshots, to another server.
 result<node::operation> send_instance(const context& ctx, const caller& by, const state_view& s,
                                       const instance& i, const std::optional<instance_snapshot>& at,

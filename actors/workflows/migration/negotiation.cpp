@@ -2,6 +2,10 @@
 
 #include "actors/workflows/migration/rsync_relay.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/json/json_writer.hpp"
+
+#include <atomic>
 
 namespace muster::workflows {
 
@@ -14,26 +18,28 @@ using connection_work = std::function<status(const migration_connections&)>;
 transfer_channel channel_of(const wire::offer& agreed, const migration_connections& by) {
   return {{static_cast<std::uint32_t>(agreed.first_id), agreed.with_attributes,
            agreed.with_deletions, agreed.is_compressed},
-          [by](int to, int from) { return relay_rsync(*by.files, to, from); }};
+          [by](int to, int from) { return relay_rsync(*by.files, to, from, by.count); }};
 }
 
 /// Answers the source's offer, and returns what was agreed.
-result<wire::offer> answer_offer(blocking_websocket& control, bool with_snapshots) {
+result<wire::offer> answer_offer(blocking_websocket& control, bool with_snapshots,
+                                 bool may_compress) {
   const auto deadline = clock::now() + offer_time_max;
   auto said = control.receive(deadline);
   if (!said) return said.error();
   auto agreed = wire::decode_offer(said->data);
   if (!agreed) return agreed;
   if (!with_snapshots) agreed->snapshots.clear();
+  if (!may_compress) agreed->is_compressed = false;
   auto sent = control.send(ws_op::binary, wire::encode(*agreed), deadline);
   return sent ? agreed : result<wire::offer>(sent.error());
 }
 
 /// Runs the receiving side of a migration: answers the offer, lets `take` receive the files, and
 /// sends the result to the source, which then closes the connection.
-status receive_over(const migration_connections& by, bool with_snapshots,
+status receive_over(const migration_connections& by, bool with_snapshots, bool may_compress,
                     const file_receiver& take) {
-  const auto agreed = answer_offer(*by.control, with_snapshots);
+  const auto agreed = answer_offer(*by.control, with_snapshots, may_compress);
   auto done = agreed ? take(*agreed, channel_of(*agreed, by)) : status(agreed.error());
   if (!done) by.files->close();  // otherwise the source would keep sending
   const auto deadline = clock::now() + limits::exec_connect_deadline;
@@ -78,6 +84,46 @@ status send_over(const migration_connections& by, const wire::offer& what,
   return given || (last && !received) ? received : given;
 }
 
+/// Shows the transferred bytes as `fs_progress` in the metadata of an operation.
+class migration_progress {
+public:
+  explicit migration_progress(node::operations::handle operation)
+      : operation_(std::move(operation)) {}
+
+  void add(std::size_t bytes) {
+    bytes_ += bytes;
+    const auto second = elapsed_ms() / 1000 + 1;
+    if (shown_second_.exchange(second) != second) show();
+  }
+
+  void show() {
+    const auto kilobytes = std::to_string(bytes_ / 1000);
+    const auto speed = std::to_string(bytes_ / (elapsed_ms() + 1));
+    json_writer w;
+    w.begin_object().field("fs_progress", kilobytes + "kB (" + speed + "kB/s)");
+    operation_.set_metadata(w.end_object().take());
+  }
+
+private:
+  [[nodiscard]] std::uint64_t elapsed_ms() const {
+    return static_cast<std::uint64_t>((clock::now() - began_) / std::chrono::milliseconds(1));
+  }
+
+  node::operations::handle operation_;
+  const clock::time_point began_ = clock::now();
+  std::atomic<std::uint64_t> bytes_ = 0;
+  std::atomic<std::uint64_t> shown_second_ = 0;
+};
+
+status run_with_progress(const connection_work& work, migration_connections by,
+                         const node::operations::handle& operation) {
+  const auto progress = std::make_shared<migration_progress>(operation);
+  by.count = [progress](std::size_t bytes) { progress->add(bytes); };
+  auto done = work(by);
+  if (done) progress->show();
+  return done;
+}
+
 /// Starts an operation that waits for another server, or a relaying client, to connect.
 result<node::operation> wait_for_connections(const context& ctx, node::operation o,
                                              const connection_work& work) {
@@ -92,7 +138,7 @@ result<node::operation> wait_for_connections(const context& ctx, node::operation
       [&ctx, both, work](node::operations::handle& h) {
         auto met = both->wait();
         ctx.open_migrations().erase(h.uuid());
-        return met ? work(*met) : status(met.error());
+        return met ? run_with_progress(work, *met, h) : status(met.error());
       },
       [both] { both->cancel(); });
   if (!begun) ctx.open_migrations().erase(uuid);
@@ -103,20 +149,27 @@ result<node::operation> begin(const context& ctx, node::operation o,
                               const std::optional<remote_operation>& to,
                               const connection_work& work) {
   if (!to) return wait_for_connections(ctx, std::move(o), work);
-  return ctx.begin(std::move(o), [work, there = *to](node::operations::handle&) {
+  return ctx.begin(std::move(o), [work, there = *to](node::operations::handle& h) {
     const auto by = open_connections(there);
-    return by ? work(*by) : status(by.error());
+    return by ? run_with_progress(work, *by, h) : status(by.error());
   });
 }
 
 }  // namespace
 
+bool allows_compression(const state_view& s, const std::string& pool) {
+  const auto row = s.by_name<storage_pool>({}, pool).value_or(storage_pool{});
+  return units::flag(value_in(row.config, "rsync.compression")).value_or(true);
+}
+
 result<node::operation> begin_receiving(const context& ctx, node::operation o,
                                         const std::optional<remote_operation>& to,
-                                        bool with_snapshots, const file_receiver& take) {
-  return begin(ctx, std::move(o), to, [with_snapshots, take](const migration_connections& by) {
-    return receive_over(by, with_snapshots, take);
-  });
+                                        bool with_snapshots, bool may_compress,
+                                        const file_receiver& take) {
+  return begin(ctx, std::move(o), to,
+               [with_snapshots, may_compress, take](const migration_connections& by) {
+                 return receive_over(by, with_snapshots, may_compress, take);
+               });
 }
 
 result<node::operation> begin_sending(const context& ctx, node::operation o,

@@ -15,11 +15,13 @@ namespace {
 
 /// Relays from the WebSocket to rsync until a text message marks the end. Data for an rsync that
 /// has exited is dropped.
-status relay_to_rsync(blocking_websocket& line, int to, clock::time_point deadline) {
+status relay_to_rsync(blocking_websocket& line, int to, clock::time_point deadline,
+                      const std::function<void(std::size_t)>& count) {
   bool is_open = true;
   for (;;) {
     auto m = line.receive(deadline);
     const bool keep_going = m && m->op == ws_op::binary;
+    if (keep_going) count(m->data.size());
     if (keep_going && is_open) is_open = storage::write_all(to, m->data);
     if (keep_going) continue;
     ::close(to);
@@ -29,10 +31,11 @@ status relay_to_rsync(blocking_websocket& line, int to, clock::time_point deadli
 
 }  // namespace
 
-status relay_rsync(blocking_websocket& line, int to, int from) {
+status relay_rsync(blocking_websocket& line, int to, int from,
+                   const std::function<void(std::size_t)>& count) {
   constexpr std::size_t part_bytes = 32u << 10;
   const auto deadline = clock::now() + limits::order_time_max;
-  auto taken = std::async(std::launch::async, relay_to_rsync, std::ref(line), to, deadline);
+  auto taken = std::async(std::launch::async, relay_to_rsync, std::ref(line), to, deadline, count);
   std::string part(part_bytes, '\0');
   auto given = ok();
   for (ssize_t n = 1; n != 0;) {
@@ -45,6 +48,7 @@ status relay_rsync(blocking_websocket& line, int to, int from) {
       break;
     }
     const auto what = std::string_view(part).substr(0, static_cast<std::size_t>(n));
+    count(what.size());
     if (given) given = line.send(n > 0 ? ws_op::binary : ws_op::text, what, deadline);
   }
   if (!given) line.close();  // otherwise the receiving side would wait forever

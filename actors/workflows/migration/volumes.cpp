@@ -2,9 +2,11 @@
 
 #include "actors/node/secrets.hpp"
 #include "actors/state/lifecycle.hpp"
+#include "actors/workflows/older_snapshots.hpp"
 #include "actors/workflows/volumes/stable_copy.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/relations/identities.hpp"
 
 #include <algorithm>
 
@@ -25,6 +27,7 @@ instance_snapshot offered(const volume_snapshot& s) {
 
 volume_snapshot arriving(const volume& v, const instance_snapshot& from) {
   volume_snapshot s;
+  s.head = head_of_copy(from);
   s.home = v.head.project;
   s.uuid = node::make_uuid({0});
   s.name = from.name;
@@ -48,18 +51,22 @@ std::optional<std::uint32_t> shift_of(const volume& v) {
 }
 
 status receive_volume_files(const context& ctx, const caller& by, volume v,
-                            const std::vector<volume_snapshot>& kept, const transfer_channel& way) {
+                            const std::vector<volume_snapshot>& sent,
+                            const std::set<std::string>& excluded, const transfer_channel& way) {
   auto options = way.options;
   options.first_id = shift_of(v).value_or(options.first_id);
   std::erase_if(v.config,
                 [](const auto& item) { return item.first.starts_with(idmap_key_prefix); });
-  return create_volume_from_files(ctx, by, v, kept,
-                                  [&](volumes::places to, const std::string& cluster) {
-                                    // The source sends the snapshots first, and the volume itself
-                                    // last.
-                                    std::rotate(to.begin(), to.begin() + 1, to.end());
-                                    return volumes::receive(to, cluster, options, way.talk);
-                                  });
+  auto kept = sent;
+  std::erase_if(kept, [&](const volume_snapshot& one) { return excluded.contains(one.name); });
+  const auto fill = [&](const volumes::places& to, const std::string& cluster) {
+    // The source sends the snapshots first, and the volume itself last.
+    volumes::places all(sent.size() + 1, to.front());
+    for (std::size_t n = 0; n < sent.size(); ++n)
+      all[n].uuid = excluded.contains(sent[n].name) ? "" : sent[n].uuid;
+    return volumes::receive(all, cluster, options, way.talk);
+  };
+  return create_volume_from_files(ctx, by, v, kept, fill);
 }
 
 /// Sends a volume's files to the other server. A snapshot (`is_at_rest`) cannot change, so it is
@@ -84,20 +91,24 @@ node::operation operation_on(const context& ctx, const state_view& s, const volu
 
 result<node::operation> receive_volume(const context& ctx, const caller& by, const state_view& s,
                                        const volume& v, const std::optional<remote_operation>& from,
-                                       bool with_snapshots,
+                                       wanted_snapshots wanted,
                                        const std::function<status(const string_map&)>& is_good) {
   auto o = operation_on(ctx, s, v, "Copying storage volume");
   // The sender reads this operation again to get its secrets, so record who may see them.
   o.who = by.who;
+  const auto own = v.head.id && wanted == wanted_snapshots::newer
+                       ? s.all<volume_snapshot>(within(v))
+                       : std::vector<volume_snapshot>{};
   return begin_receiving(
-      ctx, std::move(o), from, with_snapshots,
-      [&ctx, by, v, is_good](const wire::offer& agreed, const transfer_channel& way) {
+      ctx, std::move(o), from, wanted != wanted_snapshots::none,
+      allows_compression(s, place_of(ctx, s, v).pool),
+      [&ctx, by, v, is_good, own](const wire::offer& agreed, const transfer_channel& way) {
         std::vector<volume_snapshot> kept;
         for (const auto& one : agreed.snapshots) {
           kept.push_back(arriving(v, one));
           if (auto good = is_good(kept.back().config); !good) return good;
         }
-        return receive_volume_files(ctx, by, v, kept, way);
+        return receive_volume_files(ctx, by, v, kept, older_missing_snapshots(kept, own), way);
       });
 }
 
@@ -108,6 +119,7 @@ result<node::operation> send_volume(const context& ctx, const caller& by, const 
   const auto own = place_of(ctx, s, v);
   volumes::places files;
   wire::offer what;
+  what.is_compressed = allows_compression(s, own.pool);
   if (!at && with_snapshots)
     for (const auto& one : s.all<volume_snapshot>(within(v))) {
       what.snapshots.push_back(offered(one));

@@ -8,7 +8,7 @@ namespace muster::workflows {
 /// @param is_good checks whether a snapshot's configuration is allowed here
 result<node::operation> receive_volume(const context& ctx, const caller& by, const state_view& s,
                                        const volume& v, const std::optional<remote_operation>& from,
-                                       bool with_snapshots,
+                                       wanted_snapshots wanted,
                                        const std::function<status(const string_map&)>& is_good);
 /// Sends the files of a volume, or of one of its snapshots, to another server.
 result<node::operation> send_volume(const context& ctx, const caller& by, const state_view& s,

@@ -5,6 +5,7 @@
 #include "schemas/projects.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/folder_use.hpp"
+#include "storage/disk/read_all.hpp"
 #include "storage/disk/resource_lock.hpp"
 #include "storage/disk/steady_file.hpp"
 #include "storage/identity.hpp"
@@ -69,12 +70,8 @@ status write_backup(const context& ctx, const caller& by, const packed_volume& w
   storage::steady_file file(path, fd);
   const auto use = storage::folder_use::begin();
   if (!use) return use.error();
-  const auto now = stable_copy::take(ctx, by, what.of);
-  if (!now) return now.error();
-  auto files = what.files;
-  files.front() = (*now)->files();
-  auto packed = volumes::pack(files, what.names, what.index, what.compression,
-                              [&](std::string_view part) { return file.append(part); });
+  auto packed =
+      stream_volume_backup(ctx, by, what, [&](std::string_view part) { return file.append(part); });
   return packed ? finish_backup(file, as) : packed;
 }
 
@@ -170,6 +167,20 @@ std::vector<volume_backup> backups_in(const std::string& directory) {
   return all;
 }
 
+status stream_volume_backup(const context& ctx, const caller& by, const packed_volume& what,
+                            const part_sink& take) {
+  const auto now = stable_copy::take(ctx, by, what.of);
+  if (!now) return now.error();
+  auto files = what.files;
+  files.front() = (*now)->files();
+  if (what.of.content != "iso")
+    return volumes::pack(files, what.names, what.index, what.compression, take);
+  const auto path = volumes::disk_in(files.front());
+  const storage::descriptor iso(
+      ::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+  return storage::read_all(iso.fd, path, take);
+}
+
 status make_volume_backup(const context& ctx, const caller& by, const packed_volume& what,
                           const std::string& directory, const volume_backup& as) {
   return store_backup(ctx, directory, as, [&](const std::string& path, int fd) {
@@ -249,6 +260,19 @@ void update_backup_links(const context& ctx) {
     fs::create_directories(path.parent_path(), none);
     fs::create_symlink(to, path, none);
   }
+}
+
+status unpack_volume(const std::string& file, const std::vector<std::string>& names, bool is_block,
+                     const volumes::places& to, const std::string& cluster) {
+  if (auto unpacked = volumes::unpack(file, names, to, cluster); !unpacked) return unpacked;
+  std::error_code missing;
+  for (std::size_t n = 0; is_block && n < to.size(); ++n)
+    if (!std::filesystem::is_regular_file(
+            std::filesystem::symlink_status(volumes::disk_in(to[n]), missing)))
+      return fail(errc::bad_request,
+                  "The backup lacks the file " + names[n] +
+                      "/disk: block volumes can be imported only from backups of muster");
+  return ok();
 }
 
 }  // namespace muster::workflows

@@ -33,6 +33,10 @@ void drop_unfinished_backups(const context& ctx);
 void drop_expired_backups(const context& ctx);
 /// Makes the backups visible to users as backups/custom/POOL/PROJECT_VOLUME.
 void update_backup_links(const context& ctx);
+/// Passes a consistent backup to `take`. The backup of an ISO volume is the ISO file. Blocks the
+/// calling thread.
+status stream_volume_backup(const context& ctx, const caller& by, const packed_volume& what,
+                            const part_sink& take);
 /// Creates a backup, which appears under its name once it is complete. Blocks the calling thread.
 status make_volume_backup(const context& ctx, const caller& by, const packed_volume& what,
                           const std::string& directory, const volume_backup& as);
@@ -47,5 +51,9 @@ status rename_volume_backup(const std::string& directory, const std::string& nam
 /// Transfers the backups that the volume `was` had in `cluster` to its replacement `now`.
 void adopt_backups(const context& ctx, const state_view& s, const std::string& cluster,
                    const volume& was, const volume& now);
+
+/// Unpacks the directories `names` of a backup file, and checks that a block volume has its disk.
+status unpack_volume(const std::string& file, const std::vector<std::string>& names, bool is_block,
+                     const volumes::places& to, const std::string& cluster);
 
 }  // namespace muster::workflows

@@ -174,6 +174,19 @@ status set_initial_owner(const volumes::place& at, const string_map& config) {
            number("initial.mode", 8, first.mode)});
 }
 
+/// Applies the configuration to the directory of an empty volume.
+status initialize_files(const state_view& s, const volume& v, const volumes::place& place) {
+  const bool is_owned = std::any_of(v.config.begin(), v.config.end(), [](const auto& item) {
+    return item.first.starts_with("initial.");
+  });
+  auto filled = storage::configure_volume(place.directory(), v.config);
+  if (filled && v.content.empty() && is_owned) filled = set_initial_owner(place, v.config);
+  if (filled && v.content == "block")
+    filled = volumes::grow_disk(place, units::bytes(value_in(v.config, "size")).value_or(0));
+  if (filled) filled = volumes::attach_new(s, {place});
+  return filled;
+}
+
 }  // namespace
 
 status make_volume(const context& ctx, const caller& by, const volume& v) {
@@ -182,14 +195,7 @@ status make_volume(const context& ctx, const caller& by, const volume& v) {
   const auto place = place_of(ctx, *now, v);
   if (auto there = ctx.drivers().store->check_pool(place.pool); !there) return there;
   if (auto made = volumes::make(place, cluster_of(*now)); !made) return made;
-  const bool is_owned = std::any_of(v.config.begin(), v.config.end(), [](const auto& item) {
-    return item.first.starts_with("initial.");
-  });
-  auto filled = storage::configure_volume(place.directory(), v.config);
-  if (filled && v.content.empty() && is_owned) filled = set_initial_owner(place, v.config);
-  if (filled && v.content == "block")
-    filled = volumes::grow_disk(place, units::bytes(value_in(v.config, "size")).value_or(0));
-  if (filled) filled = volumes::attach_new(*now, {place});
+  const auto filled = initialize_files(*now, v, place);
   fault_point("volume.before_record");
   const auto done = filled ? ctx.submit(by, create_object{v}) : result<outcome>(filled.error());
   if (done) enforce_size(ctx, new_key(v, done));
@@ -272,23 +278,73 @@ status restore_volume(const context& ctx, const caller& by, const volume& v,
 
 status delete_volume(const context& ctx, const caller& by, const volume& v) {
   const auto s = ctx.server().local_view();
-  const auto files = files_of(ctx, *s, v);
+
   // If a device still names the volume, skip this check: the state machine then refuses the
   // deletion with the usual message.
   if (auto closed = state::users_of_volume(*s, v).empty() ? check_closed(ctx, v) : ok(); !closed)
     return closed;
-  if (auto attached = attach_if_shared(ctx, key_of(v));
-      !attached && attached.error().code != errc::not_found)
-    return attached;
-  write_volume_record(ctx, key_of(v));
-  const auto done = ctx.submit(by, erase_object{key_of(v), {}});
-  if (!done) return done.error();
-  // End the SFTP sessions, which would otherwise go on writing to the files in the trash.
-  (void)instances::end_file_servers(files.front().directory()).ok();
-  (void)instances::move_backup_to_trash(ctx.server().data_dir(), backups_of(ctx, *s, v)).ok();
-  update_backup_links(ctx);
-  // A failure is ignored, because a later cleanup retries.
-  for (const auto& place : files) (void)volumes::move_to_trash(place).ok();
+  return delete_volumes_by(ctx, {v}, [&] { return ctx.submit(by, erase_object{key_of(v), {}}); });
+}
+
+status delete_volumes_by(const context& ctx, const std::vector<volume>& all,
+                         const std::function<result<outcome>()>& erase) {
+  const auto s = ctx.server().local_view();
+  for (const auto& v : all) {
+    if (auto attached = attach_if_shared(ctx, key_of(v));
+        !attached && attached.error().code != errc::not_found)
+      return attached;
+    write_volume_record(ctx, key_of(v));
+  }
+  if (const auto done = erase(); !done) return done.error();
+  for (const auto& v : all) {
+    if (ctx.server().local_view()->get(key_of(v))) continue;
+    const auto files = files_of(ctx, *s, v);
+    // End the SFTP sessions, which would otherwise go on writing to the files in the trash.
+    (void)instances::end_file_servers(files.front().directory()).ok();
+    (void)instances::move_backup_to_trash(ctx.server().data_dir(), backups_of(ctx, *s, v)).ok();
+    update_backup_links(ctx);
+    // A failure is ignored, because a later cleanup retries.
+    for (const auto& place : files) (void)volumes::move_to_trash(place).ok();
+  }
+  return ok();
+}
+
+status rebuild_volume(const context& ctx, const caller& by, const volume& v) {
+  const auto old = place_of(ctx, *ctx.server().local_view(), v);
+  if (auto there = ctx.drivers().store->check_pool(old.pool); !there) return there;
+  const auto held = lock_for_replacement(ctx, v);
+  if (!held) return held.error();
+  const auto now = ctx.server().local_view();
+  if (!now->all<volume_snapshot>(within(v)).empty())
+    return fail(errc::bad_request,
+                "Cannot rebuild storage volume \"" + v.name + "\": delete its snapshots first");
+  auto next = v;
+  next.uuid = node::make_uuid({0});
+  const auto place = place_of(ctx, *now, next);
+  auto done = volumes::make(place, cluster_of(*now));
+  if (done) done = initialize_files(*now, next, place);
+  done = handle_commit_result(
+      ctx, done ? ctx.submit(by, replace_object{next, v.head.modified}) : done.error(), key_of(v),
+      {place});
+  if (!done) return done;
+  enforce_size(ctx, key_of(v));
+  (void)volumes::throw_replaced(old).ok();  // a later cleanup retries
+  return ok();
+}
+
+status add_missing_dependent_snapshots(const context& ctx, const caller& by, const instance& i) {
+  const auto s = ctx.server().local_view();
+  for (const auto& [device, v] : dependent_volumes_of(*s, i))
+    for (const auto& one : s->all<instance_snapshot>(within(i))) {
+      if (s->find(table::volume_snapshot, within(v.row), one.name)) continue;
+      volume_snapshot made{{}, v.row.head.project, one.name, node::make_uuid({0}), 0,
+                           {}, v.row.config};
+      made.head.project = within(v.row);
+      if (auto done = snapshot_volume(ctx, by, v.row, made); !done)
+        return fail(done.error().code, "The disk \"" + device +
+                                           "\" was attached, but its volume lacks the snapshot \"" +
+                                           one.name + "\": " + done.error().detail);
+    }
   return ok();
 }
 

@@ -47,4 +47,12 @@ status restore_volume(const context& ctx, const caller& by, const volume& v,
 /// Deletes the volume with its snapshots and backups. The files go to the trash.
 status delete_volume(const context& ctx, const caller& by, const volume& v);
 
+/// Runs `erase`, which deletes the records of the volumes, then moves their files to the trash.
+status delete_volumes_by(const context& ctx, const std::vector<volume>& all,
+                         const std::function<result<outcome>()>& erase);
+/// Replaces the volume's files with those of an empty volume.
+status rebuild_volume(const context& ctx, const caller& by, const volume& v);
+/// Gives newly attached dependent volumes a snapshot for each snapshot of the instance.
+status add_missing_dependent_snapshots(const context& ctx, const caller& by, const instance& i);
+
 }  // namespace muster::workflows

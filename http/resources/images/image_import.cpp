@@ -175,6 +175,9 @@ response publish_instance(api& a, const request& r, const json_object& body) {
   auto wish = read_image_wish(body);
   if (!wish) return error(wish.error());
   if (name.empty()) return error(400, "No source provided");
+  const auto format = body.text("format");
+  if (!format.empty() && format != "unified" && format != "split")
+    return error(400, "Invalid image format \"" + format + "\": use unified or split");
   const auto slash = type == "snapshot" ? std::min(name.find('/'), name.size()) : name.size();
   auto now = a.server().read(node::freshness::strict);
   if (!now) return error(now.error());
@@ -201,6 +204,11 @@ response publish_instance(api& a, const request& r, const json_object& body) {
   const auto coming = std::make_shared<publishing>();
   coming->file = *std::move(begun);
   how->take = [coming](std::string_view part) { return coming->take(part); };
+  if (format == "split")
+    how->begin_root = [coming] {
+      coming->file->begin_root();
+      return ok();
+    };
   auto o = a.new_operation("Downloading image", project_name(s, i->head.project));
   o.resources["instances"] = {state::path_of(s, *i)};
   o.may_cancel = true;

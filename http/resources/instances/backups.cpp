@@ -9,11 +9,15 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules.hpp"
 #include "actors/workflows/instances/creation.hpp"
+#include "actors/workflows/volumes/stable_copy.hpp"
 #include "http/message/send_file.hpp"
+#include "http/resources/instances/dependent_volumes.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/instances/snapshots_json.hpp"
 #include "http/resources/resources.hpp"
+#include "http/routing/streamed_response.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
@@ -39,6 +43,7 @@ std::string backup_config_of(const state_view& s, const instance& i, bool with_s
   json_writer w;
   w.begin_object().key("container").raw(instance_json::whole(s, i, true, std::nullopt));
   if (with_snapshots) w.key("snapshots").raw(snapshots_json::snapshots_of(s, i));
+  describe_dependent_volumes(w, s, i, with_snapshots);
   w.key("profiles").begin_array();
   const auto home = home_of(s, i.head.project, "profiles");
   for (const auto& name : i.profiles)
@@ -69,9 +74,50 @@ std::shared_ptr<instances::backup_request> backup_wish_of(const state_view& s, c
   return wish;
 }
 
+/// Packs the instance with stable copies of its dependent volumes.
+status pack_instance(api& a, const request& r, const instance& i, instances::backup_request files,
+                     const std::vector<workflows::packed_volume>& dependents,
+                     const std::optional<backup>& made) {
+  std::vector<std::unique_ptr<workflows::stable_copy>> held;
+  for (auto v : dependents) {
+    auto stable = workflows::stable_copy::take(a.work(), a.for_whom(r), v.of);
+    if (!stable) return stable.error();
+    v.files.front() = held.emplace_back(*std::move(stable))->files();
+    for (std::size_t n = 0; n < v.files.size(); ++n)
+      files.volumes.emplace_back(v.files[n].files(), v.names[n]);
+  }
+  return a.order(
+      r, key_of(i),
+      orders::back_up{std::make_shared<const instances::backup_request>(std::move(files)), made});
+}
+
+response begin_backup(api& a, const request& r, const state_view& s, const instance& i,
+                      const backup& made, const std::string& compression) {
+  auto files = *backup_wish_of(s, i, made);
+  files.compression = compression;
+  const auto dependents = plan_dependent_backups(a, s, i, !made.instance_only);
+  if (!wants_stream(r))
+    return begin_instance_operation(
+        a, s, i, "Backing up instance", "backups", state::path_of(s, made),
+        [=, &a] { return pack_instance(a, r, i, files, dependents, made); });
+  a.tell(r, "instance-backup-retrieved", r.path);
+  return streamed_response([=, &a](const part_sink& take) mutable {
+    files.take = take;
+    return pack_instance(a, r, i, files, dependents, std::nullopt);
+  });
+}
+
 response create_backup(api& a, const request& r) {
   const auto body = json_object::parse(r.body);
   if (!body) return error(body.error());
+  if (wants_stream(r)) {
+    const auto now = a.server().read(node::freshness::strict);
+    if (auto good = now ? check_direct_backup(*now->state, *body) : now.error(); !good)
+      return error(good.error());
+    if (const auto i = find_instance(*now->state, r, r.found.at("name"));
+        i && i->owner != a.server().self())
+      return forward_for_stream(a, r, i->owner);
+  }
   return at_owner(a, r, no_backup, [&](const state_view& s, const instance& i) {
     backup made;
     made.head.project = within(i);
@@ -91,13 +137,8 @@ response create_backup(api& a, const request& r) {
       return error(409, "Backup \"" + i.name + "/" + made.name + "\" already exists");
     if (auto good = state::check_texts(made, true); !good) return error(good.error());
     if (auto may = state::check_restrictions(s, nullptr, made); !may) return error(may.error());
-    auto wish = backup_wish_of(s, i, made);
-    wish->compression = *std::move(compression);
-    return begin_instance_operation(a, s, i, "Backing up instance", "backups",
-                                    state::path_of(s, made),
-                                    [&a, r, i, made, wish = std::move(wish)] {
-                                      return a.order(r, key_of(i), orders::back_up{wish, made});
-                                    });
+    const auto packed = body->flag("root_only") ? without_dependent_disks(i) : i;
+    return begin_backup(a, r, s, packed, made, *compression);
   });
 }
 
@@ -238,6 +279,13 @@ result<std::string> backup_compression(const state_view& s, project_id in,
   if (!storage::is_compression(name))
     return fail(errc::bad_request, "Invalid compression algorithm \"" + name + "\"");
   return name;
+}
+
+status check_direct_backup(const state_view& s, const json_object& body) {
+  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+    return fail(errc::bad_request, "Cannot stream a backup: upgrade all cluster members first");
+  if (body.text("name").empty()) return ok();
+  return fail(errc::bad_request, "A streamed backup is not stored: leave out its name");
 }
 
 response send_backup(api& a, const request& r, member_id owner, const std::string& path) {

@@ -20,4 +20,8 @@ std::string backup_index(const backup_index_fields& what, const std::string& con
 /// thread.
 response send_backup(api& a, const request& r, member_id owner, const std::string& path);
 
+/// Checks that a backup which is streamed to the client has no name, and that all members can
+/// stream.
+status check_direct_backup(const state_view& s, const json_object& body);
+
 }  // namespace muster::http

@@ -9,6 +9,7 @@
 #include "actors/workflows/instances/remakes.hpp"
 #include "http/resources/instances/copies.hpp"
 #include "http/resources/instances/creation.hpp"
+#include "http/resources/instances/dependent_volumes.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/rebuild.hpp"
 #include "http/resources/instances/requests.hpp"
@@ -44,8 +45,8 @@ result<workflows::copy_source> find_source(api& a, const state_view& s, const re
 }
 
 /// What the request does not say is as in the source.
-result<instance> read_copy(const state_view& s, const request& r, const json_object& body,
-                           const workflows::copy_source& from) {
+result<instance> read_copy(api& a, const state_view& s, const request& r, const json_object& body,
+                           const workflows::copy_source& from, new_dependent_volumes& dependents) {
   const auto& like = from.at ? from.at->was : from.of;
   instance i = like;
   i.head = {};
@@ -73,6 +74,7 @@ result<instance> read_copy(const state_view& s, const request& r, const json_obj
   if (auto profiles = body.list("profiles")) i.profiles = *profiles;
   if (auto good = body.good(); !good) return good.error();
   workflows::keep_root_disk(s, from.of, i);
+  if (auto planned = dependents.plan_copies(a, r, s, from, i); !planned) return planned.error();
   if (auto good = check_instance(s, nullptr, i); !good) return good.error();
   if (auto there = workflows::check_pool_on(s, i, i.owner); !there) return there.error();
   if (auto may = state::check_restrictions(s, nullptr, i); !may) return may.error();
@@ -92,9 +94,12 @@ response copy_instance(api& a, const request& r, const json_object& body) {
   if (auto there = a.passed_to_owner(r, s, from->of)) return *std::move(there);
   if (const auto there = s.by_name<instance>(api::project_of(s, r, ""), body.text("name"));
       there && source.flag("refresh") && !from->at)
-    return refresh_instance(a, r, s, *there, from->of, !source.flag("instance_only"));
-  auto i = read_copy(s, r, body, *from);
+    return refresh_instance(a, r, s, *there, from->of, !source.flag("instance_only"),
+                            source.flag("refresh_exclude_older"));
+  new_dependent_volumes dependents;
+  auto i = read_copy(a, s, r, body, *from, dependents);
   if (!i) return error(i.error());
+  for (auto& one : from->kept) dependents.redirect(one.was.devices);
   if (s.find(table::instance, i->head.project, i->name))
     return error(409, "Instance \"" + i->name + "\" already exists");
   const auto here = s.row<member>({}, {from->of.owner.value}).value_or(member{});
@@ -107,9 +112,11 @@ response copy_instance(api& a, const request& r, const json_object& body) {
   auto o = a.new_operation("Creating instance", project_name(s, i->head.project));
   i->operation = o.uuid;
   o.resources["instances"] = {instance_json::url(s, *i), instance_json::url(s, from->of)};
-  return a.start_operation(std::move(o), [&a, by, i = *i, from = *from, to = *to,
+  return a.start_operation(std::move(o), [&a, by, i = *i, from = *from, to = *to, dependents,
                                           start = body.flag("start")](node::operations::handle&) {
-    return workflows::copy_instance(a.work(), by, i, from, to, start);
+    return dependents.create(a.work(), by, i, [&](const instance& whole) {
+      return workflows::copy_instance(a.work(), by, whole, from, to, start);
+    });
   });
 }
 

@@ -7,6 +7,7 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "http/resources/instances/creation.hpp"
+#include "http/resources/instances/dependent_volumes.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/validation/instance_validation.hpp"
@@ -121,8 +122,6 @@ result<instance> read_instance(const state_view& s, const request& r, const json
   if (s.find(table::instance, i.head.project, i.name))
     return fail(errc::conflict, "Instance \"" + i.name + "\" already exists");
   if (auto good = from.good(); !good) return good.error();
-  if (auto good = check_instance(s, nullptr, i); !good) return good.error();
-  if (auto may = state::check_restrictions(s, nullptr, i); !may) return may.error();
   return i;
 }
 
@@ -188,11 +187,19 @@ response import_instance(api& a, const request& asked) {
   const auto& s = *state->state;
   auto i = read_instance(s, r, config.object(config.has("instance") ? "instance" : "container"));
   if (!i) return error(i.error());
+  new_dependent_volumes dependents;
+  i->owner = a.server().self();
+  auto valid = dependents.plan_imports(s, config, file->path(), *i);
+  i->owner = {};  // the instance is validated before it is placed
+  if (valid) valid = check_instance(s, nullptr, *i);
+  if (valid) valid = state::check_restrictions(s, nullptr, *i);
+  if (!valid) return error(valid.error());
   read_volume_notes(config.object("volume"), i->config);
   instances::backup_request files;
   std::vector<object> kept;
   files.file = file->path();
   if (auto good = add_snapshots(config, *i, kept, files); !good) return error(good.error());
+  for (auto& one : kept) dependents.redirect(std::get<instance_snapshot>(one).was.devices);
   files.snapshots.emplace_back("backup/" + i->type, i->tree);  // last: when it is there, all is
   // Its files are here; another member gets them only if somebody wants that.
   const auto by = a.for_whom(r);
@@ -205,10 +212,12 @@ response import_instance(api& a, const request& asked) {
   auto o = a.new_operation("Restoring backup", project_name(s, i->head.project));
   i->operation = o.uuid;
   o.resources["instances"] = {instance_json::url(s, *i)};
-  return a.start_operation(
-      std::move(o), [&a, by, i = *i, kept, files, file, to = *to](node::operations::handle&) {
-        return create_imported(a.work(), by, i, kept, files, to);
-      });
+  return a.start_operation(std::move(o), [&a, by, i = *i, kept, files, file, to = *to,
+                                          dependents](node::operations::handle&) {
+    return dependents.create(a.work(), by, i, [&](const instance& whole) {
+      return create_imported(a.work(), by, whole, kept, files, to);
+    });
+  });
 }
 
 }  // namespace muster::http

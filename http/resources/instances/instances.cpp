@@ -9,6 +9,7 @@
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/volumes/shared_handover.hpp"
+#include "actors/workflows/volumes/volume_work.hpp"
 #include "http/config/instance_keys.hpp"
 #include "http/message/when_answered.hpp"
 #include "http/reports/calls.hpp"
@@ -26,6 +27,7 @@
 #include "http/resources/resources.hpp"
 #include "http/resources/validation/instance_validation.hpp"
 #include "schemas/applications.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
@@ -255,7 +257,14 @@ std::string what_waits(api& a, const state_view& s, const instance& before, cons
   return w.begin_object().field("waits_for_restart", keys).end_object().take();
 }
 
-response change_running(api& a, const request& r, const json_object& body) {
+status apply_change(api& a, const request& r, const instance& before, const instance& written) {
+  const auto applied =
+      workflows::apply_to_running_instance(a.work(), a.for_whom(r), before, written);
+  if (!applied || before.devices == written.devices) return applied;
+  return workflows::add_missing_dependent_snapshots(a.work(), a.for_whom(r), written);
+}
+
+response patch_and_apply(api& a, const request& r, const json_object& body) {
   constexpr int attempts_max = 10;
   for (int attempt = 1;; ++attempt) {
     auto state = a.server().read(node::freshness::strict);
@@ -264,11 +273,13 @@ response change_running(api& a, const request& r, const json_object& body) {
     if (!there) return no_instance();
     auto next = merged(*state->state, r, *there, body);
     if (!next) return error(next.error());
-    const auto waits = what_waits(a, *state->state, *there, *next);
+    const auto waits = a.drivers().processes->pid_of(there->head.id) == 0
+                           ? ""
+                           : what_waits(a, *state->state, *there, *next);
     auto done = a.submit(r, replace_object{*next, there->head.modified});
     if (!done && done.error().code == errc::changed && attempt < attempts_max) continue;
     if (!done) return error(done.error());
-    const auto held = workflows::apply_to_running_instance(a.work(), a.for_whom(r), *there, *next);
+    const auto held = apply_change(a, r, *there, *next);
     if (!held) return error(held.error());
     return waits.empty() ? empty_sync() : sync(waits);
   }
@@ -301,16 +312,15 @@ result<std::unique_ptr<state_view>> gather_attached_volumes(api& a, const reques
 response update_instance(api& a, const request& r, const state_view& s, const instance& i) {
   const auto body = std::make_shared<result<json_object>>(json_object::parse(r.body));
   if (!*body) return error(body->error());
-  if ((*body)->flag("disk_only"))
-    return error(400,
-                 "A snapshot is restored with its configuration: leave out \"disk_only\", and set "
-                 "the keys again afterwards");
   if (auto from = (*body)->text("restore"); !from.empty())
-    return restore_instance_from(a, r, s, i, std::move(from), (*body)->flag("stateful"));
+    return restore_instance_from(a, r, s, i, std::move(from), (*body)->flag("stateful"),
+                                 (*body)->flag("disk_only"));
   const auto gathered = gather_attached_volumes(a, r, s, i, **body);
   if (!gathered) return error(gathered.error());
   const bool is_running = a.drivers().processes->pid_of(i.head.id) != 0;
-  if (r.method == "PATCH" && is_running) return change_running(a, r, **body);
+  const bool has_dependent =
+      !dependent_disks_in((*body)->devices("devices").value_or(device_map{})).empty();
+  if (r.method == "PATCH" && (is_running || has_dependent)) return patch_and_apply(a, r, **body);
   if (r.method == "PATCH")
     return a.changing(r, [body](const request& q, const state_view& now) -> api::change {
       const auto there = find_instance(now, q, q.found.at("name"));
@@ -331,7 +341,7 @@ response update_instance(api& a, const request& r, const state_view& s, const in
         auto done = a.submit(r, replace_object{i, expected});
         if (!done) return done.error();
         if (!waits.empty()) h.set_metadata(waits);
-        return workflows::apply_to_running_instance(a.work(), a.for_whom(r), before, i);
+        return apply_change(a, r, before, i);
       });
 }
 

@@ -7,11 +7,13 @@
 #include "actors/workflows/instances/remakes.hpp"
 #include "actors/workflows/instances/shared_moves.hpp"
 #include "http/resources/instances/creation.hpp"
+#include "http/resources/instances/dependent_volumes.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/moves.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/migration/migration.hpp"
 #include "http/resources/validation/instance_validation.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
@@ -58,10 +60,15 @@ result<instance> read_moved(api& a, const request& r, const state_view& s, const
     workflows::keep_root_disk(s, i, next);
   }
   if (auto good = body.good(); !good) return good.error();
+  if (dependent_disks_in(next.devices) != dependent_disks_in(i.devices))
+    return fail(errc::bad_request,
+                "A move cannot change dependent disks: use incus copy with --device, then delete "
+                "the original");
   const auto there = s.find(table::instance, next.head.project, next.name);
   if (there && *there != i.head.id)
     return fail(errc::conflict, "Name \"" + next.name + "\" already in use");
-  if (auto good = check_instance(s, &i, next); !good) return good.error();
+  // Dependent volumes are not in the target project yet; the state machine checks them.
+  if (auto good = check_instance(s, &i, without_dependent_disks(next)); !good) return good.error();
   if (auto has = workflows::check_pool_on(s, next, i.owner); !has) return has.error();
   const object before = i;
   const bool stays = next.head.project == i.head.project;
@@ -96,7 +103,7 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
   if (runs && (!has_target || wish))
     return error(400,
                  "Only the cluster member can be changed while the instance runs: stop it first");
-  auto chosen = *next;
+  auto chosen = next->head.project == i.head.project ? *next : without_dependent_disks(*next);
   const auto by = a.for_whom(r);
   std::optional<member> to;
   if (has_target) {
@@ -106,7 +113,7 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
     if (!found) return error(found.error());
     to = *std::move(found);
     if (!a.online().contains(to->id())) return error(400, "Target cluster member is offline");
-    if (auto may = workflows::check_move(s, *next, *to, true); !may) return error(may.error());
+    if (auto may = workflows::check_move(s, chosen, *to, true); !may) return error(may.error());
     if (!runs &&
         !s.all<backup>(project_id{i.head.id.value}).empty())  // Incus's clients rely on this
       return error(400, "Instances with backups cannot be moved");

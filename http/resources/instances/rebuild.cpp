@@ -9,6 +9,7 @@
 #include "http/resources/instances/creation.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
+#include "http/resources/migration/migration.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
@@ -76,7 +77,11 @@ response rebuild_instance(api& a, const request& r) {
 }  // namespace
 
 response refresh_instance(api& a, const request& r, const state_view& s, const instance& i,
-                          const instance& from, bool with_snapshots) {
+                          const instance& from, bool with_snapshots, bool excludes_older) {
+  for (const auto* one : {&i, &from})
+    if (auto may = check_no_dependent_disks(*one, "refreshed"); !may) return error(may.error());
+  if (excludes_older && s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+    return error(400, "Cannot exclude older snapshots: upgrade all cluster members first");
   if (i.head.id == from.head.id) return error(400, "An instance cannot be refreshed from itself");
   if (i.type != from.type)
     return error(400, "A " + i.type + " cannot be refreshed from a " + from.type);
@@ -90,8 +95,9 @@ response refresh_instance(api& a, const request& r, const state_view& s, const i
     return error(400,
                  "The instance's snapshots are based on another image: refresh the snapshots, too");
   return begin_instance_operation(
-      a, s, i, "Refreshing instance", "", "", [&a, by = a.for_whom(r), i, from, with_snapshots] {
-        return workflows::refresh_instance(a.work(), by, i, from, with_snapshots);
+      a, s, i, "Refreshing instance", "", "",
+      [&a, by = a.for_whom(r), i, from, with_snapshots, excludes_older] {
+        return workflows::refresh_instance(a.work(), by, i, from, with_snapshots, excludes_older);
       });
 }
 

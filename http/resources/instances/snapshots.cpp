@@ -1,11 +1,13 @@
 #include "http/resources/instances/snapshots.hpp"
 
+#include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/state/rules.hpp"
+#include "actors/state/volumes.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
@@ -16,7 +18,9 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
+#include "storage/instances/container_files.hpp"
 #include "storage/instances/snapshot_names.hpp"
+#include "storage/sizes/counted_folder.hpp"
 
 /// Snapshots of instances.
 namespace muster::http {
@@ -90,11 +94,21 @@ response list_snapshots(const request& r, const state_view& s) {
   return list_answer(r, urls, objects);
 }
 
-response show_snapshot(const request& r, const state_view& s) {
+/// Only the owner can measure the snapshot. Without the owner, the size is unknown.
+response show_snapshot(api& a, const request& r, const state_view& s) {
   const auto i = s.by_name<instance>(api::project_of(s, r, ""), r.found.at("name"));
   const auto one = i ? find_snapshot(s, *i, r.found.at("snapshot")) : std::nullopt;
   if (!one) return no_snapshot();
-  auto answer = sync(snapshots_json::snapshot(s, *one));
+  std::optional<std::uint64_t> bytes;
+  const auto owner = a.local_member(i->owner);
+  if (i->owner == a.server().self())
+    bytes = storage::disk_usage(instances::container_directory(a.server().data_dir(), i->head.id) +
+                                "/" + instances::snapshot_tree(*one));
+  else if (owner && a.online().contains(i->owner))
+    if (auto there = a.forward(r, *owner, std::chrono::seconds(5)); there.status == 200)
+      return there;
+  auto answer =
+      sync(snapshots_json::snapshot(s, *one, bytes ? static_cast<std::int64_t>(*bytes) : -1));
   answer.headers["ETag"] = etag_of(snapshots_json::writable(shown_expiry(*one)));
   return answer;
 }
@@ -166,20 +180,28 @@ response change_snapshot(api& a, const request& r) {
 }  // namespace
 
 response restore_instance_from(api& a, const request& r, const state_view& s, const instance& i,
-                               std::string name, bool is_stateful) {
+                               std::string name, bool is_stateful, bool is_disk_only) {
   if (name.starts_with(i.name + "/")) name.erase(0, i.name.size() + 1);
   const auto from = find_snapshot(s, i, name);
   if (!from) return no_snapshot();
-  const auto next = state::restored(i, from->was);
+  if (is_disk_only && s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+    return error(400, "Cannot restore only the disk: upgrade all cluster members first");
+  if (is_disk_only && (is_stateful || from->was.image_fingerprint != i.image_fingerprint))
+    return error(
+        400,
+        "Cannot restore only the disk of \"" + name +
+            "\": a stateful restore, or a snapshot of another image, needs the configuration too");
+  const auto next = is_disk_only ? i : state::restored(i, from->was);
   const object now = i;
+  if (auto good = state::check_dependent_disks(s, &now, next); !good) return error(good.error());
   if (auto good = check_instance(s, &i, next); !good) return error(good.error());
   if (auto may = state::check_wish(s, api::requestor_of(r), &now, next); !may)
     return error(may.error());
-  return begin_instance_operation(a, s, i, "Restoring snapshot", "instances_snapshots", {},
-                                  [&a, r, i, from = *from, is_stateful] {
-                                    return a.order(r, key_of(i),
-                                                   orders::restore{from, is_stateful});
-                                  });
+  return begin_instance_operation(
+      a, s, i, "Restoring snapshot", "instances_snapshots", {},
+      [&a, r, i, how = orders::restore{*from, is_stateful, is_disk_only}] {
+        return a.order(r, key_of(i), how);
+      });
 }
 
 void add_snapshot_routes(router& routes, api& a) {
@@ -188,8 +210,8 @@ void add_snapshot_routes(router& routes, api& a) {
   routes.add("GET", all, a.reading([](const request& r, const captures&, const state_view& s) {
     return list_snapshots(r, s);
   }));
-  routes.add("GET", one, a.reading([](const request& r, const captures&, const state_view& s) {
-    return show_snapshot(r, s);
+  routes.add("GET", one, a.reading([&a](const request& r, const captures&, const state_view& s) {
+    return show_snapshot(a, r, s);
   }));
   routes.add("POST", all,
              [&a](const request& r, const captures&) { return create_snapshot(a, r); });

@@ -7,7 +7,7 @@
 
 namespace muster::http::snapshots_json {
 
-std::string snapshot(const state_view& s, const instance_snapshot& of) {
+std::string snapshot(const state_view& s, const instance_snapshot& of, std::int64_t bytes) {
   auto was = of.was;
   was.head.project = of.home;  // `expand` looks up the profiles in this project
   const auto all = expand(s, was);
@@ -21,7 +21,8 @@ std::string snapshot(const state_view& s, const instance_snapshot& of) {
   w.field("expanded_devices", all.devices);
   w.field("last_used_at", render::time_or_zero(was.last_used_ms)).field("name", of.name);
   w.field("profiles", was.profiles);
-  w.field("stateful", was.config.contains(instances::vms::snapshot_stateful_key)).field("size", -1);
+  w.field("stateful", was.config.contains(instances::vms::snapshot_stateful_key))
+      .field("size", bytes);
   return w.end_object().take();
 }
 

@@ -3,7 +3,8 @@
 
 /// Renders the snapshots and backups of instances as JSON, in the format of Incus.
 namespace muster::http::snapshots_json {
-std::string snapshot(const state_view& s, const instance_snapshot& of);
+/// @param bytes the disk usage; -1 if it is unknown
+std::string snapshot(const state_view& s, const instance_snapshot& of, std::int64_t bytes = -1);
 /// Returns, as JSON, the snapshot fields that a client may write. The ETag is computed from this
 /// text.
 std::string writable(const std::string& expires_at);

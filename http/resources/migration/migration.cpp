@@ -5,6 +5,8 @@
 #include "actors/workflows/migration/instances.hpp"
 #include "actors/workflows/migration/volumes.hpp"
 #include "http/config/volume_keys.hpp"
+#include "schemas/attached_volumes.hpp"
+#include "schemas/basic/quotes.hpp"
 
 namespace muster::http {
 
@@ -35,6 +37,12 @@ result<remote_end> source_in(api& a, const request& r, const json_object& source
   return fail(errc::not_implemented, "Mode \"" + mode + "\" not implemented");
 }
 
+workflows::wanted_snapshots snapshots_wanted_by(const json_object& source, const char* only_flag) {
+  if (source.flag(only_flag)) return workflows::wanted_snapshots::none;
+  return source.flag("refresh_exclude_older") ? workflows::wanted_snapshots::newer
+                                              : workflows::wanted_snapshots::all;
+}
+
 result<remote_end> target_in(api& a, const request& r, const json_object& target) {
   return target.names().empty() ? result<remote_end>(remote_end{}) : remote_end_in(a, r, target);
 }
@@ -62,6 +70,8 @@ response receive_instance(api& a, const request& r, const instance& i, const jso
                           node::operation o) {
   const auto source = body.object("source");
   if (is_machine(i)) return error(400, no_vms);
+  if (auto may = check_no_dependent_disks(i, "sent to another server"); !may)
+    return error(may.error());
   if (source.flag("live")) return error(400, live_container_error);
   const auto from = source_in(a, r, source);
   if (!from) return error(from.error());
@@ -70,13 +80,15 @@ response receive_instance(api& a, const request& r, const instance& i, const jso
   if (!*from) o.who = api::requestor_of(r);
   const auto receive =
       i.head.id ? workflows::receive_instance_refresh : workflows::receive_instance;
-  return a.begun_migration(
-      r, receive(a.work(), a.for_whom(r), i, std::move(o), *from, !source.flag("instance_only")));
+  return a.begun_migration(r, receive(a.work(), a.for_whom(r), i, std::move(o), *from,
+                                      snapshots_wanted_by(source, "instance_only")));
 }
 
 response send_instance(api& a, const request& r, const state_view& s, const instance& i,
                        const json_object& body, const std::optional<instance_snapshot>& at) {
   if (is_machine(i)) return error(400, no_vms);
+  if (auto may = check_no_dependent_disks(i, "sent to another server"); !may)
+    return error(may.error());
   const bool runs = a.drivers().processes->pid_of(i.head.id) != 0;
   if (runs && !at && body.flag("live")) return error(400, live_container_error);
   const auto to = target_in(a, r, body.object("target"));
@@ -93,7 +105,7 @@ response receive_volume(api& a, const request& r, const state_view& s, const vol
   if (!from) return error(from.error());
   return a.begun_migration(
       r, workflows::receive_volume(
-             a.work(), a.for_whom(r), s, v, *from, !source.flag("volume_only"),
+             a.work(), a.for_whom(r), s, v, *from, snapshots_wanted_by(source, "volume_only"),
              [](const string_map& config) { return check_volume_config(config); }));
 }
 
@@ -104,6 +116,14 @@ response send_volume(api& a, const request& r, const state_view& s, const volume
   a.tell(r, "storage-volume-transfer-requested", r.path);
   return a.begun_migration(
       r, workflows::send_volume(a.work(), a.for_whom(r), s, v, at, *to, !body.flag("volume_only")));
+}
+
+status check_no_dependent_disks(const instance& i, const std::string& action) {
+  const auto disks = dependent_disks_in(i.devices);
+  if (disks.empty()) return ok();
+  return fail(errc::bad_request, "Instance " + in_quotes(i.name) + " cannot be " + action +
+                                     " with its dependent disk " + in_quotes(disks.begin()->first) +
+                                     ": export and import the instance instead");
 }
 
 }  // namespace muster::http

@@ -21,4 +21,8 @@ response send_volume(api& a, const request& r, const state_view& s, const volume
                      const json_object& body,
                      const std::optional<volume_snapshot>& at = std::nullopt);
 
+/// Refuses an `action`, such as "refreshed", that would leave the instance's dependent volumes
+/// behind.
+status check_no_dependent_disks(const instance& i, const std::string& action);
+
 }  // namespace muster::http

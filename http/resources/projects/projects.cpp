@@ -6,6 +6,7 @@
 #include "actors/state/restrictions/quotas.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules/projects.hpp"
+#include "actors/state/volumes.hpp"
 #include "actors/workflows/projects/emptying.hpp"
 #include "http/config/project_keys.hpp"
 #include "http/resources/projects/project_usage.hpp"
@@ -27,6 +28,8 @@ std::vector<std::string> used_by(const state_view& s, const project& p) {
       urls.push_back(state::path_of(s, o));
       return true;
     });
+  for (const auto& v : s.all<volume>(project_id{p.head.id.value}))
+    urls.push_back(state::located_path_of(s, v));
   return urls;
 }
 
@@ -69,7 +72,9 @@ status check_pools(const state_view& s, const string_map& before, const string_m
 /// Refuses limits that members of an earlier release would not enforce.
 status check_new_limits(const state_view& s, const string_map& config) {
   if (s.only<cluster>().value_or(cluster{}).level >= levels::sixth) return ok();
-  std::vector<std::string> keys{"limits.connections"};
+  std::vector<std::string> keys{"limits.connections", "restricted.images.servers",
+                                "restricted.storage-pools.access",
+                                "restricted.virtual-machines.nesting"};
   for (const auto& quota : state::project_quotas) keys.emplace_back(quota.key);
   for (const auto& key : keys)
     if (!value_in(config, key).empty())

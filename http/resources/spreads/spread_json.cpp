@@ -3,6 +3,7 @@
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/networks/peers.hpp"
 #include "actors/state/networks/uplinks.hpp"
+#include "actors/state/volumes.hpp"
 #include "http/resources/spreads/spread_wishes.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/json/json_writer.hpp"
@@ -54,6 +55,9 @@ std::vector<std::string> users_of(const state_view& s, const object& row) {
     add(users_through_profiles(s, row, profiles));
     add(profiles);
   }
+  if (std::holds_alternative<storage_pool>(row))
+    for (const auto& v : s.all<volume>())
+      if (v.pool == head_of(row).id) urls.push_back(state::located_path_of(s, v));
   if (const auto* n = std::get_if<network>(&row))
     for (const auto& others : {state::overlays_on(s, *n), state::peered_networks(s, *n)})
       for (const auto& other : others) urls.push_back(state::path_of(s, other));

@@ -241,6 +241,7 @@ std::optional<member_id> shown_member(api& a, const request& r, const state_view
 bool is_barred(const state_view& s, const request& r, const object& row) {
   const auto* pool = std::get_if<storage_pool>(&row);
   const auto in = pool ? s.row<project>({}, {api::project_of(s, r, "").value}) : std::nullopt;
+  if (in && !state::may_use_pool(*in, pool->name)) return true;
   const auto most = in ? value_in(in->config, "limits.disk.pool." + pool->name) : std::string{};
   return !most.empty() && units::bytes(most) == std::uint64_t{0};
 }

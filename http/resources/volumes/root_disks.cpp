@@ -68,10 +68,23 @@ string_map volume_json::noted_config(const string_map& notes) {
   return config;
 }
 
-response show_root_disk(const request& r, const state_view& s) {
+volume_snapshot volume_json::root_snapshot(const instance_snapshot& of) {
+  return {of.head,
+          of.home,
+          of.name,
+          of.uuid,
+          of.expires_ms,
+          value_in(of.was.config, volume_description_key),
+          noted_config(of.was.config),
+          of.expires_as};
+}
+
+response show_root_disk(api& a, const request& r, const state_view& s) {
   const auto i = find_root(s, r);
   if (!i) return error(404, "Storage volume not found");
-  auto answer = sync(volume_json::root_of(s, *i));
+  if (auto there = details_from_owner(a, r, i->owner)) return *std::move(there);
+  const auto shown = volume_json::root_of(s, *i);
+  auto answer = sync(recursion_of(r) == 0 ? shown : volume_json::with_details(a, s, *i, shown));
   answer.headers["ETag"] = etag_of(writable_notes(i->config));
   return answer;
 }
@@ -82,14 +95,7 @@ response show_root_snapshots(const request& r, const state_view& s) {
   std::vector<std::string> urls;
   std::vector<std::string> objects;
   for (const auto& one : s.all<instance_snapshot>(within(*i))) {
-    const volume_snapshot shown{one.head,
-                                one.home,
-                                one.name,
-                                one.uuid,
-                                one.expires_ms,
-                                value_in(one.was.config, volume_description_key),
-                                volume_json::noted_config(one.was.config),
-                                one.expires_as};
+    const auto shown = volume_json::root_snapshot(one);
     if (r.found.contains("snapshot") && r.found.at("snapshot") == one.name) {
       auto answer = sync(volume_json::snapshot(shown, one.name));
       answer.headers["ETag"] = etag_of(writable_notes(one.was.config));

@@ -13,6 +13,7 @@
 #include "http/resources/instances/snapshots_json.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/volumes/volume_json.hpp"
+#include "http/routing/streamed_response.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -48,34 +49,6 @@ std::string source_of(const state_view& s, const volume& v, const std::string& n
   return url.substr(0, url.find('?'));
 }
 
-std::string shown(const workflows::volume_backup& f) {
-  json_writer w;
-  w.begin_object().field("name", f.name).field("created_at", render::time(f.made_ms));
-  w.field("expires_at", render::time_or_zero(f.expires_ms)).field("volume_only", f.volume_only);
-  return w.field("optimized_storage", false).end_object().take();
-}
-
-workflows::packed_volume plan_of(api& a, const state_view& s, const volume& v, bool volume_only) {
-  workflows::packed_volume p{v, {workflows::place_of(a.work(), s, v)}, {"backup/volume"}, {}, {}};
-  json_writer kept;
-  kept.begin_array();
-  std::vector<std::string> names;
-  for (const auto& one : s.all<volume_snapshot>(within(v))) {
-    if (volume_only) break;
-    p.files.push_back({p.files[0].data_dir, p.files[0].pool, one.uuid});
-    p.names.push_back("backup/volume-snapshots/" + one.name);
-    names.push_back(one.name);
-    kept.raw(volume_json::snapshot(one, one.name));
-  }
-  const auto on = s.by_name<storage_pool>({}, p.files[0].pool);
-  json_writer config;
-  config.begin_object().key("volume").raw(volume_json::whole(s, v, {access::full, {}}));
-  config.key("volume_snapshots").raw(kept.end_array().take());
-  p.index = backup_index({v.name, on ? on->driver : "dir", p.files[0].pool, "custom", names},
-                         config.end_object().take());
-  return p;
-}
-
 /// As those of instances. @errors errc::forbidden: its project allows none
 status check_backups(const state_view& s, const volume& v) {
   backup like;
@@ -96,6 +69,9 @@ response begin_backup_work(api& a, const state_view& s, const volume& v, const c
 response create_volume_backup(api& a, const request& r) {
   const auto body = json_object::parse(r.body);
   if (!body) return error(body.error());
+  if (auto good = wants_stream(r) ? check_direct_backup(*a.server().local_view(), *body) : ok();
+      !good)
+    return error(good.error());
   return at_volume(a, r, [&](const state_view& s, const volume& v) {
     (void)body->flag("optimized_storage");  // a wish; no pool here has a form of its own
     const auto folder = workflows::backups_of(a.work(), s, v);
@@ -117,11 +93,15 @@ response create_volume_backup(api& a, const request& r) {
     if (auto good = text_rules::check_path_name("backup", made.name); !good)
       return error(good.error());
     if (is_taken(made.name)) return error(409, "Backup \"" + made.name + "\" already exists");
-    if (v.content == "iso")
-      return error(400, "ISO volumes cannot be backed up: keep the original ISO file instead");
     if (auto may = check_backups(s, v); !may) return error(may.error());
-    auto what = plan_of(a, s, v, made.volume_only);
+    auto what = plan_volume_backup(a, s, v, !made.volume_only, "backup");
     what.compression = *std::move(compression);
+    if (wants_stream(r)) {
+      a.tell(r, "storage-volume-backup-retrieved", r.path);
+      return streamed_response([&a, by = a.for_whom(r), what](const part_sink& take) {
+        return workflows::stream_volume_backup(a.work(), by, what, take);
+      });
+    }
     return begin_backup_work(a, s, v, "Creating storage volume backup", made.name,
                              [&a, r, what, folder, made, source = source_of(s, v, made.name)] {
                                auto done = workflows::make_volume_backup(a.work(), a.for_whom(r),
@@ -138,9 +118,9 @@ response show_volume_backups(api& a, const request& r) {
     std::vector<std::string> urls;
     std::vector<std::string> objects;
     for (const auto& f : workflows::backups_in(workflows::backups_of(a.work(), s, v))) {
-      if (name != r.found.end() && name->second == f.name) return sync(shown(f));
+      if (name != r.found.end() && name->second == f.name) return sync(volume_json::backup(f));
       urls.push_back(url_of(s, v, f.name));
-      objects.push_back(shown(f));
+      objects.push_back(volume_json::backup(f));
     }
     return name == r.found.end() ? list_answer(r, urls, objects) : error(404, no_volume_backup);
   });
@@ -250,6 +230,57 @@ response import_iso(api& a, const request& r, std::shared_ptr<storage::image_upl
 
 }  // namespace
 
+std::string volume_json::backup(const workflows::volume_backup& f) {
+  json_writer w;
+  w.begin_object().field("name", f.name).field("created_at", render::time(f.made_ms));
+  w.field("expires_at", render::time_or_zero(f.expires_ms)).field("volume_only", f.volume_only);
+  return w.field("optimized_storage", false).end_object().take();
+}
+
+std::string volume_json::backup_config(const state_view& s, const volume& v, bool with_snapshots) {
+  const auto pool = s.row<storage_pool>({}, v.pool).value_or(storage_pool{});
+  json_writer w;
+  w.begin_object().key("volume").raw(whole(s, v, {access::full, {}}));
+  w.key("pool").begin_object().field("name", pool.name).field("driver", pool.driver).end_object();
+  w.key("volume_snapshots").begin_array();
+  if (with_snapshots)
+    for (const auto& one : s.all<volume_snapshot>(within(v))) w.raw(snapshot(one, one.name));
+  return w.end_array().end_object().take();
+}
+
+std::vector<std::string> names_in_backup(const std::string& prefix,
+                                         const std::vector<volume_snapshot>& snapshots) {
+  std::vector<std::string> names{prefix + "/volume"};
+  for (const auto& one : snapshots) names.push_back(prefix + "/volume-snapshots/" + one.name);
+  return names;
+}
+
+workflows::packed_volume plan_volume_backup(api& a, const state_view& s, const volume& v,
+                                            bool with_snapshots, const std::string& prefix) {
+  const auto snapshots =
+      with_snapshots ? s.all<volume_snapshot>(within(v)) : std::vector<volume_snapshot>{};
+  const auto own = workflows::place_of(a.work(), s, v);
+  workflows::packed_volume p{v, {own}, names_in_backup(prefix, snapshots), {}, {}};
+  std::vector<std::string> names;
+  for (const auto& one : snapshots) {
+    p.files.push_back({own.data_dir, own.pool, one.uuid});
+    names.push_back(one.name);
+  }
+  const auto on = s.by_name<storage_pool>({}, own.pool);
+  p.index = backup_index({v.name, on ? on->driver : "dir", own.pool, "custom", names},
+                         volume_json::backup_config(s, v, with_snapshots));
+  return p;
+}
+
+result<std::vector<volume_snapshot>> read_backed_up_snapshots(const json_object& config,
+                                                              const volume& v) {
+  std::vector<volume_snapshot> all;
+  for (const auto& entry : config.objects("volume_snapshots").value_or(std::vector<json_object>{}))
+    if (auto good = check_volume_config(all.emplace_back(read_kept(entry, v)).config); !good)
+      return good.error();
+  return all;
+}
+
 response import_volume(api& a, const request& asked) {
   auto begun = storage::image_upload::begin(a.server().data_dir());
   if (!begun) return error(begun.error());
@@ -271,19 +302,15 @@ response import_volume(api& a, const request& asked) {
   if (!state) return error(state.error());
   const auto& s = *state->state;
   if (auto good = settle_place(a, r, s, *v); !good) return error(good.error());
-  std::vector<volume_snapshot> kept;
-  for (const auto& one : config.objects("volume_snapshots").value_or(std::vector<json_object>{}))
-    kept.push_back(read_kept(one, *v));
-  for (const auto& one : kept)
-    if (auto good = check_volume_config(one.config); !good) return error(good.error());
+  const auto kept = read_backed_up_snapshots(config, *v);
+  if (!kept) return error(kept.error());
   auto o = a.new_operation("Restoring storage volume backup", project_name(s, v->head.project));
   o.resources["storage_volumes"] = {state::path_of(s, *v)};
-  std::vector<std::string> names{"backup/volume"};
-  for (const auto& one : kept) names.push_back("backup/volume-snapshots/" + one.name);
+  const auto names = names_in_backup("backup", *kept);
   return a.start_operation(
       std::move(o), [=, &a, by = a.for_whom(r), v = *v](node::operations::handle&) {
         return workflows::create_volume_from_files(
-            a.work(), by, v, kept, [&](const volumes::places& to, const std::string& cluster) {
+            a.work(), by, v, *kept, [&](const volumes::places& to, const std::string& cluster) {
               return volumes::unpack(file->path(), names, to, cluster);
             });
       });

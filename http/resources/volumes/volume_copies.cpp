@@ -3,6 +3,7 @@
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/volumes.hpp"
+#include "actors/workflows/older_snapshots.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "actors/workflows/volumes/shared_handover.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
@@ -67,9 +68,10 @@ std::optional<response> passed_on(api& a, const request& r, const state_view& s,
 
 /// Its snapshots come along, under new uuids.
 void add_snapshots(const state_view& s, workflows::volume_transfer& j, project_id home,
-                   bool are_new) {
+                   bool are_new, const std::set<std::string>& excluded = {}) {
   j.what.replaces_kept = true;
   for (auto one : s.all<volume_snapshot>(within(j.of))) {
+    if (excluded.contains(one.name)) continue;
     one.uuid = renewed(j, one.uuid);
     one.home = home;
     if (are_new) one.head = head_of_copy(one);
@@ -103,7 +105,11 @@ status plan_copy(const state_view& s, const json_object& body, const std::string
   next.uuid = renewed(j, files);
   const row_key key{table::volume, next.head.project, there ? there->head.id : object_id{}};
   j.what = {key, there ? there->head.modified : log_index{}, next};
-  if (with_snapshots) add_snapshots(s, j, next.head.project, true);
+  std::set<std::string> excluded;
+  if (there && body.object("source").flag("refresh_exclude_older"))
+    excluded = workflows::older_missing_snapshots(s.all<volume_snapshot>(within(j.of)),
+                                                  s.all<volume_snapshot>(within(*there)));
+  if (with_snapshots) add_snapshots(s, j, next.head.project, true, excluded);
   if (there) return ok();
   return state::check_restrictions(s, nullptr, next);
 }

@@ -5,6 +5,8 @@
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/volumes.hpp"
 #include "http/resources/instances/requests.hpp"
+#include "http/routing/streamed_response.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/projects.hpp"
 
 namespace muster::http {
@@ -35,6 +37,8 @@ result<volume> volume_asked(const state_view& s, const request& r) {
 
 response forward_volume_request(api& a, const request& r, const member& owner) {
   constexpr std::chrono::minutes change_timeout{10};
+  if (r.method == "POST" && wants_stream(r) && r.way->row->path.ends_with("/backups"))
+    return forward_for_stream(a, r, owner.id());
   return r.method == "GET" ? a.forward(r, owner) : a.forward(r, owner, change_timeout);
 }
 
@@ -70,8 +74,16 @@ std::string location_of(const state_view& s, member_id of) {
 std::string whole(const state_view& s, const volume& v, const caller& who) {
   std::vector<std::string> urls;
   for (const auto& user : state::users_of_volume(s, v)) urls.push_back(state::path_of(s, user));
+  if (const auto key = state::server_key_of(s, v); !key.empty()) {
+    const bool has_target = s.only<cluster>().value_or(cluster{}).enabled;
+    urls.push_back("/1.0" +
+                   (has_target ? "?target=" + percent_encode(location_of(s, v.owner)) : "") + "#" +
+                   key);
+  }
+  auto config = v.config;
+  if (instance_owning(s, v)) config[dependent_key] = "true";
   json_writer w;
-  w.begin_object().field("config", v.config).field("description", v.description);
+  w.begin_object().field("config", config).field("description", v.description);
   w.field("name", v.name).field("type", "custom").field("used_by", who.seen_of(std::move(urls)));
   w.field("location", location_of(s, v.owner));
   w.field("content_type", shown_content(v.content));

@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/workflows/volumes/volume_backups.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "http/routing/api.hpp"
 
@@ -23,10 +24,22 @@ response move_volume(api& a, const request& r);
 
 /// A new volume from the file of a backup in the body.
 response import_volume(api& a, const request& r);
+/// Returns the directories in a backup that hold a volume and its snapshots.
+std::vector<std::string> names_in_backup(const std::string& prefix,
+                                         const std::vector<volume_snapshot>& snapshots);
+workflows::packed_volume plan_volume_backup(api& a, const state_view& s, const volume& v,
+                                            bool with_snapshots, const std::string& prefix);
+/// Parses the snapshots in the configuration that `volume_json::backup_config` writes.
+result<std::vector<volume_snapshot>> read_backed_up_snapshots(const json_object& config,
+                                                              const volume& v);
+
 /// Root disks of instances in the pool of a request. Instances change them; what users note of the
 /// volume itself is kept in the instance's record, and goes with it.
 std::vector<instance> root_disks(const state_view& s, const request& r, std::vector<instance> all);
-response show_root_disk(const request& r, const state_view& s);
+/// Returns the owner's response to a recursive request, if another member is the owner and
+/// responds.
+std::optional<response> details_from_owner(api& a, const request& r, member_id owner);
+response show_root_disk(api& a, const request& r, const state_view& s);
 /// All of them, or the one that the path names.
 response show_root_snapshots(const request& r, const state_view& s);
 response change_root_disk(api& a, const request& r);
@@ -45,6 +58,13 @@ std::string snapshot(const volume_snapshot& of, const std::string& name,
 std::string root_of(const state_view& s, const instance& i);
 /// What users have noted of it, in the instance's configuration.
 string_map noted_config(const string_map& notes);
+volume_snapshot root_snapshot(const instance_snapshot& of);
+std::string backup(const workflows::volume_backup& f);
+/// Describes the volume in the index of a backup.
+std::string backup_config(const state_view& s, const volume& v, bool with_snapshots);
+/// Adds the snapshots to a rendered volume, and on its member also the backups and the state.
+std::string with_details(api& a, const state_view& s, const volume& v, std::string rendered);
+std::string with_details(api& a, const state_view& s, const instance& i, std::string rendered);
 }  // namespace volume_json
 
 /// Forwards a request to the member that has the volume. Creation, restore and deletion are

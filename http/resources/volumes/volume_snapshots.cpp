@@ -8,6 +8,7 @@
 #include "http/resources/migration/migration.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/volumes/volume_json.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/projects.hpp"
 #include "storage/instances/snapshot_names.hpp"
@@ -18,6 +19,11 @@ namespace muster::http {
 namespace {
 
 response no_volume_snapshot() { return error(404, "Storage volume snapshot not found"); }
+
+response follows_instance(const volume& v) {
+  return error(400, "The snapshots of the dependent volume \"" + v.name +
+                        "\" follow those of its instance: use incus snapshot");
+}
 
 result<volume_snapshot> read_volume_snapshot(const state_view& s, const volume& v,
                                              const json_object& body) {
@@ -61,6 +67,7 @@ response create_volume_snapshot(api& a, const request& r) {
   const auto body = json_object::parse(r.body);
   if (!body) return error(body.error());
   return at_volume(a, r, [&](const state_view& s, const volume& v) {
+    if (instance_owning(s, v)) return follows_instance(v);
     auto made = read_volume_snapshot(s, v, *body);
     if (!made) return error(made.error());
     return begin_on_volume(a, s, v, *made, "Creating storage volume snapshot",
@@ -108,6 +115,7 @@ response edit_volume_snapshot(api& a, const request& r) {
     const bool is_whole = q.method == "PUT";
     if (is_whole || (*body)->has("expires_at"))
       if (auto good = apply_expiry(s, **body, "", *one); !good) return error(good.error());
+    if (one->expires_ms != 0 && instance_owning(s, *v)) return follows_instance(*v);
     one->description = (*body)->text("description", is_whole ? "" : one->description);
     const auto seen = one->head.modified;
     return {replace_object{*std::move(one), seen}, empty_sync()};
@@ -124,6 +132,11 @@ response change_volume_snapshot(api& a, const request& r) {
   return at_volume(a, r, [&](const state_view& s, const volume& v) {
     auto one = s.by_name<volume_snapshot>(within(v), r.found.at("snapshot"));
     if (!one) return no_volume_snapshot();
+    // A snapshot that the instance lacks is left from an interrupted operation, and may be deleted.
+    if (const auto owner = instance_owning(s, v);
+        owner && !body->flag("migration") &&
+        (r.method != "DELETE" || s.find(table::instance_snapshot, within(*owner), one->name)))
+      return follows_instance(v);
     const auto write = [&a, r](command_body what) -> status {
       auto done = a.submit(r, std::move(what));
       return done ? ok() : status(done.error());

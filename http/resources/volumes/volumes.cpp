@@ -2,9 +2,11 @@
 
 #include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/rpc/parallel.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules.hpp"
+#include "http/config/spread_keys.hpp"
 #include "http/config/volume_keys.hpp"
 #include "http/resources/migration/migration.hpp"
 #include "http/resources/resources.hpp"
@@ -59,8 +61,20 @@ namespace {
 void take_defaults(const storage_pool& pool, volume& v) {
   constexpr std::string_view of_volumes = "volume.";
   for (const auto& [key, value] : pool.config)
-    if (key.starts_with(of_volumes)) v.config.try_emplace(key.substr(of_volumes.size()), value);
+    if (key.starts_with(of_volumes) &&
+        !key.starts_with("volume.lvm."))  // those describe the thin pool
+      v.config.try_emplace(key.substr(of_volumes.size()), value);
   if (v.content == "block") v.config.try_emplace("size", "10GiB");
+}
+
+/// Removes the derived key `dependent` from a client's configuration, which must not change it.
+status take_dependent_key(string_map& config, bool is_dependent) {
+  const bool wanted = units::is_true(value_in(config, dependent_key));
+  config.erase(dependent_key);
+  if (wanted == is_dependent) return ok();
+  return fail(
+      errc::bad_request,
+      "The key \"dependent\" cannot be changed on a volume: set it on the instance's disk device");
 }
 
 response create_volume(api& a, const request& r, const std::string& in_path) {
@@ -86,6 +100,9 @@ response create_volume(api& a, const request& r, const std::string& in_path) {
   const bool is_new = body->object("source").text("type") != "migration";
   if (is_new && v->content == "iso")
     return error(400, "An ISO volume is created from a file: use incus storage volume import");
+  if (auto good = is_new ? take_dependent_key(v->config, false) : ok(); !good)
+    return error(good.error());
+  if (auto known = check_keys_known_to_all(s, v->config); !known) return error(known.error());
   if (auto known = check_content(s, *v); !known) return error(known.error());
   if (is_new)
     take_defaults(*pool, *v);
@@ -111,6 +128,32 @@ bool is_volume_type(std::string_view type) {
   return std::find(all.begin(), all.end(), type) != all.end();
 }
 
+/// Asks the other members for their volumes, with the details that only they know. Returns the JSON
+/// list of each member that responds.
+std::map<member_id, std::string> lists_of_other_members(api& a, const request& r,
+                                                        const state_view& s) {
+  constexpr std::size_t threads = 16;
+  const auto target = r.parameter("target");
+  auto others = a.work().others_online(s);
+  std::erase_if(others, [&](const member& m) { return !target.empty() && m.name != target; });
+  std::vector<std::string> lists(others.size());
+  const auto ask = [&](std::size_t n) {
+    auto targeted = r;
+    targeted.target = r.target.substr(0, r.target.find('?')) +
+                      "?recursion=2&target=" + percent_encode(others[n].name);
+    for (const std::string name : {"project", "all-projects", "filter"})
+      if (r.query.contains(name))
+        targeted.target += "&" + name + "=" + percent_encode(r.parameter(name));
+    if (const auto answer = details_from_owner(a, targeted, others[n].id()))
+      lists[n] = json_at(answer->body, "metadata").value_or("");
+  };
+  rpc::run_in_parallel(others.size(), threads, [&] { return ask; });
+  std::map<member_id, std::string> all;
+  for (std::size_t n = 0; n < others.size(); ++n)
+    if (lists[n].starts_with('[')) all[others[n].id()] = std::move(lists[n]);
+  return all;
+}
+
 response list_volumes(api& a, const request& r, const state_view& s) {
   const auto pool = s.find(table::storage_pool, {}, r.found.at("pool"));
   if (!pool) return error(404, "Storage pool not found");
@@ -120,7 +163,12 @@ response list_volumes(api& a, const request& r, const state_view& s) {
   const auto target = r.parameter("target");
   const auto on = s.by_name<member>({}, target);
   if (!target.empty() && !on) return error(404, "Cluster member not found");
-  const auto is_elsewhere = [&](member_id owner) { return on && owner != on->id(); };
+  const bool is_full = recursion_of(r) >= 2;
+  const auto listed =
+      is_full ? lists_of_other_members(a, r, s) : std::map<member_id, std::string>{};
+  const auto is_elsewhere = [&](member_id owner) {
+    return (on && owner != on->id()) || listed.contains(owner);
+  };
   const auto who = a.caller_of(r);
   std::vector<std::string> urls;
   std::vector<std::string> objects;
@@ -129,6 +177,7 @@ response list_volumes(api& a, const request& r, const state_view& s) {
       if (v.pool != *pool || is_elsewhere(v.owner)) continue;
       urls.push_back(state::path_of(s, v));
       objects.push_back(volume_json::whole(s, v, who));
+      if (is_full) objects.back() = volume_json::with_details(a, s, v, objects.back());
       for (const auto& one : s.all<volume_snapshot>(within(v))) {
         urls.push_back(state::path_of(s, one));
         objects.push_back(volume_json::listed(s, v, one));
@@ -140,15 +189,24 @@ response list_volumes(api& a, const request& r, const state_view& s) {
       urls.push_back("/1.0/storage-pools/" + percent_encode(r.found.at("pool")) + "/volumes/" +
                      i.type + "/" + i.name);
       objects.push_back(volume_json::root_of(s, i));
+      if (is_full) objects.back() = volume_json::with_details(a, s, i, objects.back());
     }
-  return list_answer(r, urls, objects);
+  if (listed.empty()) return list_answer(r, urls, objects);
+  auto all = filtered_list(r, objects);
+  if (!all) return error(all.error());
+  for (const auto& [owner, list] : listed)
+    if (list != "[]")
+      *all = *all == "[]" ? list : all->substr(0, all->size() - 1) + "," + list.substr(1);
+  return sync(*all);
 }
 
 response show_volume(api& a, const request& r, const state_view& s) {
-  if (instances::is_instance_kind(r.found.at("type"))) return show_root_disk(r, s);
+  if (instances::is_instance_kind(r.found.at("type"))) return show_root_disk(a, r, s);
   const auto v = volume_asked(s, r);
   if (!v) return error(v.error());
-  auto answer = sync(volume_json::whole(s, *v, a.caller_of(r)));
+  if (auto there = details_from_owner(a, r, v->owner)) return *std::move(there);
+  const auto shown = volume_json::whole(s, *v, a.caller_of(r));
+  auto answer = sync(recursion_of(r) == 0 ? shown : volume_json::with_details(a, s, *v, shown));
   answer.headers["ETag"] = etag_of(volume_json::writable(*v));
   return answer;
 }
@@ -183,6 +241,8 @@ response update_volume(api& a, const request& r, const state_view& s, const volu
   if (const auto from = body->text("restore"); !from.empty()) return restore_from(a, r, s, v, from);
   const bool is_whole = r.method == "PUT";
   auto next = v;
+  const bool is_dependent = instance_owning(s, v).has_value();
+  if (is_dependent) next.config[dependent_key] = "true";
   if (is_whole) next.config.clear();
   for (auto& [key, value] : body->map("config").value_or(string_map{})) next.config[key] = value;
   std::erase_if(next.config, [](const auto& item) { return item.second.empty(); });
@@ -190,6 +250,8 @@ response update_volume(api& a, const request& r, const state_view& s, const volu
     next.config.insert(*marker);
   next.description = body->text("description", is_whole ? "" : v.description);
   if (auto good = body->good(); !good) return error(good.error());
+  if (auto good = take_dependent_key(next.config, is_dependent); !good) return error(good.error());
+  if (auto known = check_keys_known_to_all(s, next.config); !known) return error(known.error());
   if (v.content == "iso" && next.config != v.config)
     return error(400, "ISO volume configuration cannot be changed");
   if (auto good = check_volume_config(next.config, v.config); !good) return error(good.error());
@@ -202,6 +264,18 @@ response update_volume(api& a, const request& r, const state_view& s, const volu
   const auto done = applied ? a.submit(r, replace_object{next, v.head.modified}) : applied.error();
   workflows::enforce_size(a.work(), key_of(v));  // after a failure, this restores the driver's keys
   return done ? empty_sync() : error(done.error());
+}
+
+response rebuild_volume(api& a, const request& r) {
+  return at_volume(a, r, [&](const state_view& s, const volume& v) {
+    if (v.content == "iso")
+      return error(400, "ISO volumes cannot be rebuilt: import the file again");
+    auto o = a.new_operation("Rebuilding storage volume", project_name(s, v.head.project));
+    o.resources["storage_volumes"] = {state::path_of(s, v)};
+    return a.start_operation(std::move(o), [&a, by = a.for_whom(r), v](node::operations::handle&) {
+      return workflows::rebuild_volume(a.work(), by, v);
+    });
+  });
 }
 
 response change_volume(api& a, const request& r) {
@@ -235,6 +309,8 @@ void add_volume_routes(router& routes, api& a) {
   routes.add("GET", one, a.reading([&a](const request& r, const captures&, const state_view& s) {
     return show_volume(a, r, s);
   }));
+  routes.add("POST", one + "/rebuild",
+             [&a](const request& r, const captures&) { return rebuild_volume(a, r); });
   for (const char* method : {"PUT", "PATCH", "POST", "DELETE"})
     routes.add(method, one,
                [&a](const request& r, const captures&) { return change_volume(a, r); });

@@ -1,6 +1,8 @@
 #include "storage/images/parts/tar_bytes.hpp"
 
 #include "storage/disk/disk_room.hpp"
+#include "storage/disk/read_all.hpp"
+#include "storage/disk/write_all.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -15,6 +17,7 @@ namespace muster::storage {
 namespace {
 
 constexpr const char* program = "/usr/bin/sqfs2tar";
+constexpr const char* writer_program = "/usr/bin/tar2sqfs";
 constexpr int squashfs_fd = 3;
 
 failure not_done(const std::string& path) {
@@ -41,26 +44,31 @@ result<int> copy_of(const file_part& part, int file) {
 }
 
 /// Nobody's process: a stranger has made what it reads.
-std::vector<const char*> command() {
-  std::vector<const char*> all{"/usr/bin/prlimit", "--as=2147483648", "--fsize=0", "--core=0"};
+std::vector<const char*> command(bool writes) {
+  std::vector<const char*> all{"/usr/bin/prlimit", "--as=2147483648", "--core=0"};
+  if (!writes) all.push_back("--fsize=0");
   if (::geteuid() == 0)
     for (const char* word :
          {"/usr/bin/setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "--no-new-privs"})
       all.push_back(word);
-  for (const char* word : {program, "/proc/self/fd/3"}) all.push_back(word);
+  all.push_back(writes ? writer_program : program);
+  if (writes)
+    all.insert(all.end(), {"--quiet", "--force", "--no-skip", "--compressor=xz", "--num-jobs=2"});
+  all.push_back("/proc/self/fd/3");
   all.push_back(nullptr);
   return all;
 }
 
-result<pid_t> begin(int squashfs, int out) {
+/// Starts the conversion of `squashfs` to the pipe `tar`, or with `writes` in the other direction.
+result<pid_t> begin(int squashfs, int tar, bool writes = false) {
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);
   posix_spawn_file_actions_adddup2(&files, squashfs, squashfs_fd);
-  posix_spawn_file_actions_addopen(&files, 0, "/dev/null", O_RDONLY, 0);
-  posix_spawn_file_actions_adddup2(&files, out, 1);
+  posix_spawn_file_actions_addopen(&files, writes ? 1 : 0, "/dev/null", O_RDWR, 0);
+  posix_spawn_file_actions_adddup2(&files, tar, writes ? 0 : 1);
   posix_spawn_file_actions_addopen(&files, 2, "/dev/null", O_WRONLY, 0);
   posix_spawn_file_actions_addclosefrom_np(&files, squashfs_fd + 1);
-  auto words = command();
+  auto words = command(writes);
   char* no_environment[] = {nullptr};
   pid_t child = 0;
   const int code = ::posix_spawn(&child, words.front(), &files, nullptr,
@@ -133,6 +141,35 @@ result<std::string_view> tar_bytes::read_block() {
     return fail(errc::bad_request, "the squashfs is damaged or has an unsupported format");
   left_ -= static_cast<std::uint64_t>(n);
   return std::string_view(block_.data(), static_cast<std::size_t>(n));
+}
+
+status pack_archive(const std::string& compression, const std::string& directory,
+                    const tar_packer& pack, const part_sink& take) {
+  if (compression != "squashfs") return pack(compression, take);
+  if (::access(writer_program, X_OK) != 0)
+    return fail(errc::refused,
+                "the program tar2sqfs is missing: install the Debian package squashfs-tools-ng");
+  const descriptor file(::open(directory.c_str(), O_RDWR | O_TMPFILE | O_EXCL | O_CLOEXEC, 0600));
+  int ends[2];
+  if (file.fd < 0 || ::fchmod(file.fd, 0666) != 0 || ::pipe2(ends, O_CLOEXEC) != 0)
+    return not_done(directory);
+  const auto child = begin(file.fd, ends[0], true);
+  ::close(ends[0]);
+  const auto convert = [&](std::string_view part) {
+    // tar2sqfs does not read the padding at the end, so only its exit status shows a failure.
+    (void)write_all(ends[1], part);
+    return check_room(directory, part.size());
+  };
+  auto packed = child ? pack("none", convert) : child.error();
+  ::close(ends[1]);
+  int state = -1;
+  while (child && ::waitpid(*child, &state, 0) < 0 && errno == EINTR) {
+  }
+  if (!packed) return packed;
+  if (state != 0)
+    return fail(errc::refused,
+                "tar2sqfs failed to convert the files to SquashFS: choose another compression");
+  return read_all(file.fd, "the SquashFS file", take);
 }
 
 }  // namespace muster::storage

@@ -1,5 +1,6 @@
 #pragma once
 #include "schemas/basic/result.hpp"
+#include "schemas/basic/streams.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/images/parts/gzip_reader.hpp"
 
@@ -48,5 +49,12 @@ private:
   std::vector<char> block_ = std::vector<char>(1u << 18);
   std::unique_ptr<gzip_reader> gzip_;
 };
+
+/// Writes a tarball with the given compression.
+using tar_packer = std::function<status(const std::string& compression, const part_sink& take)>;
+/// Passes the archive that `pack` writes to `take`. For the compression "squashfs", the tarball is
+/// converted in an unnamed file in `directory`.
+status pack_archive(const std::string& compression, const std::string& directory,
+                    const tar_packer& pack, const part_sink& take);
 
 }  // namespace muster::storage

@@ -79,15 +79,25 @@ result<id_range> begin_alone(const container& c) {
   return alone ? file_ids_of(c) : alone.error();
 }
 
+status add_directories(storage::image_writer& out, const box::name_pairs& all) {
+  for (const auto& [path, name] : all) {
+    if (::chdir(path.c_str()) != 0)
+      return fail(errc::refused, "cannot enter " + path + ": " + std::strerror(errno));
+    if (auto added = out.add_tree(name); !added) return added;
+  }
+  return ok();
+}
+
 status pack_image(const box::publish& request, layout how) {
   auto ids = begin_alone(request.target);
   if (!ids) return ids.error();
   auto root = open_root(request.target, request.target.tree, how, *ids);
   if (!root) return root.error();
   std::vector<folder> roots;
-  roots.push_back({"rootfs", *root});
+  if (!request.omits_root) roots.push_back({request.omits_metadata ? "." : "rootfs", *root});
   auto out = storage::image_writer::begin(STDOUT_FILENO, request.compression);
   if (!out) return out.error();
+  if (request.omits_metadata) return add_roots(*out, roots, *ids);
   if (auto begun = out->add_file("metadata.yaml", request.metadata); !begun) return begun;
   if (auto added = add_templates(*out, request.target, "templates"); !added) return added;
   return add_roots(*out, roots, *ids);
@@ -113,6 +123,7 @@ status pack_backup(const box::backup& request, layout how) {
     if (auto added = out->add_file(name, *text); !added) return added;
   if (auto added = add_templates(*out, request.target, "backup/container/templates"); !added)
     return added;
+  if (auto added = add_directories(*out, request.directories); !added) return added;
   return add_roots(*out, roots, *ids);
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 #include "schemas/box/requests.hpp"
+#include "storage/images/image_writer.hpp"
 #include "storage/instances/container_files.hpp"
 #include "tools/box/files/mounts.hpp"
 
@@ -13,5 +14,8 @@ result<id_range> begin_alone(const container& c);
 status begin_alone();
 status pack_image(const box::publish& request, layout how);
 status pack_backup(const box::backup& request, layout how);
+
+/// Adds directories to an archive. `all` has the path of each, and its name in the archive.
+status add_directories(storage::image_writer& out, const box::name_pairs& all);
 
 }  // namespace muster::instances

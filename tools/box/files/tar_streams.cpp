@@ -106,10 +106,7 @@ status pack_folders(const box::pack_directories& request) {
   auto out = storage::image_writer::begin(STDOUT_FILENO, request.compression);
   if (!out) return out.error();
   if (auto added = out->add_file("backup/index.yaml", request.index); !added) return added;
-  for (const auto& [path, name] : request.directories) {
-    if (::chdir(path.c_str()) != 0) return creation_failure(path);
-    if (auto added = out->add_tree(name); !added) return added;
-  }
+  if (auto added = add_directories(*out, request.directories); !added) return added;
   return out->finish();
 }
 

@@ -4,6 +4,8 @@
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/disk_room.hpp"
+#include "storage/disk/read_all.hpp"
+#include "storage/disk/write_all.hpp"
 #include "storage/driver_volumes/anchors.hpp"
 #include "storage/identity.hpp"
 #include "storage/images/image_writer.hpp"
@@ -11,6 +13,7 @@
 #include "storage/instances/image_texts.hpp"
 #include "storage/instances/vm_files.hpp"
 #include "tools/box/files/copy_tree.hpp"
+#include "tools/box/files/pack.hpp"
 
 #include <cstring>
 #include <fcntl.h>
@@ -193,13 +196,19 @@ status pack_vm_image(const box::publish& request) {
       ::open((files + root_name).c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
   const storage::descriptor to(::open(directory.c_str(), O_RDWR | O_TMPFILE | O_CLOEXEC, 0600));
   if (from.fd < 0 || to.fd < 0) return errno_failure("copy " + files + root_name);
-  if (auto made = convert_disk(from.fd, "raw", to.fd, "qcow2", directory); !made) return made;
+  if (!request.omits_root)
+    if (auto made = convert_disk(from.fd, "raw", to.fd, "qcow2", directory); !made) return made;
+  if (request.omits_metadata)
+    return storage::read_all(to.fd, "the converted disk", [](std::string_view part) {
+      return storage::write_all(STDOUT_FILENO, part) ? ok()
+                                                     : status(errno_failure("write the image"));
+    });
   auto out = storage::image_writer::begin(STDOUT_FILENO, request.compression);
   if (!out) return out.error();
   auto added = out->add_file("metadata.yaml", request.metadata);
   for (const auto& [name, text] : templates_of(request.target))
     if (added) added = out->add_file("templates/" + name, text);
-  if (added) added = out->add_disk(storage::disk_name, to.fd, false);
+  if (added && !request.omits_root) added = out->add_disk(storage::disk_name, to.fd, false);
   return added ? out->finish() : added;
 }
 
@@ -214,6 +223,7 @@ status pack_vm_backup(const box::backup& request) {
           add_vm_to_archive(*out, request.target, tree, "backup/virtual-machine-snapshots/" + name);
   if (added)
     added = add_vm_to_archive(*out, request.target, request.tree, "backup/virtual-machine");
+  if (added) added = add_directories(*out, request.directories);
   return added ? out->finish() : added;
 }
 

@@ -41,6 +41,8 @@ result<parsed_source> parse_source(const storage::pool_source& source) {
   if (!is_lvm_name(group))
     return fail(errc::refused,
                 "\"" + group + "\" is not a valid name for a volume group: set lvm.vg_name");
+  if (is_group && !value("lvm.metadata_size", "").empty())
+    return fail(errc::refused, "lvm.metadata_size applies only to a new volume group: unset it");
   if (!is_file && !value("size", "").empty())
     return fail(errc::refused, "size applies only to a pool in a loop file: unset size or source");
   if ((is_file || is_group) && units::is_true(value("source.wipe", "")))
@@ -65,6 +67,13 @@ result<std::optional<std::string>> tags_of(const std::string& group) {
       output_of({"vgs", "--noheadings", "-o", "vg_name,vg_tags", "--select", "vg_name=" + group});
   if (!text) return text.error();
   return text->empty() ? std::nullopt : std::optional(*text);
+}
+
+/// Returns the value of a size key as an argument for LVM; `otherwise` if the key is unset or 0.
+std::string size_argument(const storage::pool_source& source, const char* key,
+                          const std::string& otherwise = {}) {
+  const auto bytes = units::bytes(value_in(source.config, key)).value_or(0);
+  return bytes == 0 ? otherwise : std::to_string((bytes + 1023) >> 10) + "k";
 }
 
 status create_group(const storage::pool_source& source, const parsed_source& from,
@@ -92,7 +101,9 @@ status create_group(const storage::pool_source& source, const parsed_source& fro
     return made;
   const auto device = from.is_file ? loop_device_of(from.text) : from.text;
   // The metadata area limits the number of volumes; the default suffices only for about 1,000.
-  return device ? run({"vgcreate", "--metadatasize=16m", "--addtag", from.tag, group, *device})
+  return device ? run({"vgcreate",
+                       "--metadatasize=" + size_argument(source, "lvm.metadata_size", "16m"),
+                       "--addtag", from.tag, group, *device})
                 : device.error();
 }
 
@@ -116,10 +127,16 @@ status create_own_volume(const storage::pool_source& source, const parsed_source
       "lvcreate",          "--yes",    "--extents=" + std::to_string(100 - spare_percent) + "%FREE",
       "--errorwhenfull=y", "--addtag", from.tag,
       "--thinpool",        pool.name,  pool.group};
-  if (const auto bytes =
-          units::bytes(value_in(source.config, "lvm.thinpool_metadata_size")).value_or(0);
-      bytes != 0)
-    command.push_back("--poolmetadatasize=" + std::to_string(bytes >> 10) + "k");
+  if (const auto size = size_argument(source, "lvm.thinpool_metadata_size"); !size.empty())
+    command.push_back("--poolmetadatasize=" + size);
+  const auto stripes = units::number(value_in(source.config, "volume.lvm.stripes")).value_or(1);
+  if (stripes > 1) command.push_back("--stripes=" + std::to_string(stripes));
+  if (const auto size = size_argument(source, "volume.lvm.stripes.size"); !size.empty())
+    command.push_back("--stripesize=" + size);
+  for (const auto& one : *all)
+    if (stripes > 1 && one.name == pool.name && std::ranges::count(one.tags, from.tag) == 0)
+      return fail(errc::refused,
+                  "The thin pool " + pool.name + " already exists: unset volume.lvm.stripes");
   auto done = has(pool.name) ? ok() : run(command);
   constexpr std::uint64_t own_bytes = 1ULL << 40;  // mostly for unpacked images
   if (done) done = has(unfinished) ? pool.activate(unfinished) : pool.create(unfinished, own_bytes);

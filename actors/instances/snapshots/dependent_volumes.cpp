@@ -1,0 +1,56 @@
+#include "actors/instances/snapshots/dependent_volumes.hpp"
+
+#include "actors/instances/vms/vm_disks.hpp"
+#include "actors/pools/volumes/shared_volumes.hpp"
+#include "schemas/attached_volumes.hpp"
+#include "schemas/row_scopes.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/file_server_locks.hpp"
+
+namespace muster::instances {
+
+status dependent_restore::prepare(const state_view& s, const orders::restore& how) {
+  auto next = of_.row;
+  if (!how.is_disk_only) next.devices = how.from.was.devices;
+  for (const auto& [device, v] : dependent_volumes_of(s, next)) {
+    const auto owner = instance_owning(s, v.row);
+    const auto from = s.by_name<volume_snapshot>(within(v.row), how.from.name);
+    if (!from || !owner || owner->head.id != of_.row.head.id) continue;
+    const auto uuid = storage::read_file("/proc/sys/kernel/random/uuid");
+    if (!uuid) return uuid.error();
+    const auto& data_dir = of_.with.data_dir;
+    const replacement one{v.row,
+                          {data_dir, v.pool, v.row.uuid},
+                          {data_dir, v.pool, uuid->substr(0, uuid->find('\n'))}};
+    auto done = of_.with.drivers.store->check_pool(v.pool);
+    if (done) done = volumes::attach_shared(s, data_dir, v.row, true);
+    if (done) done = volumes::copy({data_dir, v.pool, from->uuid}, one.new_files, of_.box.cluster);
+    if (done) done = volumes::attach_new(s, {one.new_files});
+    if (!done) return done;
+    for (const auto& files : {one.new_files, one.old_files}) {
+      auto held = vms::lock_volume(files.directory(), v.row.name);
+      if (!held) return held.error();
+      locks_.push_back(*std::move(held));
+    }
+    all_.push_back(one);
+  }
+  return ok();
+}
+
+status dependent_restore::commit() {
+  for (auto& one : all_) {
+    one.row.uuid = one.new_files.uuid;
+    const auto ended = end_file_servers(one.old_files.directory());
+    const auto done = ended ? of_.with.write(replace_object{one.row, one.row.head.modified},
+                                             of_.what.who, of_.what.trace)
+                            : ended.error();
+    if (!done)
+      return fail(done.error().code, "The root disk was restored, but not the dependent volume \"" +
+                                         one.row.name + "\": " + done.error().detail +
+                                         ". Restore the snapshot again");
+    (void)volumes::throw_replaced(one.old_files).ok();  // a later cleanup retries
+  }
+  return ok();
+}
+
+}  // namespace muster::instances

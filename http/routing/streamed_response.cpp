@@ -1,0 +1,104 @@
+#include "http/routing/streamed_response.hpp"
+
+#include "actors/link/tls/https_client.hpp"
+#include "actors/node/node.hpp"
+#include "actors/rpc/forwarding.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/disk/write_all.hpp"
+
+#include <cstring>
+#include <future>
+#include <sys/socket.h>
+
+namespace muster::http {
+
+namespace {
+
+/// A thread that writes a body to a socket. The socket's buffer limits how far the thread gets
+/// ahead.
+class body_producer {
+public:
+  body_producer(int read_end, int write_end, std::function<status(const part_sink&)> produce)
+      : from_(read_end) {
+    const auto to = std::make_shared<storage::descriptor>(write_end);
+    const auto write = [to](std::string_view part) {
+      return storage::write_all(to->fd, part)
+                 ? ok()
+                 : fail(errc::refused, "the client has closed the connection");
+    };
+    outcome_ = std::async(std::launch::async, [to, write, produce = std::move(produce)] {
+      auto done = produce(write);
+      ::shutdown(to->fd, SHUT_WR);
+      return done;
+    });
+  }
+
+  /// Waits for bytes. Returns an empty string at the end, or the thread's failure.
+  result<std::string> read() const {
+    std::string part(std::size_t{1} << 18, '\0');
+    ssize_t bytes = 0;
+    do bytes = ::recv(from_.fd, part.data(), part.size(), 0);
+    while (bytes < 0 && errno == EINTR);
+    if (bytes < 0)
+      return fail(errc::unavailable,
+                  std::string("Failed to read the response: ") + std::strerror(errno));
+    if (bytes == 0 && !outcome_.get()) return outcome_.get().error();
+    part.resize(static_cast<std::size_t>(bytes));
+    return part;
+  }
+
+private:
+  std::shared_future<status> outcome_;  ///< its destructor waits for the thread
+  storage::descriptor from_;            ///< is closed first, so that the thread's next write fails
+};
+
+}  // namespace
+
+response streamed_response(std::function<status(const part_sink&)> produce) {
+  int ends[2];
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+    return error(503, std::string("Failed to create a socket: ") + std::strerror(errno));
+  const auto producer = std::make_shared<body_producer>(ends[0], ends[1], std::move(produce));
+  auto first = producer->read();
+  if (!first) return error(first.error());
+  response out;
+  out.content_type = "application/octet-stream";
+  out.parts = [producer, next = *std::move(first)]() mutable -> result<std::string> {
+    if (next.empty()) return producer->read();
+    return std::exchange(next, {});
+  };
+  return out;
+}
+
+response forward_for_stream(api& a, const request& r, member_id to) {
+  const auto owner = a.local_member(to);
+  if (!owner || r.header("user-agent") == rpc::forwarded_mark)
+    return error(503, "The object is being moved to another cluster member: try again");
+  tls::http_request ask;
+  ask.method = r.method;
+  ask.target = r.target;
+  ask.body = r.body;
+  ask.headers = rpc::forwarded_headers(a.for_whom(r));
+  ask.headers["Content-Type"] = "application/json";
+  ask.headers["Accept"] = r.header("accept");
+  const auto answered = std::make_shared<tls::http_response>();
+  auto out =
+      streamed_response([&a, ask, owner = *owner, answered](const part_sink& take) -> status {
+        auto connection = a.server().way_to(owner, clock::now() + limits::dial_deadline);
+        if (!connection) return rpc::unreachable(owner.name, connection.error());
+        const rpc::liveness_guard online(a.peers().liveness(), owner.id(),
+                                         [&] { connection->give_up(); });
+        auto answer = connection->ask(ask, {clock::now() + std::chrono::hours(24),
+                                            std::numeric_limits<std::size_t>::max() / 2, take});
+        if (!answer) return answer.error();
+        *answered = *std::move(answer);
+        return answered->status == 200 ? ok()
+                                       : fail(errc::refused, "the member has refused the request");
+      });
+  if (out.parts || answered->status == 0) return out;
+  out.status = answered->status;
+  out.body = answered->body;
+  return out;
+}
+
+}  // namespace muster::http

@@ -1,0 +1,233 @@
+"""Checks the API extensions for volumes, backups and images with the client of Incus 7.0."""
+import json
+import os
+import tarfile
+import unittest
+from pathlib import Path
+
+from incus_test import Incus
+from loopback import Cluster, upload_image
+
+VOLUMES = "/1.0/storage-pools/default/volumes"
+DEPENDENT = "disk pool=default source=v1 path=/mnt dependent=true"
+
+
+class StorageExtensions(unittest.TestCase):
+    """The client talks to n1, and most objects are on n2. The remote "far" is another server."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster, cls.far = cls.enterClassContext(Cluster(2)), cls.enterClassContext(Cluster(1))
+        cls.directory = Path(cls.cluster.folder)
+        cls.client, cls.api = Incus(cls.cluster.folder, cls.cluster[0].dir), cls.cluster[0].unix(60)
+        cls.client("remote", "add", "far", Incus(cls.far.folder, cls.far[0].dir)("config", "trust", "add", "laptop", "-q").split()[-1])
+        upload_image(cls.api, cls.cluster.folder)
+
+    def tearDown(self):
+        for api in (self.api, self.far[0].unix(60)):
+            for instance in api.done("GET", "/1.0/instances?recursion=1"):
+                if instance["status"] == "Running":
+                    api.done("PUT", f"/1.0/instances/{instance['name']}/state", {"action": "stop", "force": True})
+                api.done("DELETE", f"/1.0/instances/{instance['name']}")
+            for url in api.done("GET", "/1.0/projects/default")["used_by"]:
+                if "/volumes/" in url:
+                    api.done("DELETE", url)
+
+    def incus(self, *commands):
+        return [self.client(*command.split(), given="") for command in commands][-1].strip()
+
+    def refused(self, command, reason):
+        self.assertIn(reason, self.client.run(*command.split(), given="").stderr, command)
+
+    def get(self, url):
+        return self.api.done("GET", url)
+
+    def names(self, command):
+        return [row["name"].split("/")[-1] for row in self.client.json(*command.split())]
+
+    def shell(self, name, script):
+        return self.client("exec", name, "--", "sh", "-ec", script, given="").split()
+
+    def write(self, volume, content):
+        self.api.done("POST", f"{VOLUMES}/custom/{volume}/files?path=/f", content)
+
+    def read(self, volume):
+        return self.api.get(f"{VOLUMES}/custom/{volume}/files?path=/f").body.decode().strip()
+
+    def launch_with_dependent_volume(self):
+        """The root disk and the volume hold "old" in the snapshot s1, and "new" now."""
+        self.incus("storage volume create default v1 --target n2", "launch tiny c1 --target n2", f"config device add c1 data {DEPENDENT}")
+        self.shell("c1", "echo old | tee /f /mnt/f")
+        self.incus("snapshot create c1 s1")
+        self.shell("c1", "echo new | tee /f /mnt/f")
+
+    def check_restore(self, name):
+        self.assertEqual(self.shell(name, "cat /f /mnt/f"), ["new", "new"])
+        self.incus(f"snapshot restore {name} s1")
+        self.assertEqual(self.shell(name, "cat /f /mnt/f"), ["old", "old"])
+
+    def test_dependent_volume_follows_snapshots_moves_and_deletion(self):
+        self.launch_with_dependent_volume()
+        self.assertEqual(self.incus("storage volume set default v1 user.a=b", "storage volume get default v1 dependent"), "true")
+        self.incus("snapshot create c1 s2", "snapshot create c1 s3", "snapshot delete c1 s2", "snapshot rename c1 s3 last")
+        self.assertEqual(self.names("storage volume snapshot list default v1"), ["s1", "last"])
+        self.incus("stop -f c1", "storage volume create default v1 --target n1")
+        self.refused("move c1 --target n1", "is not the instance's dependent volume")
+        self.incus("storage volume delete default v1 --target n1", "move c1 --target n1", "start c1")
+        self.assertEqual(self.get(f"{VOLUMES}/custom/v1")["location"], "n1")
+        self.incus("project create other -c features.images=false -c features.profiles=false", "stop -f c1", "move c1 --target-project other")
+        self.assertEqual(self.names("storage volume snapshot list default v1 --project other"), ["s1", "last"])
+        self.incus("move c1 --project other --target-project default --target n2", "project delete other", "start c1")
+        self.check_restore("c1")
+        self.incus("delete -f c1")
+        self.assertEqual(self.get(f"{VOLUMES}/custom"), [])
+
+    def test_dependent_volume_is_copied_exported_and_imported(self):
+        self.launch_with_dependent_volume()
+        self.refused("copy c1 c2", "--device data,source=NAME")
+        self.refused("copy c1 c2 -d data,source=v2 -d data,readonly=perhaps", "readonly")
+        self.incus("copy c1 c2 -d data,source=v2 --target n1", "start c2", "copy c1/s1 c3 -d data,source=v3")
+        self.check_restore("c2")
+        self.assertEqual((self.read("v1"), self.read("v3")), ("new", "old"))
+        whole, root = self.directory / "whole.tar", self.directory / "root.tar"
+        self.incus(f"export c1 {whole} --compression none", f"export c1 {root} --root-only --compression none", "delete -f c1", f"import {whole}", "start c1")
+        self.check_restore("c1")
+        self.refused(f"import {whole} c4", "that name is taken")
+        self.incus(f"import {whole} c4 --device data,source=v4", f"import {root} c5")
+        self.assertEqual(self.read("v4"), "new")
+        self.assertNotIn("data", self.get("/1.0/instances/c5")["devices"])
+
+    def test_dependent_volume_refuses_other_uses_until_it_is_detached(self):
+        self.incus("storage volume create default v1 --target n2", "init tiny c1 --target n2", "init tiny c2 --target n2", "snapshot create c1 s1")
+        self.refused(f"profile device add default data {DEPENDENT}", "instead of a profile")
+        self.refused("storage volume create default v2 dependent=true", "cannot be changed")
+        self.incus(f"config device add c1 data {DEPENDENT}")
+        self.assertEqual(self.names("storage volume snapshot list default v1"), ["s1"])
+        for command in ("create default v1", "delete default v1 s1", "rename default v1 s1 s2"):
+            self.refused(f"storage volume snapshot {command}", "follow those of its instance")
+        self.refused("storage volume set default v1 snapshots.schedule=@daily", "cannot have the key")
+        self.refused("storage volume unset default v1 dependent", "cannot be changed")
+        self.refused("storage volume attach default v1 c2 data /mnt", "depends on another instance")
+        self.refused("copy c1 far:c1", "export and import")
+        self.incus("config device remove c1 data", "delete c1")
+        self.assertEqual(self.get(f"{VOLUMES}/custom/v1")["config"], {})
+        self.refused(f"config device add c2 data {DEPENDENT}", "volume with snapshots")
+
+    def test_used_by_lists_name_the_project_the_member_and_the_server_key(self):
+        self.incus("project create p", "storage volume create default v1 --target n2 --project p", "storage volume create default v2 --target n2")
+        self.addCleanup(self.api.done, "DELETE", "/1.0/projects/p?force=1")
+        for url in ("/1.0/storage-pools/default", "/1.0/projects/p"):
+            self.assertIn(f"{VOLUMES}/custom/v1?project=p&target=n2", self.get(url)["used_by"])
+        self.assertIn("v2", self.incus("storage info default"))
+        self.incus("config set storage.backups_volume=default/v2 --target n2")
+        self.assertEqual(self.get(f"{VOLUMES}/custom/v2")["used_by"], ["/1.0?target=n2#storage.backups_volume"])
+        self.incus("config unset storage.backups_volume --target n2")
+
+    def test_recursion_adds_snapshots_backups_and_state_from_the_owner(self):
+        self.incus("storage volume create default v1 --target n2", "storage volume snapshot create default v1 s1", "init tiny c1 --target n1")
+        self.api.done("POST", f"{VOLUMES}/custom/v1/backups", {"name": "b1"})
+        full = self.get(f"{VOLUMES}/custom/v1?recursion=1")
+        self.assertEqual([one["name"] for one in full["snapshots"] + full["backups"]], ["s1", "b1"])
+        self.assertEqual(full["state"], self.get(f"{VOLUMES}/custom/v1/state"))
+        listed = self.get(f"{VOLUMES}?recursion=2")
+        self.assertCountEqual([one for one in listed if "/" not in one["name"]], [full, self.get(f"{VOLUMES}/container/c1?recursion=1")])
+        self.assertEqual(self.get(f"{VOLUMES}?recursion=2&filter=name%20eq%20v1"), [full])
+        self.assertRegex(self.incus("storage volume info default v1"), "(?s)s1.*b1")
+
+    def test_rebuild_empties_a_volume_without_snapshots(self):
+        self.incus("storage volume create default v1 user.a=b --target n2", "storage volume snapshot create default v1 s1")
+        self.write("v1", "data")
+        with self.assertRaisesRegex(AssertionError, "delete its snapshots"):
+            self.api.done("POST", f"{VOLUMES}/custom/v1/rebuild", {})
+        self.incus("storage volume snapshot delete default v1 s1")
+        self.api.done("POST", f"{VOLUMES}/custom/v1/rebuild", {})
+        self.assertEqual((self.get(f"{VOLUMES}/custom/v1/files?path=/"), self.get(f"{VOLUMES}/custom/v1")["config"]), ([], {"user.a": "b"}))
+
+    def test_backup_of_an_iso_volume_is_the_iso_file(self):
+        given, exported = self.directory / "given.iso", self.directory / "exported.iso"
+        given.write_bytes(os.urandom(3 << 20))
+        self.incus(f"storage volume import default {given} cd", f"storage volume export default cd {exported}")
+        self.api.done("POST", f"{VOLUMES}/custom/cd/backups", {"name": "b1"})
+        self.assertTrue(given.read_bytes() == exported.read_bytes() == self.api.get(f"{VOLUMES}/custom/cd/backups/b1/export").body)
+
+    def test_direct_backup_is_streamed_through_any_member_and_not_stored(self):
+        self.incus("storage volume create default v1 --target n2", "init tiny c1 --target n2")
+        self.write("v1", "data")
+        file, accept = self.directory / "direct", {"Accept": "application/octet-stream"}
+        for url, entry in ((f"{VOLUMES}/custom/v1/backups", "backup/volume/f"), ("/1.0/instances/c1/backups", "backup/container/rootfs/bin")):
+            for member in self.cluster.members:
+                file.write_bytes(member.unix(60).ask("POST", url, {}, headers=accept).body)
+                with tarfile.open(file) as backup:
+                    self.assertIn(entry, backup.getnames())
+            self.assertEqual(self.get(url), [])
+            self.assertIn("Invalid compression", self.api.ask("POST", url, {"compression_algorithm": "rar"}, headers=accept).json["error"])
+
+    def test_snapshot_has_a_size_and_a_disk_only_restore_keeps_the_configuration(self):
+        self.incus("launch tiny c1 --target n2 -c user.a=old", "snapshot create c1 empty")
+        self.shell("c1", "head -c 1048576 /dev/urandom >/f")
+        self.incus("snapshot create c1 filled", "config set c1 user.a=new", "snapshot restore c1 empty --diskonly")
+        self.shell("c1", "test ! -e /f")
+        self.assertEqual(self.incus("config get c1 user.a"), "new")
+        empty, filled = (self.get(f"/1.0/instances/c1/snapshots/{name}")["size"] for name in ("empty", "filled"))
+        self.assertAlmostEqual(filled - empty, 1 << 20, delta=1 << 17)
+
+    def test_refresh_can_exclude_snapshots_older_than_the_newest_on_the_target(self):
+        self.incus("storage volume create default v1 --target n1", "init tiny c1 --target n1")
+        instances = [("copy c1 c2 --target n1", "c2"), ("copy c1 c3 --target n2", "c3"), ("copy c1 far:c2", "far:c2")]
+        volumes = [(f"storage volume copy default/v1 {pool}/v2", f"{pool} v2") for pool in ("default", "far:default")]
+        for snapshot, source, copies in (("snapshot", "c1", instances), ("storage volume snapshot", "default v1", volumes)):
+            self.incus(f"{snapshot} create {source} s1", f"{snapshot} create {source} s2", *(copy for copy, _ in copies), f"{snapshot} create {source} s3")
+            for copy, target in copies:
+                self.incus(f"{snapshot} delete {target} s1", f"{copy} --refresh --refresh-exclude-older")
+                self.assertEqual(self.names(f"{snapshot} list {target}"), ["s2", "s3"], copy)
+                self.incus(f"{snapshot} restore {target} s3")
+
+    def test_split_image_has_two_files_and_can_be_launched(self):
+        self.incus("init tiny c1 --target n2", "file create c1/published", "publish c1 --format split --alias split", "launch split c2")
+        self.shell("c2", "test -e /published")
+        (exported := self.directory / "split").mkdir()
+        self.incus(f"image export split {exported}")
+        for file, entry in zip(sorted(exported.iterdir()), ("./published", "metadata.yaml"), strict=True):
+            with tarfile.open(file) as archive:
+                self.assertIn(entry, archive.getnames())
+
+    def test_squashfs_images_and_backups_can_be_used_again(self):
+        self.incus("storage volume create default v1", "launch tiny c1")
+        self.write("v1", "data")
+        self.shell("c1", "echo x >/f; ln /f /g; chown 33:44 /f; chmod 4750 /f")
+        files = [self.directory / f"{name}.squashfs" for name in ("instance", "volume", "image")]
+        self.incus("stop -f c1", f"export c1 {files[0]} --compression squashfs", f"storage volume export default v1 {files[1]} --compression squashfs",
+                   "publish c1 --compression squashfs --alias squashed", f"image export squashed {self.directory}/image")
+        self.assertEqual([file.read_bytes()[:4] for file in files], [b"hsqs"] * 3)
+        self.incus(f"import {files[0]} c2", "start c2", "launch squashed c3", f"storage volume import default {files[1]} v2")
+        for name in ("c2", "c3"):
+            self.assertEqual(self.shell(name, "stat -c '%u %g %a %h' /f"), ["33", "44", "4750", "2"])
+        self.assertEqual(self.read("v2"), "data")
+
+    def test_migration_reports_progress_and_is_compressed_unless_a_pool_forbids_it(self):
+        def kilobytes_of_copy(name):
+            far = self.far[0].unix(60)
+            sending = self.api.ask("POST", f"{VOLUMES}/custom/v1", {"name": "v1", "migration": True}).metadata
+            server = self.get("/1.0")["environment"]
+            source = {"type": "migration", "mode": "pull", "secrets": sending["metadata"], "certificate": server["certificate"],
+                      "operation": f"https://{server['addresses'][0]}/1.0/operations/{sending['id']}"}
+            ends = far.done("POST", f"{VOLUMES}/custom", {"name": name, "source": source}), self.get(f"/1.0/operations/{sending['id']}/wait")
+            return [int(end["metadata"]["fs_progress"].split("kB")[0]) for end in ends]
+        self.incus("storage volume create default v1 --target n1")
+        self.write("v1", "x" * 900000)
+        self.assertLess(max(kilobytes_of_copy("compressed")), 100)
+        for remote in ("local", "far"):
+            self.incus(f"storage set {remote}:default rsync.compression=false")
+            self.assertGreaterEqual(min(kilobytes_of_copy(remote)), 900)
+            self.incus(f"storage unset {remote}:default rsync.compression")
+
+    def test_pool_records_the_source_that_it_was_created_with(self):
+        (source := self.directory / "source").mkdir()
+        self.incus(f"storage create given dir source={source} --target n1", "storage create given dir --target n2", "storage create given dir")
+        self.addCleanup(self.incus, "storage delete given")
+        self.assertEqual([self.incus(f"storage get given volatile.initial_source --target {name}") for name in ("n1", "n2")], [str(source), ""])
+        self.assertNotIn("initial_source", json.dumps(self.get("/1.0/cluster")))
+
+
+if __name__ == "__main__":
+    unittest.main()

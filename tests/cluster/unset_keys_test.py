@@ -13,7 +13,7 @@ from loopback import Cluster, upload_image
 
 # Keys that do not change a running container and only affect later operations on it.
 NOT_APPLIED_LIVE = ("application.", "backups.", "boot.", "cloud-init.", "cluster.", "image.", "oci.", "security.protection.",
-                    "snapshots.", "user.", "volatile.")
+                    "security.agent.metrics", "security.guestapi.images", "snapshots.", "user.", "volatile.")
 INSTANCE = {
     "limits.cpu": ("1", "0-0"), "limits.cpu.allowance": ("50%", "20ms/50ms"), "limits.cpu.nodes": ("0", "balanced"),
     "limits.cpu.priority": ("0", "5"), "limits.disk.priority": ("0", "9"), "limits.hugepages.1GB": ("1GiB",),
@@ -25,7 +25,7 @@ DISK = {"limits.max": "2MB", "limits.read": "1MB", "limits.write": "50iops", "pa
 NIC = {"host_name": "", "hwaddr": "00:16:3e:00:00:08", "limits.ingress": "1Mbit", "mtu": "1300", "name": "lan", "queue.tx.length": "7",
        "attached": "false", "limits.priority": "5", "queue.discipline": "pfifo"}
 # Other tests cover these keys.
-TESTED_ELSEWHERE = {"disk": ("initial.gid", "initial.mode", "initial.uid", "initial.user.*", "pool", "raw.mount.options", "size"), "nic": (
+TESTED_ELSEWHERE = {"disk": ("dependent", "initial.gid", "initial.mode", "initial.uid", "initial.user.*", "pool", "raw.mount.options", "size"), "nic": (
     "ipv4.address", "ipv6.address", "network", "nictype", "parent", "limits.egress", "limits.max", "security.mac_filtering",
     "security.ipv4_filtering", "security.ipv6_filtering", "security.acls", "security.acls.default.egress.action",
     "security.acls.default.ingress.action", "ipv4.routes", "ipv4.routes.external", "ipv6.routes", "ipv6.routes.external", "vlan",

@@ -19,7 +19,7 @@ INSTANCE = {
     "limits.cpu.priority": ("0", "5"), "limits.disk.priority": ("0", "9"), "limits.hugepages.1GB": ("1GiB",),
     "limits.hugepages.1MB": ("1MiB",), "limits.hugepages.2MB": ("4MiB",), "limits.hugepages.64KB": ("64KiB",),
     "limits.memory": ("64MiB", "50%"), "limits.memory.enforce": ("soft",), "limits.memory.swap": ("false", "true", "1MiB"),
-    "limits.memory.swap.priority": ("0", "10"), "limits.processes": ("99",), "raw.idmap": ("both 0 7",)}
+    "limits.memory.swap.priority": ("0", "10"), "limits.memory.oom_priority": ("500",), "limits.processes": ("99",), "raw.idmap": ("both 0 7",)}
 DISK = {"limits.max": "2MB", "limits.read": "1MB", "limits.write": "50iops", "path": "/srv", "propagation": "rslave", "readonly": "true", "recursive": "true",
         "attached": "false", "required": "false", "shift": "true", "source": "/usr"}
 NIC = {"host_name": "", "hwaddr": "00:16:3e:00:00:08", "limits.ingress": "1Mbit", "mtu": "1300", "name": "lan", "queue.tx.length": "7",
@@ -92,6 +92,7 @@ class UnsetKeys(unittest.TestCase):
                     found[file] = sorted(line for line in f.read().split("\n") if not line.endswith((" 0", "=max")))
         with open(f"/proc/{init}/mountinfo") as f:
             found["mounts"] = sorted(" ".join(line.split()[3:6]) for line in f)
+        found["oom"] = output("cat", f"/proc/{init}/oom_score_adj")
         found["links"] = links("nsenter", "-t", str(init), "-n")
         found["rates"] = output("tc", "qdisc", "show", "dev", self.host_name)
         return found

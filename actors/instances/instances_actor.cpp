@@ -238,6 +238,7 @@ void report_ended(self_pointer self, const instance& row) {
       take_order(self, own_order(orders::start{}, key_of(row)));
     return;
   }
+  if (awaits_output_reader(row)) return;
   if (me && crashed)
     note(with, *me, instance_crashed, key_of(row),
          fail(errc::unavailable, cause + ": run incus start"));

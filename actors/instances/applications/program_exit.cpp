@@ -1,7 +1,9 @@
 #include "actors/instances/applications/program_exit.hpp"
 
 #include "schemas/application_replicas.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
 #include "storage/instances/exit_causes.hpp"
 
@@ -47,6 +49,14 @@ bool schedule_restart(const instances_settings& with, const acting_member& me, c
              "reconcile")
       .ok();
   return true;
+}
+
+bool awaits_output_reader(const instance& row) {
+  constexpr std::uint64_t after_start_ms = 5'000;
+  const auto now = wall_ms();
+  // The start time is the leader's, whose clock may be ahead.
+  return row.ephemeral && is_application(row.config) && now < row.last_used_ms + after_start_ms &&
+         row.last_used_ms < now + after_start_ms;
 }
 
 }  // namespace muster::instances

@@ -15,4 +15,8 @@ bool should_restart(const instance& row, const string_map& config, bool has_fail
 bool schedule_restart(const instances_settings& with, const acting_member& me, const instance& row,
                       memory& known, std::uint64_t now_ms);
 
+/// Returns whether an ephemeral application has exited so soon that the client which launched it
+/// may not have read its output yet. The deletion waits for that time.
+bool awaits_output_reader(const instance& row);
+
 }  // namespace muster::instances

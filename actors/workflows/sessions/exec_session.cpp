@@ -3,13 +3,16 @@
 #include "actors/node/secrets.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "storage/disk/descriptor.hpp"
 
 #include <algorithm>
 #include <cerrno>
 #include <charconv>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/eventfd.h>
+#include <termios.h>
 #include <unistd.h>
 
 namespace muster::workflows {
@@ -114,6 +117,14 @@ void exec_session::hang_up() {
   is_hung_up_ = true;
   changed_.notify_all();
   wake();
+}
+
+bool exec_session::is_attaching() const {
+  const std::lock_guard guard(lock_);
+  if (is_hung_up_ || claimed_.size() < secrets_.size()) return false;
+  // liblxc switches the terminal to raw mode once it is connected to the console.
+  termios mode{};
+  return !running_ || (::tcgetattr(terminal_, &mode) == 0 && (mode.c_lflag & ICANON) != 0);
 }
 
 // --- on the operation's thread
@@ -249,9 +260,11 @@ result<int> exec_session::run(const instances::instance_drivers& drivers,
     close_all();
     return p.error();
   }
+  const storage::descriptor terminal(what.is_console ? ::fcntl(p->out, F_DUPFD_CLOEXEC, 0) : -1);
   {
     const std::lock_guard guard(lock_);
     running_ = &*p;
+    terminal_ = terminal.fd;
   }
   while (carry(*p)) {
   }

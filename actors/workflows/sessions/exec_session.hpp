@@ -29,6 +29,8 @@ public:
 
   /// As if the client were gone.
   void hang_up();
+  /// Returns whether the client of a console has connected, but does not receive the output yet.
+  [[nodiscard]] bool is_attaching() const;
 
   /// Waits for the channels, runs the command, carries bytes until it has ended. Gives its exit
   /// code.
@@ -61,6 +63,7 @@ private:
   bool input_ended_ = false;
   bool is_hung_up_ = false;  ///< the client is gone
   instances::exec_process* running_ = nullptr;
+  int terminal_ = -1;  ///< of a console; valid while `running_` is set
 
   // Of the operation's thread.
   std::optional<std::chrono::steady_clock::time_point> hung_up_at_;

@@ -12,6 +12,7 @@
 
 #include <chrono>
 #include <future>
+#include <thread>
 
 /// The routes for instance consoles: the interactive terminal and the console log.
 namespace muster::http {
@@ -30,15 +31,30 @@ std::string channels_json(const workflows::exec_session& of) {
   return w.end_object().end_object().take();
 }
 
+bool is_open_console(const node::operation& o, const std::string& instance) {
+  const auto of = o.resources.find("instances");
+  return !o.has_ended() && o.description == showing && of != o.resources.end() &&
+         of->second == std::vector{instance};
+}
+
+/// Waits until a console that was just opened receives output. `incus launch --console` then reads
+/// the log, and would miss what the instance writes in between.
+void wait_until_console_attached(api& a, const std::string& instance) {
+  const auto deadline = clock::now() + std::chrono::seconds(10);
+  for (const auto& o : a.server().ops().list())
+    while (is_open_console(o, instance) && clock::now() < deadline) {
+      const auto session = a.execs().get(o.uuid);
+      if (!session || !session->is_attaching()) break;
+      std::this_thread::sleep_for(std::chrono::milliseconds(5));
+    }
+}
+
 /// Ensures that no other client uses the instance's console, which allows one client at a time.
 /// @param by_force whether to disconnect the current client instead of failing
 status take_over_console(api& a, const std::string& instance, bool by_force) {
   auto& all = a.server().ops();
   for (const auto& o : all.list()) {
-    const auto of = o.resources.find("instances");
-    if (o.has_ended() || o.description != showing || of == o.resources.end() ||
-        of->second != std::vector{instance})
-      continue;
+    if (!is_open_console(o, instance)) continue;
     if (!by_force)
       return fail(errc::bad_request,
                   "This console is already connected. Force is required to take it over.");
@@ -99,13 +115,14 @@ response open_console(api& a, const request& r) {
 }
 
 response show_log(api& a, const request& r) {
-  return at_owner(a, r, console_instance_missing, [&](const state_view&, const instance& i) {
+  return at_owner(a, r, console_instance_missing, [&](const state_view& s, const instance& i) {
     if (r.parameter("type") == "vga") {
       if (!is_machine(i)) return error(400, no_screen);
       if (a.drivers().processes->pid_of(i.head.id) == 0)
         return error(400, "Instance is not running");
       return show_screenshot(a, i);
     }
+    wait_until_console_attached(a, instance_json::url(s, i));
     response out;
     out.content_type = "application/octet-stream";
     out.body =

@@ -99,6 +99,8 @@ class Features(unittest.TestCase):
 
     def interrupt_stateful_stop(self, with_daemon):
         directory, owner = Path(self.cluster.directory("v1")), self.cluster.owner("v1")
+        # A removed device makes musterd query QEMU once more. The stop must not be queued behind that query while QEMU is stalled.
+        wait_for(lambda: not (directory / "machine/unplugged").exists())
         self.incus("pause", "v1")
         qemu, = owner.processes("qemu-system-x86")
         with contextlib.ExitStack() as stalled:

@@ -55,7 +55,10 @@ bool selects(const string_map& device, const host_device& candidate) {
 
 device_request device_request_of(const state_view& s, const instance& row) {
   device_request request{expand(s, row).devices, is_machine(row)};
-  std::erase_if(request.devices, [](const auto& named) { return !is_passthrough(named.second); });
+  std::erase_if(request.devices, [](const auto& named) {
+    return !is_passthrough(named.second) ||
+           units::flag(value_in(named.second, "attached")) == false;
+  });
   return request;
 }
 

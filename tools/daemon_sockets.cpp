@@ -69,16 +69,17 @@ status daemon::serve_guests() {
   ::chmod(directory.c_str(), 0755);
   http::front_settings f;
   f.handle = [this](http::request& r) { return http::answer_guest(*work_, r); };
-  f.is_quick = [](http::request&) { return true; };
+  f.is_quick = [](http::request& r) { return !http::is_guest_download(r); };
   f.is_upload = [](const http::request&) { return false; };
   f.admit = http::admit_guest;
   f.is_stranger = [](const http::peer_info&) { return true; };
   f.group_of = http::guest_group_of;
-  f.on_upgrade = [](const std::string&, http::request&) {
-    http::upgrade_answer no;
-    no.refusal = http::error(501, "not implemented");
-    return no;
+  const auto events = std::make_shared<http::guest_events>();
+  f.on_upgrade = [this, events](const std::string&, http::request& r) {
+    return http::open_guest_events(*work_, *events, r);
   };
+  spawn_periodic("guest events",
+                 [this, events] { return events->reconcile(*node_->local_view()); });
   guests_ = std::make_unique<http::front>(std::move(f));
   if (auto listening = guests_->listen_unix(directory + "/sock"); !listening) return listening;
   constexpr mode_t for_all = 0666;

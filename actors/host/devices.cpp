@@ -1,8 +1,10 @@
 #include "actors/host/hardware.hpp"
 #include "actors/host/tree.hpp"
+#include "schemas/basic/units.hpp"
 #include "storage/identity.hpp"
 
 #include <filesystem>
+#include <fstream>
 #include <map>
 #include <sstream>
 #include <sys/utsname.h>
@@ -42,6 +44,61 @@ std::map<std::string, std::string> names_of_ids(const std::string& root) {
   return all;
 }
 
+/// Reads the Vital Product Data. Each resource has a tag and a 16-bit length; its fields have a
+/// two-letter key and an 8-bit length.
+void read_product_data(const std::string& path, pci_device& to) {
+  constexpr int name_tag = 0x82;
+  const auto printable = [](std::string text) {
+    std::erase_if(text, [](char c) { return c < ' ' || c > '~'; });
+    return text.erase(text.find_last_not_of(' ') + 1);
+  };
+  std::ifstream file(path, std::ios::binary);
+  for (int tag = file.get(); tag == name_tag || tag == 0x90 || tag == 0x91; tag = file.get()) {
+    const int low = file.get();
+    std::string data(static_cast<std::size_t>(std::max(0, low + 256 * file.get())), '\0');
+    if (!file.read(data.data(), static_cast<std::streamsize>(data.size()))) return;
+    if (tag == name_tag) to.vpd_name = printable(data);
+    for (std::size_t at = 0; tag != name_tag && at + 3 <= data.size();) {
+      const auto key = printable(data.substr(at, 2));
+      const std::size_t size = static_cast<unsigned char>(data[at + 2]);
+      // RV is a checksum, and RW is free space.
+      if (key.size() == 2 && key != "RV" && key != "RW")
+        to.vpd_entries[key] = printable(data.substr(at + 3, size));
+      at += 3 + size;
+    }
+  }
+}
+
+/// Describes the USB device that provides a class device. The `usb_address` is empty if there is
+/// none.
+pci_device usb_card_of(const std::string& entry) {
+  pci_device card;
+  std::error_code failed;
+  for (auto at = std::filesystem::canonical(entry + "/device", failed);
+       at.has_relative_path() && card.usb_address.empty(); at = at.parent_path()) {
+    if (text_in(at / "busnum").empty()) continue;
+    card.usb_address = text_in(at / "busnum") + ":" + text_in(at / "devnum");
+    card.driver = name_behind(entry + "/device/driver");
+    card.vendor = text_in(at / "manufacturer");
+    card.vendor_id = text_in(at / "idVendor");
+    card.product = text_in(at / "product");
+    card.product_id = text_in(at / "idProduct");
+  }
+  return card;
+}
+
+/// Adds what udev has learned from the drive itself. In sysfs, a SATA disk looks like a SCSI disk.
+void add_udev_properties(const std::string& root, disk& to) {
+  std::ifstream properties(root + "/run/udev/data/b" + to.device);
+  for (std::string line; std::getline(properties, line);) {
+    const auto value = line.substr(line.find('=') + 1);
+    if (line == "E:ID_ATA_SATA=1") to.type = "sata";
+    if (line.starts_with("E:ID_ATA_ROTATION_RATE_RPM=")) to.rpm = units::number(value).value_or(0);
+    if (line.starts_with("E:ID_SERIAL_SHORT=") && to.serial.empty()) to.serial = value;
+    if (line.starts_with("E:ID_REVISION=") && to.firmware.empty()) to.firmware = value;
+  }
+}
+
 std::vector<pci_device> pci_in(const std::string& root) {
   const auto folder = root + "/sys/bus/pci/devices";
   const auto release = kernel_release();
@@ -64,6 +121,7 @@ std::vector<pci_device> pci_in(const std::string& root) {
     d.product_id = id_in(at + "/device");
     d.vendor = name_of(d.vendor_id);
     d.product = name_of(d.vendor_id + ":" + d.product_id);
+    read_product_data(at + "/vpd", d);
     d.class_id = id_in(at + "/class");
     d.numa_node = number_in(at + "/numa_node");
     d.iommu_group = std::stoull("0" + name_behind(at + "/iommu_group"));
@@ -120,6 +178,7 @@ disk disk_at(const std::string& at, const std::string& name) {
   d.wwn = text_in(at + "/wwid");
   d.firmware = text_in(at + "/device/firmware_rev");
   d.pci_address = pci_address_of(at + "/device");
+  d.usb_address = usb_card_of(at).usb_address;
   d.size_bytes = number_in(at + "/size") * sector_bytes;
   d.block_bytes = number_in(at + "/queue/logical_block_size");
   d.numa_node = number_in(at + "/device/numa_node");
@@ -151,6 +210,7 @@ std::vector<disk> disks_in(const std::string& root) {
                                 failed))  // else it is made of others
       all.push_back(disk_at(folder + "/" + name, name));
   for (auto& d : all) {
+    add_udev_properties(root, d);
     d.id_link = link_to(root + "/dev/disk/by-id", d.name);
     d.path_link = link_to(root + "/dev/disk/by-path", d.name);
   }
@@ -208,6 +268,16 @@ devices look_at_devices(const std::string& root) {
   all.pci = pci_in(root);
   for (const auto& d : all.pci)
     if (d.class_id.starts_with("02")) all.network.push_back(card_of(root, d));
+  for (const auto& name : names_in(root + "/sys/class/net")) {
+    const auto entry = root + "/sys/class/net/" + name;
+    if (const auto card = usb_card_of(entry); !card.usb_address.empty())
+      all.network.push_back({card, {port_at(entry, name)}});
+  }
+  // A name with a hyphen is a connector of a card.
+  for (const auto& name : names_in(root + "/sys/class/drm", "card"))
+    if (const auto card = usb_card_of(root + "/sys/class/drm/" + name);
+        !card.usb_address.empty() && name.find('-') == name.npos)
+      all.usb_displays.push_back(card);
   all.disks = disks_in(root);
   all.usb = usb_in(root);
   all.serial = serial_in(root);

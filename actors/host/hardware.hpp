@@ -82,6 +82,9 @@ struct pci_device {
   std::string class_id;  ///< "0200..": a network card, "03..": a graphics card
   std::uint64_t numa_node = 0;
   std::uint64_t iommu_group = 0;
+  std::string usb_address;  ///< "BUS:DEVICE" of a card that is on USB instead
+  std::string vpd_name;     ///< from the Vital Product Data
+  std::map<std::string, std::string> vpd_entries;
 };
 struct network_port {
   std::string name;
@@ -120,6 +123,8 @@ struct disk {
   std::vector<disk_partition> partitions;
   std::string id_link;    ///< its name in /dev/disk/by-id
   std::string path_link;  ///< its name in /dev/disk/by-path
+  std::string usb_address;
+  std::uint64_t rpm = 0;  ///< 0 if unknown
 };
 struct usb_device {
   std::uint64_t bus = 0;
@@ -147,6 +152,7 @@ struct devices {
   std::vector<network_card> network;
   std::vector<disk> disks;
   std::vector<usb_device> usb;
+  std::vector<pci_device> usb_displays;
   std::vector<serial_device> serial;
 };
 devices look_at_devices(const std::string& root = {});

@@ -34,8 +34,12 @@ std::optional<boot_order> begin_boot(const instances_settings& with, const actin
       continue;
     const auto config = expand(*me.view, row).config;
     const bool was_wanted = row.wanted != power::stopped;
+    const bool must_stay_stopped =
+        !was_wanted && units::is_true(value_in(config, "security.protection.start"));
     const bool is_wanted =
-        is_out ? was_wanted : units::flag(value_in(config, "boot.autostart")).value_or(was_wanted);
+        is_out || must_stay_stopped
+            ? was_wanted
+            : units::flag(value_in(config, "boot.autostart")).value_or(was_wanted);
     if (is_wanted != was_wanted) {
       const auto done = with.write(
           want_instance{key_of(row), is_wanted ? power::running : power::stopped, {}}, {}, "boot");

@@ -38,6 +38,28 @@ const char* expected_address(const logging_target& target) {
   return where.is_http() ? nullptr : "an http:// or https:// URL";
 }
 
+bool has_keys_below(const string_map& config, const std::string& prefix) {
+  const auto at = config.lower_bound(prefix);
+  return at != config.end() && at->first.starts_with(prefix);
+}
+
+/// Parses the `loki.*` keys, which are the older way to configure a target named "loki".
+result<logging_target> parse_loki_keys(string_map config) {
+  if (has_keys_below(config, "logging.loki."))
+    return fail(errc::bad_request, "Set either loki.* or logging.loki.*");
+  if (!config.contains("loki.api.url")) return fail(errc::not_found, "loki.api.url is not set");
+  const string_map newer_names{
+      {"api.ca_cert", "target.ca_cert"},    {"api.url", "target.address"},
+      {"auth.password", "target.password"}, {"auth.username", "target.username"},
+      {"instance", "target.instance"},      {"labels", "target.labels"},
+      {"loglevel", "logging.level"},        {"types", "types"}};
+  for (const auto& [older, newer] : newer_names)
+    config["logging.loki." + newer] = value_in(config, "loki." + older);
+  std::erase_if(config, [](const auto& item) { return item.first.starts_with("loki."); });
+  config["logging.loki.target.type"] = "loki";
+  return parse_target(config, "loki");
+}
+
 }  // namespace
 
 bool logging_target::wants(std::string_view event_type) const {
@@ -55,6 +77,7 @@ bool logging_target::wants(const event& lifecycle) const {
 }
 
 result<logging_target> parse_target(const string_map& config, const std::string& name) {
+  if (name == "loki" && has_keys_below(config, "loki.")) return parse_loki_keys(config);
   const auto prefix = "logging." + name + ".";
   const auto value = [&](const char* key, const char* by_default = "") {
     const auto text = value_in(config, prefix + key);

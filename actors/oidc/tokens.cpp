@@ -7,6 +7,8 @@
 #include "schemas/config_key.hpp"
 #include "schemas/net/address.hpp"
 
+#include <openssl/pem.h>
+
 #include <algorithm>
 #include <jansson.h>
 #include <memory>
@@ -14,6 +16,7 @@
 extern "C" {
 #include <jose/b64.h>
 #include <jose/jws.h>
+#include <jose/openssl.h>
 }
 
 namespace muster::oidc {
@@ -60,6 +63,35 @@ const json_t* claim_at(const json_t* claims, std::string path) {
 
 failure invalid_token(const std::string& reason) {
   return fail(errc::forbidden, "the token " + reason);
+}
+
+struct parsed_token {
+  owned_json header;
+  owned_json claims;
+  owned_json signed_parts;
+};
+
+/// Splits a token, without verifying it.
+result<parsed_token> parse_token(const std::string& token) {
+  if (token.empty()) return invalid_token("is missing");
+  const auto first = token.find('.');
+  const auto last = token.rfind('.');
+  if (std::ranges::count(token, '.') != 2)
+    return invalid_token("is not a JWT; configure the provider to issue JWT access tokens");
+  const auto encoded_header = token.substr(0, first);
+  const auto payload = token.substr(first + 1, last - first - 1);
+  auto header = decode_part(encoded_header);
+  auto claims = decode_part(payload);
+  owned_json signed_parts(json_pack("{s:s,s:s,s:s}", "protected", encoded_header.c_str(), "payload",
+                                    payload.c_str(), "signature", token.substr(last + 1).c_str()));
+  if (!header || !claims || !signed_parts || json_object_get(header.get(), "crit"))
+    return invalid_token("is malformed");
+  if (!values::is_one_of(
+          field_of(header.get(), "alg"),
+          {"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"}))
+    return invalid_token(
+        "uses an unsupported algorithm; configure the provider to sign with RSA or ECDSA");
+  return parsed_token{std::move(header), std::move(claims), std::move(signed_parts)};
 }
 
 bool has_signed(const std::string& key_json, const json_t* header, const json_t* signed_parts) {
@@ -129,33 +161,16 @@ settings settings::from(const string_map& config) {
 result<user> verify_token(const std::string& token, const settings& with,
                           const std::vector<std::string>& keys, std::uint64_t now_ms,
                           const std::string& client_host) {
-  if (token.empty()) return invalid_token("is missing");
-  const auto first = token.find('.');
-  const auto last = token.rfind('.');
-  if (std::ranges::count(token, '.') != 2)
-    return invalid_token("is not a JWT; configure the provider to issue JWT access tokens");
-  const auto encoded_header = token.substr(0, first);
-  const auto payload = token.substr(first + 1, last - first - 1);
-  const auto header = decode_part(encoded_header);
-  const auto claims = decode_part(payload);
-  const owned_json signed_parts(json_pack("{s:s,s:s,s:s}", "protected", encoded_header.c_str(),
-                                          "payload", payload.c_str(), "signature",
-                                          token.substr(last + 1).c_str()));
-  if (!header || !claims || !signed_parts || json_object_get(header.get(), "crit"))
-    return invalid_token("is malformed");
-  if (!values::is_one_of(
-          field_of(header.get(), "alg"),
-          {"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"}))
-    return invalid_token(
-        "uses an unsupported algorithm; configure the provider to sign with RSA or ECDSA");
-  if (auto valid = check_claims(claims.get(), with, now_ms); !valid) return valid.error();
+  const auto parsed = parse_token(token);
+  if (!parsed) return parsed.error();
+  if (auto valid = check_claims(parsed->claims.get(), with, now_ms); !valid) return valid.error();
   if (std::ranges::none_of(keys, [&](const std::string& key) {
-        return has_signed(key, header.get(), signed_parts.get());
+        return has_signed(key, parsed->header.get(), parsed->signed_parts.get());
       }))
     return fail(errc::not_found, "the token has no valid signature by a known key of the provider");
-  if (!is_allowed_from(claims.get(), client_host))
+  if (!is_allowed_from(parsed->claims.get(), client_host))
     return invalid_token("does not allow this client's address in incus.allowed_subnets");
-  return user_of(claims.get(), with);
+  return user_of(parsed->claims.get(), with);
 }
 
 std::string base64url(std::string_view bytes) {
@@ -164,6 +179,32 @@ std::string base64url(std::string_view bytes) {
   std::ranges::replace(text, '/', '_');
   std::erase(text, '=');
   return text;
+}
+
+std::optional<std::string> verify_certificate_token(
+    const std::string& token, std::uint64_t now_ms,
+    const std::function<std::string(const std::string&)>& certificate_of) {
+  const auto parsed = parse_token(token);
+  if (!parsed) return std::nullopt;
+  const auto* const claims = parsed->claims.get();
+  const auto now_s = static_cast<double>(now_ms) / 1000;
+  if (!field_of(claims, "iss").empty() ||
+      json_number_value(json_object_get(claims, "exp")) <= now_s ||
+      json_number_value(json_object_get(claims, "nbf")) > now_s + clock_skew_seconds)
+    return std::nullopt;
+  auto fingerprint = field_of(claims, "sub");
+  const auto pem = certificate_of(fingerprint);
+  if (pem.empty()) return std::nullopt;
+  const std::unique_ptr<BIO, int (*)(BIO*)> text(BIO_new_mem_buf(pem.c_str(), -1), BIO_free);
+  const std::unique_ptr<X509, void (*)(X509*)> certificate(
+      PEM_read_bio_X509(text.get(), nullptr, nullptr, nullptr), X509_free);
+  auto* const public_key = certificate ? X509_get0_pubkey(certificate.get()) : nullptr;
+  const owned_json key(public_key ? jose_openssl_jwk_from_EVP_PKEY(nullptr, public_key) : nullptr);
+  const auto* const type = field_of(parsed->header.get(), "alg").starts_with("ES") ? "EC" : "RSA";
+  if (field_of(key.get(), "kty") != type ||
+      !jose_jws_ver(nullptr, parsed->signed_parts.get(), nullptr, key.get(), false))
+    return std::nullopt;
+  return fingerprint;
 }
 
 }  // namespace muster::oidc

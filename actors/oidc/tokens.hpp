@@ -2,6 +2,7 @@
 #include "schemas/access_records.hpp"
 #include "schemas/basic/result.hpp"
 
+#include <functional>
 #include <optional>
 
 /// Verifies OIDC access tokens. Does no I/O.
@@ -35,5 +36,13 @@ result<user> verify_token(const std::string& token, const settings& with,
                           const std::string& client_host);
 
 std::string base64url(std::string_view bytes);
+
+/// Verifies a token that a client has signed with the key of its TLS certificate, and returns the
+/// certificate's fingerprint.
+/// @param certificate_of returns the PEM text of the trusted client certificate with a fingerprint,
+/// or an empty string
+std::optional<std::string> verify_certificate_token(
+    const std::string& token, std::uint64_t now_ms,
+    const std::function<std::string(const std::string&)>& certificate_of);
 
 }  // namespace muster::oidc

@@ -11,6 +11,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/net/network_config.hpp"
 #include "schemas/passthrough.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
@@ -89,9 +90,9 @@ std::vector<disk> disks_of(const state_view& state, const device_map& devices, c
       d.host_path = source;
       if (is_bound) d.below = *below;
     }
-    if (d.host_path == "tmpfs:") {
+    if (d.host_path == "tmpfs:" || d.host_path == "tmpfs-overlay:") {
       auto first = device;
-      first.try_emplace("initial.mode", "1777");
+      first.try_emplace("initial.mode", d.host_path == "tmpfs:" ? "1777" : "0711");
       d.options = first_owner_of(first) +
                   std::to_string(units::bytes(value_in(device, "size")).value_or(0));
     }
@@ -121,7 +122,8 @@ std::string connect_of(const device_map& devices, const string_map& proxy) {
   auto connect = value_in(proxy, "connect");
   const auto at = units::is_true(value_in(proxy, "nat")) ? connect.find(any) : std::string::npos;
   for (const auto& [name, device] : devices)
-    if (const auto own = value_in(device, "ipv4.address"); at != std::string::npos && !own.empty())
+    if (const auto own = net::nic_address(device, "ipv4.address");
+        at != std::string::npos && !own.empty())
       return connect.replace(at, any.size(), ":" + own + ":");
   return connect;
 }
@@ -143,6 +145,12 @@ std::vector<proxy> proxies_of(const device_map& devices) {
 std::vector<disk_bound> bounds_of(const device_map& devices, const container& c) {
   std::vector<disk_bound> all;
   for (const auto& [name, device] : devices) {
+    if (value_in(device, "type") == "unix-block") {
+      const auto major = value_in(device, "major");
+      all.push_back({major.empty() ? node_of(name, device).host_path
+                                   : "/sys/dev/block/" + major + ":" + value_in(device, "minor"),
+                     value_in(device, "limits.read"), value_in(device, "limits.write")});
+    }
     if (value_in(device, "type") != "disk") continue;
     const auto rate = [&device = device](const char* key) {
       const auto own = value_in(device, key);

@@ -1,6 +1,8 @@
 #include "actors/reconcile/passthrough_spec.hpp"
 
 #include "actors/host/device_survey.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/expanded.hpp"
 #include "schemas/passthrough.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/device_record.hpp"
@@ -71,6 +73,7 @@ device_map claimed_host_devices(const state_view& s, const instance& row) {
   device_map all;
   if (row.claims.empty()) return all;
   const auto report = s.row<device_report>({}, {row.owner.value}).value_or(device_report{});
+  auto devices = expand(s, row).devices;
   for (const auto& [address, name] : row.claims) {
     const auto usb = std::ranges::find(report.devices, address, &host_device::address);
     if (parse_pci_address(address))
@@ -78,6 +81,8 @@ device_map claimed_host_devices(const state_view& s, const instance& row) {
     else if (usb != report.devices.end())  // a device gets a new number when it is plugged in again
       all[name + "/" + usb->number] = {
           {"kind", "usb"}, {"address", address}, {"number", usb->number}};
+    if (parse_pci_address(address) && units::flag(value_in(devices[name], "firmware")) == false)
+      all[name + "/" + address]["rom"] = "hidden";
   }
   return all;
 }

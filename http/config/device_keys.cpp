@@ -39,6 +39,10 @@ bool is_bus(std::string_view v) {
 }
 
 bool is_cache(std::string_view v) { return values::is_one_of(v, {"none", "writeback", "unsafe"}); }
+bool is_wwn(std::string_view v) {
+  if (v.starts_with("0x")) v.remove_prefix(2);
+  return !v.empty() && v.size() <= 16 && v.find_first_not_of("0123456789abcdefABCDEF") == v.npos;
+}
 bool is_disk_rate(std::string_view v) { return instances::disk_rate_of(v).has_value(); }
 
 bool is_container_path(std::string_view v) {
@@ -115,12 +119,17 @@ status check_device(const std::string& name, const string_map& device) {
   if (!value_in(device, "raw.mount.options").empty() &&
       !(is_of_host && source.starts_with("/dev/")))
     return bad("\"raw.mount.options\" are for file systems on block devices of the server");
-  const bool is_memory = value_in(device, "pool").empty() && source == "tmpfs:";
+  const bool is_memory =
+      value_in(device, "pool").empty() && (source == "tmpfs:" || source == "tmpfs-overlay:");
   const bool is_made =
       path.empty() ? source == "cloud-init:config" || source == "agent:config" : is_memory;
   if (type == "disk" &&
       ((path + source).empty() || (value_in(device, "pool").empty() && !is_of_host && !is_made)))
     return bad("Root disk entry must have a \"pool\" and \"path\" set to \"/\"");
+  if (!value_in(device, "wwn").empty() &&
+      (path.size() > 1 ||
+       !values::is_one_of(value_in(device, "io.bus"), {"", "auto", "virtio-scsi"})))
+    return bad("only a block disk with io.bus=virtio-scsi can have a wwn");
   if (path == "/" && units::flag(value_in(device, "attached")) == false)
     return bad("the root disk cannot be detached");
   if (type == "disk" && normalized_path(path) == "/dev")
@@ -142,6 +151,8 @@ constexpr config_key disk_table[] = {
      "Whether the instance has the disk; false ejects the disk, and keeps the device", "true"},
     {"boot.priority", values::count, start, harmless, allowed,
      "Order in which virtual machines boot from disks, highest first"},
+    {"dependent", values::flag, acts, harmless, allowed,
+     "Whether the volume is snapshotted, copied, exported and deleted with the instance", "false"},
     {"initial.gid", values::count, acts, harmless, allowed,
      "Group of directories that are created for the disk", "0"},
     {"initial.mode", values::mode, acts, harmless, allowed,
@@ -212,7 +223,14 @@ constexpr config_key disk_table[] = {
      "Size of the volume for the state of a virtual machine"},
     {"source", values::any, acts, harmless, allowed,
      "Name of a custom volume of the pool, or VOLUME/DIRECTORY for a part of it; without a pool a "
-     "path on the server, or tmpfs: for memory"}};
+     "path on the server, tmpfs: for memory, or tmpfs-overlay: for memory on top of the files at "
+     "the path"},
+    {"wwn",
+     {"string", is_wwn},
+     start,
+     harmless,
+     allowed,
+     "World Wide Name of a virtio-scsi disk: 16 hexadecimal digits"}};
 
 std::vector<config_key> disk_keys() { return {std::begin(disk_table), std::end(disk_table)}; }
 
@@ -245,6 +263,15 @@ std::vector<config_key> node_keys() {
        guarded,
        "Path of the device on the host"},
       {"uid", values::count, acts, harmless, guarded, "Owner of the file in the instance", "0"}};
+}
+
+std::vector<config_key> block_node_keys() {
+  auto all = node_keys();
+  for (const char* name : {"limits.read", "limits.write"}) {
+    all.push_back(*find_key(disk_table, name));
+    all.back().in_restricted_projects = guarded;
+  }
+  return all;
 }
 
 }  // namespace
@@ -283,7 +310,7 @@ const std::vector<key_table>& device_keys() {
          "0"},
         {"uid", values::count, acts, harmless, guarded, "Owner of the listening Unix socket",
          "0"}}},
-      {"devices", "unix-block", node_keys()},
+      {"devices", "unix-block", block_node_keys()},
       {"devices", "unix-char", node_keys()},
       {"devices", "unix-hotplug", passthrough_keys("unix-hotplug")},
       {"devices", "gpu", passthrough_keys("gpu")},

@@ -1,9 +1,13 @@
 #include "http/config/instance_keys.hpp"
 
+#include "actors/host/limits/credentials.hpp"
 #include "actors/host/limits/limits_core.hpp"
 #include "actors/host/limits/lxc_lines.hpp"
 #include "actors/host/limits/shared_ids.hpp"
+#include "actors/host/limits/syscall_policy.hpp"
 #include "actors/host/process/box_client.hpp"
+#include "actors/host/qemu/hardware.hpp"
+#include "actors/host/qemu/startup_commands.hpp"
 #include "http/extensions/extensions.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -75,10 +79,36 @@ status check_instance_config(const string_map& config) {
       return fail(errc::bad_request,
                   explain_unsupported("instance", key, "Unknown configuration key: " + key));
     if (value.empty()) continue;
-    if (known->does == effect::refused && units::flag(value).value_or(true)) return not_yet(key);
+    if (known->does == effect::refused && units::flag(value).value_or(true))
+      return fail(not_yet(key).code, explain_unsupported("instance", key, not_yet(key).detail));
     if (known->does == effect::refused) continue;  // who wants none of it has none
     if (!known->takes.is_valid(value)) return bad_value(key, value);
     if (auto good = check_lxc_key(key, value); !good) return good;
+    if (!key.starts_with("raw.qemu.qmp.")) continue;
+    if (const auto commands = instances::vms::startup_commands_of(config, key); !commands)
+      return commands.error();
+  }
+  if (const auto credentials = instances::credentials_of(config); !credentials)
+    return credentials.error();
+  const auto policy = instances::syscall_policy_of(config, {});
+  return policy ? ok() : status(policy.error());
+}
+
+status check_known_to_earlier_releases(const string_map& config) {
+  constexpr std::array unknown{
+      "agent.",          "limits.memory.hotplug", "limits.memory.oom_priority", "raw.qemu.qmp.",
+      "security.agent.", "security.iommu",        "security.protection.start",  "smbios11.",
+      "systemd."};
+  for (const auto& [key, value] : config) {
+    const bool is_filter = key.starts_with("security.syscalls.") &&
+                           !key.ends_with(".deny_default") && units::flag(value) != false;
+    const bool is_topology = key == "limits.cpu" && !instances::vms::topology_of(config).empty();
+    if (!value.empty() && (is_filter || is_topology ||
+                           std::ranges::any_of(unknown, [&name = key](const char* prefix) {
+                             return name.starts_with(prefix);
+                           })))
+      return fail(errc::unavailable,
+                  "Members of an earlier version would ignore " + key + ": upgrade them first");
   }
   return ok();
 }
@@ -95,13 +125,14 @@ status check_keys_of_kind(const string_map& config, bool of_machine) {
                                      "raw.lxc",
                                      "security.guestapi",
                                      "security.idmap.",
-                                     "security.nesting",
+
                                      "security.privileged",
                                      "security.syscalls.",
                                      "oci."};
   constexpr std::array of_machines{
-      "backups.incremental", "hardware.",          "limits.memory.hugepages", "raw.qemu",
-      "security.csm",        "security.secureboot"};
+      "agent.",    "limits.memory.hotplug", "security.agent.",    "security.iommu",
+      "smbios11.", "backups.incremental",   "hardware.",          "limits.memory.hugepages",
+      "raw.qemu",  "security.csm",          "security.secureboot"};
   for (const auto& [key, value] : config) {
     const auto is_it = [&name = key](const char* start) { return name.starts_with(start); };
     if (!value.empty() && key.starts_with("application."))

@@ -15,4 +15,8 @@ status check_keys_of_kind(const string_map& config, bool of_machine);
 /// Keys whose change takes effect at the next start of an instance that runs.
 std::vector<std::string> keys_that_wait(const string_map& before, const string_map& after);
 
+/// Refuses the keys that members below `levels::sixth` would ignore.
+/// @errors errc::unavailable
+status check_known_to_earlier_releases(const string_map& config);
+
 }  // namespace muster::http

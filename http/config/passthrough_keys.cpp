@@ -28,6 +28,8 @@ std::vector<config_key> passthrough_keys(std::string_view type) {
     all.emplace_back(name, kind, acts, harmless, guarded, about, otherwise);
   };
   if (type == "pci") {
+    all.emplace_back("firmware", values::flag, start, harmless, guarded,
+                     "Whether the VM sees the device's option ROM", "true");
     add("address", pci_address, "PCI address, such as 0000:01:00.0");
     return all;
   }
@@ -41,6 +43,7 @@ std::vector<config_key> passthrough_keys(std::string_view type) {
         "false");
   }
   if (type == "usb") {
+    add("attached", values::flag, "Whether the device is plugged into the instance", "true");
     add("busnum", values::count, "Number of the USB bus");
     add("devnum", values::count, "Number of the device on its bus");
   }

@@ -107,7 +107,7 @@ verdict shutdown_action(std::string& v) { return one_of(v, {"shutdown", "evacuat
 verdict host_name(std::string& v) { return one_of(v, {"random", "mac"}); }
 verdict compression(std::string& v) {
   auto name = v.substr(0, v.find(' '));
-  if (auto wrong = one_of(name, {"bzip2", "gzip", "lz4", "lzma", "xz", "zstd", "none"}))
+  if (auto wrong = one_of(name, {"bzip2", "gzip", "lz4", "lzma", "squashfs", "xz", "zstd", "none"}))
     return wrong;
   if (!v.ends_with(' ') && storage::is_compression(v)) return std::nullopt;
   return "Invalid value \"" + v + "\": " + name + " takes a level, as in \"" + name + " -3\"";

@@ -38,8 +38,8 @@ constexpr api_extension retained(string_view name, string_view note) {
   return {name, true, {}, note};
 }
 /// Is incomplete or untested, and not announced.
-constexpr api_extension withheld(string_view name, string_view note) {
-  return {name, false, {}, note};
+constexpr api_extension withheld(string_view name, string_view note, string_view refused = {}) {
+  return {name, false, {}, note, refused};
 }
 /// Will not be offered.
 constexpr api_extension excused(string_view name, string_view reason, string_view refused = {}) {

@@ -36,6 +36,7 @@ constexpr void (*route_groups[])(router&, api&){
     add_instance_state_routes,
     add_exec_routes,
     add_console_routes,
+    add_debug_memory_routes,
     add_operation_routes,
     add_spread_routes,
     add_network_state_routes,

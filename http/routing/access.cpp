@@ -1,4 +1,5 @@
 #include "actors/node/node.hpp"
+#include "actors/oidc/tokens.hpp"
 #include "actors/rpc/forwarding.hpp"
 #include "http/extensions/extensions.hpp"
 #include "http/identity/oidc_logins.hpp"
@@ -121,6 +122,21 @@ caller client_of(const request& r, const node::trusted& who) {
   return client;
 }
 
+/// Returns the fingerprint of the trusted client certificate whose key has signed the request's
+/// bearer token.
+std::optional<std::string> token_signer(const node::node& server, const request& r) {
+  constexpr std::string_view scheme = "bearer ";
+  const auto header = r.header("authorization");
+  if (r.peer.is_unix || !text_rules::lower(header).starts_with(scheme) ||
+      server.find_trusted(r.peer.fingerprint))
+    return std::nullopt;
+  return oidc::verify_certificate_token(header.substr(scheme.size()), wall_ms(),
+                                        [&](const std::string& fingerprint) {
+                                          const auto known = server.find_trusted(fingerprint);
+                                          return known && known->client ? known->client->pem : "";
+                                        });
+}
+
 principal_kind principal_kind_of(access may) {
   if (may == access::member) return principal_kind::system;
   if (may == access::full) return principal_kind::administrator;
@@ -158,6 +174,7 @@ bool api::is_of_member(const request& r) const {
 
 /// Only members speak for others.
 void api::take_identity(request& r) const {
+  if (auto signer = token_signer(node_, r)) r.peer.fingerprint = *std::move(signer);
   for (const std::string prefix : {"x-incus-forwarded-", "x-muster-asked-"}) {
     const auto first = r.headers.lower_bound(prefix);
     if (first == r.headers.end() || !first->first.starts_with(prefix) || is_of_member(r)) continue;
@@ -258,6 +275,11 @@ std::vector<connection_share> api::shares_of(const peer_info& peer) const {
 }
 
 std::optional<std::vector<connection_share>> api::shares_by_token(const request& r) const {
+  auto peer = r.peer;
+  if (auto signer = token_signer(node_, r)) {
+    peer.fingerprint = *std::move(signer);
+    return shares_of(peer);
+  }
   const auto roles = is_stranger(r.peer) ? rights_by_token(r).roles : nullptr;
   if (!roles || roles->empty()) return std::nullopt;
   return shares_in(roles->projects_with(access_role::viewer));

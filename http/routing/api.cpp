@@ -191,7 +191,8 @@ upgrade_answer api::on_upgrade(const std::string& protocol, request& r) {
   if (const auto now = rights_of(r).roles;
       !answer.refusal && who.roles && now && !now->includes(*who.roles))
     answer.refusal = error(403, "not authorized: a role was revoked during the request");
-  if (is_oidc) answer.session = session_of(r);
+  if (is_oidc || (r.headers.contains("authorization") && !is_of_member(r)))
+    answer.session = session_of(r);
   if (!answer.refusal) audit_success(r);
   if (answer.refusal && answer.refusal->status == 403) audit_denial(r, who);
   return answer;

@@ -155,6 +155,21 @@ void front::impl::serve_upgrade(const connection_ptr& c) {
   if (protocol == "websocket")
     if (auto bad = wrong_key(r)) return write_and_drop(c, *bad);
   if (const auto full = recognize(c, r)) return write_and_drop(c, *full);
+  // Only the handler of an authorized request reads a body, so that no worker waits for a stranger.
+  r.read_body = [&](const std::function<status(std::string_view)>& take) -> status {
+    char part[1024];
+    const auto size = units::number(r.header("content-length"), sizeof part);
+    if (!size) return fail(errc::bad_request, "The request needs a Content-Length of at most 1024");
+    const auto deadline = clock::now() + bounds::handshake_time_max;
+    while (c->in.size() < c->head_bytes + *size) {
+      const auto received = c->stream->read(part, sizeof part, deadline);
+      if (!received || *received == 0)
+        return fail(errc::bad_request, "The request's body is incomplete");
+      c->in.append(part, *received);
+    }
+    return take(
+        std::string_view(c->in).substr(std::exchange(c->head_bytes, c->head_bytes + *size), *size));
+  };
   const auto answer = with_.on_upgrade(protocol, r);
   if (answer.refusal) return write_and_drop(c, *answer.refusal);
   {

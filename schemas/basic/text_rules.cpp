@@ -70,9 +70,16 @@ bool is_line(std::string_view text) { return is_clean(text, false); }
 bool is_text(std::string_view text) { return is_clean(text, true); }
 
 bool may_have_lines(std::string_view key) {
-  constexpr std::array prefixes{"user.", "cloud-init.", "raw.", "image.", "volatile."};
+  constexpr std::array prefixes{"user.",
+                                "cloud-init.",
+                                "raw.",
+                                "image.",
+                                "volatile.",
+                                "security.syscalls.",
+                                "systemd.credential.",
+                                "systemd.credential-binary."};
   return key == "instances.placement.scriptlet" || key == "core.trust_ca_certificates" ||
-         key == "acme.provider.environment" ||
+         key == "acme.provider.environment" || key == "loki.api.ca_cert" ||
          (key.starts_with("logging.") && key.ends_with(".target.ca_cert")) ||
          std::any_of(prefixes.begin(), prefixes.end(),
                      [&](const char* p) { return key.starts_with(p); });

@@ -2,6 +2,7 @@
 #include "schemas/basic/result.hpp"
 #include "schemas/records.hpp"
 
+#include <optional>
 #include <string_view>
 
 /// What names and values of one line may hold, for every table and for every writer of a file, an

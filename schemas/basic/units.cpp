@@ -73,7 +73,18 @@ std::optional<std::set<std::uint64_t>> cpu_set(std::string_view text) {
 
 std::optional<std::uint64_t> cpu_count(std::string_view text) {
   if (const auto set = cpu_set(text)) return set->size();
-  return number(text);
+  if (text.find('=') == text.npos) return number(text);
+  if (text.ends_with(',')) return std::nullopt;
+  std::set<std::string_view> unused{"sockets=", "cores=", "threads="};
+  std::uint64_t product = 1;
+  while (!text.empty()) {
+    const auto field = text.substr(0, text.find(','));
+    const auto name = field.substr(0, field.find('=') + 1);
+    product *= number(field.substr(name.size()), 4096).value_or(0);
+    if (unused.erase(name) == 0 || product == 0) return std::nullopt;
+    text.remove_prefix(std::min(field.size() + 1, text.size()));
+  }
+  return product;
 }
 
 std::optional<bool> flag(std::string_view text) {

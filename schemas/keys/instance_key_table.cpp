@@ -28,7 +28,11 @@ constexpr std::uint64_t cpus_max = 4096;
 constexpr std::uint64_t some_memory = 1ULL << 40;
 
 bool is_cpus(std::string_view v) {
-  return units::cpu_set(v) || units::number(v, cpus_max).value_or(0) != 0;
+  return units::cpu_set(v) || (units::cpu_count(v) > 0U && units::cpu_count(v) <= cpus_max);
+}
+
+bool is_oom_priority(std::string_view v) {
+  return units::number(v.substr(v.starts_with('-') ? 1 : 0), 1000).has_value();
 }
 bool is_nodes(std::string_view v) {
   return v == "balanced" || units::cpu_set(v) || units::number(v, cpus_max);
@@ -116,8 +120,14 @@ bool is_drill_timeout(std::string_view v) { return units::number(v, 900).value_o
 /// `http::instance_keys` replaces it with the real parser.
 constexpr value_kind parsed_by_api{"string", [](std::string_view) { return false; }};
 
+constexpr value_kind oom_priority{"integer", is_oom_priority};
+constexpr value_kind flag_or_size{"string", is_swap};
+
 using namespace key_columns;
 constexpr config_key instance_table[] = {
+    {"agent.nic_config", values::flag, start, harmless, allowed,
+     "Whether the agent gives the interfaces of a virtual machine the names and MTUs of its NICs",
+     "false"},
     {"application.drain",
      {"integer", is_rollout_seconds},
      acts,
@@ -185,7 +195,8 @@ constexpr config_key instance_table[] = {
      acts,
      harmless,
      allowed,
-     "How the instance is stopped when the server shuts down: stop or force-stop",
+     "How the instance is stopped when the server shuts down: stop, force-stop, or stateful-stop "
+     "for a virtual machine with migration.stateful",
      "stop"},
     {"boot.host_shutdown_timeout", values::seconds, acts, harmless, allowed,
      "Seconds to wait for the instance to stop cleanly when the server shuts down", "30"},
@@ -254,7 +265,8 @@ constexpr config_key instance_table[] = {
      acts,
      harmless,
      allowed,
-     "Number of CPUs, or a set of CPUs: 0-1,3"},
+     "Number of CPUs, or a set of CPUs: 0-1,3. For a virtual machine also a topology: "
+     "sockets=2,cores=4,threads=2"},
     {"limits.cpu.allowance",
      {"string", is_allowance},
      acts,
@@ -295,9 +307,13 @@ constexpr config_key instance_table[] = {
      allowed,
      "hard, or soft: the limit applies only when the host is short of memory",
      "hard"},
+    {"limits.memory.hotplug", flag_or_size, start, harmless, allowed,
+     "Whether memory can be added to a running virtual machine, or up to which total", "true"},
     {"limits.memory.hugepages", values::flag, start, harmless, guarded,
      "Whether the memory of a virtual machine consists of the host's reserved 2 MiB pages",
      "false"},
+    {"limits.memory.oom_priority", oom_priority, acts, harmless, guarded,
+     "From -1000 to 1000: the host's OOM killer prefers instances with a high value", "0"},
     {"limits.memory.swap",
      {"string", is_swap},
      acts,
@@ -425,13 +441,22 @@ constexpr config_key instance_table[] = {
      secret,
      guarded,
      "Further arguments for QEMU"},
+    {"raw.qemu.qmp.early", values::any, start, secret, guarded,
+     "JSON list of QMP commands that run before disks and NICs are added"},
+    {"raw.qemu.qmp.post-start", values::any, start, secret, guarded,
+     "JSON list of QMP commands that run after the guest starts"},
+    {"raw.qemu.qmp.pre-start", values::any, start, secret, guarded,
+     "JSON list of QMP commands that run just before the guest starts"},
     {"raw.", values::any, refused, secret, guarded, "Raw configuration for the instance's runtime"},
+    {"security.agent.metrics", values::flag, acts, harmless, allowed,
+     "Whether the state of a virtual machine is requested from its agent", "true"},
     {"security.csm", values::flag, start, harmless, allowed,
      "Whether a virtual machine has a BIOS in place of UEFI", "false"},
     {"security.guestapi", values::flag, start, harmless, allowed,
      "Whether the guest API is available in the instance at /dev/incus/sock", "true"},
-    {"security.guestapi.images", values::flag, none, harmless, guarded,
-     "Whether the guest API shows images", "false"},
+    {"security.guestapi.images", values::flag, acts, harmless, guarded,
+     "Whether the guest API serves the public and cached images of the container's project",
+     "false"},
     {"security.idmap.base", values::count, start, harmless, guarded,
      "First host ID of the container's isolated ID map; unset: chosen automatically"},
     {"security.idmap.isolated", values::flag, start, harmless, guarded,
@@ -443,20 +468,55 @@ constexpr config_key instance_table[] = {
      guarded,
      "Size of the container's isolated ID map",
      "65536"},
+    {"security.iommu", values::flag, start, harmless, allowed,
+     "Whether a virtual machine has a virtual IOMMU", "false"},
     {"security.nesting", values::flag, start, harmless, guarded,
-     "Whether containers may run inside the instance", "false"},
+     "Whether containers may run inside a container. In a virtual machine, an explicit false "
+     "disables nested virtualization",
+     "false"},
     {"security.privileged", values::flag, start, harmless, guarded,
      "Whether the container is privileged: its root is root on the host", "false"},
     {"security.protection.delete", values::flag, acts, harmless, allowed,
      "Whether the instance is protected from deletion", "false"},
-    {"security.protection.shift", values::flag, none, harmless, allowed,
-     "Whether the instance's files are protected from ID shifting", "false"},
+    {"security.protection.shift", values::flag, acts, harmless, allowed,
+     "Forbids changing the owners of the container's files on disk. This always holds, because "
+     "muster uses idmapped mounts",
+     "false"},
+    {"security.protection.start", values::flag, acts, harmless, allowed,
+     "Whether a stopped instance cannot be started. A running instance still restarts, moves and "
+     "fails over",
+     "false"},
     {"security.secureboot", values::flag, start, harmless, allowed,
      "Whether UEFI Secure Boot is enforced in a virtual machine", "true"},
+    {"security.syscalls.allow", values::any, start, harmless, guarded,
+     "The only system calls that are allowed, one on each line; excludes the deny keys"},
+    {"security.syscalls.blacklist", values::any, start, harmless, guarded,
+     "Former name of security.syscalls.deny"},
+    {"security.syscalls.blacklist_compat", values::flag, start, harmless, guarded,
+     "Former name of security.syscalls.deny_compat"},
+    {"security.syscalls.blacklist_default", values::flag, start, harmless, guarded,
+     "Former name of security.syscalls.deny_default"},
+    {"security.syscalls.deny", values::any, start, harmless, guarded,
+     "System calls that are denied, one on each line with an optional action: mkdir errno 1"},
+    {"security.syscalls.deny_compat", values::flag, start, harmless, guarded,
+     "Whether the compatibility calls of x86-64's x32 ABI are denied", "false"},
     {"security.syscalls.deny_default", values::flag, start, harmless, guarded,
      "Whether liblxc's default list of dangerous system calls is denied", "true"},
+    {"security.syscalls.intercept.mknod", values::flag, start, harmless, guarded,
+     "Whether root in the container can create harmless device files, such as /dev/null", "false"},
+    {"security.syscalls.intercept.sched_setscheduler", values::flag, start, harmless, guarded,
+     "Whether root in the container can choose real-time scheduling", "false"},
+    {"security.syscalls.intercept.setxattr", values::flag, start, harmless, guarded,
+     "Whether root in the container can set trusted.overlay.opaque", "false"},
+    {"security.syscalls.intercept.sysinfo", values::flag, start, harmless, guarded,
+     "Whether sysinfo(2) reports the container's memory, processes and uptime", "false"},
+    {"security.syscalls.whitelist", values::any, start, harmless, guarded,
+     "Former name of security.syscalls.allow"},
     {"security.syscalls.", values::any, refused, harmless, guarded,
-     "System call filtering and interception"},
+     "Interception of mount and bpf"},
+    {"smbios11.", values::any, start, secret, allowed,
+     "SMBIOS OEM strings of a virtual machine; with its credentials at most 255 strings and 48 "
+     "KiB"},
     snapshots_expiry,
     snapshots_expiry_manual,
     snapshots_pattern_key(parsed_by_api),
@@ -464,6 +524,10 @@ constexpr config_key instance_table[] = {
      "When snapshots are taken: as in crontab(5), @daily and the like, or @startup"},
     {"snapshots.schedule.stopped", values::flag, acts, harmless, allowed,
      "Whether scheduled snapshots are also taken while the instance is stopped", "false"},
+    {"systemd.credential-binary.", values::any, start, secret, allowed,
+     "Credentials for systemd in the instance, in Base64"},
+    {"systemd.credential.", values::any, start, secret, allowed,
+     "Credentials for systemd in the instance"},
     {"user.placement.group", values::any, acts, secret, allowed,
      "Name of a group: instances of a project in the same group are spread or kept together"},
     {"user.placement.over",

@@ -35,6 +35,7 @@ inline constexpr vm_device_model vm_nic_models[]{
     {"virtio", vm_place::pci, "virtio-net-pci", false, false},
     {"e1000", vm_place::pci, "e1000", false, false},
     {"e1000e", vm_place::pci, "e1000e", false, false},
+    {"usb", vm_place::usb, "usb-net", false, false},
     {"pcnet", vm_place::pci, "pcnet", false, true},
     {"rtl8139", vm_place::pci, "rtl8139", false, true},
     {"vmxnet3", vm_place::pci, "vmxnet3", false, true}};

@@ -10,7 +10,7 @@ set(extended acknowledged_changes forwarding history identity addresses advisori
   image_files images joins keep overlay_network large_cluster link_names live_devices memory_pools metacharacters directory_syncs nic_rules
   overlay_members data_safety pool_files power private promotion protection random_changes remake replay replicas_in_dir_pools btrfs_syncs
   server_networks split_images spreads states stops syncs travel trimmed_images vanish web_images uplinks peering bgp host_devices
-  newer_extensions device_extensions server_extensions)
+  newer_extensions device_extensions server_extensions instance_extensions network_extensions)
 
 # Slow tests of which the cluster tier runs these cases only.
 set(core_of_exec Exec.test_control_is_not_needed_and_the_order_is_free Exec.test_signals_go_to_the_command
@@ -31,7 +31,7 @@ set(launcher_of_lxcfs ${CMAKE_SOURCE_DIR}/tests/support/own-pid-namespace)
 set(serial crowd failover replicas replicas_in_dir_pools snapshot)  # they measure time, or keep both cores busy
 set(busy data_dir healing joins large_cluster power quorum roles scriptlets security upgrade uplinks)
 set(longest advisories healing images keep kept metacharacters promotion protection remake snapshot volumes)  # they begin first
-set(with_client certificate device_extensions server_extensions files members removal sql uplinks)
+set(with_client certificate network_extensions device_extensions server_extensions files members removal sql uplinks)
 
 file(GLOB tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
 list(TRANSFORM tests REPLACE "_test.py$" "")

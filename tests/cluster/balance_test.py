@@ -45,6 +45,21 @@ class Balance(WithImage):
         wait_for(lambda: "volatile.rebalance.last_move" in self.unix.get("/1.0/instances/c1").metadata["config"])
         self.assertIn("nothing to move", self.rebalance())
 
+    def test_the_placement_scriptlet_chooses_among_the_less_loaded_members(self):
+        for m, percent in zip(self.cluster.members, ("80", "40", "20")):
+            m.kill(signal.SIGTERM)
+            m.start(env={"MUSTER_TEST_MEMORY": percent}).wait_ready()
+        self.launch("c1", **{"cluster.rebalance": "restart"})
+        run_in(self.unix, "c1", "dd", "if=/dev/zero", "of=/full", "bs=1M", "count=100")
+        self.unix.done("PATCH", "/1.0", {"config": {"instances.placement.scriptlet": (
+            "def instance_placement(request, candidate_members):\n"
+            "  if request.reason == 'rebalance' and len(candidate_members) == 2:\n    set_target('n2')\n")}})
+        self.addCleanup(self.unix.done, "PATCH", "/1.0", {"config": {"instances.placement.scriptlet": ""}})
+        wait_for(lambda: "default/c1 moves from n1" in self.rebalance("--dry-run"))
+        self.rebalance()
+        wait_for(lambda: "volatile.rebalance.last_move" in self.unix.get("/1.0/instances/c1").metadata["config"])
+        self.assertEqual(self.where("c1"), ("n2", "Running"))
+
     def test_a_server_that_goes_down_may_give_them_away(self):
         self.unix.done("PATCH", "/1.0", {"config": {"core.shutdown_action": "evacuate"}})
         self.launch("c1")

@@ -151,6 +151,18 @@ class Passthrough(unittest.TestCase):
         self.change("v1", "stop")
         self.assertEqual(self.n2.driver_of(ADAPTER_INTERFACE), "ftdi_sio")
 
+    def test_a_detached_usb_device_stays_with_the_host(self):
+        self.plug_adapter()
+        self.addCleanup(self.unplug_adapter)
+        serial = self.until(lambda: self.done("GET", "/1.0/resources?target=n2")["usb"]["devices"])[0]["serial"]
+        self.until(lambda: self.n2.driver_of(ADAPTER_INTERFACE) == "ftdi_sio")
+        for name, has_device in (("c1", lambda: self.opens("c1", "/dev/bus/usb/*/*")), ("v1", lambda: self.n2.driver_of(ADAPTER_INTERFACE) != "ftdi_sio")):
+            self.launch(name, adapter={"type": "usb", "serial": serial, "attached": "false"}, other={"type": "usb", "serial": "other"})
+            self.assertFalse(has_device())
+            for attached in (True, False):
+                self.done("PATCH", f"/1.0/instances/{name}", {"devices": {"adapter": {"type": "usb", "serial": serial, "attached": str(attached)}}})
+                self.until(lambda: has_device() == attached)
+
     def test_devices_that_the_host_uses_are_refused(self):
         for name, path, reason in (("v1", "block/vda", "disk vda is mounted"), ("v2", "net/eth0", "interface eth0 is up")):
             address = self.n2.run(f"readlink -f /sys/class/{path}/device/..").rpartition("/")[2]

@@ -24,6 +24,11 @@ set_tests_properties(vms_test adopt_inputs_test adopt_test adopt_test_rest moves
 
 muster_server_test(vm_features_test vm_features_test TIER extended PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest" TIMEOUT 900)
 
+muster_server_test(vm_extensions_test vm_extensions_test TIER extended PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest" TIMEOUT 900)
+
+muster_server_test(vm_storage_test vm_storage_test TIER extended PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest"
+  ENVIRONMENT_MODIFICATION MUSTER_INCUS=set:${CMAKE_SOURCE_DIR}/build/incus-client-7/incus)
+
 # The trials with stock guests run with the installed QEMU, and with the newest QEMU of the host's release.
 set(newest_qemu ${CMAKE_SOURCE_DIR}/build/guest/qemu)
 set(with_guests ${CMAKE_COMMAND} -E env --modify PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/tests/guest)

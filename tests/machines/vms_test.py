@@ -243,7 +243,7 @@ class VirtualMachines(unittest.TestCase):
         self.incus("storage", "volume", "create", "default", "folder")
         add = ("config", "device", "add", "v1", "x")
         for why, *arguments in [("doesn't match instance type", "query", "-XPOST", "/1.0/virtual-machines", "-d", '{"source": {"alias": "box"}}'),
-                                ("key of containers only", "config", "set", "v1", "security.nesting=true"),
+                                ("key of containers only", "config", "set", "v1", "security.privileged=true"),
                                 ("key of virtual machines only", "config", "set", "c1", "security.csm=true"),
                                 ("A file system volume needs", *add, "disk", "pool=default", "source=folder"),
                                 ("is shared by virtiofs", *add, "disk", "source=/tmp", "path=/x", "io.bus=nvme"),

@@ -52,6 +52,17 @@ class Targets(unittest.TestCase):
             "app": "incus", "type": "lifecycle", "location": "n1", "instance": "prod", "project": "default", "requester_username": "root"})
         self.assertRegex(" ".join(push.json["streams"][0]["values"][0]), r'^\d{19} action="profile-created" .*source="/1.0/profiles/a" profile-created$')
 
+    def test_the_older_loki_keys_configure_a_target(self):
+        self.api.done("PATCH", "/1.0", {"config": {
+            "loki.api.url": self.web.keys["target.address"], "loki.instance": "prod",
+            "loki.auth.username": "u", "loki.auth.password": PASSWORD, "loki.types": "lifecycle", "loki.labels": "requester-username"}})
+        push = wait_for(lambda: self.web.accepted)[0]
+        labels = push.json["streams"][0]["stream"]
+        self.assertEqual((push.path, labels["instance"], labels["requester_username"]), (HOOK_PATH + "/loki/api/v1/push", "prod", "root"))
+        self.assertEqual(base64.b64decode(push.headers["Authorization"].split()[1]).decode(), f"u:{PASSWORD}")
+        with self.assertRaisesRegex(AssertionError, "Set either loki"):
+            self.configure("loki", {"types": "logging"})
+
     def test_syslog_gets_one_line_for_each_event_over_tcp_and_udp(self):
         with socket.create_server(("127.0.0.1", 0)) as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
             udp.bind(("127.0.0.1", 0))

@@ -20,6 +20,7 @@ ROOT_DISK = {"type": "disk", "path": "/", "pool": "default"}
 TENANT_CONFIG = {
     "restricted": "true", "features.networks": "true", "features.networks.zones": "true", "restricted.snapshots": "allow",
     "restricted.backups": "allow", "restricted.cluster.target": "allow", "restricted.devices.proxy": "allow", "restricted.networks.zones": "test",
+    "restricted.containers.interception": "allow", "restricted.virtual-machines.nesting": "block",
     "restricted.networks.uplinks": "any", "restricted.networks.subnets": f"any:{PUBLIC_LINK}.128/25,any:{PUBLIC_LINK_6}100/120"}
 
 

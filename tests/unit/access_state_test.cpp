@@ -151,12 +151,18 @@ BOOST_AUTO_TEST_CASE(restricted_project_accepts_exactly_the_keys_that_the_key_ta
     if (!is_set) guarded += key + " ";
   }
   // All members must agree on this list, so a change needs a new format level.
-  BOOST_TEST(guarded ==
-             "limits.memory.hugepages "
-             "linux.kernel_modules nvidia.driver.capabilities nvidia.require.cuda "
-             "nvidia.require.driver nvidia.runtime raw.idmap raw.lxc raw.qemu raw.x "
-             "security.guestapi.images security.idmap.base security.idmap.size security.nesting "
-             "security.privileged security.syscalls.deny_default security.syscalls.x ");
+  BOOST_TEST(
+      guarded ==
+      "limits.memory.hugepages limits.memory.oom_priority linux.kernel_modules "
+      "nvidia.driver.capabilities nvidia.require.cuda nvidia.require.driver nvidia.runtime "
+      "raw.idmap raw.lxc raw.qemu raw.qemu.qmp.early raw.qemu.qmp.post-start "
+      "raw.qemu.qmp.pre-start raw.x security.guestapi.images security.idmap.base "
+      "security.idmap.size security.nesting security.privileged security.syscalls.allow "
+      "security.syscalls.blacklist security.syscalls.blacklist_compat "
+      "security.syscalls.blacklist_default security.syscalls.deny security.syscalls.deny_compat "
+      "security.syscalls.deny_default security.syscalls.intercept.mknod "
+      "security.syscalls.intercept.sched_setscheduler security.syscalls.intercept.setxattr "
+      "security.syscalls.intercept.sysinfo security.syscalls.whitelist security.syscalls.x ");
 }
 
 BOOST_AUTO_TEST_CASE(

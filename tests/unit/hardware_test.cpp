@@ -146,3 +146,48 @@ BOOST_AUTO_TEST_CASE(disks_and_serial_ports_have_their_stable_names) {
   BOOST_TEST(all.serial.at(0).adapter.vendor_id == "0403");
   BOOST_TEST(all.serial.at(0).id_link == "/dev/serial/by-id/usb-FTDI");
 }
+
+BOOST_AUTO_TEST_CASE(cards_and_disks_on_usb_have_the_address_of_their_own_device) {
+  const made_tree t;
+  for (const auto& [path, number] : {std::pair{"usb2", "1"}, {"usb2/2-1", "7"}}) {
+    t.file(std::string("/sys/devices/") + path + "/busnum", "2");
+    t.file(std::string("/sys/devices/") + path + "/devnum", number);
+  }
+  t.file("/sys/devices/usb2/2-1/2-1:1.0/bInterfaceNumber", "00");
+  t.file("/sys/class/net/lo/mtu", "65536");
+  for (const auto* entry :
+       {"class/net/usb0", "class/drm/card0", "class/drm/card0-1", "block/sda"}) {
+    std::filesystem::create_directories(t.root + "/sys/" + entry);
+    std::filesystem::create_symlink(t.root + "/sys/devices/usb2/2-1/2-1:1.0",
+                                    t.root + "/sys/" + entry + "/device");
+  }
+  const auto all = look_at_devices(t.root);
+  BOOST_TEST(all.network.size() + all.usb_displays.size() == 2U);
+  BOOST_TEST(all.network.at(0).device.usb_address == "2:7");
+  BOOST_TEST(all.usb_displays.at(0).usb_address == "2:7");
+  BOOST_TEST(all.disks.at(0).usb_address == "2:7");
+}
+
+BOOST_AUTO_TEST_CASE(sata_disk_has_the_properties_that_udev_found) {
+  const made_tree t;
+  t.file("/sys/block/sda/device/model", "Disk");
+  t.file("/sys/block/sda/dev", "8:0");
+  t.file(
+      "/run/udev/data/b8:0",
+      "E:ID_ATA_SATA=1\nE:ID_ATA_ROTATION_RATE_RPM=7200\nE:ID_SERIAL_SHORT=S1\nE:ID_REVISION=F2");
+  const auto found = look_at_devices(t.root).disks.at(0);
+  BOOST_TEST(found.type + " " + found.serial + " " + found.firmware == "sata S1 F2");
+  BOOST_TEST(found.rpm == 7200U);
+}
+
+BOOST_AUTO_TEST_CASE(pci_device_has_its_product_data_and_iommu_group) {
+  using namespace std::string_literals;
+  const made_tree t;
+  const auto card = "/sys/bus/pci/devices/0000:01:00.0"s;
+  t.file(card + "/vpd", "\202\5\0Card \220\11\0PN\2X7RV\1\377\221\377\0truncated"s);
+  std::filesystem::create_symlink("../../iommu_groups/12", t.root + card + "/iommu_group");
+  const auto found = look_at_devices(t.root).pci.at(0);
+  BOOST_TEST(found.vpd_name == "Card");
+  BOOST_TEST((found.vpd_entries == std::map<std::string, std::string>{{"PN", "X7"}}));
+  BOOST_TEST(found.iommu_group == 12U);
+}

@@ -1,7 +1,7 @@
 # Runs inside virtual machines, whatever system they have, and is emulated there at times: static,
 # optimised, and without sanitizers in every build. musterd works without it.
 set(from ${CMAKE_SOURCE_DIR}/actors/host)
-add_executable(muster-agent main.cpp command.cpp facts.cpp guest_setup.cpp shares.cpp
+add_executable(muster-agent main.cpp command.cpp facts.cpp guest_setup.cpp network.cpp shares.cpp ${from}/net/tcp_connect.cpp
   ${from}/qemu/agent_channels.cpp ${from}/qemu/agent_messages.cpp ${from}/sftp/packets.cpp ${from}/sftp/server.cpp
   ${CMAKE_SOURCE_DIR}/storage/disk/log_pace.cpp)
 target_include_directories(muster-agent PRIVATE ${CMAKE_SOURCE_DIR})

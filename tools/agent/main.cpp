@@ -5,6 +5,7 @@
 #include "actors/host/sftp/server.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/disk/write_all.hpp"
+#include "tools/agent/network.hpp"
 #include "tools/agent/services.hpp"
 
 #include <csignal>
@@ -70,6 +71,7 @@ void serve(int line) {
   if (request->what == message_type::command) run_command(line, request->content);
   if (request->what == message_type::state) (void)storage::write_all(line, facts());
   if (request->what == message_type::freeze) freeze_file_systems(line);
+  if (request->what == message_type::connect) forward_connection(line, request->content);
   if (request->what == message_type::wake) online_hotplugged_hardware();
   if (request->what == message_type::mount)
     send_message(line, message_type::ended, mount_shares(request->content, true));
@@ -106,6 +108,7 @@ int run() {
   const auto directory = std::filesystem::read_symlink("/proc/self/exe", none).parent_path();
   ::umask(022);
   write_template_files(directory);
+  configure_nics(text_of(directory / instances::vms::nic_settings_name));
   // Mount before the services start that wait for the agent. The host repeats the request, and logs
   // the errors.
   mount_shares(text_of(directory / instances::vms::first_mounts_name), false);

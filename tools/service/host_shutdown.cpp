@@ -1,8 +1,10 @@
 #include "tools/service/host_shutdown.hpp"
 
 #include "actors/instances/priorities.hpp"
+#include "actors/instances/snapshots/vm_memory.hpp"
 #include "actors/rpc/parallel.hpp"
 #include "schemas/records.hpp"
+#include "tools/log.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -29,6 +31,12 @@ std::string end_together(const instances::instance_drivers& drivers,
   std::vector<status> ended(all.size(), ok());
   const auto end = [&](std::size_t at) {
     const auto& c = *all[at];
+    if (value_in(c.config, "boot.host_shutdown_action") == "stateful-stop") {
+      const auto saved = instances::vms::suspend_for_shutdown(drivers, c);
+      if (saved) return;
+      log_error("Instance " + c.shown_name +
+                " is shut down without its memory: " + saved.error().detail);
+    }
     const int patience = patience_with(c, until);
     const bool is_forced =
         patience == 0 || value_in(c.config, "boot.host_shutdown_action") == "force-stop";

@@ -141,13 +141,16 @@ group_limit cpu_limit(const container& c) {
   return cpuset_limit(choose_cpus(c.config, server, now), server);
 }
 
-/// Returns the device number of the disk that holds a path, such as "254:0"; empty if the path's
-/// file system has no block device.
+/// Returns the device number of a disk, such as "254:0"; empty if the path has no block device.
+/// @param path a file on the disk, its device file, or its entry in /sys/dev/block
 std::string block_device_of(const std::string& path) {
   struct stat about{};
-  if (::stat(path.c_str(), &about) != 0 || major(about.st_dev) == 0) return {};
-  const auto device =
-      std::to_string(major(about.st_dev)) + ":" + std::to_string(minor(about.st_dev));
+  if (::stat(path.c_str(), &about) != 0) return {};
+  const auto number = S_ISBLK(about.st_mode) ? about.st_rdev : about.st_dev;
+  const auto device = path.starts_with("/sys/dev/block/")
+                          ? fs::path(path).filename().string()
+                          : std::to_string(major(number)) + ":" + std::to_string(minor(number));
+  if (device.starts_with("0:")) return {};
   const auto known = "/sys/dev/block/" + device;
   if (!fs::exists(known + "/partition")) return device;
   std::string whole;  // I/O limits apply to the whole disk, not to a partition

@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <csignal>
+#include <future>
 #include <poll.h>
 #include <sys/socket.h>
 
@@ -90,6 +91,25 @@ result<int> freeze_guest(const container& c) {
 status check_still_frozen(int line) {
   if (pollfd ended{line, POLLIN, 0}; ::poll(&ended, 1, 0) == 0) return ok();
   return fail(errc::timed_out, "the VM agent ended the freeze before the copy was complete");
+}
+
+result<int> connect_in_guest(const container& c, const std::string& address, std::uint16_t port) {
+  const auto called =
+      call_agent(c, message_type::connect, encode_strings({address, std::to_string(port)}));
+  if (!called) return called;
+  storage::descriptor line(*called);
+  // One deadline covers the whole answer, however slowly the guest sends it.
+  auto reader = std::async(std::launch::async, next_message, line.fd);
+  if (reader.wait_for(std::chrono::seconds(8)) != std::future_status::ready)
+    ::shutdown(line.fd, SHUT_RDWR);
+  auto answer = reader.get();
+  if (!answer)
+    return fail(
+        errc::unavailable,
+        "the VM is paused, or its agent does not forward ports: restart the VM with muster-agent");
+  if (answer->content.empty()) return std::exchange(line.fd, -1);
+  std::erase_if(answer->content, [](char letter) { return letter < ' ' || letter > '~'; });
+  return fail(errc::refused, answer->content.substr(0, 100));
 }
 
 }  // namespace muster::instances::vms

@@ -21,4 +21,7 @@ result<int> freeze_guest(const container& c);
 /// @errors errc::timed_out
 status check_still_frozen(int line);
 
+/// Opens a TCP connection from inside the guest, and returns a socket with its data.
+result<int> connect_in_guest(const container& c, const std::string& address, std::uint16_t port);
+
 }  // namespace muster::instances::vms

@@ -22,6 +22,9 @@ enum class message_type : char {
   /// "rw". The answer is an `ended` message with the errors.
   mount = 'm',
   unmount = 'u',
+  /// Opens a TCP connection; carries the address and the port. The answer is an `ended` message
+  /// with the error. If that is empty, the connection's data follows.
+  connect = 'n',
   /// Runs a command; carries user, group, directory, terminal, variable count, variables and
   /// command.
   command = 'c',
@@ -48,6 +51,8 @@ constexpr const char* default_path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/
 /// A file beside the agent, with the content of a `mount` message for the directories that are
 /// shared from the start.
 constexpr const char* first_mounts_name = "first-mounts";
+/// A file beside the agent with the MAC address, name and MTU of each NIC, for `agent.nic_config`.
+constexpr const char* nic_settings_name = "nics";
 /// A file on the agent's CD-ROM that lists files which the agent writes into the guest once after
 /// each start of the VM. It holds an id that is unique to this start, and then for each file: path,
 /// whether to write it only if missing, user, group, mode and content.

@@ -11,10 +11,13 @@ namespace {
 /// The device attributes that change only at the next start, because the guest sees them as
 /// hardware. Each is paired with the device key that sets it.
 constexpr std::pair<const char*, const char*> next_start_attributes[]{
-    {"kind", "source"},       {"source", "source"},          {"volume", "source"},
-    {"bus", "io.bus"},        {"cache", "io.cache"},         {"hwaddr", "hwaddr"},
-    {"readonly", "readonly"}, {"priority", "boot.priority"}, {"mtu", "mtu"},
-    {"path", "path"},         {"directory", "source"},       {"recursive", "recursive"}};
+    {"kind", "source"},       {"source", "source"},
+    {"volume", "source"},     {"bus", "io.bus"},
+    {"cache", "io.cache"},    {"hwaddr", "hwaddr"},
+    {"readonly", "readonly"}, {"priority", "boot.priority"},
+    {"mtu", "mtu"},           {"path", "path"},
+    {"directory", "source"},  {"recursive", "recursive"},
+    {"wwn", "wwn"},           {"rom", "firmware"}};
 
 bool has_same_type(const vm_device& a, const vm_device& b) {
   return (a.kind() == "nic") == (b.kind() == "nic") &&
@@ -56,7 +59,8 @@ std::vector<std::string> outstanding_subjects(const hardware& has, const contain
     if (!is_done) all.push_back(device_subject(name));
   }
   for (const auto& [name, one] : wanted) all.push_back(device_subject(name));
-  if (has.base.cpus != cpus_of(c.config)) all.emplace_back("limits.cpu");
+  if (has.base.cpus != cpus_of(c.config) || has.base.topology != topology_of(c.config))
+    all.emplace_back("limits.cpu");
   if (has.base.mib != mib_of(c.config, server_bytes)) all.emplace_back("limits.memory");
   return all;
 }
@@ -73,6 +77,11 @@ void add_base_hardware_changes(const base_hardware& running, const container& c,
     to["migration.stateful"] = at_next_start;
   if (next.has_tpm != running.has_tpm)
     to[c.tpm.empty() ? "tpm" : device_subject(c.tpm)] = at_next_start;
+  if (next.has_iommu != running.has_iommu) to["security.iommu"] = at_next_start;
+  if (next.memory_hotplug != running.memory_hotplug) to["limits.memory.hotplug"] = at_next_start;
+  if (next.has_startup_commands != running.has_startup_commands) to["raw.qemu.qmp"] = at_next_start;
+  if (next.hides_virtualization != running.hides_virtualization && !running.is_basic)
+    to["security.nesting"] = at_next_start;
   if (next.has_watchdog != running.has_watchdog) to["hardware.watchdog"] = at_next_start;
   if (next.has_huge_pages != running.has_huge_pages) to["limits.memory.hugepages"] = at_next_start;
   if (next.lacks_virtio != running.lacks_virtio) to["hardware.devices"] = at_next_start;
@@ -151,9 +160,12 @@ std::string live_move_obstacle(const hardware& has, const container& c) {
       if (key == "type" || key == "source" || key == "hwaddr")
         return "a new " + key + " of " + device + " is pending until the next start";
     if (value_in(one.attributes, "bus") == "nvme") return "QEMU cannot live-migrate NVMe disks";
+    if (one.kind() == "nic" && one.place() == vm_place::usb)
+      return "QEMU cannot live-migrate USB NICs";
     if (one.kind() == "disk" && !one.is_read_only() && value_in(one.attributes, "volume").empty())
       return device + " is a writable file or block device of this server";
   }
+  if (has.base.has_startup_commands) return "raw.qemu.qmp.* may have changed its hardware";
   if (has.base.processor == "host" && std::ranges::count(has.base.raw, "-cpu") == 0)
     return "it was started without migration.stateful and uses all features of the host CPU: "
            "restart it";

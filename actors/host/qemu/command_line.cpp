@@ -1,5 +1,7 @@
 #include "actors/host/qemu/command_line.hpp"
 
+#include "schemas/basic/units.hpp"
+
 #include <algorithm>
 
 namespace muster::instances::vms {
@@ -16,6 +18,18 @@ struct option_list {
   void device(const std::string& value) { add("-device", value); }
 };
 
+/// Without a topology, QEMU starts with one vCPU and the others are plugged in.
+std::string smp_option(const base_hardware& of) {
+  if (of.topology.empty())
+    return "1,sockets=1,threads=1,cores=" + to_string(of.cpus_max) +
+           ",maxcpus=" + to_string(of.cpus_max);
+  auto option = to_string(of.cpus);
+  for (const auto& field : units::list(of.topology))
+    option +=
+        "," + field.substr(0, field.find('=') + 1) + to_string(units::cpu_count(field).value_or(1));
+  return option;
+}
+
 void add_processors(option_list& to, const base_hardware& of) {
   // Only enlightenments that every supported kernel has, and that allow a live migration.
   constexpr const char* hyper_v =
@@ -29,9 +43,9 @@ void add_processors(option_list& to, const base_hardware& of) {
   const bool hides_register =
       of.is_windows && of.processor == "host" && of.cpu_vendor == "AuthenticAMD";
   to.add("-cpu", of.processor + (hides_register ? ",arch-capabilities=off" : "") +
+                     (of.hides_virtualization ? ",-vmx,-svm" : "") +
                      (of.is_windows && of.has_kvm ? hyper_v : ""));
-  to.add("-smp", "1,sockets=1,threads=1,cores=" + to_string(of.cpus_max) +
-                     ",maxcpus=" + to_string(of.cpus_max));
+  to.add("-smp", smp_option(of));
   if (!of.is_windows) return;
   to.add("-rtc", "base=localtime,driftfix=slew");
   to.add("-machine", "hpet=off");
@@ -40,11 +54,14 @@ void add_processors(option_list& to, const base_hardware& of) {
 
 void add_boot_memory(option_list& to, const base_hardware& of) {
   // An emulated VM gets 8 KiB of extra memory, because QEMU 7.2 misses writes during a live
-  // migration if the memory size is a multiple of 256 KiB.
+  // migration if the memory size is a multiple of 256 KiB. A configured hotplug limit leaves room
+  // for them.
   const auto size =
       to_string((of.first_mib << 10) + (of.has_kvm || of.has_huge_pages ? 0 : 8)) + "K";
-  to.add("-m",
-         size + ",slots=" + to_string(memory_slots) + ",maxmem=" + to_string(of.most_mib) + "M");
+  to.add("-m", of.most_mib == of.first_mib
+                   ? size
+                   : size + ",slots=" + to_string(memory_slots) + ",maxmem=" +
+                         to_string(of.most_mib + (of.memory_hotplug.empty() ? 0 : 1)) + "M");
   if (!of.has_shared_memory && !of.has_huge_pages) return;
   to.add("-object", "memory-backend-memfd,id=ram,share=on,size=" + size +
                         (of.has_huge_pages ? ",hugetlb=on,hugetlbsize=2M,prealloc=on" : ""));
@@ -52,6 +69,9 @@ void add_boot_memory(option_list& to, const base_hardware& of) {
 }
 
 void add_controllers(option_list& to, const base_hardware& of) {
+  if (of.has_iommu)
+    to.device(of.is_windows ? "intel-iommu,intremap=off,caching-mode=on"
+                            : "virtio-iommu-pci,bus=pcie.0,addr=1c.0");
   for (std::uint64_t n = 0; n < of.ports; ++n)
     to.device("pcie-root-port,id=port" + to_string(n + 1) + ",chassis=" + to_string(n + 1) +
               ",addr=" + to_string(1 + n / 8) + "." + to_string(n % 8) +

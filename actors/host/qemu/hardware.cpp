@@ -106,6 +106,7 @@ vm_device make_disk_device(const container& c, const std::string& name, const st
                     {"cache", set("io.cache", "writeback")},
                     {"source", is_root(device) ? "" : value_in(device, "pool") + "/" + source}};
   if (is_cdrom || units::is_true(value_in(device, "readonly"))) one.attributes["readonly"] = "true";
+  if (const auto wwn = value_in(device, "wwn"); !wwn.empty()) one.attributes["wwn"] = wwn;
   one.limits = {{"read", set("limits.read", value_in(device, "limits.max"))},
                 {"write", set("limits.write", value_in(device, "limits.max"))}};
   if (is_root(device)) one.limits["size"] = std::to_string(root_bytes_of(c.drives));
@@ -127,9 +128,13 @@ vm_device make_nic_device(const container& c, const nic& n) {
       {"ingress", n.ingress}, {"egress", n.egress}, {"filter", n.filter}, {"queue", n.queue}};
   for (const auto& [label, text] : {std::pair{" mode=", n.mode},
                                     {" via=", n.host_addresses},
+                                    {" tagged=", n.tagged_vlans},
+                                    {" gvrp=", n.has_gvrp ? "on" : ""},
                                     {" tables4=", n.ipv4_tables},
                                     {" tables6=", n.ipv6_tables}})
     if (!text.empty()) one.attributes["way"] += label + text;
+  if (!n.qdisc.empty()) one.limits["qdisc"] = n.qdisc + " " + n.qdisc_attachment;
+  if (!n.is_connected) one.limits["link"] = "down";
   if (!n.bridge_mtu.empty()) one.limits["bridge_mtu"] = n.bridge_mtu;
   auto model = value_in(c.nic_models, n.device);
   if (model.empty()) model = lacks_virtio(c) ? "e1000" : "virtio";
@@ -190,6 +195,12 @@ void plan_features(const container& c, base_hardware& b) {
   constexpr std::uint64_t queues_max = 8;
   const auto is_on = [&](const char* key) { return units::is_true(value_in(c.config, key)); };
   b.has_tpm = !c.tpm.empty();
+  b.has_iommu = is_on("security.iommu");
+  b.hides_virtualization =
+      !c.has_old_members && units::flag(value_in(c.config, "security.nesting")) == false;
+  b.has_startup_commands = std::ranges::any_of(c.config, [](const auto& item) {
+    return item.first.starts_with("raw.qemu.qmp.") && !item.second.empty();
+  });
   b.has_watchdog = is_on("hardware.watchdog");
   b.has_huge_pages = is_on("limits.memory.hugepages");
   b.lacks_virtio = lacks_virtio(c);
@@ -202,6 +213,13 @@ void plan_features(const container& c, base_hardware& b) {
   b.has_shared_memory =
       !is_on("migration.stateful") ||
       std::ranges::any_of(c.drives, [](const auto& named) { return is_share(named.second); });
+}
+
+std::optional<std::uint64_t> hotplug_limit_mib(const string_map& config) {
+  const auto text = value_in(config, "limits.memory.hotplug");
+  const auto bytes =
+      text.empty() || units::flag(text).has_value() ? std::nullopt : units::bytes(text);
+  return bytes ? std::optional(*bytes / mebibyte) : std::nullopt;
 }
 
 result<base_hardware> plan_base_hardware(const container& c, const host_facts& on) {
@@ -221,9 +239,18 @@ result<base_hardware> plan_base_hardware(const container& c, const host_facts& o
   b.processor = processor_of(c, on.has_kvm);
   if (on.has_kvm) b.cpu_vendor = on.cpu_vendor;
   b.cpus = cpus_of(c.config);
-  b.cpus_max = std::max(b.cpus, std::clamp<std::uint64_t>(on.cpus, 2, 64));
+  b.topology = topology_of(c.config);
+  b.cpus_max =
+      !b.topology.empty() ? b.cpus : std::max(b.cpus, std::clamp<std::uint64_t>(on.cpus, 2, 64));
   b.mib = b.first_mib = mib_of(c.config, on.memory_bytes);
   b.most_mib = b.mib + std::clamp(on.memory_bytes / mebibyte, room_mib_min, room_mib_max);
+  if (auto fits = check_memory_hotplug(c.config, on.memory_bytes); !fits) return fits.error();
+  b.memory_hotplug = value_in(c.config, "limits.memory.hotplug");
+  if (units::flag(b.memory_hotplug) == false) b.most_mib = b.mib;
+  if (const auto limit = hotplug_limit_mib(c.config)) {
+    const auto room = std::min(*limit - b.mib, std::max(on.memory_bytes / mebibyte, room_mib_min));
+    b.most_mib = b.mib + (room + module_mib - 1) / module_mib * module_mib;
+  }
   plan_features(c, b);
   if (b.has_huge_pages && b.mib % 2 != 0)
     return fail(errc::bad_request,
@@ -240,6 +267,18 @@ std::uint64_t cpus_of(const string_map& config) {
 std::uint64_t mib_of(const string_map& config, std::uint64_t server_bytes) {
   const auto set = units::bytes_or_percent(value_in(config, "limits.memory"), server_bytes);
   return set.value_or(1024 * mebibyte) / mebibyte;
+}
+
+std::string topology_of(const string_map& config) {
+  const auto text = value_in(config, "limits.cpu");
+  return text.find('=') != text.npos && units::cpu_count(text) ? text : "";
+}
+
+status check_memory_hotplug(const string_map& config, std::uint64_t server_bytes) {
+  const auto mib = mib_of(config, server_bytes);
+  if (mib <= hotplug_limit_mib(config).value_or(mib)) return ok();
+  return fail(errc::bad_request, "limits.memory.hotplug must be at least limits.memory, which is " +
+                                     std::to_string(mib) + " MiB");
 }
 
 std::uint64_t root_bytes_of(const device_map& devices) {
@@ -284,6 +323,8 @@ const vm_device_model& vm_device::model() const {
 }
 
 status check_device_model(const vm_device& one) {
+  if (one.attributes.contains("wwn") && one.place() != vm_place::scsi)
+    return fail(errc::bad_request, "wwn needs io.bus=virtio-scsi");
   if (one.place() == vm_place::sata && one.is_read_only() && one.kind() != "cdrom")
     return fail(errc::bad_request, "a SATA disk cannot be read-only: set io.bus=usb");
   return ok();

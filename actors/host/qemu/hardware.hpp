@@ -37,6 +37,11 @@ struct base_hardware {
   bool has_huge_pages = false;
   bool has_tpm = false;
   bool has_watchdog = false;
+  bool has_iommu = false;
+  bool hides_virtualization = false;  ///< the CPU lacks the flags for nested VMs
+  std::string topology{};             ///< see `topology_of`
+  std::string memory_hotplug{};       ///< `limits.memory.hotplug` at the start
+  bool has_startup_commands = false;  ///< `raw.qemu.qmp.*` may have added unknown hardware
 };
 
 /// A disk, a NIC, a shared directory or a host device of a VM.
@@ -81,7 +86,8 @@ struct host_facts {
 };
 
 constexpr std::uint64_t memory_slots = 16;
-constexpr std::uint64_t usb_ports = 15;  ///< the most that QEMU supports
+constexpr std::uint64_t module_mib = 128;  ///< the unit in which Linux adds memory
+constexpr std::uint64_t usb_ports = 15;    ///< the most that QEMU supports
 /// The placeholder slot of a disk with `required=false` whose source is missing, so that the disk
 /// is not attached.
 constexpr std::uint64_t absent_slot = 999;
@@ -90,6 +96,11 @@ constexpr const char* cloud_init_part = "/cloud-init";
 
 std::uint64_t cpus_of(const string_map& config);
 std::uint64_t mib_of(const string_map& config, std::uint64_t server_bytes);
+/// Returns `limits.cpu` if it has the form sockets=2,cores=4,threads=2, and otherwise an empty
+/// string.
+std::string topology_of(const string_map& config);
+/// Checks that `limits.memory` does not exceed `limits.memory.hotplug`.
+status check_memory_hotplug(const string_map& config, std::uint64_t server_bytes);
 /// Returns the size of the root disk among these devices.
 std::uint64_t root_bytes_of(const device_map& devices);
 /// Returns whether the VM gets a CD-ROM with cloud-init data.

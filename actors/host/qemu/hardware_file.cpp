@@ -23,11 +23,16 @@ constexpr std::pair<const char*, bool base_hardware::*> hardware_flags[]{
     {"lacks_virtio", &base_hardware::lacks_virtio},
     {"shared_memory", &base_hardware::has_shared_memory},
     {"huge_pages", &base_hardware::has_huge_pages},
+    {"iommu", &base_hardware::has_iommu},
+    {"hides_virtualization", &base_hardware::hides_virtualization},
+    {"startup_commands", &base_hardware::has_startup_commands},
     {"tpm", &base_hardware::has_tpm},
     {"watchdog", &base_hardware::has_watchdog}};
 constexpr std::pair<const char*, std::string base_hardware::*> hardware_texts[]{
     {"processor", &base_hardware::processor},
     {"firmware", &base_hardware::firmware},
+    {"topology", &base_hardware::topology},
+    {"memory_hotplug", &base_hardware::memory_hotplug},
     {"machine", &base_hardware::machine},
     {"cpu_vendor", &base_hardware::cpu_vendor},
     {"generation_id", &base_hardware::generation_id}};

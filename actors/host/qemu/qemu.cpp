@@ -37,7 +37,7 @@ status check_qemu() {
     return fail(errc::refused, "virtual machines run on x86_64 only");
   if (::geteuid() != 0)
     return fail(errc::refused, "virtual machines need root: this server runs as an ordinary user");
-  if (!path_exists(qemu_program) || !host::has_program("qemu-img"))
+  if (::access(qemu_program, X_OK) != 0 || !host::has_program("qemu-img"))
     return fail(
         errc::refused,
         "QEMU is missing: install the Debian packages qemu-system-x86, qemu-utils and ovmf");

@@ -111,11 +111,14 @@ result<json_object> qmp::next_answer() {
 }
 
 result<json_object> qmp::query(const char* command, const arguments& with, int fd) {
+  return query_json(
+      argument::object("", {{"execute", command}, argument::object("arguments", with)}).json, fd);
+}
+
+result<json_object> qmp::query_json(const std::string& request, int fd) {
   if (!std::exchange(has_begun_, true))
     if (auto greeted = query("qmp_capabilities"); !greeted) return greeted;
-  const auto all =
-      argument::object("", {{"execute", command}, argument::object("arguments", with)});
-  if (!send_with_descriptor(line_.fd, all.json + "\n", fd)) return connection_lost();
+  if (!send_with_descriptor(line_.fd, request + "\n", fd)) return connection_lost();
   auto answer = next_answer();
   if (!answer || !answer->has("error")) return answer;
   return fail(errc::refused, "QEMU: " + answer->object("error").text("desc"));

@@ -44,6 +44,8 @@ public:
   /// answer
   result<json_object> query(const char* command, const arguments& with = {}, int fd = -1);
   status execute(const char* command, const arguments& with = {}, int fd = -1);
+  /// Like `query`, for a command that is already encoded as JSON.
+  result<json_object> query_json(const std::string& request, int fd = -1);
   /// Passes a descriptor to QEMU under that name.
   status pass_descriptor(const std::string& name, int fd) {
     return execute("getfd", {{"fdname", name}}, fd);

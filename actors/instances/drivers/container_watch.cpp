@@ -15,6 +15,7 @@
 #include <sstream>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/sysinfo.h>
 #include <unistd.h>
 
 namespace muster::instances {
@@ -202,6 +203,11 @@ std::optional<usage> container_watch::use_of(object_id id) {
       booted_ms() + units::number(k->runs->run.init.since).value_or(0) * 1000 / ticks_a_second;
   u.memory_bytes = groups.number({"memory.current", "memory.usage_in_bytes"});
   u.memory_peak_bytes = groups.number({"memory.peak", "memory.max_usage_in_bytes"});
+  if (struct sysinfo host{}; ::sysinfo(&host) == 0 && host.freeswap != host.totalswap) {
+    const auto with_swap = groups.number({"memory.memsw.usage_in_bytes"});  // cgroup v1
+    u.swap_bytes = with_swap > u.memory_bytes ? with_swap - u.memory_bytes
+                                              : groups.number({"memory.swap.current"});
+  }
   u.cpu_ns = groups.number({"cpuacct.usage"});
   if (u.cpu_ns == 0) u.cpu_ns = cpu_ns_in(groups.text("cpu.stat"));
   u.processes = groups.number({"pids.current"});

@@ -14,6 +14,7 @@ struct usage {
   std::uint64_t memory_peak_bytes = 0;
   std::uint64_t cpu_ns = 0;
   std::uint64_t processes = 0;
+  std::uint64_t swap_bytes = 0;
 };
 
 /// Observes and kills the processes of this member's instances, of either type. Calls may run

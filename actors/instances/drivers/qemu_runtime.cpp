@@ -2,6 +2,7 @@
 
 #include "actors/host/instance_devices/reservations.hpp"
 #include "actors/host/limits/cgroups.hpp"
+#include "actors/host/limits/oom_priority.hpp"
 #include "actors/host/qemu/agent_calls.hpp"
 #include "actors/host/qemu/cpu_pinning.hpp"
 #include "actors/host/qemu/qemu.hpp"
@@ -39,7 +40,8 @@ status qemu_runtime::start(const container& c) {
 status qemu_runtime::limit(const container& c) {
   if (processes().pid_of(c.id) == 0) return ok();
   reserve(c);
-  const auto limited = apply_cgroup_limits(c.data_dir, c.id, all_limits(cgroup_limits_only(c)));
+  auto limited = apply_cgroup_limits(c.data_dir, c.id, all_limits(cgroup_limits_only(c)));
+  if (limited) limited = apply_oom_priority(processes().pid_of(c.id), c.config);
   const auto pinned = units::cpu_set(value_in(c.config, "limits.cpu"));
   return limited
              ? vms::pin_vcpus(processes().pid_of(c.id), pinned.value_or(std::set<std::uint64_t>{}))

@@ -12,6 +12,8 @@
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/identity.hpp"
 #include "storage/instances/vm_files.hpp"
 
 namespace muster::instances::vms {
@@ -31,6 +33,16 @@ status start_from_memory(const instance_drivers& drivers, const container& c) {
   drivers.processes->forget(c.id);
   if (done) (void)drivers.vms->limit(c).ok();  // the next reconcile reports rejected limits
   return done;
+}
+
+/// The file that `suspend_for_shutdown` leaves for the next start.
+std::string suspension_file(const container& c) {
+  return container_directory(c.data_dir, c.id) + "/suspended";
+}
+
+/// Differs after a failover or a restore, which make the saved memory outdated.
+std::string suspension_mark(const container& c) {
+  return std::to_string(c.generation) + " " + c.tree;
 }
 
 std::string memory_obstacle(const container& c, bool for_snapshot) {
@@ -112,7 +124,11 @@ status start_or_resume(const subject& of, std::optional<bool> is_stateful) {
                                    " is lost, because its stop was interrupted or its member "
                                    "failed: start the instance again to boot it");
   }
-  if (is_stateful.value_or(has_saved_state(of.row))) {
+  const auto mark = storage::read_file(suspension_file(of.box));
+  const bool is_suspended = mark && *mark == suspension_mark(of.box);
+  ::unlink(suspension_file(of.box).c_str());
+  if (is_suspended && of.what.is_own) is_stateful.reset();
+  if (is_stateful.value_or(is_suspended || has_saved_state(of.row))) {
     auto resumed = start_from_memory(of.with.drivers, of.box);
     if (resumed) forget_saved_state(of);
     if (resumed || is_stateful) return resumed;
@@ -126,6 +142,13 @@ status start_or_resume(const subject& of, std::optional<bool> is_stateful) {
   if (done) done = of.with.drivers.vms->start(c);
   if (done) forget_saved_state(of);
   return done;
+}
+
+status suspend_for_shutdown(const instance_drivers& drivers, const container& c) {
+  auto done = check_can_save_memory(c, false);
+  if (done) done = box::run_into(box::stop_stateful{c}, memory_idle_timeout);
+  drivers.processes->forget(c.id);
+  return done ? storage::write_file_durably(suspension_file(c), suspension_mark(c)) : done;
 }
 
 }  // namespace muster::instances::vms

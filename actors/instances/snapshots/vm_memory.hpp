@@ -19,4 +19,8 @@ status start_or_resume(const subject& of, std::optional<bool> is_stateful);
 /// Returns whether a VM that still runs has a stateful stop that musterd did not finish.
 bool has_interrupted_stop(const subject& of);
 
+/// Stops a VM with its memory while the host shuts down. Writes nothing to the cluster, which may
+/// have no quorum.
+status suspend_for_shutdown(const instance_drivers& drivers, const container& c);
+
 }  // namespace muster::instances::vms

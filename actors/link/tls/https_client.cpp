@@ -228,7 +228,7 @@ status upgrade(stream& on, const http_request& request, const std::string& proto
   auto asked = request;
   asked.headers["Connection"] = "Upgrade";
   asked.headers["Upgrade"] = protocol;
-  if (auto sent = on.write_all(head_of(asked), deadline); !sent) return sent;
+  if (auto sent = on.write_all(head_of(asked) + asked.body, deadline); !sent) return sent;
   reader in(on, deadline);
   auto head = read_head(in);
   if (!head) return head.error();

@@ -13,6 +13,9 @@ std::set<std::string> logging_target_names(const string_map& config) {
        ++at)
     names.insert(
         at->first.substr(prefix.size(), at->first.find('.', prefix.size()) - prefix.size()));
+  if (const auto at = config.lower_bound("loki.");
+      at != config.end() && at->first.starts_with("loki."))
+    names.insert("loki");
   return names;
 }
 

@@ -6,6 +6,7 @@
 #include "actors/state/restrictions/principal.hpp"
 #include "actors/state/restrictions/quotas.hpp"
 #include "actors/state/restrictions/redaction.hpp"
+#include "actors/state/restrictions/refusals.hpp"
 #include "actors/state/rules.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -13,9 +14,6 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
-#include "schemas/keys/instance_key_table.hpp"
-#include "schemas/keys/vm_device_models.hpp"
-#include "schemas/passthrough.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -26,159 +24,8 @@ namespace {
 
 failure bad(std::string text) { return fail(errc::bad_request, std::move(text)); }
 
-/// Of a project with restrictions, the value of a key or what it is if it is not set.
-std::string restriction(const project& p, const std::string& key, const char* otherwise) {
-  auto value = value_in(p.config, key);
-  return value.empty() ? otherwise : value;
-}
-
-/// The instance keys that restricted projects may set below levels::sixth. Old log entries are
-/// decided by this list, so it never changes.
-bool was_free(std::string_view key, std::uint32_t level) {
-  if (level >= levels::fifth &&
-      (key.starts_with("oci.") || key.starts_with("application.") || key == "security.secureboot" ||
-       key == "security.csm" || key == "migration.stateful"))
-    return true;
-  constexpr std::array free{"boot.",
-                            "cloud-init.",
-                            "environment.",
-                            "image.",
-                            "limits.",
-                            "linux.sysctl.",
-                            "snapshots.",
-                            "user.",
-                            "volatile.",
-                            "cluster.evacuate",
-                            "cluster.healing",
-                            "cluster.rebalance",
-                            "security.protection.delete"};
-  return std::any_of(free.begin(), free.end(), [&](std::string_view one) {
-    return one.ends_with('.') ? key.starts_with(one) : key == one;
-  });
-}
-
-/// Returns whether every restricted project may set this key of an instance or profile.
-bool is_free(std::string_view key, std::uint32_t level) {
-  const auto* row = level >= levels::sixth ? find_key(instance_key_table(), key) : nullptr;
-  return row ? row->in_restricted_projects == tenant_access::allowed : was_free(key, level);
-}
-
 /// The server waits for it before it goes down.
 constexpr const char* patience = "boot.host_shutdown_timeout";
-
-/// What a restriction may allow. What is not here stays forbidden.
-struct bound_key {
-  std::string_view key;
-  const char* restriction;
-  const char* why;
-  bool is_flag;
-};
-constexpr bound_key bound[]{
-    {"security.privileged", "restricted.containers.privilege",
-     "Privileged containers are forbidden", true},
-    {"security.nesting", "restricted.containers.nesting", "Container nesting is forbidden", true},
-    {"linux.kernel_modules", "restricted.containers.lowlevel", "", false},
-    {"raw.lxc", "restricted.containers.lowlevel", "", false}};
-
-/// Why a key may not be so; empty: it may.
-std::string refused_key(const project& p, const std::string& key, const std::string& value,
-                        std::uint32_t level) {
-  const std::string low_level = "Use of low-level config is forbidden";
-  if (value.empty() || is_free(key, level)) return {};
-  if (level >= levels::fifth && (key == "raw.qemu" || key == "limits.memory.hugepages"))
-    return restriction(p, "restricted.virtual-machines.lowlevel", "") == "allow" ? "" : low_level;
-  if (key == "security.idmap.isolated") {
-    const bool must = restriction(p, "restricted.containers.privilege", "") == "isolated";
-    return must && !units::is_true(value) ? "Non-isolated containers are forbidden" : "";
-  }
-  const auto* at = std::find_if(std::begin(bound), std::end(bound),
-                                [&](const bound_key& one) { return one.key == key; });
-  if (at == std::end(bound))
-    return level >= levels::fourth &&
-                   restriction(p, "restricted.containers.lowlevel", "") == "allow"
-               ? ""
-               : low_level;
-  if ((at->is_flag && !units::is_true(value)) || restriction(p, at->restriction, "") == "allow")
-    return {};
-  return *at->why ? at->why : low_level;
-}
-
-std::string refused_nic(const state_view& s, const project& p, const string_map& device,
-                        std::uint32_t level) {
-  const auto rule = restriction(p, "restricted.devices.nic", "managed");
-  const auto network = value_in(device, "network");
-  if (rule == "block") return "Network devices are forbidden";
-  const bool names_link =
-      !value_in(device, "nictype").empty() || !value_in(device, "parent").empty();
-  if (rule == "managed" && (network.empty() || (names_link && level >= levels::third)))
-    return "Only managed network devices are allowed";
-  if (rule == "managed" && level >= levels::third && !value_in(device, "host_name").empty())
-    return "The project may not choose host interface names (\"host_name\")";
-  // On an uplink network, restricted.networks.subnets limits the external routes.
-  const auto own = s.by_name<muster::network>({p.head.id.value}, network);
-  const bool has_uplink = own && s.find(table::network, {}, value_in(own->config, "network"));
-  const bool has_routes = std::any_of(device.begin(), device.end(), [&](const auto& item) {
-    if (has_uplink && item.first.ends_with(".routes.external")) return false;
-    return item.first.find(".routes") != std::string::npos && !item.second.empty();
-  });
-  if (rule == "managed" && level >= levels::fourth && has_routes)
-    return "The project may not set routes on a NIC";
-  if (rule == "managed" && level >= levels::fourth && !value_in(device, "vlan").empty())
-    return "The project may not choose VLANs";
-  if (rule == "managed" && value_in(device, "mode") == "passthru")
-    return "The project may not take the parent interface for itself (mode=passthru)";
-  const bool is_own = level >= levels::fourth && s.find(table::network, {p.head.id.value}, network);
-  return is_own || may_use_network(p, network) ? "" : "Network is not allowed in project";
-}
-
-/// With "shift" its root would make files of the server's root.
-std::string refused_disk(const project& p, const string_map& device, std::uint32_t level) {
-  if (value_in(device, "path") == "/" && !value_in(device, "pool").empty()) return {};
-  const auto rule = restriction(p, "restricted.devices.disk", "managed");
-  if (rule == "block") return "Disk devices are forbidden";
-  if (const auto source = value_in(device, "source");
-      level >= levels::fifth && (source == "cloud-init:config" || source == "agent:config"))
-    return {};
-  if (rule == "managed" && value_in(device, "pool").empty())
-    return "Attaching disks not backed by a pool is forbidden";
-  if (level >= levels::fourth && !value_in(device, "raw.mount.options").empty() &&
-      !may_hold_back(p))
-    return "Use of low-level config is forbidden";
-  if (level >= levels::third && value_in(device, "pool").empty() &&
-      (!seen_below(p, value_in(device, "source")) || units::is_true(value_in(device, "shift"))))
-    return "Restricted projects may only use the host paths in restricted.devices.disk.paths, and "
-           "not with \"shift\"";
-  return {};
-}
-
-/// One that is allowed listens on the server's network, and reaches nothing but its instance.
-std::string refused_proxy(const project& p, const string_map& device) {
-  if (restriction(p, "restricted.devices.proxy", "block") != "allow")
-    return "Devices of type \"proxy\" are forbidden";
-  // it would come before what the server itself listens at
-  if (units::is_true(value_in(device, "nat"))) return "Proxy devices may not use the firewall";
-  const auto bind = value_in(device, "bind");
-  if ((bind.empty() || bind == "host") && !value_in(device, "listen").starts_with("unix:"))
-    return {};
-  return "Proxy devices may only listen on TCP and UDP ports of the host";
-}
-
-/// @param level at which the cluster acts
-std::string refused_device(const state_view& s, const project& p, const string_map& device,
-                           std::uint32_t level) {
-  const auto type = value_in(device, "type");
-  if (type == "proxy") return refused_proxy(p, device);
-  if (type == "none" || (type == "tpm" && level >= levels::sixth)) return {};
-  if (const auto bus = value_in(device, "io.bus");
-      is_legacy_model(bus) && restriction(p, "restricted.virtual-machines.lowlevel", "") != "allow")
-    return "io.bus=" + bus + " needs restricted.virtual-machines.lowlevel=allow";
-  if (type == "nic") return refused_nic(s, p, device, level);
-  if (type == "disk") return refused_disk(p, device, level);
-  const bool is_known = type == "unix-char" || type == "unix-block" ||
-                        (level >= levels::sixth && is_passthrough(device));
-  if (is_known && restriction(p, "restricted.devices." + type, "block") == "allow") return {};
-  return "Devices of type " + in_quotes(type) + " are forbidden";
-}
 
 std::uint32_t level_of(const state_view& s) { return s.only<cluster>().value_or(cluster{}).level; }
 
@@ -205,12 +52,16 @@ status check_member(const state_view& s, const project& p, const member_of_proje
     return *seen;
   };
   for (const auto& [key, value] : i.is.config) {
-    const auto why = refused_key(p, key, value, level);
+    const auto why = refused_key(p, i, key, value, level);
     if (why.empty() ||
-        (value_in(was().config, key) == value && !refused_key(*then, key, value, level).empty()))
+        (value_in(was().config, key) == value && !refused_key(*then, i, key, value, level).empty()))
       continue;
     return bad("Invalid value " + in_quotes(value) + " for config " + in_quotes(key) + of + why);
   }
+  if (i.is_machine && restriction(p, "restricted.virtual-machines.nesting", "") == "block" &&
+      units::flag(value_in(i.is.config, "security.nesting")) != false)
+    return bad("Invalid configuration" + of +
+               "Nested virtualization is forbidden: set security.nesting=false");
   for (const auto& [name, device] : i.is.devices) {
     const auto why = refused_device(s, p, device, level);
     if (why.empty()) continue;
@@ -238,6 +89,7 @@ bool is_bytes(const std::string& limit) {
 }
 
 std::optional<std::uint64_t> number_in(const std::string& text, const std::string& limit) {
+  if (limit == "limits.cpu" && text.find('=') != text.npos) return units::cpu_count(text);
   return is_bytes(limit) ? units::bytes(text) : units::number(text);
 }
 
@@ -398,11 +250,17 @@ status check_project(const state_view& s, const project& p, const object& next) 
   const auto* one = std::get_if<instance>(&next);
   const auto all = counts || !one
                        ? members_of(s, project_id{p.head.id.value}, next)
-                       : std::vector<member_of_project>{{one->head.id, one->name, expand(s, *one)}};
+                       : std::vector<member_of_project>{
+                             {one->head.id, one->name, expand(s, *one), false, is_machine(*one)}};
   if (is_restricted(p))
     for (const auto& some : {all, profile_in(s, p, next)})
       for (const auto& i : some)
         if (auto good = check_member(s, p, i); !good) return good;
+  if (!one && p.config.contains("restricted.storage-pools.access"))
+    for (const auto& v : volumes_of(s, {p.head.id.value}, next))
+      if (!may_use_pool(p, v.pool))
+        return bad("Storage pool " + in_quotes(v.pool) + " of volume " + in_quotes(v.name) +
+                   " is not in restricted.storage-pools.access of project " + in_quotes(p.name));
   if (!counts) return ok();
   if (auto good = check_counts(p, all, std::holds_alternative<project>(next)); !good) return good;
   const project_id id{p.head.id.value};
@@ -429,6 +287,29 @@ bool may_use_network(const project& p, const std::string& name) {
   const auto allowed = units::list(value_in(p.config, "restricted.networks.access"));
   return !is_restricted(p) || allowed.empty() ||
          std::find(allowed.begin(), allowed.end(), name) != allowed.end();
+}
+
+bool may_use_pool(const project& p, const std::string& name) {
+  const auto allowed = units::list(value_in(p.config, "restricted.storage-pools.access"));
+  return !is_restricted(p) || allowed.empty() || std::ranges::count(allowed, name) != 0;
+}
+
+status check_image_server(const state_view& s, project_id in, const std::string& url) {
+  const auto p = s.row<project>({}, {in.value}).value_or(project{});
+  const auto allowed =
+      units::list(text_rules::lower(value_in(p.config, "restricted.images.servers")));
+  if (!is_restricted(p) || allowed.empty()) return ok();
+  auto host = url.starts_with("https://") ? text_rules::lower(url.substr(8)) : "";
+  host.resize(std::min(host.find('/'), host.size()));
+  // Programs disagree on where the host of a URL with these characters begins.
+  if (host.find_first_of("?#\\") != host.npos) host.clear();
+  host.erase(0, host.rfind('@') + 1);
+  if (host.ends_with(":443")) host.resize(host.size() - 4);
+  if (!host.empty() &&
+      std::ranges::count(allowed, host) + std::ranges::count(allowed, host + ":443") != 0)
+    return ok();
+  return fail(errc::forbidden, "Image server " + in_quotes(host) + " isn't allowed in project " +
+                                   in_quotes(p.name) + ": see restricted.images.servers");
 }
 
 bool sees_network(const project& p, const std::string& name, bool is_managed) {
@@ -539,8 +420,10 @@ status check_author(const state_view& s, const requestor& who, const object* old
   const auto level = level_of(s);
   const auto* before = old ? config_with_rights(*old) : nullptr;
   const auto* config = config_with_rights(next);
-  for (const std::string key : {"raw.lxc", "raw.idmap", "raw.qemu", patience}) {
+  for (const std::string key : {"raw.lxc", "raw.idmap", "raw.qemu", "raw.qemu.qmp.early",
+                                "raw.qemu.qmp.pre-start", "raw.qemu.qmp.post-start", patience}) {
     if (key == "raw.qemu" && level < levels::fifth) continue;
+    if (key.starts_with("raw.qemu.") && level < levels::sixth) continue;
     const auto wanted = config ? value_in(*config, key) : std::string{};
     if (wanted.empty() || (before && value_in(*before, key) == wanted)) continue;
     const auto in = s.row<project>({}, {head_of(next).project.value});

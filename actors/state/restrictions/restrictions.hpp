@@ -48,4 +48,11 @@ status check_wish(const state_view& s, const requestor& who, const object* old, 
 status check_arriving(const state_view& s, const requestor& who, const object& old,
                       const object& next, const std::vector<object>& kept);
 
+/// Returns whether `restricted.storage-pools.access` lets the project use the pool.
+bool may_use_pool(const project& p, const std::string& name);
+
+/// Checks that `restricted.images.servers` lets the project download images from `url`.
+/// @errors errc::forbidden
+status check_image_server(const state_view& s, project_id in, const std::string& url);
+
 }  // namespace muster::state

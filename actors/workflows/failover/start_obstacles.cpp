@@ -1,6 +1,7 @@
 #include "actors/workflows/failover/start_obstacles.hpp"
 
 #include "actors/host/instance_devices/proxy_address.hpp"
+#include "actors/host/limits/key_combinations.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "actors/state/device_pool.hpp"
@@ -227,7 +228,10 @@ std::string ownership_obstacle(const state_view& s, const instance& i, const mem
 
 std::string record_obstacle(const state_view& s, const instance& i, const member& on) {
   if (auto why = ownership_obstacle(s, i, on); !why.empty()) return why;
-  if (auto why = network_obstacle(s, i, expand(s, i).devices, on.id()); !why.empty()) return why;
+  const auto all = expand(s, i);
+  if (auto valid = instances::check_key_combinations(all.config, is_machine(i)); !valid)
+    return "the instance cannot start: " + valid.error().detail;
+  if (auto why = network_obstacle(s, i, all.devices, on.id()); !why.empty()) return why;
   if (auto why = hardware_obstacle(s, i, on.id()); !why.empty()) return why;
   return placement_group_obstacle(s, i, on);
 }

@@ -4,6 +4,7 @@
 #include "actors/scheduler/wishes.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/placement/loads.hpp"
+#include "actors/workflows/placement/placement.hpp"
 #include "actors/workflows/placement/vm_support.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/units.hpp"
@@ -75,6 +76,25 @@ std::string name_of_host(const balance_plan& p, member_id id) {
 
 namespace {
 
+/// Returns the destination of a planned move. The placement scriptlet may choose among the members
+/// that are less loaded than the source.
+result<member_id> destination_of(const context& ctx, const state_view& s, const balance_plan& p,
+                                 const scheduler::shift& move, const instance& i) {
+  scheduler::placement_wish wish{i.head.project, i.name, p.movable[move.which].what};
+  wish.bounds.away_from = i.owner;
+  scheduler::fleet members;
+  members.set_hosts(p.hosts);
+  auto ranked = scheduler::choose(members, wish.bounds, scheduler::filter(members, wish.bounds),
+                                  p.hosts.size());
+  std::erase_if(ranked.verdicts, [&](const scheduler::verdict& one) {
+    const auto host = std::ranges::find(p.hosts, one.id, &scheduler::host::id);
+    return host == p.hosts.end() ||
+           scheduler::score_of(host->has).value_or(move.from_score) >= move.from_score;
+  });
+  const auto chosen = ctx.choose_by_script(s, {i, wish, "rebalance", "{}", false, &ranked});
+  return !chosen || *chosen ? chosen : move.to;
+}
+
 status run_balance_plan(const context& ctx, const caller& by, const state_view& s,
                         node::operations::handle& h) {
   const auto p = plan_balance(ctx, s);
@@ -85,11 +105,13 @@ status run_balance_plan(const context& ctx, const caller& by, const state_view& 
     const auto from = there->row<member>({}, {what.on.value});
     const auto i = there->row<instance>(what.home, what.id);
     if (!from || !i || i->owner != what.on || h.is_cancelled()) continue;
+    const auto to = destination_of(ctx, *there, p, m, *i);
+    if (!to) return to.error();
     json_writer w;
     w.begin_object().field("rebalance_progress",
-                           "Migrating \"" + what.name + "\" to " + name_of_host(p, m.to));
+                           "Migrating \"" + what.name + "\" to " + name_of_host(p, *to));
     h.set_metadata(w.end_object().take());
-    if (auto moved = request_relocation(ctx, by, *i, *from, name_of_host(p, m.to)); !moved)
+    if (auto moved = request_relocation(ctx, by, *i, *from, name_of_host(p, *to)); !moved)
       return moved;
     const auto now = std::to_string(wall_ms() / 1000);
     if (auto noted = edit_config(ctx, by, key_of(*i), {{last_move_key, now}}); !noted) return noted;

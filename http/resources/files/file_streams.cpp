@@ -3,13 +3,14 @@
 #include "actors/link/tls/https_client.hpp"
 #include "actors/node/node.hpp"
 #include "actors/rpc/forwarding.hpp"
+#include "http/resources/instances/port_forward.hpp"
 #include "http/resources/volumes/volume_json.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/projects.hpp"
 
 #include <charconv>
 
-/// SFTP connections to the files of an instance or a volume, on any member.
+/// Upgraded connections to an instance or a volume on any member: SFTP and forwarded ports.
 namespace muster::http {
 
 namespace {
@@ -29,6 +30,7 @@ failure refusal_of(const failure& why) {
       text.substr(std::min(static_cast<std::size_t>(read.ptr - text.data()) + 1, text.size()));
   return fail(code == 404   ? errc::not_found
               : code == 503 ? errc::unavailable
+              : code == 400 ? errc::bad_request
               : code == 403 ? errc::forbidden
                             : errc::refused,
               said.empty() ? why.detail : std::string(said));
@@ -37,8 +39,10 @@ failure refusal_of(const failure& why) {
 /// Opens an SFTP stream to the member `there`, which has the files.
 /// @param for_whom the client whose rights apply; if absent, this member has already authorized the
 /// request and uses its own rights
+/// @param port_request if set, the stream is a forwarded port instead
 stream_result dial_owner(api& a, const state_view& s, member_id there, const std::string& target,
-                         const std::optional<workflows::caller>& for_whom) {
+                         const std::optional<workflows::caller>& for_whom,
+                         const std::optional<std::string>& port_request = {}) {
   const auto owner = s.row<member>({}, {there.value});
   if (!owner)
     return fail(errc::unavailable,
@@ -49,13 +53,33 @@ stream_result dial_owner(api& a, const state_view& s, member_id there, const std
   tls::http_request ask;
   ask.target = target;
   if (for_whom) ask.headers = rpc::forwarded_headers(*for_whom);
-  auto up = tls::upgrade(**stream, ask, "sftp", clock::now() + limits::forward_deadline);
+  if (port_request) ask.method = "POST";
+  ask.body = port_request.value_or("");
+  auto up = tls::upgrade(**stream, ask, port_request ? "tcp" : "sftp",
+                         clock::now() + limits::forward_deadline);
   return up ? stream : stream_result(refusal_of(up.error()));
 }
 
 /// Returns whether another member forwarded the request. Such a request is not forwarded again.
 bool is_forwarded(const api& a, const request& r) {
   return a.is_of_member(r) && r.way && r.way->row->path.ends_with("/sftp");
+}
+
+stream_result dial_port(api& a, const request& r, const state_view& s, const instance& i) {
+  std::string body;
+  const auto received = r.read_body([&](std::string_view part) {
+    body += part;
+    return ok();
+  });
+  if (!received) return received.error();
+  if (i.owner == a.server().self()) {
+    const auto fd = connect_in_instance(a, s, i, body);
+    if (!fd) return fd.error();
+    return std::make_shared<tls::stream>(*fd, nullptr);
+  }
+  if (a.is_of_member(r))
+    return fail(errc::unavailable, "members disagree about where the instance is; try again");
+  return dial_owner(a, s, i.owner, r.target, a.for_whom(r), body);
 }
 
 }  // namespace
@@ -97,7 +121,7 @@ stream_result api::dial_files(const request& r, const state_view& s, const insta
                     rights == access::member ? std::nullopt : std::optional(for_whom(r)));
 }
 
-/// Opens the SFTP stream for a request that is already authorized.
+/// Opens the SFTP stream or the forwarded port for a request that is already authorized.
 upgrade_answer api::open_files(const request& r) {
   upgrade_answer answer;
   auto state = node_.read(node::freshness::usual);
@@ -110,6 +134,7 @@ upgrade_answer api::open_files(const request& r) {
     if (r.found.contains("pool")) return dial_volume(*this, r, s);
     const auto i = s.by_name<instance>(project_of(s, r, ""), r.found.at("name"));
     if (!i) return fail(errc::not_found, "Instance not found");
+    if (r.method == "POST") return dial_port(*this, r, s, *i);
     return dial_files(r, s, *i, access::restricted);
   };
   auto there = dial();

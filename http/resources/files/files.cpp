@@ -324,6 +324,9 @@ void add_file_routes(router& routes, api& a) {
     routes.add("POST", files, [&a](const request& r, const captures&) { return make(a, r); });
     routes.add("DELETE", files, [&a](const request& r, const captures&) { return remove(a, r); });
   }
+  routes.add("POST", "/1.0/instances/{name}/port-forward", [](const request&, const captures&) {
+    return error(400, "Missing or invalid upgrade header");
+  });
   for (const char* stream :
        {"/1.0/instances/{name}/sftp", "/1.0/storage-pools/{pool}/volumes/{type}/{name}/sftp"})
     routes.add("GET", stream, [](const request&, const captures&) {

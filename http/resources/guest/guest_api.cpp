@@ -2,10 +2,14 @@
 
 #include "actors/host/limits/user_ids.hpp"
 #include "actors/host/process/pid_namespaces.hpp"
+#include "actors/images/fetcher.hpp"
 #include "actors/node/node.hpp"
+#include "http/message/send_file.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "schemas/projects.hpp"
+#include "storage/images/image_files.hpp"
 
 #include <optional>
 
@@ -81,6 +85,39 @@ response show_metadata(const instance& i, const expanded& all) {
       "\nlocal-hostname: " + i.name + "\n" + value_in(all.config, "user.meta-data"));
 }
 
+constexpr const char* no_guest = "not authorized: the calling process belongs to no instance";
+
+std::optional<response> guest_refusal(const workflows::context& ctx, const state_view& s,
+                                      const request& r, const instance& i) {
+  // Only the instance's root user may ask, because cloud-init data contains passwords and keys.
+  if (r.peer.uid != 0 &&
+      r.peer.uid != instances::ids_inside(ctx.drivers().processes->pid_of(i.head.id)).base)
+    return refused(401, "Access denied for non-root user");
+  if (!units::flag(value_in(expand(s, i).config, "security.guestapi")).value_or(true))
+    return refused(403, "not authorized: security.guestapi of the instance is false");
+  return std::nullopt;
+}
+
+response send_guest_image(const workflows::context& ctx, const state_view& s, const request& r,
+                          const instance& i) {
+  if (!units::is_true(value_in(expand(s, i).config, "security.guestapi.images")))
+    return refused(403, "not authorized: security.guestapi.images of the instance is false");
+  const auto found = s.by_name<image>(home_of(s, i.head.project, "images"), r.segments[2]);
+  if (!found || !(found->is_public || found->cached)) return refused(404, "not found");
+  if (auto here = ctx.images().fetch(found->head.project, found->fingerprint); !here)
+    return refused(503, "the image is unavailable on this server");
+  const auto path = storage::image_path(ctx.server().data_dir(), found->fingerprint);
+  const auto name = storage::export_name(found->fingerprint, path, found->root_at);
+  if (found->root_at != 0)
+    return send_form(path, {{"metadata", storage::export_name("meta-" + found->fingerprint, path),
+                             0, found->root_at},
+                            {found->type == machine_type ? storage::disk_name : "rootfs", name,
+                             found->root_at, found->size_bytes - found->root_at}});
+  auto answer = send_file(r, path);
+  answer.headers["Content-Disposition"] = "inline;filename=" + name;
+  return answer;
+}
+
 }  // namespace
 
 std::string guest_group_of(const peer_info& peer) {
@@ -98,15 +135,11 @@ admission admit_guest(const request& r) {
 response answer_guest(const workflows::context& ctx, const request& r) {
   const auto s = ctx.server().local_view();
   const auto i = instance_of(ctx, *s, r.peer.pid);
-  if (!i) return refused(403, "not authorized: the calling process belongs to no instance");
-  // Only the instance's root user may ask, because cloud-init data contains passwords and keys.
-  if (r.peer.uid != 0 &&
-      r.peer.uid != instances::ids_inside(ctx.drivers().processes->pid_of(i->head.id)).base)
-    return refused(401, "Access denied for non-root user");
+  if (!i) return refused(403, no_guest);
+  if (auto refusal = guest_refusal(ctx, *s, r, *i)) return *std::move(refusal);
   const auto all = expand(*s, *i);
-  if (!units::flag(value_in(all.config, "security.guestapi")).value_or(true))
-    return refused(403, "not authorized: security.guestapi of the instance is false");
   if (r.method != "GET") return refused(501, "not implemented");
+  if (is_guest_download(r)) return send_guest_image(ctx, *s, r, *i);
   if (r.segments.empty()) return as_list({"/1.0"});
   const auto what = r.segments.size() > 1 ? r.segments[1] : std::string{};
   const auto key = r.segments.size() > 2 ? r.segments[2] : std::string{};
@@ -116,6 +149,33 @@ response answer_guest(const workflows::context& ctx, const request& r) {
   if (what == "devices" && key.empty()) return show_devices(all.devices);
   if (what == "meta-data" && key.empty()) return show_metadata(*i, all);
   return refused(404, "not found");
+}
+
+bool is_guest_download(const request& r) {
+  return r.segments.size() == 4 && r.segments[0] == "1.0" && r.segments[1] == "images" &&
+         r.segments[3] == "export";
+}
+
+upgrade_answer open_guest_events(const workflows::context& ctx, guest_events& events,
+                                 const request& r) {
+  const auto s = ctx.server().local_view();
+  const auto i = instance_of(ctx, *s, r.peer.pid);
+  upgrade_answer answer;
+  answer.refusal = i ? guest_refusal(ctx, *s, r, *i) : refused(403, no_guest);
+  if (r.path != "/1.0/events" || text_rules::lower(r.header("upgrade")) != "websocket")
+    answer.refusal = refused(501, "not implemented");
+  if (!i || answer.refusal) return answer;
+  const auto types = units::list(r.parameter("type"));
+  const auto wants = [&](const char* type) {
+    return types.empty() || std::ranges::count(types, type) != 0;
+  };
+  guest_events::listener added{key_of(*i), expand(*s, *i), wants("config"), wants("device"),
+                               {},         s->applied()};
+  answer.take_websocket = [&events, added](std::shared_ptr<websocket> socket) mutable {
+    added.socket = std::move(socket);
+    events.add(std::move(added));
+  };
+  return answer;
 }
 
 }  // namespace muster::http

@@ -80,9 +80,11 @@ bool names_server(const json_object& source) { return !source.text("server").emp
 
 result<workflows::image_query> image_query_of(api& a, const request& r, const json_object& source) {
   auto query = workflows::parse_image_query(source);
-  if (query)
-    workflows::apply_image_defaults(a.work(), a.for_whom(r),
-                                    api::project_of(*a.server().local_view(), r, ""), *query);
+  if (!query) return query;
+  const auto view = a.server().local_view();
+  const auto in = api::project_of(*view, r, "");
+  if (auto may = state::check_image_server(*view, in, query->from.server); !may) return may.error();
+  workflows::apply_image_defaults(a.work(), a.for_whom(r), in, *query);
   return query;
 }
 

@@ -140,14 +140,15 @@ void write_vm_state(json_writer& w, const instances::container& c,
                     const std::optional<instances::usage>& use) {
   namespace machines = instances::vms;
   constexpr std::uint64_t second_ns = 1'000'000'000;
+  const bool may_ask = units::flag(value_in(c.config, "security.agent.metrics")).value_or(true);
   const bool answers =
-      use && !machines::is_halted(instances::container_directory(c.data_dir, c.id));
+      use && may_ask && !machines::is_halted(instances::container_directory(c.data_dir, c.id));
   auto guest =
       read_guest_facts(answers ? machines::query_agent(c, machines::message_type::state, 1) : "");
   const auto u = use.value_or(instances::usage{});
   if (use && guest.processes < 0) {
     add_assigned_addresses(c, guest);
-    guest.agent = "none";
+    guest.agent = may_ask ? "none" : "not queried";
   }
   if (use && guest.memory_total == 0) {
     guest.memory_used = u.memory_bytes;

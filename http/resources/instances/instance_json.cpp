@@ -146,7 +146,8 @@ std::string whole(const state_view& s, const instance& row, bool is_owner_online
     std::erase_if(all.config, [](const auto& one) {
       return (one.first.starts_with("security.") || one.first.starts_with("raw.") ||
               one.first.starts_with("hardware.") || one.first == "backups.incremental" ||
-              one.first == "limits.memory.hugepages") &&
+              one.first.starts_with("limits.memory.") || one.first.starts_with("agent.") ||
+              one.first.starts_with("smbios11.")) &&
              !check_keys_of_kind({one}, false);
     });
   const auto cloud_init = instances::cloud_init_id(row, all.config, all.devices);
@@ -200,7 +201,7 @@ std::string state(const state_view& s, const instance& row,
   const auto limit = units::bytes_or_percent(value_in(box.config, "limits.memory"), host_bytes)
                          .value_or(host_bytes);
   w.field("total", use ? std::min(limit, host_bytes) : std::uint64_t{0});
-  w.field("swap_usage", 0).field("swap_usage_peak", 0).end_object();
+  w.field("swap_usage", u.swap_bytes).field("swap_usage_peak", 0).end_object();
   w.key("network").raw(use ? network_of(box, u, is_listed) : "null");
   w.field("pid", static_cast<std::int64_t>(u.pid)).field("processes", u.processes);
   w.key("cpu").begin_object().field("usage", u.cpu_ns);

@@ -275,9 +275,10 @@ upgrade_answer api::open_upgrade(const std::string& protocol, request& r) {
   if (protocol == "websocket" && r.segments.size() == 4 && r.segments[1] == "operations" &&
       r.segments[3] == "websocket")
     return open_operation(r);  // it wants a secret
-  if (protocol == "sftp") {
+  if (protocol == "sftp" || protocol == "tcp") {
     if (auto no = refused(r, who)) return refuse(*std::move(no));
-    if (r.way && r.way->row->path.ends_with("/sftp")) return open_files(r);
+    if (r.way && r.way->row->path.ends_with(protocol == "tcp" ? "/port-forward" : "/sftp"))
+      return open_files(r);
   }
   return refuse(error(404, "not found"));
 }

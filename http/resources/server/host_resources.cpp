@@ -88,7 +88,9 @@ void write_memory(json_writer& w, const machine& m) {
 
 void write_pci(json_writer& w, const pci_device& d) {
   w.field("driver", d.driver).field("driver_version", d.driver_version);
-  w.field("numa_node", d.numa_node).field("pci_address", d.address);
+  w.field("numa_node", d.numa_node);
+  write_known(w, "pci_address", d.address);
+  write_known(w, "usb_address", d.usb_address);
   w.field("vendor", d.vendor).field("vendor_id", d.vendor_id);
   w.field("product", d.product).field("product_id", d.product_id);
 }
@@ -110,7 +112,7 @@ void write_disk(json_writer& w, const disk& d) {
   write_known(w, "wwn", d.wwn);
   w.field("numa_node", d.numa_node).field("block_size", d.block_bytes);
   write_known(w, "firmware_version", d.firmware);
-  w.field("rpm", d.rotates ? 1 : 0);
+  w.field("rpm", std::max<std::uint64_t>(d.rpm, d.rotates ? 1 : 0));
   write_known(w, "serial", d.serial);
   w.field("device_id", d.id_link);
   write_known(w, "device_path", d.path_link);
@@ -119,6 +121,7 @@ void write_disk(json_writer& w, const disk& d) {
     w.field("size", p.size_bytes).field("partition", p.number);
   });
   write_known(w, "pci_address", d.pci_address);
+  write_known(w, "usb_address", d.usb_address);
 }
 
 void write_usb(json_writer& w, const usb_device& d) {
@@ -182,9 +185,10 @@ void write_devices(json_writer& w, const devices& all, const availability_writer
   std::vector<pci_device> gpus;
   for (const auto& d : all.pci)
     if (d.class_id.starts_with("03")) gpus.push_back(d);
+  gpus.insert(gpus.end(), all.usb_displays.begin(), all.usb_displays.end());
   write_counted(w, "gpu", "cards", gpus, [&](json_writer& to, const pci_device& d) {
     write_pci(to, d);
-    availability.write(to, {{"type", "gpu"}, {"pci", d.address}});
+    if (!d.address.empty()) availability.write(to, {{"type", "gpu"}, {"pci", d.address}});
   });
   write_counted(w, "network", "cards", all.network, [](json_writer& to, const network_card& c) {
     write_pci(to, c.device);
@@ -202,7 +206,10 @@ void write_devices(json_writer& w, const devices& all, const availability_writer
   write_counted(w, "pci", "devices", all.pci, [&](json_writer& to, const pci_device& d) {
     write_pci(to, d);
     availability.write(to, {{"type", "pci"}, {"address", d.address}});
-    to.field("iommu_group", d.iommu_group).key("vpd").begin_object().end_object();
+    to.field("iommu_group", d.iommu_group).key("vpd").begin_object();
+    write_known(to, "product_name", d.vpd_name);
+    write_known(to, "entries", d.vpd_entries);
+    to.end_object();
   });
 }
 

@@ -1,5 +1,6 @@
 #include "http/resources/validation/instance_validation.hpp"
 
+#include "actors/host/limits/key_combinations.hpp"
 #include "actors/state/instance_references.hpp"
 #include "actors/state/networks/network_checks.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
@@ -9,6 +10,7 @@
 #include "http/config/instance_keys.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
@@ -113,15 +115,27 @@ status check_all_devices(const state_view& s, const instance* before, const inst
   return check_paths(s, i, changed_devices);
 }
 
+status check_changed_keys(const state_view& s, const string_map& config) {
+  const auto good = check_instance_config(config);
+  return !good || s.only<cluster>().value_or(cluster{}).level >= levels::sixth
+             ? good
+             : check_known_to_earlier_releases(config);
+}
+
 }  // namespace
 
 status check_instance(const state_view& s, const instance* before, const instance& i) {
   if (!before || before->name != i.name)
     if (auto good = check_name(i.name); !good) return good;
   auto config = added_or_changed(before ? &before->config : nullptr, i.config);
-  if (auto good = check_instance_config(config); !good) return good;
+  if (auto good = check_changed_keys(s, config); !good) return good;
   if (const auto files = configured_files_of(i.config); !files) return files.error();
   if (auto good = check_keys_of_kind(config, is_machine(i)); !good) return good;
+  // A conflict that a profile has caused must not block other changes. The next start reports it.
+  if (auto good = instances::check_key_combinations(expand(s, i).config, is_machine(i));
+      !good &&
+      (!before || instances::check_key_combinations(expand(s, *before).config, is_machine(i))))
+    return good;
   if (is_machine(i))
     if (auto known = workflows::check_all_support_vms(s); !known) return known;
   auto devices = added_or_changed(before ? &before->devices : nullptr, i.devices);
@@ -136,7 +150,7 @@ status check_profile(const state_view& s, const profile* before, const profile& 
   for (const auto& [key, value] : config)
     if (key.starts_with("volatile."))
       return fail(errc::bad_request, "Volatile keys can only be set on instances: " + key);
-  if (auto good = check_instance_config(config); !good) return good;
+  if (auto good = check_changed_keys(s, config); !good) return good;
   if (const auto files = configured_files_of(p.config); !files) return files.error();
   const auto devices = added_or_changed(before ? &before->devices : nullptr, p.devices);
   if (auto good = check_devices(devices); !good) return good;

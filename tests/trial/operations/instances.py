@@ -9,7 +9,9 @@ from .images import BINARY, image_source
 from .networks import new_nic
 
 INSTANCE = "/1.0/instances/*"
-VM_CONFIG = {"limits.memory": "192MiB", "security.csm": "true", "security.secureboot": "false", "migration.stateful": "true"}
+VM_CONFIG = {"limits.memory": "192MiB", "security.csm": "true", "security.secureboot": "false", "migration.stateful": "true",
+             "limits.memory.hotplug": "512MiB", "security.nesting": "false", "smbios11.site": "trial"}
+PROFILE_CONFIG = {"limits.processes": "300", "security.syscalls.intercept.mknod": "true", "systemd.credential.note": "two\nlines"}
 
 
 def protection(user):
@@ -80,7 +82,8 @@ def start_all(user):
 @operation("instance-configure", "", f"PUT {INSTANCE}")
 def configure(user):
     name, values = user.choose(("limits.memory", ("64MiB", "128MiB")), ("limits.processes", ("200",)), ("environment.NOTE", ("a b",)),
-                               ("cluster.evacuate", ("migrate", "stop")), ("boot.stop.priority", ("1", "5")))
+                               ("cluster.evacuate", ("migrate", "stop")), ("boot.stop.priority", ("1", "5")), ("systemd.credential-binary.key", ("AAE=",)),
+                               ("security.syscalls.intercept.sysinfo", ("true",)))
     return user.update(user.container(), {"config": {name: user.choose(None, *values)}})
 
 
@@ -270,7 +273,7 @@ def sync_replicas(user):
 @operation("profile-create", "profiles", "POST /1.0/profiles")
 def create_profile(user):
     devices = {"eth0": new_nic(user)} if user.has("networks") and user.chance(0.5) else {}
-    return user.create(user.new_key("profile"), {"config": {"limits.processes": "300"}, "devices": devices})
+    return user.create(user.new_key("profile"), {"config": {**PROFILE_CONFIG}, "devices": devices})
 
 
 @operation("profile-configure", "profiles", "PUT /1.0/profiles/*")

@@ -7,6 +7,7 @@
 #include "storage/disk/folder_modes.hpp"
 #include "storage/instances/container_files.hpp"
 #include "tools/box/devices/lxc_handle.hpp"
+#include "tools/box/files/root.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -152,6 +153,53 @@ result<std::string> hold_beneath(const container& c, const disk& d) {
   return placed ? result<std::string>(place) : placed.error();
 }
 
+/// Returns a detached mount of the directory that the container's root file system has at the
+/// disk's path.
+result<int> copy_covered_directory(const container& c, const disk& d, const id_range& ids) {
+  const auto directory = container_directory(c.data_dir, c.id);
+  const auto who = load_container_identity(directory);
+  if (!who) return who.error();
+  const bool is_copy = who->how == layout::copy;
+  const auto root = is_copy ? find_tree(c, who->how) : directory + "/rootfs";
+  if (!root) return root.error();
+  const storage::descriptor top(::open(root->c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  open_how how{O_PATH | O_DIRECTORY | O_CLOEXEC, 0, RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
+  const storage::descriptor covered(
+      static_cast<int>(::syscall(SYS_openat2, top.fd, d.path.c_str(), &how, sizeof how)));
+  if (covered.fd < 0)
+    return fail(errc::refused, "Failed to start device \"" + d.device +
+                                   "\": tmpfs-overlay needs the directory " + d.path +
+                                   " in the container: " + std::strerror(errno));
+  const auto owners = is_copy && ids.count != 0 ? user_namespace_of(ids) : result<int>(-1);
+  if (!owners) return owners.error();
+  return copy_mount("/proc/self/fd/" + std::to_string(covered.fd),
+                    {false, true, storage::descriptor(*owners).fd, "private"});
+}
+
+/// Mounts an overlay on top of the tmpfs that holds its changes.
+result<std::string> mount_memory_overlay(const container& c, const disk& d, const id_range& ids) {
+  const auto covered = copy_covered_directory(c, d, ids);
+  if (!covered) return covered.error();
+  const storage::descriptor lower(*covered);
+  auto place = mount_memory(c, d, ids);
+  if (!place) return place;
+  // Mount options cannot contain every path.
+  const storage::descriptor memory(::open(place->c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  const auto layers = "/proc/self/fd/" + std::to_string(memory.fd);
+  for (const char* name : {"lower", "upper", "work"}) ::mkdirat(memory.fd, name, 0700);
+  if (auto placed = place_mount(lower.fd, *place + "/lower"); !placed) return placed.error();
+  const auto options =
+      "lowerdir=" + layers + "/lower,upperdir=" + layers + "/upper,workdir=" + layers + "/work";
+  if (struct stat about{};
+      ::fstat(memory.fd, &about) == 0 &&
+      ::fchownat(memory.fd, "upper", about.st_uid, about.st_gid, 0) == 0 &&
+      ::fchmodat(memory.fd, "upper", about.st_mode & 07777, 0) == 0 &&
+      ::mount("overlay", place->c_str(), "overlay", MS_NODEV, options.c_str()) == 0)
+    return place;
+  return fail(errc::refused, "Failed to start device \"" + d.device +
+                                 "\": cannot mount the overlay: " + std::strerror(errno));
+}
+
 struct node_wish {
   mode_t kind = S_IFCHR;
   dev_t number = 0;
@@ -254,6 +302,7 @@ result<std::string> leave_out_mounts(const container& c, const disk& d, const st
 result<std::string> find_source(const container& c, const disk& d, const id_range& ids) {
   if (!d.directory.empty()) storage::close_container(d.directory, ids.base);
   if (d.host_path == "tmpfs:") return mount_memory(c, d, ids);
+  if (d.host_path == "tmpfs-overlay:") return mount_memory_overlay(c, d, ids);
   if (!d.below.empty()) return hold_beneath(c, d);
   if (!d.node.empty()) return make_node(c, d, ids);
   const auto source = d.host_path.empty() ? d.directory + "/files" : d.host_path;

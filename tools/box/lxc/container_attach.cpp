@@ -1,5 +1,7 @@
 #include "tools/box/lxc/container_attach.hpp"
 
+#include "actors/host/limits/oom_priority.hpp"
+#include "actors/host/limits/syscall_policy.hpp"
 #include "actors/host/process/process.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
@@ -113,6 +115,11 @@ int run_in_container(const box::exec& request) {
   const auto who =
       load_container_identity(container_directory(request.target.data_dir, request.target.id));
   if (!who) return report_not_runnable(who.error().detail);
+  const auto compat_mark =
+      container_directory(request.target.data_dir, request.target.id) + compat_filter_name;
+  auto inherited = ::access(compat_mark.c_str(), F_OK) == 0 ? filter_compat_calls() : ok();
+  if (inherited) inherited = inherit_oom_priority(lxc->init_pid(lxc.get()));
+  if (!inherited) return report_not_runnable(inherited.error().detail);
   if (auto ours = check_container_identity(*who, request.target); !ours)
     return report_not_runnable(ours.error().detail);
   command_line line;
@@ -163,6 +170,8 @@ int attach_console(const container& c) {
   if (!lxc || !lxc->is_running(lxc.get())) return report_not_runnable("Instance is not running");
   forward_terminal_size(*lxc);
   if (lxc->console(lxc.get(), of_init, 0, 1, 2, no_escape) == 0) return 0;
+  if (std::strcmp(lxc->state(lxc.get()), "RUNNING") != 0)
+    return report_not_runnable("Instance is not running");
   return report_not_runnable("cannot attach to the console: another client is using it");
 }
 

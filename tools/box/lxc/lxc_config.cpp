@@ -1,13 +1,16 @@
 #include "tools/box/lxc/lxc_config.hpp"
 
 #include "actors/host/limits/cgroups.hpp"
+#include "actors/host/limits/credentials.hpp"
 #include "actors/host/limits/disk_size.hpp"
 #include "actors/host/limits/lxcfs.hpp"
+#include "actors/host/limits/syscall_policy.hpp"
 #include "actors/host/process/process.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/disk/descriptor.hpp"
 #include "storage/disk/folder_modes.hpp"
 #include "storage/identity.hpp"
 #include "tools/box/devices/disks.hpp"
@@ -15,14 +18,17 @@
 #include "tools/box/devices/nics.hpp"
 #include "tools/box/files/mounts.hpp"
 #include "tools/box/files/root.hpp"
+#include "tools/box/lxc/interceptor.hpp"
 #include "tools/box/oci/application_start.hpp"
 
 #include <cctype>
 #include <cerrno>
 #include <cstring>
+#include <fcntl.h>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -120,6 +126,63 @@ status set_nvidia(items& to, const container& c) {
   say("NVIDIA_REQUIRE_CUDA", "nvidia.require.cuda", "");
   say("NVIDIA_REQUIRE_DRIVER", "nvidia.require.driver", "");
   to.set("lxc.hook.mount", hook);
+  return ok();
+}
+
+status set_syscall_policy(items& to, const container& c) {
+  const auto compat_mark = container_directory(c.data_dir, c.id) + compat_filter_name;
+  ::unlink(compat_mark.c_str());
+  const auto first = c.config.lower_bound("security.syscalls.");
+  if (first == c.config.end() || !first->first.starts_with("security.syscalls.")) return ok();
+  const auto by_default = storage::read_file("/usr/share/lxc/config/common.seccomp");
+  const auto policy = by_default ? syscall_policy_of(c.config, *by_default) : by_default;
+  if (!policy) return policy.error();
+  if (denies_compat_calls(c.config)) {
+    if (auto marked = storage::write_passing_file(compat_mark, ""); !marked) return marked;
+    if (auto filtered = filter_compat_calls(); !filtered) return filtered;
+  }
+  to.clear("lxc.seccomp.profile");
+  if (policy->empty()) return ok();
+  const auto path = container_directory(c.data_dir, c.id) + "/seccomp";
+  to.set("lxc.seccomp.profile", path);
+// Otherwise liblxc skips the policy if this process already has a filter.
+to.set("lxc.seccomp.allow_nesting", "1");
+  if (!interception_rules_of(c.config).empty()) {
+    const auto socket = start_interceptor(c);
+    if (!socket) return socket.error();
+    to.set("lxc.seccomp.notify.proxy", "unix:" + *socket);
+  }
+  return storage::write_passing_file(path, *policy);
+}
+
+/// Writes the credentials to a tmpfs, which is unmounted together with the container's disks.
+status set_credentials(items& to, const container& c, const id_range& ids) {
+  const auto all = credentials_of(c.config);
+  if (!all || all->empty()) return all ? ok() : status(all.error());
+  const auto place = container_directory(c.data_dir, c.id) + "/disks/.systemd credentials";
+  const auto failed = [&] {
+    return fail(errc::refused,
+                "Failed to write the credentials to " + place + ": " + std::strerror(errno));
+  };
+  std::error_code reported_by_mount;
+  std::filesystem::create_directories(place, reported_by_mount);
+  if (::mount("tmpfs", place.c_str(), "tmpfs", MS_NODEV | MS_NOSUID, "mode=500") != 0)
+    return failed();
+  for (const auto& [name, content] : *all) {
+    const storage::descriptor file(
+        ::open((place + "/" + name).c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0400));
+    if (file.fd < 0 || !storage::write_all(file.fd, content) ||
+        ::fchown(file.fd, ids.base, ids.base) != 0)
+      return failed();
+  }
+  // A read-only bind mount alone could be made writable inside the container.
+  if (::chown(place.c_str(), ids.base, ids.base) != 0 ||
+      ::mount(nullptr, place.c_str(), nullptr, MS_REMOUNT | MS_RDONLY | MS_NODEV | MS_NOSUID,
+              nullptr) != 0)
+    return failed();
+  const std::string inside = "dev/.incus-systemd-credentials";
+  to.set("lxc.mount.entry", as_fstab_field(place) + " " + inside + " none bind,ro,create=dir 0 0");
+  to.set("lxc.environment", "CREDENTIALS_DIRECTORY=/" + inside);
   return ok();
 }
 
@@ -225,8 +288,11 @@ status configure(lxc_container* lxc, const container& c, layout how) {
   items to(lxc);
   to.set("lxc.include", lxc_common_config);
   set_lxcfs(to);
-  if (!units::flag(value_in(c.config, "security.syscalls.deny_default")).value_or(true))
-    to.clear("lxc.seccomp.profile");  // of what is included
+
+  if (value_in(c.config, "limits.cpu").find('=') != std::string::npos)
+    return fail(
+        errc::bad_request,
+        "Only virtual machines support a topology in limits.cpu: set a number on the container");
   const auto ids = take_ids(c);
   if (!ids) return ids.error();
   auto rooted = ::geteuid() == 0 ? set_rootfs_as_root(to, c, how, *ids) : set_rootfs_as_user(to, c);
@@ -237,6 +303,7 @@ status configure(lxc_container* lxc, const container& c, layout how) {
   to.set("lxc.uts.name", c.host_name);
   set_views(to, ::geteuid() == 0 && ids->count == 0);
   set_guest_api(to, c);
+  if (auto set = set_credentials(to, c, *ids); !set) return set;
   if (auto set = set_nvidia(to, c); !set) return set;
   if (auto set = set_devices(to, c, *ids); !set) return set;
   to.set("lxc.log.file", directory + "/lxc.log");
@@ -246,6 +313,7 @@ status configure(lxc_container* lxc, const container& c, layout how) {
   to.set("lxc.console.size", "128KB");  // then the file begins anew
   to.set("lxc.console.rotate", "1");    // and the one before is kept
   to.set("lxc.tty.max", "0");           // the server has only some thousand terminals for all
+  if (auto set = set_syscall_policy(to, c); !set) return set;
   set_limits(to, c);
   const auto of_application =
       is_application(c.config) ? application_lxc_config(c, *ids) : lxc_lines{};
@@ -258,6 +326,9 @@ status configure(lxc_container* lxc, const container& c, layout how) {
   // Not in the file: whoever opens the container later would parse it again.
   for (const auto& [key, value] : c.config)
     if (key.starts_with("environment.")) to.set("lxc.environment", key.substr(12) + "=" + value);
+  // The kernel would read a leading zero as an octal number.
+  if (const auto priority = value_in(c.config, "limits.memory.oom_priority"); !priority.empty())
+    to.set("lxc.proc.oom_score_adj", std::to_string(std::strtol(priority.c_str(), nullptr, 10)));
   // liblxc logs how a container's init has ended only at the level INFO. Only the monitor gets this
   // level; if it were in the file, each `incus exec` would log several kilobytes.
   if (is_application(c.config) || !value_in(c.config, "cluster.healing").empty())

@@ -2,6 +2,8 @@
 
 #include "actors/host/qemu/agent_messages.hpp"
 #include "actors/host/qemu/qemu.hpp"
+#include "schemas/basic/text_rules.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/vm_files.hpp"
@@ -62,8 +64,14 @@ status make_agent_cdrom(const container& c, const hardware& of, const std::strin
     words.insert(words.end(), {"/" + f.path, f.create_only ? "new" : "", std::to_string(f.uid),
                                std::to_string(f.gid), std::to_string(f.mode), f.text});
   }
+  std::vector<std::string> nics;
+  if (units::is_true(value_in(c.config, "agent.nic_config")))
+    for (const auto& n : c.nics)
+      nics.insert(nics.end(), {text_rules::lower(n.hwaddr), n.name.empty() ? n.device : n.name,
+                               n.mtu.empty() ? n.bridge_mtu : n.mtu});
   return write_cdrom(path, "incus-agent",
                      {{"incus-agent", *std::move(program)},
+                      {nic_settings_name, encode_strings(nics)},
                       {first_files_name, encode_strings(words)},
                       {first_mounts_name, mount_request(of.devices)}});
 }

@@ -20,8 +20,13 @@ arguments nic_device(const std::string& name, const vm_device& one, const base_h
   arguments all{{"driver", one.model().driver},
                 {"id", "dev-" + id},
                 {"netdev", id},
-                pci_port_of(one),
                 {"mac", value_in(one.attributes, "hwaddr")}};
+  if (one.place() == vm_place::usb) {
+    all.insert(all.end(), {{"bus", "usb.0"}, {"port", std::to_string(one.slot)}});
+    if (one.boot != 0) all.emplace_back("bootindex", one.boot);
+    return all;
+  }
+  all.push_back(pci_port_of(one));
   all.push_back(one.boot == 0 ? argument("romfile", "") : argument("bootindex", one.boot));
   if (one.model().name != "virtio") return all;
   if (const auto mtu = units::number(value_in(one.attributes, "mtu")))
@@ -73,6 +78,8 @@ arguments disk_device(const std::string& name, const vm_device& one, const base_
          {"serial", known_as.substr(0, serial_max)}});
   else
     add({{"driver", model.driver}, pci_port_of(one), {"serial", known_as.substr(0, serial_max)}});
+  if (const auto wwn = value_in(one.attributes, "wwn"); !wwn.empty())
+    all.emplace_back("wwn", std::uint64_t{std::strtoull(wwn.c_str(), nullptr, 16)});
   // Linux ignores a SAS disk without an address.
   if (constexpr std::uint64_t first_address = 0x5525400000000000; model.name == "mptsas")
     all.emplace_back("wwn", first_address + one.slot);

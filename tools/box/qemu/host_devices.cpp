@@ -12,13 +12,11 @@ status plug_pci_device(const hotplug_context& w, const std::string& id, const vm
   // Function 0 comes last, because it makes the whole slot visible.
   for (auto number = functions->size(); number-- > 0;) {
     const auto suffix = "." + std::to_string(number);
-    auto added = w.to.execute("device_add", {{"driver", "vfio-pci"},
-                                             {"id", number == 0 ? id : id + suffix},
-                                             {"host", functions->at(number)},
-                                             {"bus", "port" + std::to_string(one.slot)},
-                                             {"addr", "0" + suffix},
-                                             {"multifunction", functions->size() > 1}});
-    if (!added) return added;
+    arguments device{{"driver", "vfio-pci"},          {"id", number == 0 ? id : id + suffix},
+                     {"host", functions->at(number)}, {"bus", "port" + std::to_string(one.slot)},
+                     {"addr", "0" + suffix},          {"multifunction", functions->size() > 1}};
+    if (one.attributes.contains("rom")) device.emplace_back("rombar", std::uint64_t{0});
+    if (auto added = w.to.execute("device_add", device); !added) return added;
   }
   return ok();
 }

@@ -93,7 +93,7 @@ status plug_nic(const hotplug_context& w, const nic& n, vm_device& one) {
   if (auto added = w.to.execute("netdev_add", backend); !added) return added;
   auto added = w.to.execute("device_add", nic_device(n.device, one, w.base));
   if (!added) (void)drop_backing(w.to, n.device, one).ok();
-  return added;
+  return added && !n.is_connected ? set_link(w.to, n.device, one, false) : added;
 }
 
 status add_drive(const hotplug_context& w, const std::string& name, const vm_device& one) {
@@ -248,13 +248,15 @@ status set_cpus(qmp& to, std::uint64_t& has, std::uint64_t wanted, std::chrono::
 }
 
 status set_memory(qmp& to, base_hardware& has, std::uint64_t mib) {
-  constexpr std::uint64_t module_mib = 128;  // the unit in which Linux adds memory
   if (has.has_huge_pages)
     return fail(errc::refused,
                 "the memory of a running VM with huge pages cannot be changed: stop it first");
   const auto there = std::accumulate(has.added_mib.begin(), has.added_mib.end(), has.first_mib);
   if (mib > there) {
     const auto more = (mib - there + module_mib - 1) / module_mib * module_mib;
+    if (there + more > has.most_mib && !has.memory_hotplug.empty())
+      return fail(errc::refused, "the VM was started with limits.memory.hotplug=" +
+                                     has.memory_hotplug + ": stop it first");
     if (there + more > has.most_mib || has.added_mib.size() == memory_slots)
       return fail(errc::refused, "the running VM has no free memory slot: stop it first");
     if (auto added = add_memory(to, has, has.added_mib.size(), more); !added) return added;
@@ -328,15 +330,18 @@ status apply_disk_settings(const hotplug_context& w, const std::string& name,
   return apply_disk_rate_limits(w.to, name, one);
 }
 
+status set_link(qmp& to, const std::string& name, const vm_device& one, bool is_up) {
+  return to.execute("set_link", {{"name", "dev-" + backend_id_of(name, one)}, {"up", is_up}});
+}
+
 status toggle_link(qmp& to, const std::string& name, const vm_device& one) {
-  const auto id = "dev-" + backend_id_of(name, one);
-  const auto down = to.execute("set_link", {{"name", id}, {"up", false}});
+  const auto down = set_link(to, name, one, false);
   std::this_thread::sleep_for(200ms);  // give the guest time to notice that the link is down
-  return down ? to.execute("set_link", {{"name", id}, {"up", true}}) : down;
+  return down ? set_link(to, name, one, true) : down;
 }
 
 status assemble(const hotplug_context& w, hardware& all) {
-  std::uint64_t cpus = 1;
+  std::uint64_t cpus = all.base.topology.empty() ? 1 : all.base.cpus;
   if (auto set = set_cpus(w.to, cpus, all.base.cpus, 0s); !set) return set;
   for (std::size_t n = 0; n < all.base.added_mib.size(); ++n)
     if (auto added = add_memory(w.to, all.base, n, all.base.added_mib[n]); !added) return added;

@@ -69,4 +69,7 @@ status set_memory(qmp& to, base_hardware& has, std::uint64_t mib);
 /// Applies the NAT rules of each proxy device independently, and returns the failures by device.
 std::map<std::string, failure> apply_forwards(const container& c);
 
+/// Sets the carrier that the guest sees on a NIC.
+status set_link(qmp& to, const std::string& name, const vm_device& one, bool is_up);
+
 }  // namespace muster::instances::vms

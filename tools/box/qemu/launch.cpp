@@ -1,4 +1,5 @@
 #include "actors/host/limits/cgroups.hpp"
+#include "actors/host/limits/credentials.hpp"
 #include "actors/host/qemu/command_line.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/running_vm.hpp"
@@ -16,6 +17,7 @@
 #include <fcntl.h>
 #include <filesystem>
 #include <fstream>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -117,6 +119,17 @@ status add_config_share(launch_resources& to, const container& c, const std::str
   return ok();
 }
 
+/// Passes the strings in a file, because every user of the host can read a command line.
+status add_oem_strings(launch_resources& to, const container& c) {
+  const auto structure = oem_strings_of(c.config);
+  if (!structure || structure->empty()) return structure ? ok() : status(structure.error());
+  const int file = ::memfd_create("smbios", MFD_CLOEXEC);
+  to.add("-smbios", "file=/proc/self/fd/" + to.to_qemu(file));
+  return file >= 0 && storage::write_all(file, *structure)
+             ? ok()
+             : errno_failure("write the SMBIOS strings");
+}
+
 /// SATA disks must be on the command line, because QEMU cannot add them later.
 status add_sata_disks(launch_resources& to, const container& c, hardware& of,
                       const std::string& directory, const std::string& tree) {
@@ -210,6 +223,7 @@ result<pid_t> launch(const container& c, hardware& of, const std::string& direct
   if (added) added = add_firmware(all, of.base, tree);
   if (added && of.base.has_tpm) added = add_tpm(all, c, tree);
   if (added && !of.base.is_basic) added = add_config_share(all, c, directory);
+  if (added) added = add_oem_strings(all, c);
   if (added) added = add_sata_disks(all, c, of, directory, tree);
   if (!added) return added.error();
   if (is_incoming) all.add("-incoming", "defer");

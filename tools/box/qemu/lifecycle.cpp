@@ -7,11 +7,13 @@
 #include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/qemu_migration.hpp"
 #include "actors/host/qemu/running_vm.hpp"
+#include "actors/host/qemu/startup_commands.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "tools/box/devices/routed_nics.hpp"
 #include "tools/box/qemu/cdroms.hpp"
 #include "tools/box/qemu/device_loans.hpp"
 #include "tools/box/qemu/disk_files.hpp"
@@ -82,6 +84,8 @@ result<hardware> prepare_boot(const container& c, const std::string& run) {
   auto all = plan_hardware(c, host, !agent_program().empty());
   if (!all) return all.error();
   auto done = check_root_size(c);
+  for (const auto& n : c.nics)
+    if (done) done = probe_neighbours(n);
   if (done) done = grow_root(files_of(c), root_bytes_of(c.drives));
   if (done) done = make_cdroms(c, *all, run);
   return done ? all : done.error();
@@ -111,13 +115,16 @@ status run_qemu(const container& c, bool from_memory) {
     ::kill(*qemu, SIGKILL);
     return answers ? done : answers;
   }
-  done = assemble({c, dir, tree, to, all->base}, *all);
+  done = run_startup_commands(to, c.config, "early");
+  if (done) done = assemble({c, dir, tree, to, all->base}, *all);
   if (done) done = store_hardware(dir, *all);
   if (done) done = connect_all(c);
+  if (done) done = run_startup_commands(to, c.config, "pre-start");
   // The reset lets the firmware see the added devices.
   if (done) done = from_memory ? load_saved_memory(c, to) : to.execute("system_reset");
   if (done) done = discard_saved_state(c);
-  return done ? to.execute("cont") : done;
+  if (done) done = to.execute("cont");
+  return done ? run_startup_commands(to, c.config, "post-start") : done;
 }
 
 std::string file_identity(const std::string& path) {

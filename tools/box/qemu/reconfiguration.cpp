@@ -6,6 +6,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "tools/box/devices/routed_nics.hpp"
 #include "tools/box/qemu/shares.hpp"
 #include "tools/box/qemu/taps.hpp"
 
@@ -112,6 +113,8 @@ private:
     const auto* configured = find_device(w_.c.nics, name);
     if (!configured) return ok();  // the device becomes a disk at the next start
     const auto n = with_running_mtu(*configured, one);
+    if (one.limits.contains("link") == n.is_connected)
+      if (auto set = set_link(w_.to, name, one, n.is_connected); !set) return set;
     if (one.attributes == next.attributes && one.is_connected) return apply_tap_settings(w_.c, n);
     const auto was = tap_of(name, one);
     one.is_connected = false;
@@ -121,7 +124,7 @@ private:
     if (done) done = apply_tap_settings(w_.c, n);
     one.is_connected = done.ok();
     const bool is_other_network = was.link != n.link || was.type != n.type;
-    return done && is_other_network ? toggle_link(w_.to, name, one) : done;
+    return done && is_other_network && n.is_connected ? toggle_link(w_.to, name, one) : done;
   }
 
   [[nodiscard]] status check_can_mount(const vm_device& one) const {
@@ -166,9 +169,10 @@ private:
       one.attributes["priority"] = "";  // the boot order changes only when the VM starts
     one.is_leaving = false;
     one.limits = wanted_.at(name).limits;
+    const auto* n = find_device(w_.c.nics, name);
+    if (auto unused = n ? probe_neighbours(*n) : ok(); !unused) return unused;
     if (auto plugged = plug_device(w_, name, one); !plugged) return plugged;
     if (one.slot == absent_slot) one.attributes = wanted_.at(name).attributes;
-    const auto* n = find_device(w_.c.nics, name);
     auto connected = n ? connect_tap(w_.c, *n) : mount(name, one);
     one.is_connected = connected.ok();
     has_.devices[name] = one;
@@ -177,6 +181,9 @@ private:
 
   status update_cpus() {
     auto& base = has_.base;
+    if (base.topology != topology_of(w_.c.config))
+      return fail(errc::refused,
+                  "the CPU topology of a running VM cannot be changed: stop it first");
     const auto present = w_.to.query("query-cpus-fast");
     if (!present) return present.error();
     if (const auto all = present->objects("return")) base.cpus = all->size();

@@ -1,0 +1,20 @@
+#include "actors/host/limits/key_combinations.hpp"
+
+#include "actors/host/limits/cgroups.hpp"
+#include "actors/host/limits/credentials.hpp"
+#include "actors/host/limits/syscall_policy.hpp"
+#include "actors/host/qemu/hardware.hpp"
+
+namespace muster::instances {
+
+status check_key_combinations(const string_map& config, bool of_machine) {
+  if (const auto credentials = credentials_of(config); !credentials) return credentials.error();
+  const auto rendered = of_machine ? oem_strings_of(config) : syscall_policy_of(config, {});
+  if (!rendered) return rendered.error();
+  if (of_machine) return vms::check_memory_hotplug(config, memory_total_bytes());
+  return vms::topology_of(config).empty()
+             ? ok()
+             : fail(errc::bad_request, "Only virtual machines support a topology in limits.cpu");
+}
+
+}  // namespace muster::instances

@@ -13,6 +13,7 @@
 #include <filesystem>
 #include <sys/mount.h>
 #include <sys/xattr.h>
+#include <thread>
 #include <unistd.h>
 
 /// The location of a pool is the mount point of its source, and each volume is a directory there.
@@ -79,11 +80,16 @@ status mount_source(const storage::pool_source& source) {
   const auto user = setting(source, "cephfs.user.name", "admin");
   const auto configuration =
       "/etc/ceph/" + setting(source, "cephfs.cluster_name", "ceph") + ".conf";
+  // The kernel needs a different cache name for each mount of one Ceph cluster.
+  const auto cache = units::is_true(value_in(source.config, "cephfs.fscache"))
+                         ? ",fsc=" + sha256_hex(point).substr(0, 12)
+                         : "";
   auto done = run({"mkdir", "--parents", point});
   if (done)
     done = run({"mount.ceph", ":" + text.substr(text.find('/')), point, "-o",
-                "name=" + user + ",conf=" + configuration + ",mds_namespace=" +
-                    text.substr(0, text.find('/')) + ",recover_session=clean,mount_timeout=20"});
+                "name=" + user + ",conf=" + configuration +
+                    ",mds_namespace=" + text.substr(0, text.find('/')) +
+                    ",recover_session=clean,mount_timeout=20" + cache});
   if (done) return ok();
   ::rmdir(point.c_str());
   return fail(errc::unavailable, done.error().detail + ": check that " + source_of(source) +
@@ -106,6 +112,36 @@ status mount_new_source(const storage::pool_source& source) {
   if (storage::remove_mount_point(point) != 0)
     done = fail(errc::refused, "Failed to unmount " + point + ": " + std::strerror(errno));
   return done ? mount_source(source) : done;
+}
+
+/// Creates the source's file system and its OSD pools, unless the file system exists. All members
+/// do this at once, which works because Ceph's commands are idempotent.
+status create_file_system(const storage::pool_source& source) {
+  const auto text = source_of(source);
+  const auto name = text.substr(0, text.find('/'));
+  const auto ask = [&](std::vector<std::string> command) {
+    command.insert(command.begin(),
+                   {"ceph", "--cluster", setting(source, "cephfs.cluster_name", "ceph"), "--id",
+                    setting(source, "cephfs.user.name", "admin")});
+    return host::program_output(command, std::chrono::minutes(2), ceph::package);
+  };
+  auto done = ask({"fs", "ls"});
+  const bool is_missing = done && done->find("name: " + name + ",") == std::string::npos;
+  const auto metadata = value_in(source.config, "cephfs.meta_pool");
+  const auto data = value_in(source.config, "cephfs.data_pool");
+  for (const auto& pool : {metadata, data})
+    if (done && is_missing)
+      done = ask({"osd", "pool", "create", pool, setting(source, "cephfs.osd_pg_num", "32")});
+  if (done && is_missing) done = ask({"fs", "new", name, metadata, data});
+  constexpr int attempts_max = 10;
+  for (int attempt = 0; done && attempt < attempts_max; ++attempt) {
+    done = ask({"fs", "get", name});
+    if (done && done->find("up:active") != std::string::npos) return ok();
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+  }
+  if (!done) return done.error();
+  return fail(errc::unavailable,
+              "The Ceph file system " + name + " has no active metadata server: start one");
 }
 
 /// Without this check, a missing mount would look like an empty pool.
@@ -193,6 +229,16 @@ storage::volume_driver_facts describe_driver() {
           {{"source", source, acts, harmless, denied,
             "Existing file system, optionally followed by a directory; the same on all members"},
            {"cephfs.path", source, acts, harmless, denied, "Default of source for all members"},
+           {"cephfs.create_missing", values::flag, acts, harmless, denied,
+            "Whether a missing file system and its OSD pools are created", "false"},
+           {"cephfs.data_pool", name, acts, harmless, denied,
+            "OSD pool for the data of a new file system"},
+           {"cephfs.meta_pool", name, acts, harmless, denied,
+            "OSD pool for the metadata of a new file system"},
+           {"cephfs.osd_pg_num", values::count, acts, harmless, denied,
+            "Number of placement groups of new OSD pools", "32"},
+           {"cephfs.fscache", values::flag, acts, harmless, denied,
+            "Whether the file system is mounted with FS-Cache, which needs cachefilesd", "false"},
            {"cephfs.cluster_name", name, acts, harmless, denied,
             "Name of the Ceph cluster, which selects its files in /etc/ceph", "ceph"},
            {"cephfs.user.name", name, acts, harmless, denied,
@@ -205,9 +251,17 @@ public:
   const storage::volume_driver_facts& facts() const override { return facts_; }
   const storage::shared_storage* shared() const override { return &storage_; }
   status check_config(const string_map& before, const string_map& config) const override {
-    for (const std::string key : {"cephfs.path", "cephfs.cluster_name", "cephfs.user.name"})
+    for (const std::string key :
+         {"cephfs.path", "cephfs.cluster_name", "cephfs.user.name", "cephfs.fscache"})
       if (!before.empty() && value_in(before, key) != value_in(config, key))
         return fail(errc::bad_request, key + " cannot be changed");
+    const bool creates = units::is_true(value_in(config, "cephfs.create_missing"));
+    if (creates != config.contains("cephfs.data_pool") ||
+        creates != config.contains("cephfs.meta_pool") ||
+        (!creates && config.contains("cephfs.osd_pg_num")))
+      return fail(errc::bad_request,
+                  "To create a file system, set cephfs.create_missing, cephfs.data_pool and "
+                  "cephfs.meta_pool together");
     return ok();
   }
 
@@ -220,6 +274,8 @@ public:
     if (text != setting(source, "cephfs.path", text))
       return fail(errc::refused, "The source must match cephfs.path if specified");
     const auto point = mount_point_of(source);
+    if (source.is_new && units::is_true(value_in(source.config, "cephfs.create_missing")))
+      if (auto made = create_file_system(source); !made) return made.error();
     auto done = source.is_new ? mount_new_source(source) : ok();
     if (done && source.is_new) done = run({"mkdir", "--parents", "--mode=700", point + "/muster"});
     if (done) return storage::opened_pool{point, {{"source", text}}};

@@ -69,7 +69,9 @@ void take_defaults(const storage_pool& pool, volume& v) {
 
 /// Removes the derived key `dependent` from a client's configuration, which must not change it.
 status take_dependent_key(string_map& config, bool is_dependent) {
-  const bool wanted = units::is_true(value_in(config, dependent_key));
+  const auto value = value_in(config, dependent_key);
+  if (!value.empty() && !units::flag(value)) return bad_value(dependent_key, value);
+  const bool wanted = units::is_true(value);
   config.erase(dependent_key);
   if (wanted == is_dependent) return ok();
   return fail(

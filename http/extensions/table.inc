@@ -555,7 +555,7 @@ offered("device_queue_disc", "devices/kernel_networks_trial.py test_queuing_disc
 offered("network_bridge_dns_include_hosts", "cluster/network_extensions_test.py test_the_hosts_file_is_served_on_request"),
 excused("gpu_physical_clique", needs_special_gpu, "gpu:nvidia.clique"),
 withheld("authorization_scriptlet_claims", "Authorization scriptlets are not implemented. Grant roles with muster access instead."),
-missing("instance_project_move_live"),
+withheld("instance_project_move_live", "A running container can change its project during a move, with a restart. Stop a VM with migration.stateful first."),
 offered("metrics_cluster_members", "cluster/metrics_test.py test_every_series_is_documented"),
 excused("instance_security_tags", needs_openfga, "instance:security.tags"),
 withheld("network_ovn_parent", "Each overlay network has its own router. Connect two networks by peering."),

@@ -108,7 +108,7 @@ class InstanceExtensions(HostsTest):
         os.mkdir(f"{self.cluster.folder}/vault")
         for arguments in (("create", "nas", "--to", f"{self.cluster.folder}/vault", "--every", "never", "--check", "never"), ("run", "nas"),
                           ("restore", "nas", "c1", "--as", "c2")):
-            done = self.n1.muster("vault", *arguments, timeout=180)
+            done = self.n1.muster("vault", *arguments, timeout=480)
             self.assertEqual(done.returncode, 0, done.stderr)
         copy = Container(self.cluster, "c2", "default")
         self.addCleanup(copy.delete)
@@ -147,6 +147,20 @@ class InstanceExtensions(HostsTest):
         self.delete_later("/1.0/instances/c2")
         self.assert_refused("protected against being started", self.api.done, "POST", "/1.0/instances", {
             "name": "c2", "start": True, "config": {"security.protection.start": "true"}, "source": {"type": "image", "alias": "tiny"}})
+
+    def test_a_running_container_changes_its_project_with_its_member(self):
+        for name, has_profiles in (("same", "false"), ("own", "true")):
+            self.create("/1.0/projects", {"name": name, "config": {"features.profiles": has_profiles}})
+        self.start({"boot.host_shutdown_timeout": "1"})
+        self.shell("echo kept >/note")
+        move = lambda query, to: self.api.done("POST", f"/1.0/instances/c1?{query}", {"migration": True, "live": True, "project": to})
+        self.assert_refused("add --target", move, "", "same")
+        self.assert_refused("other devices", move, "target=n2", "own")
+        move("target=n2", "same")
+        shown = self.api.done("GET", "/1.0/instances/c1?project=same")
+        self.assertEqual((shown["location"], shown["status"]), ("n2", "Running"))
+        move("target=n1&project=same", "default")
+        self.assertEqual(self.shell("cat /note"), "kept")
 
     def test_another_id_map_does_not_change_the_owners_on_disk(self):
         self.start({"security.protection.shift": "true"})

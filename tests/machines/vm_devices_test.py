@@ -23,7 +23,7 @@ DISK_KEYS = {
     "limits.max": ("200MB", APPLIED), "limits.read": ("300MB", APPLIED), "limits.write": ("400MB", APPLIED), "path": ("/x", REFUSED),
     "pool": ("second", PENDING), "propagation": ("rslave", APPLIED), "raw.mount.options": ("noatime", REFUSED), "readonly": ("true", PENDING),
     "recursive": ("true", APPLIED), "required": ("false", APPLIED), "shift": ("true", APPLIED), "size": ("1GiB", REFUSED),
-    "size.state": ("1GiB", APPLIED), "source": ("spare", PENDING)}
+    "size.state": ("1GiB", APPLIED), "source": ("spare", PENDING), "wwn": ("0x5000c50015ea71ac", PENDING), "dependent": ("false", APPLIED)}
 NIC_KEYS = {
     "boot.priority": ("3", PENDING), "host_name": ("renamed0", APPLIED), "hwaddr": ("02:00:00:00:00:42", PENDING),
     "io.bus": ("e1000", PENDING),

@@ -1,7 +1,7 @@
 #include "actors/workflows/failover/start_obstacles.hpp"
 
 #include "actors/host/instance_devices/proxy_address.hpp"
-#include "actors/host/limits/key_combinations.hpp"
+#include "actors/reconcile/key_combinations.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "actors/state/device_pool.hpp"

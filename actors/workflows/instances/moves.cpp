@@ -13,6 +13,7 @@
 #include "actors/workflows/failover/verdict.hpp"
 #include "actors/workflows/instances/live_moves.hpp"
 #include "actors/workflows/instances/log_handover.hpp"
+#include "actors/workflows/instances/remakes.hpp"
 #include "actors/workflows/instances/shared_moves.hpp"
 #include "actors/workflows/instances/sync_moves.hpp"
 #include "actors/workflows/placement/placement.hpp"
@@ -460,6 +461,14 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
   if (!down) return down;
   i = replicas::find_instance(
       ctx, {i->head.project, i->head.id});  // the current record, after both stops
+  if (i && policy.new_project) {
+    auto next = *i;
+    next.head.project = policy.new_project;
+    const auto request = remake_for(ctx, *ctx.server().local_view(), *i, next, false, false);
+    if (auto changed = remake_and_move(ctx, by, *i, request, std::nullopt, {}); !changed)
+      return changed;
+    i = replicas::find_instance(ctx, {next.head.project, next.head.id});
+  }
   if (!i) return i.error();
   const bool starts = start == start_after_move::at_once && i->config.contains(was_running_key);
   if (auto moved = move_stopped_instance(ctx, by, *i, to, starts); !moved) return moved;

@@ -173,7 +173,7 @@ upgrade_answer open_guest_events(const workflows::context& ctx, guest_events& ev
                                {},         s->applied()};
   answer.take_websocket = [&events, added](std::shared_ptr<websocket> socket) mutable {
     added.socket = std::move(socket);
-    events.add(std::move(added));
+    events.add(added);
   };
   return answer;
 }

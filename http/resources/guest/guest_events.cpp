@@ -42,37 +42,42 @@ void send_device_changes(websocket& to, const device_map& before, const device_m
   }
 }
 
+void send_changes(const state_view& s, guest_events::listener& to) {
+  if (s.applied() <= to.seen_at) return;
+  to.seen_at = s.applied();
+  const auto row = s.row<instance>(to.instance_key.project, to.instance_key.id);
+  auto now = row ? expand(s, *row) : expanded{};
+  if (!row || units::flag(value_in(now.config, "security.guestapi")) == false)
+    return to.socket->close();
+  if (to.wants_config) send_config_changes(*to.socket, to.seen.config, now.config);
+  if (to.wants_devices) send_device_changes(*to.socket, to.seen.devices, now.devices);
+  to.seen = std::move(now);
+}
+
+bool has_disconnected(const guest_events::listener& one) { return !one.socket->is_open(); }
+
 }  // namespace
 
-void guest_events::add(listener added) {
-  constexpr int per_instance_max = 16;
+void guest_events::add(const listener& added) {
+  constexpr std::size_t per_instance_max = 16;
   constexpr unsigned policy_violation = 1008;
   added.socket->disconnect_if_slow();
-  const std::lock_guard guard(lock_);
-  std::erase_if(listeners_, [](const listener& one) { return !one.socket->is_open(); });
-  if (std::ranges::count(listeners_, added.instance_key, &listener::instance_key) >=
-      per_instance_max)
-    return added.socket->close(policy_violation, "the instance already has 16 event listeners");
-  listeners_.push_back(std::move(added));
+  listeners_.update(added.instance_key.id, [&](std::vector<listener>& all) {
+    std::erase_if(all, has_disconnected);
+    if (all.size() < per_instance_max) return all.push_back(added);
+    added.socket->close(policy_violation, "the instance already has 16 event listeners");
+  });
 }
 
 std::chrono::milliseconds guest_events::reconcile(const state_view& s) {
-  const std::lock_guard guard(lock_);
-  std::erase_if(listeners_, [](const listener& one) { return !one.socket->is_open(); });
-  for (auto& one : listeners_) {
-    if (s.applied() <= one.seen_at) continue;
-    one.seen_at = s.applied();
-    const auto row = s.row<instance>(one.instance_key.project, one.instance_key.id);
-    auto now = row ? expand(s, *row) : expanded{};
-    if (!row || units::flag(value_in(now.config, "security.guestapi")) == false) {
-      one.socket->close();
-      continue;
-    }
-    if (one.wants_config) send_config_changes(*one.socket, one.seen.config, now.config);
-    if (one.wants_devices) send_device_changes(*one.socket, one.seen.devices, now.devices);
-    one.seen = std::move(now);
-  }
-  return std::chrono::milliseconds(listeners_.empty() ? 1000 : 50);
+  bool has_listeners = false;
+  listeners_.erase_if([&](object_id, std::vector<listener>& all) {
+    has_listeners = true;
+    std::erase_if(all, has_disconnected);
+    for (auto& one : all) send_changes(s, one);
+    return all.empty();
+  });
+  return std::chrono::milliseconds(has_listeners ? 50 : 1000);
 }
 
 }  // namespace muster::http

@@ -1,8 +1,7 @@
 #pragma once
 #include "actors/link/websocket/websocket.hpp"
 #include "schemas/expanded.hpp"
-
-#include <mutex>
+#include "storage/threads/shared_map.hpp"
 
 /// The event stream of the guest API.
 namespace muster::http {
@@ -20,14 +19,13 @@ public:
   };
 
   /// Closes the listener's socket if its instance already has 16 listeners.
-  void add(listener added);
+  void add(const listener& added);
 
   /// Sends what has changed since the last call, and returns the time until the next call.
   std::chrono::milliseconds reconcile(const state_view& s);
 
 private:
-  std::mutex lock_;
-  std::vector<listener> listeners_;
+  storage::shared_map<object_id, std::vector<listener>> listeners_;  ///< by instance
 };
 
 }  // namespace muster::http

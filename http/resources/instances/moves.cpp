@@ -77,6 +77,27 @@ result<instance> read_moved(api& a, const request& r, const state_view& s, const
   return next;
 }
 
+/// Checks the changes that come with the move of a running instance. Only the project may change.
+status check_running_change(const state_view& s, const instance& i, const instance& next,
+                            bool has_target, bool drops_snapshots) {
+  auto expected = i;
+  expected.head.project = next.head.project;
+  expected.devices = next.devices;
+  if (next.head.project == i.head.project || next != expected || drops_snapshots ||
+      workflows::wants_live_move(s, i))
+    return fail(errc::bad_request,
+                "Only the cluster member can be changed while the instance runs: stop it first");
+  if (!has_target)
+    return fail(errc::bad_request,
+                "Live project changes require the instance be moved to another cluster member: add "
+                "--target, or stop the instance first");
+  if (next.devices != i.devices || expand(s, next).devices != expand(s, i).devices)
+    return fail(errc::bad_request,
+                "The instance gets other devices in the target project, which a live migration "
+                "can't apply: stop it first");
+  return ok();
+}
+
 }  // namespace
 
 response move_instance_from(api& a, const request& r, const state_view& s, const instance& i,
@@ -100,9 +121,9 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
                                           body.flag("instance_only"));
   const bool has_target = !r.parameter("target").empty();
   if (!has_target && !wish) return error(400, "No target cluster member was specified");
-  if (runs && (!has_target || wish))
-    return error(400,
-                 "Only the cluster member can be changed while the instance runs: stop it first");
+  if (runs && wish)
+    if (auto may = check_running_change(s, i, *next, has_target, body.flag("instance_only")); !may)
+      return error(may.error());
   auto chosen = next->head.project == i.head.project ? *next : without_dependent_disks(*next);
   const auto by = a.for_whom(r);
   std::optional<member> to;
@@ -124,11 +145,12 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
   }
   return begin_instance_operation(
       a, s, i, "Migrating instance", "", "",
-      [&a, by, i, wish, to, runs, notes = choice_in(chosen)] {
+      [&a, by, i, wish, to, runs, notes = choice_in(chosen),
+       project = wish ? next->head.project : project_id{}] {
         if (runs)
-          return workflows::relocate_or_stay(a.work(), by, i, *to,
-                                             workflows::start_after_move::at_once,
-                                             {.is_live_only = true, .is_aimed_by_user = true});
+          return workflows::relocate_or_stay(
+              a.work(), by, i, *to, workflows::start_after_move::at_once,
+              {.is_live_only = true, .is_aimed_by_user = true, .new_project = project});
         return workflows::remake_and_move(a.work(), by, i, wish, to, notes);
       });
 }

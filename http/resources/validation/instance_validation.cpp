@@ -1,6 +1,6 @@
 #include "http/resources/validation/instance_validation.hpp"
 
-#include "actors/host/limits/key_combinations.hpp"
+#include "actors/reconcile/key_combinations.hpp"
 #include "actors/state/instance_references.hpp"
 #include "actors/state/networks/network_checks.hpp"
 #include "actors/state/restrictions/restrictions.hpp"

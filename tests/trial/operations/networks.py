@@ -22,7 +22,7 @@ def is_overlay(key, network):
 
 
 def new_nic(user, network=None):
-    return {"type": "nic", "name": "eth0", "network": (network or user.need("network")).name}
+    return {"type": "nic", "name": "eth0", "network": (network or user.need("network")).name, "connected": "true", "limits.egress": "1Gbit"}
 
 
 def connected_container(user):
@@ -41,6 +41,8 @@ def create_network(user, network_type=""):
     config = {"ipv4.address": subnet, "ipv4.nat": "false" if user.project == "default" and user.chance(0.2) else "true", "ipv6.address": "none"}
     if kind == "ovn":
         config.update({"ipv6.address": f"fd42:{subnet.split('.')[1]}::1/64", "ipv6.nat": "true"})
+    if kind == "bridge":
+        config.update({"ipv4.nat.order": "after", "dns.include_hosts": "false"})
     return user.create(key, {"type": kind, "config": config})
 
 

@@ -1,4 +1,4 @@
-#include "actors/host/limits/key_combinations.hpp"
+#include "actors/reconcile/key_combinations.hpp"
 
 #include "actors/host/limits/cgroups.hpp"
 #include "actors/host/limits/credentials.hpp"

@@ -37,16 +37,13 @@ constexpr api_extension offered(string_view name, string_view test) { return {na
 constexpr api_extension retained(string_view name, string_view note) {
   return {name, true, {}, note};
 }
-/// Is incomplete or untested, and not announced.
+/// Is missing, incomplete or untested, and not announced.
 constexpr api_extension withheld(string_view name, string_view note, string_view refused = {}) {
   return {name, false, {}, note, refused};
 }
 /// Will not be offered.
 constexpr api_extension excused(string_view name, string_view reason, string_view refused = {}) {
   return {name, false, {}, reason, refused};
-}
-constexpr api_extension missing(string_view name, string_view refused = {}) {
-  return {name, false, {}, "It is not implemented yet, or only in part.", refused};
 }
 
 constexpr api_extension extension_table[]{

@@ -15,13 +15,12 @@ SQL = "changes the state by SQL"
 OVERLAY = "compares folders of the data directory: snapshots of an overlay are its upper layers"
 WHY = {
     "muster lacks it": {
-        "clustering_move": "in 7.0 only: wants disks with `dependent=true`, and two refusals in that release's words",
         "database_no_disk_space": "sets values of 256 KiB: muster takes 64 KiB",
         "filemanip": "wants `raw.idmap` to give files of a container to root of the server: it holds for disks only",
         "filtering": "asks for network integrations, which need OVN itself",
         "idmap": "wants `raw.idmap` to give processes ids of the server, and to refuse ids that the container has "
                  "already: it holds for disks only",
-        "projects_restrictions": "wants system calls to be intercepted. Before that it wants a restricted project to see "
+        "projects_restrictions": "wants mount calls to be intercepted. Before that it wants a restricted project to see "
                                  "each path of the server unless some are named, which muster refuses on purpose",
     },
     "on purpose": {

@@ -162,6 +162,20 @@ class StorageExtensions(unittest.TestCase):
             self.assertEqual(self.get(url), [])
             self.assertIn("Invalid compression", self.api.ask("POST", url, {"compression_algorithm": "rar"}, headers=accept).json["error"])
 
+    def test_a_container_that_has_never_run_moves_with_its_volume(self):
+        self.incus("storage volume create default v1 --target n1", "init tiny c1 --target n1")
+        self.write("v1", "data")
+        self.incus("config device add c1 d disk pool=default source=v1 path=/mnt dependent=true", "move c1 --target n2", "start c1")
+        self.shell("c1", "grep data /mnt/f")
+
+    def test_an_export_chooses_among_volumes_of_the_same_name(self):
+        self.incus("storage volume create default v1 --target n2")
+        self.write("v1", "data")
+        self.incus("storage volume create default v1 --target n1", f"storage volume export default v1 {self.directory}/chosen --target n2",
+                   "storage volume delete default v1 --target n1")
+        with tarfile.open(self.directory / "chosen") as backup:
+            self.assertIn("backup/volume/f", backup.getnames())
+
     def test_snapshot_has_a_size_and_a_disk_only_restore_keeps_the_configuration(self):
         self.incus("launch tiny c1 --target n2 -c user.a=old", "snapshot create c1 empty")
         self.shell("c1", "head -c 1048576 /dev/urandom >/f")

@@ -1,5 +1,6 @@
 #include "actors/workflows/instances/sync_moves.hpp"
 
+#include "actors/reconcile/instance_spec.hpp"
 #include "actors/replicas/outgoing_syncs.hpp"
 #include "actors/replicas/replica_tracker.hpp"
 #include "actors/workflows/instances/moves.hpp"
@@ -11,6 +12,7 @@
 #include "storage/data_layout.hpp"
 
 #include <filesystem>
+#include <unistd.h>
 
 namespace muster::workflows {
 
@@ -75,7 +77,15 @@ void finish_interrupted_moves(const context& ctx) {
 status check_volumes_movable(const context& ctx, const instance& i, const member& to) {
   const auto all = volumes_moving_to(ctx, i, to);
   if (all.empty() || has_shared_root(*ctx.server().local_view(), i)) return ok();
-  if (auto may = replicas::check_can_sync(ctx, i); !may)
+  auto may = replicas::check_can_sync(ctx, i);
+  if (!may && may.error().code == errc::not_found && !is_machine(i)) {
+    // A container that has never run gets its writable layer when its files are first opened.
+    const auto files = ctx.drivers().store->serve_files(
+        instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir()));
+    if (files) ::close(*files);
+    may = files ? replicas::check_can_sync(ctx, i) : files.error();
+  }
+  if (!may)
     return fail(errc::bad_request, "The storage volumes of the instance cannot be moved with it: " +
                                        may.error().detail);
   const auto s = ctx.server().local_view();

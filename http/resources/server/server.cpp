@@ -114,11 +114,9 @@ response show_server(api& a, const request& r, const state_view& s) {
     w.field("config", config);
   else
     w.key("config").begin_object().end_object();
-  auto extensions = announced_extensions();
-  // Clients switch to direct backups on sight, and members of earlier releases cannot stream them.
-  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth)
-    std::erase(extensions, "direct_backup");
-  w.field("api_extensions", extensions).field("api_status", "stable").field("api_version", "1.0");
+  w.field("api_extensions", announced_extensions())
+      .field("api_status", "stable")
+      .field("api_version", "1.0");
   w.field("auth", trusted ? "trusted" : "untrusted").field("public", false);
   w.key("auth_methods").begin_array().value("tls");
   if (oidc::settings::from(config).is_enabled()) w.value(oidc_protocol);

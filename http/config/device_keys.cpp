@@ -119,6 +119,9 @@ status check_device(const std::string& name, const string_map& device) {
   if (!value_in(device, "raw.mount.options").empty() &&
       !(is_of_host && source.starts_with("/dev/")))
     return bad("\"raw.mount.options\" are for file systems on block devices of the server");
+  if (value_in(device, "pool").empty() &&
+      (source.starts_with("ceph:") || source.starts_with("cephfs:")))
+    return bad(explain_unsupported("source", source.substr(0, source.find(':')), ""));
   const bool is_memory =
       value_in(device, "pool").empty() && (source == "tmpfs:" || source == "tmpfs-overlay:");
   const bool is_made =

@@ -213,6 +213,19 @@ class InstanceExtensions(HostsTest):
             self.assertIn(b"Connection refused", ask_through_forward(member, "c1", 81)[1])
             self.assertEqual(ask_through_forward(member, "c1", 65616)[0], 400)
 
+    def test_a_proxy_listens_on_two_thousand_ports(self):
+        self.start(range={"type": "proxy", "listen": "tcp:127.0.0.1:2000-4000", "connect": "tcp:127.0.0.1:2000-4000"}).serve(4000)
+        self.eventually(lambda: self.n1.reaches("127.0.0.1", 4000), "c1")
+
+    def test_operations_allocations_and_forwards_can_be_filtered_in_all_projects(self):
+        self.overlay()
+        self.forward("lan", "192.0.2.7")
+        self.api.ask("POST", "/1.0/certificates", {"name": "pending", "type": "client", "token": True})
+        for path, field, value in (("operations", "class", "token"), ("network-allocations", "network", "lan"),
+                                   ("networks/lan/forwards", "listen_address", "192.0.2.7")):
+            found = [bool(self.api.done("GET", f"/1.0/{path}?all-projects=true&filter={field}%20eq%20{wanted}")) for wanted in (value, "other")]
+            self.assertEqual(found, [True, False], path)
+
     def test_the_guest_api_sends_changes_of_user_keys_and_devices(self):
         container = self.start({"user.a": "1"})
         every, of_devices = (WebSocket(self.guest_socket(), "/1.0/events" + query) for query in ("", "?type=device"))

@@ -15,10 +15,10 @@ DOMAIN = "cluster.example.org"
 
 
 class Acme(unittest.TestCase):
-    def start(self, members, lifetime_s):
+    def start(self, members, lifetime_s, **settings):
         self.cluster = Hosts(members)
         self.addCleanup(self.cluster.close)
-        self.pebble = Pebble(self.cluster.folder, lifetime_s)
+        self.pebble = Pebble(self.cluster.folder, lifetime_s, **settings)
         self.addCleanup(self.pebble.close)
 
     def configure(self, config):
@@ -73,6 +73,12 @@ class Acme(unittest.TestCase):
 
         self.pebble.server.kill()
         self.assertRegex(wait_for(lambda: self.warning(newcomer), 90, 0.3), r"Failed to renew the certificate, which expires at 20.*: lego: ")
+
+    def test_an_account_is_bound_externally_and_validated_on_another_port(self):
+        self.start(1, 86400, httpPort=8080, externalAccountBindingRequired=True, externalAccountMACKeys={"ops": "A" * 64})
+        self.pebble.point_names_at(self.cluster[0].host_address)
+        self.configure({"acme.domain": DOMAIN, "acme.http.port": ":8080", "acme.eab.kid": "ops", "acme.eab.hmac": "A" * 64})
+        self.wait_for_certificate(self.cluster.members)
 
     def test_dns_challenge_gives_a_wildcard_and_failures_warn_without_credentials(self):
         self.start(1, 86400)

@@ -19,13 +19,13 @@ server.getresponse()
 
 
 class Pebble:
-    def __init__(self, directory, lifetime_s):
+    def __init__(self, directory, lifetime_s, **settings):
         certificate, key, config, self.hook, self.log = (pathlib.Path(directory, f"pebble.{end}") for end in ("crt", "key", "json", "hook", "log"))
         run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=acme", "-addext", f"subjectAltName=IP:{OUTSIDE}",
             "-out", certificate, "-keyout", key)
         config.write_text(json.dumps({"pebble": {
             "listenAddress": f"{OUTSIDE}:443", "managementListenAddress": f"{OUTSIDE}:444", "httpPort": 80, "tlsPort": 5001,
-            "certificate": str(certificate), "privateKey": str(key), "certificateValidityPeriod": lifetime_s}}))
+            "certificate": str(certificate), "privateKey": str(key), "certificateValidityPeriod": lifetime_s, **settings}}))
         self.hook.write_text(DNS_HOOK)
         self.hook.chmod(0o755)
         environment = {"PATH": os.environ["PATH"], "PEBBLE_VA_NOSLEEP": "1", "PEBBLE_AUTHZREUSE": "0", "PEBBLE_WFE_NONCEREJECT": "0"}

@@ -99,6 +99,19 @@ class VmExtensions(unittest.TestCase):
         self.incus("config", "set", "v2", 'raw.qemu.qmp.early=[{"execute": "nothing"}]')
         self.assertIn("raw.qemu.qmp.early: QEMU", self.cluster.refusal("restart", "-f", "v2"))
 
+    def test_qemu_opens_a_disk_in_its_cache_mode(self):
+        self.create_empty({})
+        for mode, expected in (("none", (True, False)), ("writeback", (False, False)), ("unsafe", (False, True))):
+            self.incus("config", "device", "set", "v2", "root", f"io.cache={mode}")
+            self.incus("start", "v2")
+            cache, = (node["cache"] for node in self.cluster.qemu("v2", "query-named-block-nodes") if node["node-name"] == "root")
+            self.assertEqual((cache["direct"], cache["no-flush"]), expected)
+            self.incus("stop", "-f", "v2")
+
+    def test_the_agent_drive_can_be_mounted(self):
+        self.incus("config", "device", "add", "v1", "agent", "disk", "source=agent:config")
+        self.assertIn("incus-agent", self.inside("mount -r -t iso9660 LABEL=incus-agent /mnt; ls /mnt; umount /mnt").split())
+
     def test_nics_can_be_usb_devices(self):
         self.create_empty({})
         count = lambda: self.cluster.qemu("v2", "x-query-usb")["human-readable-text"].count("USB Network Interface")

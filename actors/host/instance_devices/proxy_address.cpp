@@ -9,7 +9,7 @@ namespace muster::instances {
 
 namespace {
 
-constexpr std::size_t ports_max = 1000;
+constexpr std::size_t ports_max = 2048;
 
 /// "80-82" or "80". False: it is none.
 bool add_ports(std::vector<std::uint16_t>& all, const std::string& text) {
@@ -29,8 +29,9 @@ bool add_ports(std::vector<std::uint16_t>& all, const std::string& text) {
 
 result<proxy_address> parse_proxy_address(const std::string& text) {
   const auto bad =
-      fail(errc::bad_request, "Invalid address of a proxy device: \"" + text.substr(0, 200) +
-                                  "\" (tcp:ADDRESS:PORT, udp:ADDRESS:PORT or unix:PATH)");
+      fail(errc::bad_request,
+           "Invalid address of a proxy device: \"" + text.substr(0, 200) +
+               "\" (tcp:ADDRESS:PORT, udp:ADDRESS:PORT or unix:PATH; at most 2048 ports)");
   proxy_address a;
   const auto colon = text.find(':');
   const auto kind = text.substr(0, colon);

@@ -4,6 +4,7 @@
 #include "actors/host/personalities.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/running_vm.hpp"
+#include "actors/reconcile/key_combinations.hpp"
 #include "actors/reconcile/vm_spec.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -91,6 +92,8 @@ std::string host_obstacle(const workflows::context& ctx, const state_view& s, in
     return "it cannot run the architecture " + i.architecture;
   i.owner = ctx.server().self();
   auto box = instances::container_of(s, i, ctx.server().data_dir());
+  if (auto valid = instances::check_key_combinations(box.config, box.is_machine); !valid)
+    return "the instance cannot start: " + valid.error().detail;
   if (is_machine(i) && !instances::vms::qemu_of(box)) {
     auto provided = instances::vms::check_host_provides(box);
     if (provided) provided = instances::vms::choose_cpu(s, i, box);

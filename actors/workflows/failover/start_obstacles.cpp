@@ -1,7 +1,6 @@
 #include "actors/workflows/failover/start_obstacles.hpp"
 
 #include "actors/host/instance_devices/proxy_address.hpp"
-#include "actors/reconcile/key_combinations.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "actors/state/device_pool.hpp"
@@ -192,8 +191,13 @@ std::string resource_obstacle(const state_view& s, const instance& i, member_id 
 
 bool has_host_needs(const state_view& s, const instance& i) {
   if (is_machine(i) || architectures::is_personality(i.architecture)) return true;
-  const auto devices = expand(s, i).devices;
-  return std::ranges::any_of(devices, [&](const auto& item) {
+  const auto all = expand(s, i);
+  // These keys can conflict with those of a profile, which the host's check finds.
+  for (const auto& [key, value] : all.config)
+    if (key.starts_with("security.syscalls.") || key.starts_with("systemd.") ||
+        (key == "limits.cpu" && value.find('=') != value.npos))
+      return true;
+  return std::ranges::any_of(all.devices, [&](const auto& item) {
     const auto& device = item.second;
     const auto type = value_in(device, "type");
     if (type == "disk") return value_in(device, "source").starts_with('/');
@@ -228,10 +232,7 @@ std::string ownership_obstacle(const state_view& s, const instance& i, const mem
 
 std::string record_obstacle(const state_view& s, const instance& i, const member& on) {
   if (auto why = ownership_obstacle(s, i, on); !why.empty()) return why;
-  const auto all = expand(s, i);
-  if (auto valid = instances::check_key_combinations(all.config, is_machine(i)); !valid)
-    return "the instance cannot start: " + valid.error().detail;
-  if (auto why = network_obstacle(s, i, all.devices, on.id()); !why.empty()) return why;
+  if (auto why = network_obstacle(s, i, expand(s, i).devices, on.id()); !why.empty()) return why;
   if (auto why = hardware_obstacle(s, i, on.id()); !why.empty()) return why;
   return placement_group_obstacle(s, i, on);
 }

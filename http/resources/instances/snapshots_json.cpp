@@ -16,7 +16,7 @@ std::string snapshot(const state_view& s, const instance_snapshot& of, std::int6
   w.field("architecture", was.architecture);
   instance_json::write_config(w, "config", was, was.config);
   w.field("created_at", render::time(of.head.created_ms)).field("devices", was.devices);
-  w.field("ephemeral", was.ephemeral);
+  w.field("ephemeral", was.ephemeral).field("description", was.description);
   instance_json::write_config(w, "expanded_config", was, all.config);
   w.field("expanded_devices", all.devices);
   w.field("last_used_at", render::time_or_zero(was.last_used_ms)).field("name", of.name);

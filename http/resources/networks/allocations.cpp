@@ -79,10 +79,8 @@ response list_allocations(api& a, const request& r, const state_view& s) {
       if (!who.seen_of({user}).empty()) objects.push_back(std::move(one));
     }
   }
-  json_writer w;
-  w.begin_array();
-  for (const auto& one : objects) w.raw(one);
-  return sync(w.end_array().take());
+  const auto list = filtered_list(r, objects);
+  return list ? sync(*list) : error(list.error());
 }
 
 }  // namespace

@@ -130,7 +130,8 @@ response missing(const object_kind<Row>& k) {
 template <class Row>
 response list(api& a, const object_kind<Row>& k, const request& r, const state_view& s) {
   std::vector<Row> rows;
-  if (r.asks("all-projects")) {
+  // A list below a network or a zone belongs to one project.
+  if (r.asks("all-projects") && (r.found.empty() || !a.caller_of(r).sees(api::project_asked(r)))) {
     rows = s.all<Row>();
     drop_unseen(s, a.caller_of(r), rows);
   } else {

@@ -1,5 +1,6 @@
 #include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
+#include "http/message/filter.hpp"
 #include "http/reports/calls.hpp"
 #include "http/resources/resources.hpp"
 #include "http/routing/operation_waits.hpp"
@@ -81,7 +82,10 @@ response list_operations(api& a, const request& r, const state_view& s) {
     for (const auto& t : s.all<token>())
       all.push_back({"running", t.uuid, render::token_operation(t, secret_of(a, t))});
   std::map<std::string, std::vector<const listed*>> by_status;
-  for (const auto& o : all) by_status[o.status].push_back(&o);
+  const auto wanted = filter::parse(r.parameter("filter"));
+  if (!wanted) return error(wanted.error());
+  for (const auto& o : all)
+    if (wanted->accepts(o.json)) by_status[o.status].push_back(&o);
   json_writer w;
   w.begin_object();
   for (const auto& [name, list] : by_status) {

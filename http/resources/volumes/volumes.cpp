@@ -183,6 +183,7 @@ response list_volumes(api& a, const request& r, const state_view& s) {
       for (const auto& one : s.all<volume_snapshot>(within(v))) {
         urls.push_back(state::path_of(s, one));
         objects.push_back(volume_json::listed(s, v, one));
+        if (is_full) objects.back().insert(1, R"("backups":null,"snapshots":null,"state":null,)");
       }
     }
   if (type == r.found.end() || instances::is_instance_kind(type->second))
@@ -190,6 +191,9 @@ response list_volumes(api& a, const request& r, const state_view& s) {
       if (is_elsewhere(i.owner) || (type != r.found.end() && type->second != i.type)) continue;
       urls.push_back("/1.0/storage-pools/" + percent_encode(r.found.at("pool")) + "/volumes/" +
                      i.type + "/" + i.name);
+      if (const auto in = project_name(s, i.head.project);
+          r.asks("all-projects") && in != default_project)
+        urls.back() += "?project=" + percent_encode(in);
       objects.push_back(volume_json::root_of(s, i));
       if (is_full) objects.back() = volume_json::with_details(a, s, i, objects.back());
     }

@@ -20,6 +20,7 @@
 #include <signal.h>
 #include <sstream>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -386,6 +387,10 @@ void end_group(int) {
   const int nothing = ::open("/dev/null", O_RDWR);
   for (const int fd : {0, 1, 2}) ::dup2(nothing, fd);
   ::close(nothing);
+  if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0) {  // each port has a socket
+    files.rlim_cur = files.rlim_max;
+    ::setrlimit(RLIMIT_NOFILE, &files);
+  }
   ::signal(SIGTERM, end_group);
   ::signal(SIGCHLD, SIG_DFL);
   const auto s = std::make_unique<server>(p, init, ids);

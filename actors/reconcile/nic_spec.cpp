@@ -14,6 +14,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/net/network_config.hpp"
 #include "schemas/net/ports.hpp"
 #include "schemas/network_kinds.hpp"
@@ -257,6 +258,9 @@ void add_way(const state_view& state, const instance& row, const string_map& dev
     add_host_routing(device, n);
     // The probe cannot be turned off until all members are upgraded.
     if (state.only<cluster>().value_or(cluster{}).level < levels::sixth) n.unprobed = "4,6";
+    // A lost member may still answer for the address, which must not prevent a failover.
+    if (std::ranges::any_of(state.all<member>(), [](const member& m) { return is_lost(m); }))
+      n.unprobed = "4,6";
   }
   if (n.type != wire_type || !on) return;
   n.ipv4 = value_in(leases, n.device);

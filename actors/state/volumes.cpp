@@ -168,11 +168,19 @@ status check_dependent_config(const volume& v) {
   return ok();
 }
 
-status check_can_become_dependent(const state_view& s, const volume& v) {
-  if (s.all<volume_snapshot>(within(v)).empty()) return ok();
-  return fail(errc::bad_request,
-              "Cannot attach volume with snapshots as dependent: delete the snapshots of " +
-                  in_quotes(v.name) + " first");
+std::string description_for(const instance_snapshot& of) {
+  return "Taken with instance snapshot " + of.uuid;
+}
+
+status check_can_become_dependent(const state_view& s, const instance& i, const volume& v) {
+  for (const auto& one : s.all<volume_snapshot>(within(v)))
+    if (const auto with = s.by_name<instance_snapshot>(within(i), one.name);
+        !with || one.description != description_for(*with))
+      return fail(errc::bad_request, "Cannot attach volume with snapshots as dependent: " +
+                                         in_quotes(v.name + "/" + one.name) +
+                                         " was not taken with this instance. Copy the volume with "
+                                         "--volume-only, or delete that snapshot");
+  return ok();
 }
 
 namespace {
@@ -237,7 +245,7 @@ status check_dependent_disks(const state_view& s, const object* before, const ob
     const auto v = dependent_volumes_of(s, *i).at(name).row;
     auto good = check_dependent_config(v);
     // A new instance may arrive with its snapshots, and with those of its volumes.
-    if (good && before && !instance_owning(s, v)) good = check_can_become_dependent(s, v);
+    if (good && before && !instance_owning(s, v)) good = check_can_become_dependent(s, *i, v);
     if (!good) return good;
   }
   return ok();

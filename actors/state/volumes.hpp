@@ -38,9 +38,12 @@ result<volume> volume_for_server(const state_view& s, member_id owner, std::stri
 status check_dependent_disks(const state_view& s, const object* before, const object& next);
 /// Refuses the keys that a dependent volume cannot have.
 status check_dependent_config(const volume& v);
-/// Checks that the volume has no snapshots of its own, which would be deleted with those of an
-/// instance.
-status check_can_become_dependent(const state_view& s, const volume& v);
+/// Checks that the volume has only snapshots that were taken with those of the instance. Others
+/// could be deleted with a snapshot of the same name.
+status check_can_become_dependent(const state_view& s, const instance& i, const volume& v);
+/// Returns the description that links a volume snapshot to the instance snapshot that it was taken
+/// with.
+std::string description_for(const instance_snapshot& of);
 /// Returns the snapshots of dependent volumes that belong to `row`, if it is an instance snapshot.
 std::vector<volume_snapshot> dependent_snapshots_of(const state_view& s, const object& row);
 /// Returns the volumes that are deleted with the instance. The rollback of a failed creation

@@ -279,13 +279,16 @@ class OnABridge(unittest.TestCase):
         with Cluster(1) as c, contextlib.ExitStack() as afterwards:
             incus, bridge = Incus(c.folder, c[0].dir), "mt" + secrets.token_hex(4)
             incus("remote", "add", "ours", registry.url, "--protocol=oci")
-            incus("network", "create", bridge, "ipv4.address=10.214.96.1/24", "ipv6.address=none")
+            # A failed run may have left its bridge behind.
+            taken = subprocess.check_output(["ip", "address"], text=True)
+            gateway = next(address for n in range(96, 255) if (address := f"10.214.{n}.1") not in taken)
+            incus("network", "create", bridge, f"ipv4.address={gateway}/24", "ipv6.address=none")
             afterwards.callback(incus, "network", "delete", bridge)
             for name in ("one", "two"):
                 incus("launch", "ours:idle", name, "-n", bridge, given="")
                 afterwards.callback(incus, "delete", "-f", name)
             wait_for(lambda: incus.run("exec", "one", "--", "ping", "-c1", "-W1", "two", given="").returncode == 0)
-            self.assertIn("default via 10.214.96.1", incus("exec", "one", "--", "ip", "route", given=""))
+            self.assertIn(f"default via {gateway}", incus("exec", "one", "--", "ip", "route", given=""))
             keys, terminal = os.openpty()
             said = subprocess.run([INCUS, "launch", "ours:hello", "--console", "--ephemeral", "-n", bridge], env=incus.env, stdin=terminal,
                                   capture_output=True, text=True, timeout=60)

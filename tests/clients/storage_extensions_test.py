@@ -82,6 +82,32 @@ class StorageExtensions(unittest.TestCase):
         self.incus("delete -f c1")
         self.assertEqual(self.get(f"{VOLUMES}/custom"), [])
 
+    def test_a_restore_attaches_only_the_volume_that_the_snapshot_was_taken_with(self):
+        self.launch_with_dependent_volume()
+        self.incus("config device remove c1 data", "snapshot restore c1 s1")
+        self.assertEqual(self.shell("c1", "cat /mnt/f"), ["old"])
+        self.incus("config device remove c1 data", "storage volume delete default v1", "storage volume create default v1 --target n2")
+        self.refused("snapshot restore c1 s1", "is not the dependent volume")
+        self.incus("delete -f c1")
+        self.assertEqual(len(self.get(f"{VOLUMES}/custom")), 1)
+
+    def test_a_newer_snapshot_can_be_restored_after_one_without_the_dependent_disk(self):
+        self.incus("storage volume create default v1 --target n2", "launch tiny c1 --target n2", "snapshot create c1 before",
+                   f"config device add c1 data {DEPENDENT}")
+        self.shell("c1", "echo kept >/mnt/f")
+        self.incus("snapshot create c1 after", "snapshot restore c1 before", "snapshot restore c1 after",
+                   "snapshot delete c1 before", "snapshot delete c1 after")
+        with self.assertRaisesRegex(AssertionError, "running"):
+            self.api.done("POST", f"{VOLUMES}/custom/v1/rebuild", {})
+        self.assertEqual(self.shell("c1", "cat /mnt/f"), ["kept"])
+
+    def test_a_clash_of_volume_names_is_found_before_the_project_changes(self):
+        self.launch_with_dependent_volume()
+        self.incus("project create clash -c features.profiles=false", "storage volume create default v1 --target n1 --project clash")
+        self.addCleanup(self.incus, "storage volume delete default v1 --project clash", "project delete clash")
+        self.refused("move c1 --target n1 --target-project clash", "has a volume of that name")
+        self.assertEqual(self.get("/1.0/instances/c1")["status"], "Running")
+
     def test_dependent_volume_is_copied_exported_and_imported(self):
         self.launch_with_dependent_volume()
         self.refused("copy c1 c2", "--device data,source=NAME")

@@ -64,7 +64,7 @@ class Roles(AccessTest):
         changes = {(needed, path) for method, path, needed, _ in ENDPOINTS if method != "GET" and needed in ROLES[:3]}
         self.assertEqual(changes, {("none", "/1.0/certificates"), ("none", "/internal/cluster/join"), ("none", "/internal/cluster/witness"),
                                    ("user", "/1.0/certificates/{fingerprint}"),
-                                   *(("user", "/1.0/instances/{name}/" + part) for part in ("exec", "console", "files"))})
+                                   *(("user", "/1.0/instances/{name}/" + part) for part in ("exec", "console", "files", "port-forward"))})
 
     def everything_readable_by(self, client):
         values = {"pool": "default", "type": "custom", "fingerprint": self.image, "file": "lxc.conf"}

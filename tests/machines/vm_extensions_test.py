@@ -67,6 +67,7 @@ class VmExtensions(unittest.TestCase):
 
     def test_a_dump_has_the_memory_and_the_guest_continues(self):
         self.inside("echo marker-$((6 * 7)) >/run/note")
+        self.assertIn("win-dmp", self.cluster[0].unix(120).get("/1.0/instances/v1/debug/memory?format=win-dmp").json["error"])
         dump = self.cluster[0].unix(120).get("/1.0/instances/v1/debug/memory?format=elf").body
         self.assertEqual((dump[:4], b"marker-42" in dump), (b"\x7fELF", True), dump[:200])
         self.assertEqual(self.inside("cat /run/note"), "marker-42")

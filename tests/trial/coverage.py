@@ -27,6 +27,8 @@ ENDPOINTS_WITHOUT_OPERATION = {
     "POST /1.0/notifications/test": "changes no object and no data",
     "POST /1.0/images/*/export": "needs a second cluster",
     "POST /1.0/images/*/secret": "needs a second cluster",
+    "POST /1.0/instances/*/port-forward": "changes no object and no data",
+    "POST /1.0/storage-pools/*/rebuild": "discards the files that the checks compare; see tests/clients/storage_extensions_test.py",
     "* /1.0/instances/*/console": "changes no object and no data",
     "DELETE /1.0/instances/*/logs/*": "changes no object and no data",
     "* /1.0/instances/*/metadata*": "the templates of an image would change the files that the checks compare",

@@ -2,6 +2,7 @@
 
 #include "actors/instances/vms/vm_disks.hpp"
 #include "actors/pools/volumes/shared_volumes.hpp"
+#include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/row_scopes.hpp"
 #include "storage/identity.hpp"
@@ -15,7 +16,14 @@ status dependent_restore::prepare(const state_view& s, const orders::restore& ho
   for (const auto& [device, v] : dependent_volumes_of(s, next)) {
     const auto owner = instance_owning(s, v.row);
     const auto from = s.by_name<volume_snapshot>(within(v.row), how.from.name);
-    if (!from || !owner || owner->head.id != of_.row.head.id) continue;
+    if (!from && how.is_disk_only) continue;  // the disk was added after the snapshot
+    const bool is_own = owner ? owner->head.id == of_.row.head.id
+                              : from && from->description == state::description_for(how.from);
+    if (!from || !is_own)
+      return fail(errc::bad_request, "The volume \"" + v.row.name +
+                                         "\" is not the dependent volume that the snapshot \"" +
+                                         how.from.name +
+                                         "\" was taken with: restore with --diskonly instead");
     const auto uuid = storage::read_file("/proc/sys/kernel/random/uuid");
     if (!uuid) return uuid.error();
     const auto& data_dir = of_.with.data_dir;

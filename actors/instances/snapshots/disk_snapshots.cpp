@@ -8,6 +8,7 @@
 #include "actors/pools/volumes/shared_volumes.hpp"
 #include "actors/pools/volumes/volume_upkeep.hpp"
 #include "actors/reconcile/vm_spec.hpp"
+#include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -19,12 +20,6 @@
 namespace muster::instances::vms {
 
 namespace {
-
-/// Returns the description of a volume snapshot that is taken with the instance snapshot `of`. Only
-/// this description links the volume snapshot to the instance snapshot.
-std::string description_for(const instance_snapshot& of) {
-  return "Taken with instance snapshot " + of.uuid;
-}
 
 /// Returns whether the VM can write to the volume, either as configured or as it currently runs. A
 /// running guest may still write to a disk that is read-only from its next start on.
@@ -82,7 +77,7 @@ private:
     if (s.find(table::volume_snapshot, row->head.project, row->name))
       row->name += "-" + std::to_string(wall_ms());
     row->config = v.row.config;
-    row->description = description_for(made_);
+    row->description = state::description_for(made_);
     row->expires_ms = made_.expires_ms;
     if (auto named = is_dependent ? tie_to_instance(s, v.row, *row) : ok(); !named) return named;
     const volumes::place to{from.data_dir, from.pool, row->uuid};
@@ -105,7 +100,7 @@ private:
     row.name = made_.name;
     row.expires_ms = 0;
     const auto left = s.by_name<volume_snapshot>(row.head.project, row.name);
-    if (left && left->description.starts_with(description_for({})) &&
+    if (left && left->description.starts_with(state::description_for({})) &&
         !s.find(table::instance_snapshot, made_.head.project, made_.name))
       if (auto erased = of_.with.write(erase_object{key_of(*left), left->head.modified},
                                        of_.what.who, of_.what.trace);
@@ -179,7 +174,7 @@ status drop_volume_snapshots(const subject& of, const instance_snapshot& gone) {
   if (!me) return fail(errc::unavailable, "this server is not currently an active cluster member");
   for (const auto& v : volumes_in_use(*me->view, of))
     for (const auto& one : me->view->all<volume_snapshot>(project_id{v.row.head.id.value})) {
-      if (gone.uuid.empty() || one.description != description_for(gone)) continue;
+      if (gone.uuid.empty() || one.description != state::description_for(gone)) continue;
       const auto erased =
           of.with.write(erase_object{key_of(one), one.head.modified}, of.what.who, of.what.trace);
       if (!erased) return erased.error();

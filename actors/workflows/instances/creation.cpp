@@ -33,7 +33,7 @@ status create_instance(const context& ctx, const caller& by, instance i, bool st
                        const image_source& bring_image, node::operations::handle& h) {
   auto here = bring_image ? bring_image(h) : ok();
   for (const auto& [device, v] : dependent_volumes_of(*ctx.server().local_view(), i))
-    if (here) here = state::check_can_become_dependent(*ctx.server().local_view(), v.row);
+    if (here) here = state::check_can_become_dependent(*ctx.server().local_view(), i, v.row);
   const auto made = here ? ctx.submit(by, create_object{i}) : result<outcome>(here.error());
   if (!made) {
     release_reservation(ctx, i);

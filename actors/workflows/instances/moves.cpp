@@ -487,10 +487,12 @@ status relocate_or_stay(const context& ctx, const caller& by, const instance& i,
                              start == start_after_move::at_once ? stopped_to_move : stopped_from(i),
                              start, policy);
   if (moved) return moved;
-  const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
-  if (now && now->owner == ctx.server().self() && !value_in(now->config, was_running_key).empty())
-    if (ensure_running(ctx, by.for_rollback(), *now))
-      (void)edit_config(ctx, by.for_rollback(), key_of(i), {{was_running_key, ""}}).ok();
+  // The project may have changed before the failure.
+  for (const auto& now :
+       ctx.server().local_view()->referring<instance>(by_id(table::instance, i.head.id)))
+    if (now.owner == ctx.server().self() && !value_in(now.config, was_running_key).empty() &&
+        ensure_running(ctx, by.for_rollback(), now))
+      (void)edit_config(ctx, by.for_rollback(), key_of(now), {{was_running_key, ""}}).ok();
   return moved;
 }
 

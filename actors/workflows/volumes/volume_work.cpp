@@ -337,8 +337,8 @@ status add_missing_dependent_snapshots(const context& ctx, const caller& by, con
   for (const auto& [device, v] : dependent_volumes_of(*s, i))
     for (const auto& one : s->all<instance_snapshot>(within(i))) {
       if (s->find(table::volume_snapshot, within(v.row), one.name)) continue;
-      volume_snapshot made{{}, v.row.head.project, one.name, node::make_uuid({0}), 0,
-                           {}, v.row.config};
+      volume_snapshot made{{}, v.row.head.project,          one.name,    node::make_uuid({0}),
+                           0,  state::description_for(one), v.row.config};
       made.head.project = within(v.row);
       if (auto done = snapshot_volume(ctx, by, v.row, made); !done)
         return fail(done.error().code, "The disk \"" + device +

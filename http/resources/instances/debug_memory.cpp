@@ -21,9 +21,15 @@ response send_memory(api& a, const instance& i, const std::string& format) {
   auto reader = instances::vms::dump_memory(
       instances::container_directory(a.server().data_dir(), i.head.id), format);
   if (!reader) return error(reader.error());
+  // QEMU finds out only now whether the format suits the guest.
+  auto first = (*reader)();
+  if (!first) return error(400, first.error().detail + " in the format " + format);
   response out;
   out.content_type = "application/octet-stream";
-  out.parts = *std::move(reader);
+  out.parts = [next = *std::move(reader),
+               first = *std::move(first)]() mutable -> result<std::string> {
+    return first.empty() ? next() : std::exchange(first, {});
+  };
   return out;
 }
 

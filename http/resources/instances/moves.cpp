@@ -17,6 +17,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
 
 /// `incus move`: to another member, pool or project, with another name or configuration.
@@ -77,6 +78,22 @@ result<instance> read_moved(api& a, const request& r, const state_view& s, const
   return next;
 }
 
+/// Checks, before the project changes, that the dependent volumes can follow to the other member.
+status check_dependent_volumes_move(const state_view& s, const instance& i, const instance& next,
+                                    const member& to) {
+  if (next.head.project == i.head.project || has_shared_root(s, i)) return ok();
+  for (auto& [device, v] : dependent_volumes_of(s, i)) {
+    v.row.head.project = next.head.project;
+    const auto why = has_volume_with_same_name(s, v.row, to.id())
+                         ? "the target project has a volume of that name there"
+                         : volume_move_obstacle(v, root_pool_of(expand(s, next).devices));
+    if (!why.empty())
+      return fail(errc::bad_request, "Cannot move the dependent volume \"" + v.row.name + "\" to " +
+                                         to.name + ": " + why);
+  }
+  return ok();
+}
+
 /// Checks the changes that come with the move of a running instance. Only the project may change.
 status check_running_change(const state_view& s, const instance& i, const instance& next,
                             bool has_target, bool drops_snapshots) {
@@ -135,6 +152,7 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
     to = *std::move(found);
     if (!a.online().contains(to->id())) return error(400, "Target cluster member is offline");
     if (auto may = workflows::check_move(s, chosen, *to, true); !may) return error(may.error());
+    if (auto may = check_dependent_volumes_move(s, i, *next, *to); !may) return error(may.error());
     if (!runs &&
         !s.all<backup>(project_id{i.head.id.value}).empty())  // Incus's clients rely on this
       return error(400, "Instances with backups cannot be moved");

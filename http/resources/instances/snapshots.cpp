@@ -193,7 +193,9 @@ response restore_instance_from(api& a, const request& r, const state_view& s, co
             "\": a stateful restore, or a snapshot of another image, needs the configuration too");
   const auto next = is_disk_only ? i : state::restored(i, from->was);
   const object now = i;
-  if (auto good = state::check_dependent_disks(s, &now, next); !good) return error(good.error());
+  if (auto good = state::check_dependent_disks(s, &now, next); !good)
+    return error(400,
+                 good.error().detail + ". To keep the current devices, restore with --diskonly");
   if (auto good = check_instance(s, &i, next); !good) return error(good.error());
   if (auto may = state::check_wish(s, api::requestor_of(r), &now, next); !may)
     return error(may.error());

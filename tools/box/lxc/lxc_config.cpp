@@ -145,8 +145,8 @@ status set_syscall_policy(items& to, const container& c) {
   if (policy->empty()) return ok();
   const auto path = container_directory(c.data_dir, c.id) + "/seccomp";
   to.set("lxc.seccomp.profile", path);
-// Otherwise liblxc skips the policy if this process already has a filter.
-to.set("lxc.seccomp.allow_nesting", "1");
+  // Otherwise liblxc skips the policy if this process already has a filter.
+  to.set("lxc.seccomp.allow_nesting", "1");
   if (!interception_rules_of(c.config).empty()) {
     const auto socket = start_interceptor(c);
     if (!socket) return socket.error();

@@ -91,6 +91,13 @@ class Exec(unittest.TestCase):
             self.assertEqual(read_all(ws["2"]), (b"err\n", 1000))
             self.assertEqual(self.ended(op).metadata["metadata"]["return"], 7)
 
+    def test_control_may_connect_after_a_short_command_has_ended(self):
+        for member in self.cluster.members:
+            op, fds = self.begin(["true"], member.unix())
+            ws = [self.dial(op, fds[n], member) for n in "012"]
+            self.assertEqual(self.ended(op).metadata["metadata"]["return"], 0)
+            self.assertEqual([read_all(one) for one in (ws[1], self.dial(op, fds["control"], member))], [(b"", 1000)] * 2)
+
     def test_input_of_a_client_that_closes_at_once(self):
         op, fds = self.begin(["cat"], self.node.unix())
         ws = {n: self.dial(op, fds[n], self.node) for n in ("1", "2", "0")}

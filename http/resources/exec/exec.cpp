@@ -18,6 +18,18 @@ namespace muster::http {
 
 namespace {
 
+/// By operation id. The 7.0 client connects all channels in parallel, so a short command may end
+/// before the control channel arrives.
+storage::shared_map<std::string, std::string>& unused_control_secrets() {
+  static storage::shared_map<std::string, std::string> all(std::chrono::minutes(1));
+  return all;
+}
+
+/// Returns whether this is the first use of the operation's control secret.
+bool take_control_secret(const std::string& uuid, const std::string& secret) {
+  return unused_control_secrets().find(uuid) == secret && unused_control_secrets().erase(uuid);
+}
+
 constexpr unsigned id_max = 0xfffffffe;  // -1 means "as it is"
 
 struct exec_request {
@@ -141,10 +153,12 @@ response begin_session(api& a, node::operation o, const instances::container& c,
   o.private_json = channels_json(session.get(), e, std::nullopt);
   const auto uuid = o.uuid;
   a.execs().put(uuid, session);
+  unused_control_secrets().put(uuid, session->secrets().at("control"));
   auto answer =
       a.start_operation(std::move(o), [&a, session, c, e](node::operations::handle& h) -> status {
         auto code = session->run(a.drivers(), c, e.what, e.columns, e.rows);
         a.execs().erase(h.uuid());
+        if (!code) unused_control_secrets().erase(h.uuid());
         if (!code) return code.error();
         h.set_metadata(channels_json(nullptr, e, *code));
         return ok();
@@ -239,6 +253,7 @@ upgrade_answer api::open_operation(const request& r) {
       answer.refusal = error(403, "not authorized");
       return answer;
     }
+    take_control_secret(uuid, r.parameter("secret"));
     auto channel_name = session->claim(r.parameter("secret"));
     if (channel_name)
       answer.take_websocket = [session,
@@ -247,6 +262,10 @@ upgrade_answer api::open_operation(const request& r) {
       };
     else
       answer.refusal = error(channel_name.error());
+    return answer;
+  }
+  if (take_control_secret(uuid, r.parameter("secret"))) {
+    answer.take_websocket = [](const std::shared_ptr<websocket>& socket) { socket->close(); };
     return answer;
   }
   if (auto screen = open_screen(*this, r)) return *std::move(screen);

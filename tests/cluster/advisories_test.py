@@ -361,6 +361,9 @@ class Advisories(unittest.TestCase):
 
     def test_cve_2026_23953_ghsa_m3j6_line_breaks(self):
         may_have_lines = ("user.", "cloud-init.", "image.", "volatile.", "raw.lxc")  # of which each line is checked
+        # Lists with one checked item on each line, and the contents of files.
+        multiline = {*(f"security.syscalls.{name}" for name in ("allow", "deny", "blacklist", "whitelist")),
+                     *(f"systemd.{name}.{suffix}" for name in ("credential", "credential-binary") for suffix in ("", "X"))}
         tables = [(self.keys_of(entity, entity), *where) for entity, *where in (
             ("server", "PATCH", "/1.0", {}), ("instance", "PATCH", "/1.0/instances/c-own?project=own", {}),
             ("instance", "PATCH", "/1.0/profiles/of-own?project=own", {}), ("project", "PATCH", "/1.0/projects/own", {}),
@@ -369,7 +372,7 @@ class Advisories(unittest.TestCase):
             self.assertGreater(len(keys), 10)
             for key in keys:
                 for value in BROKEN:
-                    if key.startswith(may_have_lines) and "\0" not in value:
+                    if (key.startswith(may_have_lines) or key in multiline) and "\0" not in value:
                         continue
                     key = key + "X" if key.endswith(".") else key
                     self.refused(method, path, {**more, "config": {key: value}})

@@ -264,6 +264,7 @@ class InstanceExtensions(HostsTest):
         for host, why in ((self.cluster[1].address, "images.servers"), (f"{self.cluster[1].address}#@{self.n1.address}", "images.servers"),
                           (self.n1.address, "be found on the server")):
             self.assert_refused(why, post, "instances", {"source": {**source, "server": f"https://{host}"}})
+        self.delete_later("/1.0/instances/a?project=shop")
         post("instances", vm)
 
     def test_a_token_signed_by_a_trusted_key_has_the_rights_of_its_certificate(self):

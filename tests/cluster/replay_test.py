@@ -132,6 +132,7 @@ ADDS = {
     "cluster/groups config.user.x": "clustering_groups_config",
     "cluster/groups used_by": "cluster_group_usedby",
     "images locations": "image_locations",
+    "instances description": "entity_description",
     "resources serial": "resources_serial",
     "resources serial.devices": "resources_serial",
     "resources serial.total": "resources_serial",

@@ -21,7 +21,11 @@ public:
   /// Keeps the lock until QEMU has noticed the closed pipe, because QEMU then resumes the guest.
   ~running_dump() {
     ::close(output_);
-    (void)outcome().ok();
+    try {
+      (void)outcome().ok();
+    } catch (const std::exception&) {
+      return;  // the lock must be released in any case
+    }
   }
 
   [[nodiscard]] result<std::string> next() const {

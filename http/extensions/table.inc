@@ -478,7 +478,7 @@ offered("backup_override_config", "cluster/newer_extensions_test.py test_an_impo
 withheld("network_ovn_tunnels", "Overlay networks are routed, and have no switch that a tunnel could join. Use the `tunnel.*` keys of a bridge.", "network:tunnel."),
 offered("init_preseed_cluster_groups", "cluster/server_extensions_test.py test_preseed_creates_certificates_cluster_groups_and_profiles_in_projects"),
 offered("usb_attached", "devices/passthrough_trial.py test_a_detached_usb_device_stays_with_the_host"),
-offered("backup_iso", "clients/storage_extensions_test.py test_backup_of_an_iso_volume_is_the_iso_file"),
+withheld("backup_iso", "`incus storage volume export` refuses an ISO volume, as in Incus 6.0. A streamed backup through the API returns the ISO file."),
 offered("instance_systemd_credentials", "cluster/instance_extensions_test.py test_credentials_are_read_only_files_that_init_is_told_about"),
 offered("cluster_group_usedby", "cluster/server_extensions_test.py test_cluster_group_is_used_by_its_instances_and_projects"),
 withheld("bpf_token_delegation", "Unprivileged containers cannot load BPF programs. Use a VM instead.", "instance:security.bpffs."),

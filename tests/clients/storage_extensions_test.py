@@ -172,9 +172,9 @@ class StorageExtensions(unittest.TestCase):
     def test_backup_of_an_iso_volume_is_the_iso_file(self):
         given, exported = self.directory / "given.iso", self.directory / "exported.iso"
         given.write_bytes(os.urandom(3 << 20))
-        self.incus(f"storage volume import default {given} cd", f"storage volume export default cd {exported}")
-        self.api.done("POST", f"{VOLUMES}/custom/cd/backups", {"name": "b1"})
-        self.assertTrue(given.read_bytes() == exported.read_bytes() == self.api.get(f"{VOLUMES}/custom/cd/backups/b1/export").body)
+        self.incus(f"storage volume import default {given} cd")
+        self.refused(f"storage volume export default cd {exported}", "ISO volumes cannot be backed up")
+        self.assertTrue(given.read_bytes() == self.api.ask("POST", f"{VOLUMES}/custom/cd/backups", {}, headers={"Accept": "application/octet-stream"}).body)
 
     def test_direct_backup_is_streamed_through_any_member_and_not_stored(self):
         self.incus("storage volume create default v1 --target n2", "init tiny c1 --target n2")

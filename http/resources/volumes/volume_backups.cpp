@@ -93,6 +93,8 @@ response create_volume_backup(api& a, const request& r) {
     if (auto good = text_rules::check_path_name("backup", made.name); !good)
       return error(good.error());
     if (is_taken(made.name)) return error(409, "Backup \"" + made.name + "\" already exists");
+    if (v.content == "iso" && !wants_stream(r))
+      return error(400, "ISO volumes cannot be backed up: keep the original ISO file instead");
     if (auto may = check_backups(s, v); !may) return error(may.error());
     auto what = plan_volume_backup(a, s, v, !made.volume_only, "backup");
     what.compression = *std::move(compression);

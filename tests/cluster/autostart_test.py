@@ -12,13 +12,19 @@ def started(pid):
         return int(f.read().rsplit(")", 1)[1].split()[19])
 
 
+def parent_of(pid):
+    with open(f"/proc/{pid}/stat") as f:
+        return int(f.read().rsplit(")", 1)[1].split()[1])
+
+
 class Autostart(Holding):
     def go_down(self, *pids):
         """As the whole server does: nothing of it is left running."""
         self.member.kill()
+        monitors = [parent_of(pid) for pid in pids]  # while its monitor lives, a container counts as rebooting
         for pid in pids:
             os.kill(pid, signal.SIGKILL)
-        wait_for(lambda: not any(os.path.exists(f"/proc/{pid}/root") for pid in pids))
+        wait_for(lambda: not any(os.path.exists(f"/proc/{pid}/root") for pid in (*pids, *monitors)))
 
     def test_who_starts_with_the_server_and_when(self):
         was_up = self.launch("was-up", config={"boot.autostart": "last-state"})

@@ -3,6 +3,7 @@
 #include "actors/host/net/tcp_connect.hpp"
 #include "actors/host/qemu/agent_messages.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/disk/write_all.hpp"
 #include "tools/agent/services.hpp"
 
 #include <csignal>

@@ -12,6 +12,7 @@
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/folder_modes.hpp"
+#include "storage/disk/write_all.hpp"
 #include "storage/identity.hpp"
 #include "tools/box/devices/disks.hpp"
 #include "tools/box/devices/hooks.hpp"

@@ -7,6 +7,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/disk/write_all.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/vm_files.hpp"
 #include "tools/box/qemu/cdroms.hpp"

@@ -25,7 +25,7 @@ namespace {
 failure bad(std::string text) { return fail(errc::bad_request, std::move(text)); }
 
 /// The server waits for it before it goes down.
-constexpr const char* patience = "boot.host_shutdown_timeout";
+constexpr const char* shutdown_timeout_key = "boot.host_shutdown_timeout";
 
 std::uint32_t level_of(const state_view& s) { return s.only<cluster>().value_or(cluster{}).level; }
 
@@ -420,14 +420,16 @@ status check_author(const state_view& s, const requestor& who, const object* old
   const auto level = level_of(s);
   const auto* before = old ? config_with_rights(*old) : nullptr;
   const auto* config = config_with_rights(next);
-  for (const std::string key : {"raw.lxc", "raw.idmap", "raw.qemu", "raw.qemu.qmp.early",
-                                "raw.qemu.qmp.pre-start", "raw.qemu.qmp.post-start", patience}) {
+  for (const std::string key :
+       {"raw.lxc", "raw.idmap", "raw.qemu", "raw.qemu.qmp.early", "raw.qemu.qmp.pre-start",
+        "raw.qemu.qmp.post-start", shutdown_timeout_key}) {
     if (key == "raw.qemu" && level < levels::fifth) continue;
     if (key.starts_with("raw.qemu.") && level < levels::sixth) continue;
     const auto wanted = config ? value_in(*config, key) : std::string{};
     if (wanted.empty() || (before && value_in(*before, key) == wanted)) continue;
     const auto in = s.row<project>({}, {head_of(next).project.value});
-    if (key == patience && (level < levels::third || !in || may_hold_back(*in))) continue;
+    if (key == shutdown_timeout_key && (level < levels::third || !in || may_hold_back(*in)))
+      continue;
     if (key == "raw.idmap" && (level < levels::fourth || !in || !is_restricted(*in))) continue;
     if (level >= levels::sixth ? is_restricted_client(s, who) : has_restricted_fingerprint(s, who))
       return fail(errc::forbidden, key +

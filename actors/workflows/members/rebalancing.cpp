@@ -80,18 +80,18 @@ namespace {
 /// that are less loaded than the source.
 result<member_id> destination_of(const context& ctx, const state_view& s, const balance_plan& p,
                                  const scheduler::shift& move, const instance& i) {
-  scheduler::placement_wish wish{i.head.project, i.name, p.movable[move.which].what};
-  wish.bounds.away_from = i.owner;
+  scheduler::placement_wish request{i.head.project, i.name, p.movable[move.which].what};
+  request.bounds.away_from = i.owner;
   scheduler::fleet members;
   members.set_hosts(p.hosts);
-  auto ranked = scheduler::choose(members, wish.bounds, scheduler::filter(members, wish.bounds),
-                                  p.hosts.size());
+  auto ranked = scheduler::choose(members, request.bounds,
+                                  scheduler::filter(members, request.bounds), p.hosts.size());
   std::erase_if(ranked.verdicts, [&](const scheduler::verdict& one) {
     const auto host = std::ranges::find(p.hosts, one.id, &scheduler::host::id);
     return host == p.hosts.end() ||
            scheduler::score_of(host->has).value_or(move.from_score) >= move.from_score;
   });
-  const auto chosen = ctx.choose_by_script(s, {i, wish, "rebalance", "{}", false, &ranked});
+  const auto chosen = ctx.choose_by_script(s, {i, request, "rebalance", "{}", false, &ranked});
   return !chosen || *chosen ? chosen : move.to;
 }
 

@@ -134,11 +134,11 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
                           ": stop it first");
   const auto next = read_moved(a, r, s, i, body);
   if (!next) return error(next.error());
-  const auto wish = workflows::remake_for(a.work(), s, i, *next, !body.text("pool").empty(),
-                                          body.flag("instance_only"));
+  const auto changes = workflows::remake_for(a.work(), s, i, *next, !body.text("pool").empty(),
+                                             body.flag("instance_only"));
   const bool has_target = !r.parameter("target").empty();
-  if (!has_target && !wish) return error(400, "No target cluster member was specified");
-  if (runs && wish)
+  if (!has_target && !changes) return error(400, "No target cluster member was specified");
+  if (runs && changes)
     if (auto may = check_running_change(s, i, *next, has_target, body.flag("instance_only")); !may)
       return error(may.error());
   auto chosen = next->head.project == i.head.project ? *next : without_dependent_disks(*next);
@@ -163,13 +163,13 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
   }
   return begin_instance_operation(
       a, s, i, "Migrating instance", "", "",
-      [&a, by, i, wish, to, runs, notes = choice_in(chosen),
-       project = wish ? next->head.project : project_id{}] {
+      [&a, by, i, changes, to, runs, notes = choice_in(chosen),
+       project = changes ? next->head.project : project_id{}] {
         if (runs)
           return workflows::relocate_or_stay(
               a.work(), by, i, *to, workflows::start_after_move::at_once,
               {.is_live_only = true, .is_aimed_by_user = true, .new_project = project});
-        return workflows::remake_and_move(a.work(), by, i, wish, to, notes);
+        return workflows::remake_and_move(a.work(), by, i, changes, to, notes);
       });
 }
 

@@ -69,7 +69,7 @@ status daemon::serve_guests() {
   ::chmod(directory.c_str(), 0755);
   http::front_settings f;
   f.handle = [this](http::request& r) { return http::answer_guest(*work_, r); };
-  f.is_quick = [](http::request& r) { return !http::is_guest_download(r); };
+  f.is_quick = [](http::request& r) { return r.method != "PATCH" && !http::is_guest_download(r); };
   f.is_upload = [](const http::request&) { return false; };
   f.admit = http::admit_guest;
   f.is_stranger = [](const http::peer_info&) { return true; };

@@ -8,6 +8,7 @@
 #include "actors/instances/holding.hpp"
 #include "actors/instances/order_log.hpp"
 #include "actors/instances/order_scheduling.hpp"
+#include "actors/instances/ready_state.hpp"
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/recovery/record_files.hpp"
 #include "actors/instances/shared/root_disks.hpp"
@@ -283,9 +284,9 @@ void limit(self_pointer self, const instance& row) {
   const auto& with = *self->state.with;
   const auto me = with.acting();
   if (!me) return;
-  self->state.known[row.head.id].limited = me->view->applied();
-  const auto init = self->state.known[row.head.id].init =
-      with.drivers.processes->pid_of(row.head.id);
+  auto& known = self->state.known[row.head.id];
+  const auto init = known.init = with.drivers.processes->pid_of(row.head.id);
+  known.limited = clear_ready_after_reboot(with, row, init) ? me->view->applied() : log_index{};
   const auto pending = pending_restart_file(with.data_dir, row.head.id);
   // A reboot inside the container completes the restart.
   if (pid_t former = 0; init != 0 && std::ifstream(pending) >> former && former != init)
@@ -296,9 +297,8 @@ void limit(self_pointer self, const instance& row) {
   note_size(self, *me, pool_of(with.data_dir, c.id), check_disk_size(c));
   if (has_current_devices(with.drivers, *me->view, row, c)) return;
   if (self->state.queues.size() < fits_at_once_max)
-    take_order(self, own_order(orders::apply_devices{}, key_of(row)));
-  else
-    self->state.known[row.head.id].limited = {};  // at the next look
+    return take_order(self, own_order(orders::apply_devices{}, key_of(row)));
+  known.limited = {};  // at the next look
 }
 
 void carry_out_task(self_pointer self, const task& t, const instance* row) {

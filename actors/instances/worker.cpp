@@ -4,6 +4,7 @@
 #include "actors/host/net/netns.hpp"
 #include "actors/instances/holding.hpp"
 #include "actors/instances/host_devices.hpp"
+#include "actors/instances/ready_state.hpp"
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/recovery/recovery_lock.hpp"
 #include "actors/instances/shared/root_disks.hpp"
@@ -14,6 +15,7 @@
 #include "actors/instances/transfer/carrying.hpp"
 #include "actors/instances/transfer/remaking.hpp"
 #include "actors/instances/vms/vm_warnings.hpp"
+#include "actors/instances/volume_maintenance.hpp"
 #include "actors/state/networks/leases.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -384,11 +386,13 @@ private:
     if (auto has = take_addresses(); !has) return has;
     if (auto ruled = with_.await_nic_rules(row_); !ruled) return ruled;
     set_restart_pending(false);
+    if (auto cleared = clear_ready_for_start(with_, key_of(row_)); !cleared) return cleared;
     const auto* asked = std::get_if<orders::start>(&what_.what);
     auto started = box_.is_machine
                        ? vms::start_or_resume(subject_, asked ? asked->is_stateful : false)
                        : drivers().containers->start(box_);
     if (started && box_.is_machine) vms::report_emulation(with_, *me, box_);
+    if (started) record_initial_copies(with_, box_);
     return started;
   }
   /// One that the DHCP server of a bridge has lent to somebody else is given back for the next.

@@ -2,6 +2,7 @@
 
 #include "actors/host/limits/rates.hpp"
 #include "actors/host/qemu/running_vm.hpp"
+#include "actors/host/qemu/startup_commands.hpp"
 #include "actors/reconcile/passthrough_spec.hpp"
 #include "actors/reconcile/vm_spec.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
@@ -10,7 +11,9 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/disk_sources.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/json/json_writer.hpp"
 #include "schemas/net/network_config.hpp"
 #include "schemas/passthrough.hpp"
 #include "schemas/projects.hpp"
@@ -18,6 +21,7 @@
 #include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/sha256.hpp"
+#include "storage/driver_pools/driver_keys.hpp"
 #include "storage/images/image_files.hpp"
 
 #include <algorithm>
@@ -96,8 +100,14 @@ std::vector<disk> disks_of(const state_view& state, const device_map& devices, c
       d.options = first_owner_of(first) +
                   std::to_string(units::bytes(value_in(device, "size")).value_or(0));
     }
-    if (const auto v = state::find_volume(state, home, pool, row.owner, source))
+    if (is_ceph_disk(device))
+      d.options = value_in(device, "ceph.cluster_name") + "," + value_in(device, "ceph.user_name");
+    if (const auto v = state::find_volume(state, home, pool, row.owner, source)) {
       d.directory = paths::volume(data_dir, pool, v->uuid);
+      if (!is_machine(row) && units::is_true(value_in(v->config, "security.unmapped")))
+        d.is_shifted = std::ranges::count(units::list(value_in(v->config, kept_maps_key)),
+                                          id_map_name(state, row)) != 0;
+    }
     if (const auto part = source.find('/'); !d.directory.empty() && part != source.npos) {
       d.below = d.directory + "/files";
       d.host_path = d.below + source.substr(part);
@@ -114,6 +124,24 @@ std::vector<disk> disks_of(const state_view& state, const device_map& devices, c
   std::stable_sort(all.begin(), all.end(),
                    [](const disk& a, const disk& b) { return a.path < b.path; });
   return all;
+}
+
+/// Adds the pool's defaults for the root volume, and the state of each `initial.copy`.
+void add_volume_keys(const state_view& state, const instance& row, const device_map& devices,
+                     container& c) {
+  auto root = storage::root_volume_keys(c.config);
+  if (const auto pool = state.by_name<storage_pool>({}, c.pool))
+    storage::add_driver_defaults(*pool, root);
+  if (root.contains("zfs.reserve_space"))
+    root["size"] = c.disk_size == 0 && is_machine(row) ? "10GiB" : std::to_string(c.disk_size);
+  for (const auto& [key, value] : root) c.config[std::string(volume_notes) + key] = value;
+  for (const auto& [name, device] : devices)
+    if (units::is_true(value_in(device, "initial.copy")))
+      if (const auto v =
+              state::find_volume(state, home_of(state, row.head.project, "storage.volumes"),
+                                 value_in(device, "pool"), row.owner, value_in(device, "source")))
+        c.config[initial_copy_key(name)] =
+            units::is_true(value_in(v->config, initial_copied_key)) ? "done" : "due";
 }
 
 /// With `nat`, 0.0.0.0 stands for the address that the instance has.
@@ -164,10 +192,27 @@ std::vector<disk_bound> bounds_of(const device_map& devices, const container& c)
   return all;
 }
 
+/// Returns the instance as its QEMU scriptlet sees it.
+std::string scriptlet_argument(const state_view& state, const instance& row) {
+  const auto all = expand(state, row);
+  json_writer w;
+  w.begin_object().field("name", row.name).field("project", project_name(state, row.head.project));
+  w.field("type", row.type)
+      .field("architecture", row.architecture)
+      .field("description", row.description);
+  w.field("config", row.config).field("devices", row.devices).field("profiles", row.profiles);
+  w.field("expanded_config", all.config).field("expanded_devices", all.devices);
+  w.field("ephemeral", row.ephemeral).field("status", "Starting").field("status_code", 106);
+  w.field("location", state.row<member>({}, {row.owner.value}).value_or(member{}).name);
+  return w.end_object().take();
+}
+
 /// A machine's root disk is a file of that size, and no folder that is held to one.
 void make_machine(const state_view& state, const instance& row, const device_map& devices,
                   container& c) {
   c.is_machine = true;
+  if (c.config.contains("raw.qemu.scriptlet"))
+    c.config[vms::scriptlet_instance_key] = scriptlet_argument(state, row);
   c.generation_id = vms::generation_id_of(row);
   c.has_old_members = state.only<cluster>().value_or(cluster{}).level < levels::sixth;
   c.host_devices = claimed_host_devices(state, row);
@@ -181,8 +226,10 @@ void make_machine(const state_view& state, const instance& row, const device_map
     if (value_in(device, "type") != "disk") continue;
     auto& drive = c.drives[name] = device;
     if (const auto v = state::find_volume(state, home, value_in(device, "pool"), row.owner,
-                                          value_in(device, "source")))
+                                          value_in(device, "source"))) {
       drive["content"] = v->content;
+      if (units::is_true(value_in(v->config, "security.shared"))) drive["shared"] = "true";
+    }
   }
 }
 
@@ -256,12 +303,17 @@ container container_of(const state_view& state, const instance& row, const std::
       c.config.insert(*healing);                                  // the project's default
   if (!is_application(row.config)) c.config.erase("image.type");  // no profile makes it one
   c.config[cloud_init_key] = cloud_init_id(row, c.config, devices);
+  c.config.erase(own_lxcfs_key);
+  if (units::is_true(value_in(state.only<server_config>().value_or(server_config{}).config,
+                              "instances.lxcfs.per_instance")))
+    c.config[own_lxcfs_key] = "true";
   if (has_own_ids(state, row)) c.config["security.idmap.isolated"] = "true";
   if (const auto pool = root_pool_of(devices); !pool.empty()) c.pool = pool;
   if (is_shared_pool(state, c.pool)) c.config.try_emplace("cluster.healing", shared_healing);
   for (const auto& [name, device] : devices)
     if (value_in(device, "type") == "disk" && value_in(device, "path") == "/")
       c.disk_size = units::bytes(value_in(device, "size")).value_or(0);
+  add_volume_keys(state, row, devices, c);
   add_nics(state, row, all.devices, c);
   c.disks = disks_of(state, devices, row, data_dir);
   for (auto& d : c.disks)

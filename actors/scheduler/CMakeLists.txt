@@ -5,4 +5,4 @@ muster_library(muster_scheduler SOURCES scheduler_actor.cpp LINKS
                muster_scheduler_core muster_node CAF::core)
 
 muster_sources(sources scriptlet)
-muster_library(muster_scriptlet SOURCES ${sources} LINKS muster_process muster_files)
+muster_library(muster_scriptlet SOURCES ${sources} LINKS muster_scriptlet_helper muster_files)

@@ -203,7 +203,8 @@ std::string nic_types_for(const std::string& key, const std::string& value) {
   if (key == "security.port_isolation" || key == "vlan.tagged" ||
       (key == "vlan" && value == "none"))
     return "bridged";
-  if (key == "connected") return "bridged, ovn, p2p or routed";
+  if (key == "connected" || (key.starts_with("limits.") && key.ends_with(".bucket")))
+    return "bridged, ovn, p2p or routed";
   if (key == "gvrp") return "ipvlan, macvlan, physical or routed";
   if (key.starts_with("queue.discipline")) return "bridged, p2p or routed";
   if (!key.starts_with("ipv")) return {};
@@ -268,13 +269,21 @@ status check_nic_type_keys(const state_view& s, const instance& i, const std::st
 /// Returns why a VM cannot have a disk that has a mount point.
 std::string share_obstacle(const state_view& s, const instance& i, const string_map& device) {
   if (const auto bus = value_in(device, "io.bus");
-      !bus.empty() && bus != "auto" && bus != "virtiofs")
-    return "A directory is shared by virtiofs: unset \"io.bus\", or \"path\" for a block disk";
+      !bus.empty() && bus != "auto" && bus != "virtiofs" && bus != "9p")
+    return "A directory is shared by virtiofs or 9p: unset \"io.bus\", or \"path\" for a block "
+           "disk";
+  if (const auto cache = value_in(device, "io.cache");
+      cache == "writeback" ||
+      (value_in(device, "io.bus") == "9p" && !cache.empty() && cache != "none"))
+    return "The \"io.cache\" of a directory must be none or, with virtiofs, metadata or unsafe";
   for (const char* key :
-       {"limits.read", "limits.write", "limits.max", "io.cache", "propagation", "raw.mount.options",
+       {"limits.read", "limits.write", "limits.max", "propagation", "raw.mount.options",
         "boot.priority", "initial.uid", "initial.gid", "initial.mode"})
     if (!value_in(device, key).empty())
       return "Directories of virtual machines do not support " + in_quotes(key);
+  if (units::is_true(value_in(device, "initial.copy")) &&
+      s.only<cluster>().value_or(cluster{}).level >= levels::sixth)
+    return "Directories of virtual machines do not support \"initial.copy\"";
   if (!value_in(device, "pool").empty()) return {};
   if (!value_in(device, "source").starts_with('/'))
     return "Virtual machines can only mount volumes and directories of the server";

@@ -150,7 +150,14 @@ status may_remake_instance(const state_view& state, const object& row, const obj
   // Whoever makes its files would not find it again.
   if (level >= levels::third && std::get<instance>(row).status == instance_status::creating)
     return fail(errc::busy, "The instance is being created");
-  if (std::get<instance>(row).wanted != power::stopped)
+  // A running VM without host devices may change its project, and nothing else.
+  auto moved = std::get<instance>(row);
+  moved.head.project = head_of(next).project;
+  moved.seeded.clear();
+  const bool may_run = level >= levels::sixth && is_machine(moved) &&
+                       moved.head.project != head_of(row).project &&
+                       moved == std::get<instance>(next);
+  if (moved.wanted != power::stopped && !may_run)
     return fail(errc::bad_request, "Instance is running");
   if (auto good = check_first_letter(state, name_of(next)); !good) return good;
   const auto there = state.find(table::instance, head_of(next).project, name_of(next));

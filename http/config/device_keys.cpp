@@ -1,7 +1,9 @@
 #include "http/config/device_keys.hpp"
 
 #include "actors/host/instance_devices/proxy_address.hpp"
+#include "actors/host/limits/disk_bursts.hpp"
 #include "actors/host/limits/rates.hpp"
+#include "actors/host/volume_drivers/ceph/commands.hpp"
 #include "actors/state/instance_references.hpp"
 #include "http/config/nic_keys.hpp"
 #include "http/config/passthrough_keys.hpp"
@@ -10,6 +12,7 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/disk_sources.hpp"
 #include "schemas/keys/vm_device_models.hpp"
 #include "schemas/net/address.hpp"
 #include "schemas/passthrough.hpp"
@@ -35,14 +38,17 @@ std::string normalized_path(const std::string& path) {
 }
 
 bool is_bus(std::string_view v) {
-  return find_model(vm_disk_models, v) != nullptr || v == "auto" || v == "virtiofs";
+  return find_model(vm_disk_models, v) != nullptr || v == "auto" || v == "virtiofs" || v == "9p";
 }
 
-bool is_cache(std::string_view v) { return values::is_one_of(v, {"none", "writeback", "unsafe"}); }
+bool is_cache(std::string_view v) {
+  return values::is_one_of(v, {"none", "writeback", "unsafe", "metadata"});
+}
 bool is_wwn(std::string_view v) {
   if (v.starts_with("0x")) v.remove_prefix(2);
   return !v.empty() && v.size() <= 16 && v.find_first_not_of("0123456789abcdefABCDEF") == v.npos;
 }
+bool is_burst_length(std::string_view v) { return instances::burst_seconds(v).has_value(); }
 bool is_disk_rate(std::string_view v) { return instances::disk_rate_of(v).has_value(); }
 
 bool is_container_path(std::string_view v) {
@@ -82,6 +88,38 @@ status check_forward(const string_map& device) {
   return ok();
 }
 
+std::string disk_source_obstacle(const string_map& device) {
+  const auto source = value_in(device, "source");
+  if (units::is_true(value_in(device, "initial.copy")) &&
+      (source.empty() || value_in(device, "pool").empty() || value_in(device, "path").empty()))
+    return "initial.copy needs a custom volume as the source, and a path";
+  if (!is_ceph_disk(device))
+    return (value_in(device, "ceph.cluster_name") + value_in(device, "ceph.user_name")).empty()
+               ? ""
+               : "ceph.cluster_name and ceph.user_name need a source that begins with ceph: or "
+                 "cephfs:";
+  const auto name = source.substr(source.find(':') + 1);
+  const auto slash = name.find('/');
+  if (slash == std::string::npos || !ceph::is_ceph_name(name.substr(0, slash)) ||
+      (source.starts_with("ceph:") && !ceph::is_ceph_name(name.substr(slash + 1))))
+    return "the source must have the form ceph:POOL/IMAGE or cephfs:FILESYSTEM/PATH";
+  return value_in(device, "path").empty() ? "a Ceph source needs a path in a container. For a "
+                                            "virtual machine, use a volume of a ceph pool"
+                                          : "";
+}
+
+/// Returns why the I/O settings of a disk do not fit together; empty if they do.
+std::string disk_io_conflict(const string_map& device) {
+  const bool is_directory = value_in(device, "path").size() > 1;
+  const auto bus = value_in(device, "io.bus");
+  if (!value_in(device, "wwn").empty() &&
+      (is_directory || !values::is_one_of(bus, {"", "auto", "virtio-scsi"})))
+    return "only a block disk with io.bus=virtio-scsi can have a wwn";
+  if (!is_directory && (bus == "9p" || value_in(device, "io.cache") == "metadata"))
+    return "only a shared directory can have io.bus=9p or io.cache=metadata";
+  return instances::burst_conflict(device);
+}
+
 status check_device(const std::string& name, const string_map& device) {
   const auto type = value_in(device, "type");
   const auto bad = [&](const std::string& why) {
@@ -119,20 +157,16 @@ status check_device(const std::string& name, const string_map& device) {
   if (!value_in(device, "raw.mount.options").empty() &&
       !(is_of_host && source.starts_with("/dev/")))
     return bad("\"raw.mount.options\" are for file systems on block devices of the server");
-  if (value_in(device, "pool").empty() &&
-      (source.starts_with("ceph:") || source.starts_with("cephfs:")))
-    return bad(explain_unsupported("source", source.substr(0, source.find(':')), ""));
+  if (const auto why = disk_source_obstacle(device); !why.empty()) return bad(why);
   const bool is_memory =
       value_in(device, "pool").empty() && (source == "tmpfs:" || source == "tmpfs-overlay:");
-  const bool is_made =
-      path.empty() ? source == "cloud-init:config" || source == "agent:config" : is_memory;
+  const bool is_made = path.empty() ? source == "cloud-init:config" || source == "agent:config"
+                                    : is_memory || is_ceph_disk(device);
   if (type == "disk" &&
       ((path + source).empty() || (value_in(device, "pool").empty() && !is_of_host && !is_made)))
     return bad("Root disk entry must have a \"pool\" and \"path\" set to \"/\"");
-  if (!value_in(device, "wwn").empty() &&
-      (path.size() > 1 ||
-       !values::is_one_of(value_in(device, "io.bus"), {"", "auto", "virtio-scsi"})))
-    return bad("only a block disk with io.bus=virtio-scsi can have a wwn");
+  if (const auto why = type == "disk" ? disk_io_conflict(device) : ""; !why.empty())
+    return bad(why);
   if (path == "/" && units::flag(value_in(device, "attached")) == false)
     return bad("the root disk cannot be detached");
   if (type == "disk" && normalized_path(path) == "/dev")
@@ -149,13 +183,34 @@ status check_device(const std::string& name, const string_map& device) {
 }
 
 using namespace key_columns;
+constexpr decltype(config_key::takes) burst_rate{"string", is_disk_rate};
+constexpr decltype(config_key::takes) burst_length{"string", is_burst_length};
+
 constexpr config_key disk_table[] = {
     {"attached", values::flag, acts, harmless, allowed,
      "Whether the instance has the disk; false ejects the disk, and keeps the device", "true"},
     {"boot.priority", values::count, start, harmless, allowed,
      "Order in which virtual machines boot from disks, highest first"},
+    {"ceph.cluster_name",
+     {"string", ceph::is_ceph_name},
+     acts,
+     harmless,
+     allowed,
+     "Ceph cluster of a source ceph:POOL/IMAGE or cephfs:FILESYSTEM/PATH, which restricted "
+     "projects cannot use",
+     "ceph"},
+    {"ceph.user_name",
+     {"string", ceph::is_ceph_name},
+     acts,
+     harmless,
+     allowed,
+     "Ceph user for a ceph: or cephfs: source",
+     "admin"},
     {"dependent", values::flag, acts, harmless, allowed,
      "Whether the volume is snapshotted, copied, exported and deleted with the instance", "false"},
+    {"initial.copy", values::flag, start, harmless, allowed,
+     "Whether an empty volume gets the container's files at the path when it is first used",
+     "false"},
     {"initial.gid", values::count, acts, harmless, allowed,
      "Group of directories that are created for the disk", "0"},
     {"initial.mode", values::mode, acts, harmless, allowed,
@@ -166,15 +221,16 @@ constexpr config_key disk_table[] = {
      "0"},
     {"initial.user.", values::any, acts, secret, allowed,
      "User keys that are set on the root volume of a new instance"},
-    {"initial.", values::any, none, secret, allowed,
-     "Keys of root disks in pools of other drivers: zfs, lvm"},
+    {"initial.", values::any, acts, secret, allowed,
+     "Driver keys for the root volume of a new instance: initial.zfs.blocksize"},
     {"io.bus",
      {"string", is_bus},
      start,
      harmless,
      allowed,
      "Bus of the disk in virtual machines: virtio-scsi, virtio-blk, nvme, sata, usb, lsi, megasas, "
-     "mptsas or pvscsi; virtiofs for a directory. With emulated hardware.devices, the default is "
+     "mptsas or pvscsi; virtiofs or 9p for a directory. With emulated hardware.devices, the "
+     "default is "
      "sata",
      "virtio-scsi"},
     {"io.cache",
@@ -182,7 +238,8 @@ constexpr config_key disk_table[] = {
      start,
      harmless,
      allowed,
-     "Host caching mode for virtual machines: none, writeback or unsafe",
+     "Host caching mode for virtual machines: none, writeback or unsafe; for a directory none, "
+     "metadata or unsafe",
      "writeback"},
     {"limits.max",
      {"string", is_disk_rate},
@@ -190,13 +247,25 @@ constexpr config_key disk_table[] = {
      harmless,
      allowed,
      "Rate limit of reads and of writes"},
+    {"limits.max.burst", burst_rate, acts, harmless, allowed,
+     "Rate that reads and writes of a virtual machine may reach in a burst"},
+    {"limits.max.burst.length", burst_length, acts, harmless, allowed,
+     "Duration of a burst of reads and writes", "1s"},
     {"limits.read",
      {"string", is_disk_rate},
      acts,
      harmless,
      allowed,
      "Rate limit of reads: 30MB, 500iops, or both with a comma"},
+    {"limits.read.burst", burst_rate, acts, harmless, allowed,
+     "Rate that reads of a virtual machine may reach in a burst"},
+    {"limits.read.burst.length", burst_length, acts, harmless, allowed,
+     "Duration of a burst of reads", "1s"},
     {"limits.write", {"string", is_disk_rate}, acts, harmless, allowed, "Rate limit of writes"},
+    {"limits.write.burst", burst_rate, acts, harmless, allowed,
+     "Rate that writes of a virtual machine may reach in a burst"},
+    {"limits.write.burst.length", burst_length, acts, harmless, allowed,
+     "Duration of a burst of writes", "1s"},
     {"path",
      {"string", is_mount_point},
      acts,
@@ -222,8 +291,8 @@ constexpr config_key disk_table[] = {
      "Whether files have the same owners in the instance as on the server", "false"},
     {"size", values::size, acts, harmless, allowed,
      "Size limit, for the root disk and a tmpfs; the default for virtual machines is 10GiB"},
-    {"size.state", values::size, none, harmless, allowed,
-     "Size of the volume for the state of a virtual machine"},
+    {"size.state", values::size, acts, harmless, allowed,
+     "Size limit of a virtual machine's saved memory, on the root disk"},
     {"source", values::any, acts, harmless, allowed,
      "Name of a custom volume of the pool, or VOLUME/DIRECTORY for a part of it; without a pool a "
      "path on the server, tmpfs: for memory, or tmpfs-overlay: for memory on top of the files at "

@@ -7,6 +7,7 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/disk_sources.hpp"
 #include "schemas/net/address.hpp"
 #include "schemas/net/names.hpp"
 #include "schemas/net/network_config.hpp"
@@ -23,14 +24,16 @@ namespace {
 bool is_recent_nic_setting(const std::string& key, const std::string& value) {
   return values::is_one_of(key, {"connected", "gvrp", "vlan.tagged"}) ||
          key.starts_with("queue.discipline") || key.ends_with(".logged") ||
-         key.ends_with(".neighbor_probe") || key.ends_with(".address.external") ||
-         (key == "nictype" && value == "ipvlan") || (key == "vlan" && value == "none") ||
+         key.ends_with(".bucket") || key.ends_with(".neighbor_probe") ||
+         key.ends_with(".address.external") || (key == "nictype" && value == "ipvlan") ||
+         (key == "vlan" && value == "none") ||
          (key.ends_with(".address") && value.find('/') != value.npos);
 }
 
 bool is_unknown_to_earlier_releases(const string_map& device) {
   for (const auto& [key, value] : device) {
     const bool is_new = is_recent_nic_setting(key, value) || key == "attached" || key == "wwn" ||
+                        key.find(".burst") != key.npos ||
                         (key == "source" && value == "tmpfs-overlay:") ||
                         (key.starts_with("limits.") && value_in(device, "type") == "unix-block") ||
                         key == "security.port_isolation" || key.ends_with(".gateway") ||
@@ -39,7 +42,8 @@ bool is_unknown_to_earlier_releases(const string_map& device) {
                         (key.starts_with("limits.") && value.find(',') != std::string::npos);
     if (is_new && !value.empty() && key.find("user.") == std::string::npos) return true;
   }
-  return is_passthrough(device) || value_in(device, "type") == "tpm" ||
+  return is_passthrough(device) || is_ceph_disk(device) ||
+         units::is_true(value_in(device, "initial.copy")) || value_in(device, "type") == "tpm" ||
          !values::is_one_of(value_in(device, "io.bus"), {"", "virtio-scsi", "virtio-blk", "nvme"});
 }
 

@@ -3,9 +3,9 @@
 #include "actors/host/limits/credentials.hpp"
 #include "actors/host/limits/limits_core.hpp"
 #include "actors/host/limits/lxc_lines.hpp"
-#include "actors/host/limits/shared_ids.hpp"
 #include "actors/host/limits/syscall_policy.hpp"
 #include "actors/host/process/box_client.hpp"
+#include "actors/host/qemu/confined_requests.hpp"
 #include "actors/host/qemu/hardware.hpp"
 #include "actors/host/qemu/startup_commands.hpp"
 #include "http/extensions/extensions.hpp"
@@ -13,6 +13,7 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/keys/instance_key_table.hpp"
+#include "schemas/keys/shared_ids.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/schedule.hpp"
 
@@ -88,6 +89,7 @@ status check_instance_config(const string_map& config) {
     if (const auto commands = instances::vms::startup_commands_of(config, key); !commands)
       return commands.error();
   }
+  if (auto good = instances::vms::check_confined_keys(config); !good) return good;
   if (const auto credentials = instances::credentials_of(config); !credentials)
     return credentials.error();
   const auto policy = instances::syscall_policy_of(config, {});
@@ -95,10 +97,17 @@ status check_instance_config(const string_map& config) {
 }
 
 status check_known_to_earlier_releases(const string_map& config) {
-  constexpr std::array unknown{
-      "agent.",          "limits.memory.hotplug", "limits.memory.oom_priority", "raw.qemu.qmp.",
-      "security.agent.", "security.iommu",        "security.protection.start",  "smbios11.",
-      "systemd."};
+  constexpr std::array unknown{"agent.",
+                               "limits.memory.hotplug",
+                               "limits.memory.oom_priority",
+                               "raw.qemu.",
+                               "initial.",
+                               "security.agent.",
+                               "security.iommu",
+                               "security.protection.start",
+                               "security.bpffs.",
+                               "smbios11.",
+                               "systemd."};
   for (const auto& [key, value] : config) {
     const bool is_filter = key.starts_with("security.syscalls.") &&
                            !key.ends_with(".deny_default") && units::flag(value) != false;
@@ -123,16 +132,17 @@ status check_keys_of_kind(const string_map& config, bool of_machine) {
                                      "nvidia.",
                                      "raw.idmap",
                                      "raw.lxc",
-                                     "security.guestapi",
+                                     "security.guestapi.images",
                                      "security.idmap.",
+                                     "security.bpffs.",
 
                                      "security.privileged",
                                      "security.syscalls.",
                                      "oci."};
   constexpr std::array of_machines{
-      "agent.",    "limits.memory.hotplug", "security.agent.",    "security.iommu",
-      "smbios11.", "backups.incremental",   "hardware.",          "limits.memory.hugepages",
-      "raw.qemu",  "security.csm",          "security.secureboot"};
+      "agent.",    "limits.memory.hotplug", "security.agent.",     "security.iommu",
+      "smbios11.", "backups.incremental",   "hardware.",           "limits.memory.hugepages",
+      "raw.qemu",  "security.csm",          "security.secureboot", "initial."};
   for (const auto& [key, value] : config) {
     const auto is_it = [&name = key](const char* start) { return name.starts_with(start); };
     if (!value.empty() && key.starts_with("application."))

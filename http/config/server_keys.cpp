@@ -9,6 +9,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/net/address.hpp"
 #include "schemas/net/names.hpp"
+#include "schemas/relations/mac_patterns.hpp"
 #include "storage/images/image_writer.hpp"
 #include "storage/instances/schedule.hpp"
 
@@ -75,13 +76,6 @@ verdict boolean(std::string& value) {
   return std::nullopt;
 }
 
-/// Certificates are trusted one by one.
-verdict untrusted(std::string& value) {
-  if (auto why = boolean(value)) return why;
-  if (value == "true") return "certificates of a CA are not supported: add them one by one";
-  return std::nullopt;
-}
-
 verdict one_of(const std::string& value, std::initializer_list<const char*> all) {
   std::string list;
   for (const auto* one : all) {
@@ -103,7 +97,29 @@ verdict watchdog_device(std::string& v) {
   return "Use /dev/watchdog or /dev/watchdogN";
 }
 
+verdict client_route(std::string& v) {
+  if (v == "openfga")
+    return "muster does not support OpenFGA: grant roles with muster access, or use a scriptlet";
+  return one_of(v, {"allow", "deny", "scriptlet"});
+}
+
+verdict restricted_client_route(std::string& v) {
+  return v == "tls" ? std::nullopt : client_route(v);
+}
+
+verdict mac_pattern(std::string& v) {
+  if (is_mac_pattern(v)) return std::nullopt;
+  return "Use a unicast MAC address in which x stands for each random digit, such as "
+         "10:66:6a:xx:xx:xx";
+}
+
 verdict shutdown_action(std::string& v) { return one_of(v, {"shutdown", "evacuate"}); }
+verdict pem_block(const std::string& v, const std::string& label) {
+  if (v.find("-----BEGIN ") != v.npos && v.find(label + "-----") != v.npos) return std::nullopt;
+  return "The value must be a PEM block of type " + label;
+}
+verdict tpm_certificate(std::string& v) { return pem_block(v, "CERTIFICATE"); }
+verdict tpm_key(std::string& v) { return pem_block(v, "PRIVATE KEY"); }
 verdict host_name(std::string& v) { return one_of(v, {"random", "mac"}); }
 verdict compression(std::string& v) {
   auto name = v.substr(0, v.find(' '));
@@ -236,6 +252,18 @@ verdict volume(std::string& value) {
 
 using namespace key_columns;
 constexpr server_key server_table[] = {
+    {"authorization.client.default", client_route, "string", acts, harmless, denied,
+     "How the clients without a route for their class are authorized: allow, deny or scriptlet"},
+    {"authorization.client.oidc", client_route, "string", acts, harmless, denied,
+     "How OIDC users are authorized; unset: by their grants"},
+    {"authorization.client.tls", client_route, "string", acts, harmless, denied,
+     "How unrestricted certificates are authorized"},
+    {"authorization.client.tls-restricted", restricted_client_route, "string", acts, harmless,
+     denied, "How restricted certificates are authorized; tls: by their projects and grants"},
+    {"authorization.client.unix", client_route, "string", acts, harmless, denied,
+     "How local users other than root are authorized"},
+    {"authorization.scriptlet", text, "string", acts, secret, denied,
+     "Starlark program that authorizes the clients whose route is scriptlet"},
     {"backups.compression_algorithm", compression, "string", acts, harmless, denied,
      "Compression of backups", "gzip"},
     {"cluster.drill.schedule", drill_schedule, "string", acts, harmless, denied,
@@ -341,8 +369,8 @@ constexpr server_key server_table[] = {
      "Whether syslog messages are accepted at syslog.socket in the data directory, and published "
      "as events",
      "false", true},
-    {"core.trust_ca_certificates", untrusted, "bool", acts, harmless, denied,
-     "Whether certificates of a CA are trusted", "false"},
+    {"core.trust_ca_certificates", boolean, "bool", acts, harmless, denied,
+     "Whether all client certificates of the CA in server.ca are trusted", "false"},
     {"images.auto_update_cached", boolean, "bool", acts, harmless, denied,
      "Whether cached images are updated", "true"},
     {"images.auto_update_interval", integer<0, any>, "integer", acts, harmless, denied,
@@ -355,18 +383,24 @@ constexpr server_key server_table[] = {
      "OCI registries that restricted clients may pull from", "docker.io,ghcr.io,quay.io"},
     {"images.remote_cache_expiry", integer<0, any>, "integer", acts, harmless, denied,
      "Days after which an unused cached image is deleted", "10"},
-    {"instances.lxcfs.per_instance", boolean, "bool", none, harmless, denied,
-     "Whether each instance has an LXCFS of its own", "false"},
+    {"instances.lxcfs.per_instance", boolean, "bool", acts, harmless, denied,
+     "Whether each container has its own LXCFS process, from its next start", "false"},
     {"instances.nic.host_name", host_name, "string", acts, harmless, denied,
      "Names of the instances' host-side interfaces, from their next start: random, or mac (derived "
      "from the MAC address)",
      "random"},
     {"instances.placement.scriptlet", text, "string", acts, secret, denied,
      "Starlark script that chooses members for instances", ""},
+    {"instances.tpm.platform_cert", tpm_certificate, "string", acts, harmless, denied,
+     "Certificate of the CA that signs the endorsement keys of new TPMs, as PEM", ""},
+    {"instances.tpm.platform_key", tpm_key, "string", acts, secret, denied,
+     "Private key of that CA, as PEM", ""},
     {"network.firewall_rules", boolean, "bool", acts, harmless, denied,
      "Whether members append rules for networks of type ovn to other firewalls' chains that drop "
      "by default",
      "true"},
+    {"network.hwaddr_pattern", mac_pattern, "string", acts, harmless, denied,
+     "Pattern for the MAC addresses of new instances", "10:66:6a:xx:xx:xx"},
     {"network.ovn.northbound_connection", text, "string", none, harmless, denied,
      "Address of the OVN database; overlay networks need no OVN", ""},
     {"network.ovs.connection", text, "string", none, harmless, denied,

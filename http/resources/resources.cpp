@@ -37,6 +37,8 @@ constexpr void (*route_groups[])(router&, api&){
     add_exec_routes,
     add_console_routes,
     add_debug_memory_routes,
+    add_nvram_routes,
+    add_block_export_routes,
     add_operation_routes,
     add_spread_routes,
     add_network_state_routes,

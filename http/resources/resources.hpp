@@ -54,6 +54,8 @@ void add_volume_backup_routes(router& routes, api& a);
 void add_exec_routes(router& routes, api& a);
 void add_console_routes(router& routes, api& a);
 void add_debug_memory_routes(router& routes, api& a);
+void add_nvram_routes(router& routes, api& a);
+void add_block_export_routes(router& routes, api& a);
 void add_file_routes(router& routes, api& a);
 void add_log_routes(router& routes, api& a);
 void add_image_text_routes(router& routes, api& a);

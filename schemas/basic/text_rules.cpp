@@ -76,10 +76,14 @@ bool may_have_lines(std::string_view key) {
                                 "image.",
                                 "volatile.",
                                 "security.syscalls.",
+                                "initial.nvram.",
+                                "initial.secureboot.",
+                                "instances.tpm.",
                                 "systemd.credential.",
                                 "systemd.credential-binary."};
   return key == "instances.placement.scriptlet" || key == "core.trust_ca_certificates" ||
-         key == "acme.provider.environment" || key == "loki.api.ca_cert" ||
+         key == "authorization.scriptlet" || key == "acme.provider.environment" ||
+         key == "loki.api.ca_cert" ||
          (key.starts_with("logging.") && key.ends_with(".target.ca_cert")) ||
          std::any_of(prefixes.begin(), prefixes.end(),
                      [&](const char* p) { return key.starts_with(p); });

@@ -260,6 +260,12 @@ constexpr config_key instance_table[] = {
     {"hardware.watchdog", values::flag, start, harmless, allowed,
      "Whether a virtual machine has a watchdog timer, which resets a guest that hangs", "false"},
     {"image.", values::any, acts, secret, allowed, "Properties of the instance's image"},
+    {"initial.nvram.", values::any, acts, secret, allowed,
+     "GUID.NAME: UEFI variable of a new NVRAM, as JSON"},
+    {"initial.nvram-binary.", values::any, acts, secret, allowed,
+     "GUID.NAME: UEFI variable of a new NVRAM, as [ATTRIBUTES:]BASE64"},
+    {"initial.secureboot.", values::any, acts, secret, allowed,
+     "pk, kek, db, dbx, dbt or mok: Secure Boot keys of a new NVRAM, as PEM"},
     {"limits.cpu",
      {"string", is_cpus},
      acts,
@@ -441,15 +447,27 @@ constexpr config_key instance_table[] = {
      secret,
      guarded,
      "Further arguments for QEMU"},
+    {"raw.qemu.conf", values::any, start, secret, guarded, "Overrides of QEMU's configuration"},
     {"raw.qemu.qmp.early", values::any, start, secret, guarded,
      "JSON list of QMP commands that run before disks and NICs are added"},
     {"raw.qemu.qmp.post-start", values::any, start, secret, guarded,
      "JSON list of QMP commands that run after the guest starts"},
     {"raw.qemu.qmp.pre-start", values::any, start, secret, guarded,
      "JSON list of QMP commands that run just before the guest starts"},
+    {"raw.qemu.scriptlet", values::any, start, secret, guarded, "Starlark hook for VM starts"},
     {"raw.", values::any, refused, secret, guarded, "Raw configuration for the instance's runtime"},
     {"security.agent.metrics", values::flag, acts, harmless, allowed,
      "Whether the state of a virtual machine is requested from its agent", "true"},
+    {"security.bpffs.delegate_attachs", values::any, start, harmless, guarded,
+     "BPF attach types that the container's tokens allow: cgroup_device, or any"},
+    {"security.bpffs.delegate_cmds", values::any, start, harmless, guarded,
+     "BPF commands that the container's tokens allow: map_create,prog_load, or any"},
+    {"security.bpffs.delegate_maps", values::any, start, harmless, guarded,
+     "BPF map types that the container's tokens allow: hash,array, or any"},
+    {"security.bpffs.delegate_progs", values::any, start, harmless, guarded,
+     "BPF program types that the container's tokens allow: socket_filter, or any"},
+    {"security.bpffs.path", values::any, start, harmless, guarded,
+     "Mount point of the BPF file system", "/sys/fs/bpf"},
     {"security.csm", values::flag, start, harmless, allowed,
      "Whether a virtual machine has a BIOS in place of UEFI", "false"},
     {"security.guestapi", values::flag, start, harmless, allowed,
@@ -502,8 +520,20 @@ constexpr config_key instance_table[] = {
      "Whether the compatibility calls of x86-64's x32 ABI are denied", "false"},
     {"security.syscalls.deny_default", values::flag, start, harmless, guarded,
      "Whether liblxc's default list of dangerous system calls is denied", "true"},
+    {"security.syscalls.intercept.bpf", values::flag, start, harmless, guarded,
+     "Whether bpf(2) is intercepted, for security.syscalls.intercept.bpf.devices", "false"},
+    {"security.syscalls.intercept.bpf.devices", values::flag, start, harmless, guarded,
+     "Whether root in the container can load programs for the device cgroup", "false"},
     {"security.syscalls.intercept.mknod", values::flag, start, harmless, guarded,
      "Whether root in the container can create harmless device files, such as /dev/null", "false"},
+    {"security.syscalls.intercept.mount", values::flag, start, harmless, guarded,
+     "Whether mount(2) is intercepted, for security.syscalls.intercept.mount.*", "false"},
+    {"security.syscalls.intercept.mount.allowed", values::any, acts, harmless, guarded,
+     "File systems that root in the container can mount; only for trusted containers"},
+    {"security.syscalls.intercept.mount.fuse", values::any, acts, harmless, guarded,
+     "File systems that a FUSE program in the container mounts: ext4=fuse2fs"},
+    {"security.syscalls.intercept.mount.shift", values::flag, acts, harmless, guarded,
+     "Whether the owners on allowed file systems are mapped into the container", "false"},
     {"security.syscalls.intercept.sched_setscheduler", values::flag, start, harmless, guarded,
      "Whether root in the container can choose real-time scheduling", "false"},
     {"security.syscalls.intercept.setxattr", values::flag, start, harmless, guarded,
@@ -554,24 +584,9 @@ constexpr config_key instance_table[] = {
     {"user.", values::any, acts, secret, allowed, "Free-form user keys"},
     {"volatile.", values::any, acts, secret, allowed, "Internal state recorded by the server"}};
 
-constexpr config_key state_table[] = {
-    {"volatile.base_image", values::any, acts, harmless, allowed,
-     "Fingerprint of the image that the instance was created from"},
-    {"volatile.evacuate.", values::any, acts, harmless, allowed,
-     "The instance's member and state before an evacuation"},
-    {"volatile.healing.", values::any, acts, harmless, allowed,
-     "State of the instance's failover protection"},
-    {"volatile.idmap.", values::any, acts, harmless, allowed,
-     "The instance's user and group ID map on the host"},
-    {"volatile.last_state.power", values::any, acts, harmless, allowed,
-     "Last known power state of the instance"},
-    {"volatile.uuid", values::any, acts, harmless, allowed, "UUID of the instance"}};
-
 }  // namespace instance_rows
 }  // namespace
 
 std::span<const config_key> instance_key_table() { return instance_rows::instance_table; }
-
-std::span<const config_key> instance_state_keys() { return instance_rows::state_table; }
 
 }  // namespace muster

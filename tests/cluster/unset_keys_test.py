@@ -12,7 +12,7 @@ from holding import state
 from loopback import Cluster, upload_image
 
 # Keys that do not change a running container and only affect later operations on it.
-NOT_APPLIED_LIVE = ("application.", "backups.", "boot.", "cloud-init.", "cluster.", "image.", "oci.", "security.protection.",
+NOT_APPLIED_LIVE = ("application.", "backups.", "boot.", "cloud-init.", "cluster.", "image.", "initial.", "oci.", "security.protection.",
                     "security.agent.metrics", "security.guestapi.images", "snapshots.", "user.", "volatile.")
 INSTANCE = {
     "limits.cpu": ("1", "0-0"), "limits.cpu.allowance": ("50%", "20ms/50ms"), "limits.cpu.nodes": ("0", "balanced"),
@@ -25,12 +25,16 @@ DISK = {"limits.max": "2MB", "limits.read": "1MB", "limits.write": "50iops", "pa
 NIC = {"host_name": "", "hwaddr": "00:16:3e:00:00:08", "limits.ingress": "1Mbit", "mtu": "1300", "name": "lan", "queue.tx.length": "7",
        "attached": "false", "limits.priority": "5", "queue.discipline": "pfifo"}
 # Other tests cover these keys.
-TESTED_ELSEWHERE = {"disk": ("dependent", "initial.gid", "initial.mode", "initial.uid", "initial.user.*", "pool", "raw.mount.options", "size"), "nic": (
+INSTANCE_KEYS_TESTED_ELSEWHERE = [f"security.syscalls.intercept.mount.{what}" for what in ("allowed", "fuse", "shift")]
+TESTED_ELSEWHERE = {"disk": ("ceph.cluster_name", "ceph.user_name", "dependent", "initial.*",
+                             "initial.gid", "initial.mode", "initial.uid", "initial.user.*", "pool", "raw.mount.options", "size",
+                             "size.state", *(f"limits.{kind}.burst{end}" for kind in ("max", "read", "write") for end in ("", ".length"))), "nic": (
     "ipv4.address", "ipv6.address", "network", "nictype", "parent", "limits.egress", "limits.max", "security.mac_filtering",
     "security.ipv4_filtering", "security.ipv6_filtering", "security.acls", "security.acls.default.egress.action",
     "security.acls.default.ingress.action", "ipv4.routes", "ipv4.routes.external", "ipv6.routes", "ipv6.routes.external", "vlan",
     "connected", "gvrp", "vlan.tagged", "queue.discipline.attach", "security.acls.default.egress.logged", "security.acls.default.ingress.logged",
     "ipv4.address.external", "ipv6.address.external", "ipv4.neighbor_probe", "ipv6.neighbor_probe",
+    *(f"limits.{direction}.{what}" for direction in ("egress", "ingress", "max") for what in ("bucket", "burst")),
     "mode", "security.port_isolation", *(f"ipv{family}.{what}" for family in (4, 6) for what in ("gateway", "host_address", "host_table", "host_tables")))}
 BRIDGE = {
     "bridge.hwaddr": "00:16:3e:00:00:09", "bridge.mtu": "1400", "dns.domain": "a.example", "dns.mode": "none", "dns.nameservers": "9.9.9.9",
@@ -133,7 +137,7 @@ class UnsetKeys(unittest.TestCase):
 
     def test_every_key_that_applies_to_a_running_container_is_covered_by_these_tests(self):
         live = {key for key in self.live_keys("instance", "instance") if not key.startswith(NOT_APPLIED_LIVE)}
-        self.assertEqual(live, set(INSTANCE))
+        self.assertEqual(live, {*INSTANCE, *INSTANCE_KEYS_TESTED_ELSEWHERE})
         for kind, tried in (("disk", DISK), ("nic", NIC)):
             self.assertEqual(self.live_keys("devices", kind), {*tried, *TESTED_ELSEWHERE[kind]})
         self.assertEqual(self.live_keys("network-bridge", "common") - BRIDGE_KEYS_TESTED_ELSEWHERE, set(BRIDGE))

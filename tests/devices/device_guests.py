@@ -5,7 +5,7 @@ import socket
 import debian
 from storage_guests import ResettableGuest, image_with_kernel
 
-MODULES = ("vfio-pci", "vfio_iommu_type1", "xhci_pci", "virtio_gpu", "ftdi_sio", "usb-storage", "sd_mod", "pvpanic-pci", "overlay", "macvlan", "8021q",
+MODULES = ("vfio-pci", "vfio_iommu_type1", "xhci_pci", "virtio_gpu", "ftdi_sio", "usb-storage", "sd_mod", "pvpanic-pci", "overlay", "macvlan", "8021q", "e1000e",
            "veth", "vxlan", "bridge", "nft_fib_inet", "nft_reject_inet", "nft_ct", "nft_nat", "nft_masq", "nft_chain_nat", "nf_conntrack_netlink")
 GPU, CARD = "0000:00:10.0", "0000:00:11.0"
 CARD_IDS = {"vendorid": "1b36", "productid": "0011"}  # QEMU's pvpanic card, which has a driver on the host
@@ -26,7 +26,8 @@ class DeviceGuest(ResettableGuest):
         words = super().command(port_descriptor)
         words[words.index("-append") + 1] += " intel_iommu=on iommu=pt"
         words[1:1] = ["-device", "intel-iommu,intremap=on,caching-mode=on"]
-        return [*words, "-device", "virtio-gpu-pci,addr=10", "-device", "pvpanic-pci,addr=11", "-device", "qemu-xhci,addr=12",
+        return [*words, "-device", "virtio-gpu-pci,addr=10", "-device", "pvpanic-pci,addr=11,romfile=pxe-e1000.rom", "-device", "qemu-xhci,addr=12",
+                "-device", "e1000e,addr=1a,romfile=",
                 "-qmp", f"unix:{self.archive}.qmp,server=on,wait=off"]
 
     def monitor(self, command):

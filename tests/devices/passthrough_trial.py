@@ -107,13 +107,32 @@ class Passthrough(unittest.TestCase):
 
     def test_container_opens_a_usb_device_that_is_plugged_in_later(self):
         self.launch("c1", raw={"type": "usb", **ADAPTER_IDS}, line={"type": "unix-hotplug", **ADAPTER_IDS})
-        self.launch("c2", raw={"type": "usb", "vendorid": "0404"})
+        self.launch("c2", raw={"type": "usb", "vendorid": "0404"}, line={"type": "unix-hotplug", "pci": CARD})
+        self.launch("c3", line={"type": "unix-hotplug", "pci": "00:12.0"})
         for _ in range(2):
             self.plug_adapter()
             self.until(lambda: self.opens("c1", "/dev/bus/usb/*/*") and self.opens("c1", "/dev/ttyUSB0"))
-            self.assertFalse(self.opens("c2", "/dev/bus/usb/*/*"))
+            self.until(lambda: self.opens("c3", "/dev/ttyUSB0"))
+            self.assertFalse(self.opens("c2", "/dev/bus/usb/*/*") or self.opens("c2", "/dev/ttyUSB0"))
             self.unplug_adapter()
             self.until(lambda: execute(self.cluster.api(), "c1", "ls /dev/bus/usb/*/* /dev/ttyUSB* 2>/dev/null")[1] == "")
+
+    def test_vm_sees_the_option_rom_of_a_pci_device_unless_firmware_is_false(self):
+        hook = """def qemu_hook(instance, stage):
+    if stage == "post-start":
+        log_info([one["name"] for one in qom_list(path="/machine/peripheral") if one["type"] == "child<vfio-pci>"
+                  for one in qom_list(path="/machine/peripheral/" + one["name"])])"""
+        self.done("PATCH", "/1.0/profiles/default", {"config": {"raw.qemu.scriptlet": hook}})
+        self.addCleanup(self.done, "PATCH", "/1.0/profiles/default", {"config": {"raw.qemu.scriptlet": ""}})
+        for name, firmware in (("v1", "true"), ("v2", "false")):
+            self.launch(name, card={"type": "pci", "address": CARD, "firmware": firmware})
+            log = self.cluster.api().get(f"/1.0/instances/{name}/logs/qemu.log").body
+            self.assertEqual((b"rombar" in log, b".rom[" in log), (True, firmware == "true"), log)
+            self.change(name, "stop")
+
+    def test_resources_report_the_firmware_of_a_network_card(self):
+        cards = self.done("GET", "/1.0/resources?target=n2")["network"]["cards"]
+        self.assertEqual([card["firmware_version"] for card in cards if card["driver"] == "e1000e"], ["2.1-0"])
 
     def test_vm_returns_a_pci_device_when_it_stops_or_crashes(self):
         driver = lambda: self.n2.driver_of(f"pci/devices/{CARD}")

@@ -40,3 +40,10 @@ foreach(trial stock_guests_trial bitmaps_trial)
   set_tests_properties(vm_${trial} vm_${trial}_newest
     PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest;newest_qemu" RUN_SERIAL TRUE TIMEOUT 3600)
 endforeach()
+
+muster_add_test(vm_low_level_test TIER extended NEEDS test_programs
+  COMMAND ${run_cases} vm_low_level_test --only LowLevel.test_a_scriptlet_edits_the_nvram)
+muster_server_test(vm_low_level_test_all vm_low_level_test TIER long)
+muster_add_test(vm_guests_trial TIER long NEEDS test_programs COMMAND ${with_guests} python3 -m unittest -v vm_guests_trial PROPERTIES RUN_SERIAL TRUE)
+set_tests_properties(vm_low_level_test vm_low_level_test_all vm_guests_trial PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest" TIMEOUT 1800
+  ENVIRONMENT_MODIFICATION MUSTER_INCUS=set:${CMAKE_SOURCE_DIR}/build/incus-client-7/incus)

@@ -23,6 +23,7 @@ DISK_KEYS = {
     "limits.max": ("200MB", APPLIED), "limits.read": ("300MB", APPLIED), "limits.write": ("400MB", APPLIED), "path": ("/x", REFUSED),
     "pool": ("second", PENDING), "propagation": ("rslave", APPLIED), "raw.mount.options": ("noatime", REFUSED), "readonly": ("true", PENDING),
     "recursive": ("true", APPLIED), "required": ("false", APPLIED), "shift": ("true", APPLIED), "size": ("1GiB", REFUSED),
+    **{f"limits.{kind}.{key}": (value, REFUSED) for kind in ("max", "read", "write") for key, value in (("burst", "1MB"), ("burst.length", "2s"))},
     "size.state": ("1GiB", APPLIED), "source": ("spare", PENDING), "wwn": ("0x5000c50015ea71ac", PENDING), "dependent": ("false", APPLIED)}
 NIC_KEYS = {
     "boot.priority": ("3", PENDING), "host_name": ("renamed0", APPLIED), "hwaddr": ("02:00:00:00:00:42", PENDING),
@@ -39,6 +40,7 @@ NIC_KEYS = {
     "queue.discipline.attach": ("root", REFUSED), "ipv4.address.external": ("192.0.2.1", REFUSED), "ipv6.address.external": ("2001:db8::1", REFUSED),
     "ipv4.neighbor_probe": ("false", REFUSED), "ipv6.neighbor_probe": ("false", REFUSED), "connected": ("false", APPLIED),
     "security.acls.default.egress.logged": ("true", APPLIED), "security.acls.default.ingress.logged": ("true", APPLIED),
+    **{f"limits.{direction}.{key}": ("1Mbit", REFUSED) for direction in ("egress", "ingress", "max") for key in ("bucket", "burst")},  # without a rate
     **{f"ipv{family}.{key}": (value, REFUSED) for family in (4, 6) for key, value in (("gateway", "none"), ("host_table", "7"), ("host_tables", "7"))}}
 
 

@@ -155,12 +155,18 @@ BOOST_AUTO_TEST_CASE(restricted_project_accepts_exactly_the_keys_that_the_key_ta
       guarded ==
       "limits.memory.hugepages limits.memory.oom_priority linux.kernel_modules "
       "nvidia.driver.capabilities nvidia.require.cuda nvidia.require.driver nvidia.runtime "
-      "raw.idmap raw.lxc raw.qemu raw.qemu.qmp.early raw.qemu.qmp.post-start "
-      "raw.qemu.qmp.pre-start raw.x security.guestapi.images security.idmap.base "
+      "raw.idmap raw.lxc raw.qemu raw.qemu.conf raw.qemu.qmp.early raw.qemu.qmp.post-start "
+      "raw.qemu.qmp.pre-start raw.qemu.scriptlet raw.x "
+      "security.bpffs.delegate_attachs security.bpffs.delegate_cmds security.bpffs.delegate_maps "
+      "security.bpffs.delegate_progs security.bpffs.path "
+      "security.guestapi.images security.idmap.base "
       "security.idmap.size security.nesting security.privileged security.syscalls.allow "
       "security.syscalls.blacklist security.syscalls.blacklist_compat "
       "security.syscalls.blacklist_default security.syscalls.deny security.syscalls.deny_compat "
-      "security.syscalls.deny_default security.syscalls.intercept.mknod "
+      "security.syscalls.deny_default security.syscalls.intercept.bpf "
+      "security.syscalls.intercept.bpf.devices security.syscalls.intercept.mknod "
+      "security.syscalls.intercept.mount security.syscalls.intercept.mount.allowed "
+      "security.syscalls.intercept.mount.fuse security.syscalls.intercept.mount.shift "
       "security.syscalls.intercept.sched_setscheduler security.syscalls.intercept.setxattr "
       "security.syscalls.intercept.sysinfo security.syscalls.whitelist security.syscalls.x ");
 }

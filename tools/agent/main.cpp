@@ -96,6 +96,27 @@ void open_channel(channels& all, std::uint32_t channel) {
   all.add(channel, ends[0]);
 }
 
+/// Returns the listening socket of the guest API, which only root may use; -1 after a failure.
+int listen_for_guest_api() {
+  const sockaddr_un at{AF_UNIX, "/dev/incus/sock"};
+  ::mkdir("/dev/incus", 0755);
+  ::unlink(at.sun_path);
+  const int fd = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  if (::bind(fd, reinterpret_cast<const sockaddr*>(&at), sizeof at) == 0 &&
+      ::chmod(at.sun_path, 0600) == 0 && ::listen(fd, SOMAXCONN) == 0)
+    return fd;
+  (void)storage::write_all(STDERR_FILENO, "cannot listen at /dev/incus/sock\n");
+  ::close(fd);
+  return -1;
+}
+
+void accept_guest_api_client(channels& all, int listener, std::uint32_t channel) {
+  const int client = ::accept4(listener, nullptr, nullptr, SOCK_CLOEXEC);
+  if (client < 0) return;
+  all.send_frame(channels::kind::open, channel);
+  all.add(channel, client);
+}
+
 void greet(channels& all) {
   timespec now{};
   ::clock_gettime(CLOCK_REALTIME, &now);
@@ -125,12 +146,16 @@ int run() {
   for (const int number : {SIGCHLD, SIGPIPE}) (void)::signal(number, SIG_IGN);
   channels all(port);
   greet(all);
+  std::vector<pollfd> api{{listen_for_guest_api(), POLLIN, 0}};
   notify_ready();
-  for (std::vector<pollfd> nothing;;)
-    for (const auto& word : all.poll_once(nothing, -1)) {
+  for (std::uint32_t clients = 0;;) {
+    if (api[0].revents != 0)
+      accept_guest_api_client(all, api[0].fd, ++clients | channels::from_guest);
+    for (const auto& word : all.poll_once(api, -1)) {
       if (word.what == channels::kind::hello) greet(all);
       if (word.what == channels::kind::open) open_channel(all, word.channel);
     }
+  }
 }
 
 }  // namespace

@@ -34,7 +34,10 @@ bool unmount_share(const std::string& tag) {
                      [](const auto& one) { return ::umount(one.first.c_str()) == 0; });
 }
 
-bool mount_share(const std::string& tag, const std::string& path, bool is_read_only, bool waits) {
+bool mount_share(const std::string& tag, const std::string& path, const std::string& mode,
+                 bool waits) {
+  const bool is_read_only = mode.starts_with("ro");
+  const bool is_9p = mode.ends_with(",9p");
   constexpr int interval_ms = 200;
   std::error_code reported_by_mount;
   std::filesystem::create_directories(path, reported_by_mount);
@@ -45,7 +48,8 @@ bool mount_share(const std::string& tag, const std::string& path, bool is_read_o
   // After a reboot, the agent has mounted the tag as it was configured at the VM's start.
   if (!unmount_share(tag)) return false;
   for (int left_ms = waits ? 15'000 : 0;; left_ms -= interval_ms) {
-    if (::mount(tag.c_str(), path.c_str(), "virtiofs", is_read_only ? MS_RDONLY : 0, nullptr) == 0)
+    if (::mount(tag.c_str(), path.c_str(), is_9p ? "9p" : "virtiofs", is_read_only ? MS_RDONLY : 0,
+                is_9p ? "trans=virtio,version=9p2000.L" : nullptr) == 0)
       return true;
     if (errno != EINVAL || left_ms <= 0) return false;
     ::poll(nullptr, 0, interval_ms);
@@ -60,7 +64,8 @@ struct mount_lock {
 };
 
 std::string share_error(const char* action, const std::string& path) {
-  const std::string why = errno == ENODEV ? "its kernel lacks virtiofs" : std::strerror(errno);
+  const std::string why =
+      errno == ENODEV ? "its kernel lacks virtiofs or 9p" : std::strerror(errno);
   return std::string("the guest cannot ") + action + " " + path + ": " + why + "\n";
 }
 
@@ -71,7 +76,7 @@ std::string mount_shares(const std::string& request, bool waits) {
   std::string errors;
   const auto words = instances::vms::decode_strings(request);
   for (std::size_t at = 0; at + words_per_share <= words.size(); at += words_per_share)
-    if (!mount_share(words[at], words[at + 1], words[at + 2] == "ro", waits))
+    if (!mount_share(words[at], words[at + 1], words[at + 2], waits))
       errors += share_error("mount", words[at + 1]);
   return errors;
 }

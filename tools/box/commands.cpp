@@ -205,7 +205,10 @@ status handle(const box::rsync_receive& r) {
   return owning(r.target, [&](layout how) { return take_rsync(r, how); });
 }
 status handle(const box::rsync_keep& r) {
-  return owning(r.target, [&](layout) { return keep_rsynced(r, report_progress); });
+  const auto sanitize = [&](const std::string& root) {
+    return is_vm(r.target) ? vms::sanitize_received_files(root, r.is_last) : ok();
+  };
+  return owning(r.target, [&](layout) { return keep_rsynced(r, sanitize, report_progress); });
 }
 status handle(const box::prepare_live_move& r) {
   return owning(r.target, [&](layout) { return vms::prepare_live_move_files(r); });

@@ -5,6 +5,8 @@
 // It answers: K (good), D [target] (done), E [text, where] (an error).
 // While a scriptlet runs, it asks H [function, arguments...] and hears A [JSON] or X [error]; it
 // tells L [level, line] of what is logged.
+// U [source, query] runs an authorization scriptlet, and is answered by D [results...] or E.
+// V [command, arguments...] serves virtual machines: see vm_requests.go.
 package main
 
 import "os"
@@ -13,6 +15,7 @@ func main() {
 	confine()
 	musterd := newPeer(os.Stdin)
 	var kept *program
+	var authorization authorizer
 	for {
 		asked := musterd.read()
 		var err error
@@ -26,6 +29,13 @@ func main() {
 			if target, err = kept.run(musterd, asked.parts[0], asked.parts[1]); err == nil {
 				musterd.write('D', target)
 			}
+		case asked.what == 'U' && len(asked.parts) == 2:
+			var results []string
+			if results, err = authorization.answer(musterd, string(asked.parts[0]), asked.parts[1]); err == nil {
+				musterd.write('D', results...)
+			}
+		case asked.what == 'V' && len(asked.parts) != 0:
+			err = answerVMRequest(musterd, asked.parts)
 		default:
 			os.Exit(badFrame)
 		}

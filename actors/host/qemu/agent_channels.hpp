@@ -27,6 +27,9 @@ public:
     std::uint32_t channel;
   };
 
+  /// Marks the channels that the agent opens, each for a connection to the guest API.
+  static constexpr std::uint32_t from_guest = 1U << 31;
+
   explicit channels(int line);
 
   /// Closes all connections and switches to a new session.
@@ -34,6 +37,8 @@ public:
   void reset(std::uint32_t session);
   [[nodiscard]] bool has_session() const { return session_ != 0; }
   [[nodiscard]] bool is_full() const { return ends_.size() >= ends_max; }
+  /// Returns whether the other end has stopped reading the port.
+  [[nodiscard]] bool is_congested() const { return out_.size() > 8U << 20; }
   void send_frame(kind what, std::uint32_t channel = 0, std::string_view content = {});
   /// Attaches a socket as the local end of a channel. The socket is closed with the channel.
   void add(std::uint32_t channel, int socket);

@@ -11,13 +11,11 @@ namespace {
 /// The device attributes that change only at the next start, because the guest sees them as
 /// hardware. Each is paired with the device key that sets it.
 constexpr std::pair<const char*, const char*> next_start_attributes[]{
-    {"kind", "source"},       {"source", "source"},
-    {"volume", "source"},     {"bus", "io.bus"},
-    {"cache", "io.cache"},    {"hwaddr", "hwaddr"},
-    {"readonly", "readonly"}, {"priority", "boot.priority"},
-    {"mtu", "mtu"},           {"path", "path"},
-    {"directory", "source"},  {"recursive", "recursive"},
-    {"wwn", "wwn"},           {"rom", "firmware"}};
+    {"kind", "source"},       {"source", "source"},          {"volume", "source"},
+    {"bus", "io.bus"},        {"cache", "io.cache"},         {"hwaddr", "hwaddr"},
+    {"readonly", "readonly"}, {"priority", "boot.priority"}, {"mtu", "mtu"},
+    {"path", "path"},         {"directory", "source"},       {"recursive", "recursive"},
+    {"wwn", "wwn"},           {"rom", "firmware"},           {"shared", "security.shared"}};
 
 bool has_same_type(const vm_device& a, const vm_device& b) {
   return (a.kind() == "nic") == (b.kind() == "nic") &&
@@ -79,7 +77,7 @@ void add_base_hardware_changes(const base_hardware& running, const container& c,
     to[c.tpm.empty() ? "tpm" : device_subject(c.tpm)] = at_next_start;
   if (next.has_iommu != running.has_iommu) to["security.iommu"] = at_next_start;
   if (next.memory_hotplug != running.memory_hotplug) to["limits.memory.hotplug"] = at_next_start;
-  if (next.has_startup_commands != running.has_startup_commands) to["raw.qemu.qmp"] = at_next_start;
+  if (next.has_startup_commands != running.has_startup_commands) to["raw.qemu.*"] = at_next_start;
   if (next.hides_virtualization != running.hides_virtualization && !running.is_basic)
     to["security.nesting"] = at_next_start;
   if (next.has_watchdog != running.has_watchdog) to["hardware.watchdog"] = at_next_start;
@@ -165,7 +163,8 @@ std::string live_move_obstacle(const hardware& has, const container& c) {
     if (one.kind() == "disk" && !one.is_read_only() && value_in(one.attributes, "volume").empty())
       return device + " is a writable file or block device of this server";
   }
-  if (has.base.has_startup_commands) return "raw.qemu.qmp.* may have changed its hardware";
+  if (has.base.has_startup_commands)
+    return "raw.qemu.conf, raw.qemu.qmp.* or raw.qemu.scriptlet may have changed its hardware";
   if (has.base.processor == "host" && std::ranges::count(has.base.raw, "-cpu") == 0)
     return "it was started without migration.stateful and uses all features of the host CPU: "
            "restart it";

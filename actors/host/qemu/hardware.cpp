@@ -34,6 +34,9 @@ vm_device make_share(const container& c, const std::string& name, const string_m
   vm_device one;
   one.attributes = {{"kind", "share"},
                     {"source", value_in(device, "pool") + "/" + value_in(device, "source")}};
+  if (value_in(device, "io.bus") == "9p") one.attributes["bus"] = "9p";
+  if (const auto cache = value_in(device, "io.cache"); !cache.empty())
+    one.attributes["cache"] = cache;
   if (const auto at = std::ranges::find(c.disks, name, &disk::device); at != c.disks.end()) {
     one.attributes.insert({{"path", at->path}, {"directory", at->directory}});
     if (at->is_read_only) one.attributes["readonly"] = "true";
@@ -109,6 +112,13 @@ vm_device make_disk_device(const container& c, const std::string& name, const st
   if (const auto wwn = value_in(device, "wwn"); !wwn.empty()) one.attributes["wwn"] = wwn;
   one.limits = {{"read", set("limits.read", value_in(device, "limits.max"))},
                 {"write", set("limits.write", value_in(device, "limits.max"))}};
+  for (const std::string suffix : {".burst", ".burst.length"})
+    for (const auto& key : {"read" + suffix, "write" + suffix})
+      if (const auto value =
+              set(("limits." + key).c_str(), value_in(device, "limits.max" + suffix));
+          !value.empty())
+        one.limits[key] = value;
+  if (device.contains("shared")) one.attributes["shared"] = "true";
   if (is_root(device)) one.limits["size"] = std::to_string(root_bytes_of(c.drives));
   const auto at =
       std::find_if(c.disks.begin(), c.disks.end(), [&](const disk& d) { return d.device == name; });
@@ -133,6 +143,9 @@ vm_device make_nic_device(const container& c, const nic& n) {
                                     {" tables4=", n.ipv4_tables},
                                     {" tables6=", n.ipv6_tables}})
     if (!text.empty()) one.attributes["way"] += label + text;
+  if (!(n.ingress_bucket + n.egress_bucket).empty())
+    one.limits["burst"] =
+        n.ingress_bucket + "/" + n.ingress_burst + "/" + n.egress_bucket + "/" + n.egress_burst;
   if (!n.qdisc.empty()) one.limits["qdisc"] = n.qdisc + " " + n.qdisc_attachment;
   if (!n.is_connected) one.limits["link"] = "down";
   if (!n.bridge_mtu.empty()) one.limits["bridge_mtu"] = n.bridge_mtu;
@@ -199,7 +212,7 @@ void plan_features(const container& c, base_hardware& b) {
   b.hides_virtualization =
       !c.has_old_members && units::flag(value_in(c.config, "security.nesting")) == false;
   b.has_startup_commands = std::ranges::any_of(c.config, [](const auto& item) {
-    return item.first.starts_with("raw.qemu.qmp.") && !item.second.empty();
+    return item.first.starts_with("raw.qemu.") && !item.second.empty();
   });
   b.has_watchdog = is_on("hardware.watchdog");
   b.has_huge_pages = is_on("limits.memory.hugepages");

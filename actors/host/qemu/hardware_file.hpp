@@ -5,6 +5,9 @@
 namespace muster::instances::vms {
 
 constexpr const char* hardware_name = "/hardware";
+/// The directory among a VM's files with a saved state from another server. It becomes
+/// `saved_state_name` only if the client may bring one.
+constexpr const char* received_state_name = "/state.new";
 
 status store_hardware(const std::string& directory, const hardware& of);
 /// Reads the hardware file from a VM's run directory.

@@ -1,8 +1,41 @@
 #include "actors/host/qemu/startup_commands.hpp"
 
+#include "actors/host/qemu/command_line.hpp"
+#include "actors/host/qemu/confined_requests.hpp"
+#include "actors/host/qemu/nvram.hpp"
+#include "schemas/json/json_writer.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/vm_files.hpp"
+
 #include <algorithm>
 
 namespace muster::instances::vms {
+
+namespace {
+
+/// A file in the run directory, from which the scriptlet's later stages get QEMU's configuration.
+constexpr const char* setup_name = "/qemu.json";
+
+/// Calls the scriptlet, and returns QEMU's configuration after the call.
+/// @param qemu null before QEMU runs
+result<std::string> call_qemu_hook(const container& c, const base_hardware& of,
+                                   const std::string& stage, const std::string& setup, qmp* qemu) {
+  const auto source = value_in(c.config, "raw.qemu.scriptlet");
+  if (source.empty()) return setup;
+  const nvram variables(c, of, files_of(c));
+  const auto image =
+      firmware_variables(of).empty() ? result<std::string>(std::string{}) : variables.image();
+  if (!image) return image.error();
+  const auto after = ask_confined(
+      {"hook", source, value_in(c.config, scriptlet_instance_key), stage, setup, *image}, 2,
+      container_directory(c.data_dir, c.id) + run_name + "/qemu.log", qemu);
+  if (!after) return after.error();
+  const auto stored = qemu || after->back() == *image ? ok() : variables.store(after->back());
+  return stored ? result<std::string>(after->front()) : stored.error();
+}
+
+}  // namespace
 
 result<std::vector<json_object>> startup_commands_of(const string_map& config,
                                                      const std::string& key) {
@@ -19,14 +52,39 @@ result<std::vector<json_object>> startup_commands_of(const string_map& config,
               key + R"( must be a JSON list such as [{"execute": "query-status"}])");
 }
 
-status run_startup_commands(qmp& to, const string_map& config, const std::string& stage) {
+status run_startup_commands(qmp& to, const container& c, const base_hardware& of,
+                            const std::string& stage) {
   const auto key = "raw.qemu.qmp." + stage;
-  const auto all = startup_commands_of(config, key);
+  const auto all = startup_commands_of(c.config, key);
   if (!all) return all.error();
   for (const auto& command : *all)
     if (const auto reply = to.query_json(command.json()); !reply)
       return fail(reply.error().code, key + ": " + reply.error().detail);
-  return ok();
+  if (value_in(c.config, "raw.qemu.scriptlet").empty()) return ok();
+  auto setup = storage::read_file(container_directory(c.data_dir, c.id) + run_name + setup_name);
+  if (setup) setup = call_qemu_hook(c, of, stage, *setup, &to);
+  return setup ? ok() : status(setup.error());
+}
+
+result<qemu_setup> customized_setup(const container& c, const base_hardware& of) {
+  const auto overrides = value_in(c.config, "raw.qemu.conf");
+  auto words = arguments_for(of, c);
+  if (!of.has_startup_commands || (overrides + value_in(c.config, "raw.qemu.scriptlet")).empty())
+    return qemu_setup{words};
+  words.resize(words.size() - of.raw.size());
+  const auto first = ask_confined({"configure", json_writer().value(words).take(),
+                                   json_writer().value(of.raw).take(), overrides},
+                                  1);
+  const auto text =
+      first ? call_qemu_hook(c, of, "config", first->front(), nullptr) : first.error();
+  const auto setup = text ? json_object::parse(*text) : text.error();
+  if (!setup) return setup.error();
+  const auto run = container_directory(c.data_dir, c.id) + run_name;
+  auto stored = storage::write_passing_file(run + setup_name, *text);
+  if (stored) stored = storage::write_passing_file(run + "/qemu.conf", setup->text("file"));
+  if (!stored) return stored.error();
+  return qemu_setup{setup->list("arguments").value_or(std::vector<std::string>{}),
+                    setup->text("file")};
 }
 
 }  // namespace muster::instances::vms

@@ -50,6 +50,7 @@ status start_again(const subject& of) {
   if (!row) return fail(errc::not_found, "Instance not found");
   auto c = container_of(*me->view, *row, of.with.data_dir);
   auto started = vms::choose_cpu(*me->view, *row, c);
+  if (started) started = vms::prepare_cold_start(of, c);
   if (started) started = of.with.drivers.runtime_of(c).start(c);
   return started ? told(of, instance_status::running) : started;
 }

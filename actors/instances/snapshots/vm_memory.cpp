@@ -6,6 +6,7 @@
 #include "actors/host/qemu/hardware_file.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/running_vm.hpp"
+#include "actors/host/qemu/tpm_certificates.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/reconcile/instance_spec.hpp"
 #include "actors/reconcile/vm_spec.hpp"
@@ -53,6 +54,10 @@ std::string memory_obstacle(const container& c, bool for_snapshot) {
   if (c.is_ephemeral && !for_snapshot) return "it is ephemeral";
   const auto has = running_hardware(c);
   if (!has) return "it is not running";
+  for (const auto& [name, drive] : c.drives)
+    if (const auto limit = units::bytes(value_in(drive, "size.state")).value_or(0);
+        value_in(drive, "path") == "/" && limit != 0 && limit < has->base.mib << 20)
+      return "limits.memory exceeds size.state of its root disk: raise or unset size.state";
   if (for_snapshot && writable_nodes(*has).size() > 1)
     return "it has further writable disks, which a restore would not take back";
   // The configuration is what project limits count, and what a restore brings back.
@@ -139,6 +144,7 @@ status start_or_resume(const subject& of, std::optional<bool> is_stateful) {
   if (!me) return fail(errc::unavailable, "this server is not currently an active cluster member");
   auto c = of.box;
   auto done = choose_cpu(*me->view, of.row, c);
+  if (done) done = prepare_cold_start(of, c);
   if (done) done = of.with.drivers.vms->start(c);
   if (done) forget_saved_state(of);
   return done;
@@ -149,6 +155,16 @@ status suspend_for_shutdown(const instance_drivers& drivers, const container& c)
   if (done) done = box::run_into(box::stop_stateful{c}, memory_idle_timeout);
   drivers.processes->forget(c.id);
   return done ? storage::write_file_durably(suspension_file(c), suspension_mark(c)) : done;
+}
+
+status prepare_cold_start(const subject& of, const container& c) {
+  if (c.tpm.empty()) return ok();
+  const auto me = of.with.acting();
+  if (!me) return fail(errc::unavailable, "this server is not currently an active cluster member");
+  const auto active = of.with.drivers.store->activate_root(c);
+  return active
+             ? certify_new_tpm(c, me->view->only<server_config>().value_or(server_config{}).config)
+             : active;
 }
 
 }  // namespace muster::instances::vms

@@ -23,4 +23,7 @@ bool has_interrupted_stop(const subject& of);
 /// have no quorum.
 status suspend_for_shutdown(const instance_drivers& drivers, const container& c);
 
+/// Prepares the boot of a VM: certifies a new TPM. Does nothing for a container.
+status prepare_cold_start(const subject& of, const container& c);
+
 }  // namespace muster::instances::vms

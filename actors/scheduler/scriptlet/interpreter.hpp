@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/scheduler/scriptlet/helper.hpp"
+#include "actors/host/scriptlet/helper.hpp"
 #include "storage/disk/resource_lock.hpp"
 
 #include <functional>

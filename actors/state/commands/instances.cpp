@@ -4,6 +4,7 @@
 #include "actors/state/device_claims.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/lifecycle.hpp"
+#include "actors/state/live_pool_moves.hpp"
 #include "actors/state/networks/network_changes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
@@ -69,6 +70,11 @@ outcome handle(transaction& tx, const requestor& who, const carry_instance& b) {
   if (row->head.modified != b.expected || row->owner == b.owner ||
       (row->wanted != power::stopped && !may_run))
     return refuse(errc::changed, "the instance was changed while its files were being transferred");
+  if (may_run && tx.level() >= levels::sixth && row->config.contains(move_pool_key)) {
+    const object before = *row;
+    *row = with_pool_after_move(tx, *row);
+    if (auto may = check_wish(tx, who, &before, *row); !may) return refuse(may.error());
+  }
   if (auto go = move_volumes_with_instance(tx, who, *row, b.owner, b.volumes, false); !go)
     return refuse(go.error());
   if (row->carried == 0) row->carried = row->generation;

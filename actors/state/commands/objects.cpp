@@ -201,6 +201,12 @@ outcome handle(transaction& tx, const requestor& who, const replace_object& b) {
   if (const auto* p = std::get_if<profile>(&next)) record_first_use(tx, *p);
   after_network_change(tx, old.get(), next);
   if (const auto verb = verb_of(old.get(), next); !verb.empty()) emit_for(tx, who, next, verb);
+  const auto is_ready = [](const object& row) {
+    const auto* i = std::get_if<instance>(&row);
+    return i && value_in(i->config, "volatile.last_state.ready") == "true";
+  };
+  if (tx.level() >= levels::sixth && is_ready(next) && !is_ready(*old))
+    emit_for(tx, who, next, "ready");
   return done(key.id);
 }
 

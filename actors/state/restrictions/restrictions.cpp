@@ -393,8 +393,40 @@ status check_place(const state_view& s, const object* old, const volume& next) {
 
 }  // namespace
 
+namespace {
+
+bool asks_for_btrfs(const object* row) {
+  if (const auto* v = std::get_if<volume>(row))
+    return value_in(v->config, "block.filesystem") == "btrfs";
+  const auto* i = std::get_if<instance>(row);
+  return i && value_in(i->config, std::string(volume_notes) + "block.filesystem") == "btrfs";
+}
+
+/// A nested subvolume escapes the quota of a btrfs volume, so only the operator may choose btrfs.
+status check_file_system(const state_view& s, const object* old, const object& next) {
+  if (!asks_for_btrfs(&next) || level_of(s) < levels::sixth) return ok();
+  const auto pool_of = [&](const object& row) {
+    const auto* v = std::get_if<volume>(&row);
+    return (v ? s.row<storage_pool>({}, v->pool)
+              : s.by_name<storage_pool>({},
+                                        root_pool_of(expand(s, std::get<instance>(row)).devices)))
+        .value_or(storage_pool{});
+  };
+  const auto pool = pool_of(next);
+  const auto in = s.row<project>({}, {head_of(next).project.value});
+  if (!in || !is_restricted(*in) || value_in(pool.config, "volume.block.filesystem") == "btrfs" ||
+      (asks_for_btrfs(old) && pool_of(*old).name == pool.name))
+    return ok();
+  return fail(errc::bad_request,
+              "A restricted project cannot choose block.filesystem=btrfs, whose quota does not "
+              "cover nested subvolumes: use ext4 or xfs");
+}
+
+}  // namespace
+
 status check_restrictions(const state_view& s, const object* old, const object& next,
                           const requestor& who) {
+  if (auto good = check_file_system(s, old, next); !good) return good;
   if (const auto of = parent_of(next); of.where == table::instance || of.where == table::volume)
     return old ? ok() : check_kept(s, of.project, next);
   if (const auto* i = std::get_if<image>(&next); i && !old) return check_room_for(s, *i);
@@ -422,7 +454,7 @@ status check_author(const state_view& s, const requestor& who, const object* old
   const auto* config = config_with_rights(next);
   for (const std::string key :
        {"raw.lxc", "raw.idmap", "raw.qemu", "raw.qemu.qmp.early", "raw.qemu.qmp.pre-start",
-        "raw.qemu.qmp.post-start", shutdown_timeout_key}) {
+        "raw.qemu.qmp.post-start", "raw.qemu.conf", "raw.qemu.scriptlet", shutdown_timeout_key}) {
     if (key == "raw.qemu" && level < levels::fifth) continue;
     if (key.starts_with("raw.qemu.") && level < levels::sixth) continue;
     const auto wanted = config ? value_in(*config, key) : std::string{};
@@ -431,6 +463,8 @@ status check_author(const state_view& s, const requestor& who, const object* old
     if (key == shutdown_timeout_key && (level < levels::third || !in || may_hold_back(*in)))
       continue;
     if (key == "raw.idmap" && (level < levels::fourth || !in || !is_restricted(*in))) continue;
+    if (key == "raw.idmap" && level >= levels::sixth && maps_only_delegated_ids(*in, wanted))
+      continue;
     if (level >= levels::sixth ? is_restricted_client(s, who) : has_restricted_fingerprint(s, who))
       return fail(errc::forbidden, key +
                                        " can only be set by an unrestricted client: this "

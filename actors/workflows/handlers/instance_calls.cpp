@@ -1,5 +1,6 @@
 #include "actors/replicas/base_images.hpp"
 #include "actors/replicas/call_handlers.hpp"
+#include "actors/state/live_pool_moves.hpp"
 #include "actors/workflows/calls.hpp"
 #include "actors/workflows/handlers/handlers.hpp"
 #include "actors/workflows/instances/live_moves.hpp"
@@ -37,7 +38,8 @@ status serve(const context& ctx, const rpc::incoming& from, const calls::receive
   if (i->owner == ctx.server().self())
     return fail(errc::conflict, "The instance is already on this member");
   const auto unpack = [&](const part_source& read) {
-    const auto box = replicas::arriving_container(ctx, *i);
+    const auto box = replicas::arriving_container(
+        ctx, state::with_pool_after_move(*ctx.server().local_view(), *i));
     fault_point("arrival.before_files");
     auto taken = ctx.drivers().store->receive_transfer(box, r.how, i->carried, read);
     fault_point("arrival.after_files");

@@ -5,6 +5,7 @@
 #include "actors/replicas/replica_tracker.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/state/device_pool.hpp"
+#include "actors/state/live_pool_moves.hpp"
 #include "actors/state/networks/host_reports.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/workflows/calls.hpp"
@@ -394,11 +395,26 @@ void record_restart(const context& ctx, const caller& by, const instance& i, con
       .ok();  // the text is already logged, so a failure is ignored
 }
 
+/// Returns the instance's record after the change. Changes nothing without a project.
+result<instance> change_project(const context& ctx, const caller& by, const instance& i,
+                                project_id project) {
+  if (!project || project == i.head.project) return i;
+  auto next = i;
+  next.head.project = project;
+  const auto request = remake_for(ctx, *ctx.server().local_view(), i, next, false, false);
+  if (auto changed = remake_and_move(ctx, by, i, request, std::nullopt, {}); !changed)
+    return changed.error();
+  return replicas::find_instance(ctx, {project, i.head.id});
+}
+
 status move_running_vm(const context& ctx, const caller& by, const instance& i, const member& to,
                        const string_map& before, const string_map& after) {
   const bool has_volumes = !volumes_of(*ctx.server().local_view(), i).empty();
   auto moved = edit_config(ctx, by, key_of(i), before);
   if (moved) moved = move_live(ctx, by, i, to);
+  if (!moved &&
+      !value_in(before, state::move_pool_key).empty())  // or the next move replaces the key
+    (void)edit_config(ctx, by.for_rollback(), key_of(i), {{state::move_pool_key, ""}}).ok();
   if (!moved) return moved;
   remove_moved_files(ctx, by, i);
   if (const auto passed = has_volumes ? hand_over_volume_backups(ctx) : ok(); !passed)
@@ -434,11 +450,17 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
   if (i && reason.empty() && wants_live_move(*ctx.server().local_view(), *i) &&
       ctx.drivers().processes->pid_of(i->head.id) != 0) {
     const auto may = check_live_move(ctx, *i);
-    if (may) return move_running_vm(ctx, by, *i, to, before, after);
+    if (may) {
+      before[state::move_pool_key] = policy.new_pool;
+      i = change_project(ctx, by, *i, policy.new_project);
+      return i ? move_running_vm(ctx, by, *i, to, before, after) : i.error();
+    }
     reason = may.error().detail;
     if (policy.is_live_only)
       return fail(errc::bad_request, "The instance cannot be moved while it runs, as " + reason);
   }
+  if (i && !policy.new_pool.empty())
+    return fail(errc::changed, "The instance can no longer be moved live: try again");
   // Check first, so that the instance is not stopped needlessly.
   if (i) i = movable_record(ctx, asked, to, false);
   if (i && ctx.drivers().processes->pid_of(i->head.id) != 0) {
@@ -461,14 +483,7 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
   if (!down) return down;
   i = replicas::find_instance(
       ctx, {i->head.project, i->head.id});  // the current record, after both stops
-  if (i && policy.new_project) {
-    auto next = *i;
-    next.head.project = policy.new_project;
-    const auto request = remake_for(ctx, *ctx.server().local_view(), *i, next, false, false);
-    if (auto changed = remake_and_move(ctx, by, *i, request, std::nullopt, {}); !changed)
-      return changed;
-    i = replicas::find_instance(ctx, {next.head.project, next.head.id});
-  }
+  if (i) i = change_project(ctx, by, *i, policy.new_project);
   if (!i) return i.error();
   const bool starts = start == start_after_move::at_once && i->config.contains(was_running_key);
   if (auto moved = move_stopped_instance(ctx, by, *i, to, starts); !moved) return moved;

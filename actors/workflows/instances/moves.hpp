@@ -18,8 +18,9 @@ struct move_policy {
   std::string restart_reason{};
   /// A user chose the target, so `check_keeps_disks` is skipped, and the target's host is checked.
   bool is_aimed_by_user = false;
-  /// If set, the instance changes to this project while it is stopped. Not for a live migration.
+  /// If set, the instance changes to this project before its files are sent.
   project_id new_project{};
+  std::string new_pool{};  ///< for the root disk; only in a live migration
 };
 
 /// Checks that nothing prevents the instance from moving to the member.

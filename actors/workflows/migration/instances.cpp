@@ -1,13 +1,17 @@
 #include "actors/workflows/migration/instances.hpp"
 
+#include "actors/host/qemu/hardware_file.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/reconcile/instance_spec.hpp"
+#include "actors/reconcile/vm_spec.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/instances/remakes.hpp"
 #include "actors/workflows/older_snapshots.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/relations/identities.hpp"
+#include "storage/instances/vm_files.hpp"
 
 namespace muster::workflows {
 
@@ -91,17 +95,69 @@ arriving_files files_for(const instance& i, const wire::offer& agreed, const tra
   return all;
 }
 
+status check_offered_type(const caller& by, const instance& i, const wire::offer& agreed) {
+  if (agreed.is_vm != is_machine(i))
+    return fail(errc::bad_request,
+                "Virtual machines can only migrate between muster servers: use incus export and "
+                "incus import, or muster adopt");
+  // Saved memory defines QEMU's hardware, like raw.qemu.
+  if (agreed.has_memory && (by.is_restricted() || i.head.id || !is_machine(i)))
+    return fail(errc::forbidden,
+                "The memory of a VM can only be received for a new VM, and by an unrestricted "
+                "client: use --stateless");
+  return ok();
+}
+
+/// Starts a received VM from its saved memory. The NICs keep the MAC addresses that the guest uses.
+status resume_received_vm(const context& ctx, const caller& by, instance i) {
+  namespace vms = instances::vms;
+  const auto s = ctx.server().local_view();
+  const auto files = vms::files_of(instances::container_of(*s, i, ctx.server().data_dir()));
+  if (::rename((files + vms::received_state_name).c_str(),
+               (files + vms::saved_state_name).c_str()) != 0)
+    return vms::errno_failure("use the received memory");
+  const auto saved = vms::load_hardware(files + vms::saved_state_name);
+  if (!saved) return saved.error();
+  auto devices = expand(*s, i).devices;
+  for (const auto& [name, one] : saved->devices)
+    if (one.kind() == "nic" && devices.contains(name) &&
+        devices[name].try_emplace("hwaddr", value_in(one.attributes, "hwaddr")).second) {
+      if (devices[name]["hwaddr"].find_first_not_of("0123456789abcdefABCDEF:") != std::string::npos)
+        return fail(errc::bad_request, "The received memory has an invalid MAC address");
+      i.devices[name] = devices[name];
+    }
+  i.config[vms::saved_state_key] = vms::saved_state_value(i);
+  const auto recorded = ctx.submit(by, replace_object{i, i.head.modified});
+  return recorded ? ctx.order(by, key_of(i), instances::orders::start{.is_stateful = true})
+                  : recorded.error();
+}
+
+/// Deletes a received VM that cannot resume, because the source then resumes its own.
+status resume_or_delete(const context& ctx, const caller& by, const instance& planned) {
+  const auto i = ctx.server().local_view()->by_name<instance>(planned.head.project, planned.name);
+  if (!i || i->uuid != planned.uuid) return fail(errc::not_found, "Instance not found");
+  auto done = resume_received_vm(ctx, by, *i);
+  if (done || ctx.drivers().processes->pid_of(i->head.id) != 0) return ok();
+  if (ctx.submit(by.for_rollback(), erase_object{key_of(*i), {}}))
+    (void)ctx.order(by, key_of(*i), instances::orders::remove{*i})
+        .ok();  // or a later reconciliation
+  return done;
+}
+
 status receive_new_instance_files(const context& ctx, const caller& by, const instance& i,
                                   const wire::offer& agreed, const transfer_channel& way) {
+  if (auto fits = check_offered_type(by, i, agreed); !fits) return fits;
   const auto received = files_for(i, agreed, way);
   const auto here = ctx.server().local_view()->row<member>({}, {i.owner.value});
-  return create_with_files(ctx, by, i, received.kept, {received.files}, here.value_or(member{}),
-                           false);
+  const auto made = create_with_files(ctx, by, i, received.kept, {received.files},
+                                      here.value_or(member{}), false);
+  return made && agreed.has_memory ? resume_or_delete(ctx, by, i) : made;
 }
 
 status receive_refreshed_files(const context& ctx, const caller& by, const instance& i,
                                const wire::offer& agreed, const transfer_channel& way,
                                wanted_snapshots wanted) {
+  if (auto fits = check_offered_type(by, i, agreed); !fits) return fits;
   string_map notes;
   if (const auto base = value_in(i.config, state::base_image_key); !base.empty())
     notes[state::base_image_key] = base;
@@ -161,16 +217,31 @@ result<node::operation> receive_instance_refresh(const context& ctx, const calle
 result<node::operation> send_instance(const context& ctx, const caller& by, const state_view& s,
                                       const instance& i, const std::optional<instance_snapshot>& at,
                                       const std::optional<remote_operation>& to,
-                                      bool with_snapshots) {
+                                      bool with_snapshots, bool with_memory) {
+  const auto was_stopped = std::make_shared<bool>(false);
+  const std::function<status()> resume = [&ctx, by, i, was_stopped] {
+    return *was_stopped ? ctx.order(by.for_rollback(), key_of(i),
+                                    instances::orders::start{.is_stateful = true})
+                        : ok();
+  };
   wire::offer what;
+  what.is_vm = is_machine(i);
+  what.has_memory = with_memory;
   what.is_compressed = root_allows_compression(s, i);
   if (!at && with_snapshots) what.snapshots = s.all<instance_snapshot>(within(i));
   const auto tree = at ? instances::snapshot_tree(*at) : std::string{};
   return begin_sending(
       ctx, instance_operation(ctx, s, i, "Migrating instance"), to, what,
-      [&ctx, by, i, tree, snapshots = what.snapshots](const transfer_channel& way) {
-        return send_instance_files(ctx, by, i, tree, snapshots, way);
-      });
+      [&ctx, by, i, tree, what, was_stopped](const transfer_channel& way) {
+        const auto ready =
+            what.has_memory
+                ? ctx.order(by, key_of(i),
+                            instances::orders::stop{.keeps_record = true, .is_stateful = true})
+                : ok();
+        *was_stopped = ready.ok();
+        return ready ? send_instance_files(ctx, by, i, tree, what.snapshots, way) : ready;
+      },
+      with_memory ? resume : nullptr);
 }
 
 }  // namespace muster::workflows

@@ -16,9 +16,10 @@ result<node::operation> receive_instance_refresh(const context& ctx, const calle
                                                  const std::optional<remote_operation>& from,
                                                  wanted_snapshots wanted);
 /// Sends the files of an instance, or of one of its snapshots, to another server.
+/// @param with_memory stops a running VM with its memory, from which the other server resumes it
 result<node::operation> send_instance(const context& ctx, const caller& by, const state_view& s,
                                       const instance& i, const std::optional<instance_snapshot>& at,
                                       const std::optional<remote_operation>& to,
-                                      bool with_snapshots);
+                                      bool with_snapshots, bool with_memory);
 
 }  // namespace muster::workflows

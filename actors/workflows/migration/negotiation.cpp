@@ -61,13 +61,18 @@ result<wire::offer> offer_to(blocking_websocket& control, const wire::offer& wha
   if (auto sent = control.send(ws_op::binary, wire::encode(what), deadline); !sent)
     return sent.error();
   auto said = control.receive(deadline);
-  return said ? wire::decode_offer(said->data) : said.error();
+  auto agreed = said ? wire::decode_offer(said->data) : said.error();
+  if (agreed && agreed->is_vm != what.is_vm)
+    return fail(
+        errc::refused,
+        "The other server cannot receive a VM from muster: use incus export and incus import");
+  return agreed;
 }
 
 /// Runs the sending side of a migration: makes the offer, and lets `give` send the files. The
 /// target's final message decides the result, and its error is preferred as the more informative.
-status send_over(const migration_connections& by, const wire::offer& what,
-                 const file_sender& give) {
+status send_over(const migration_connections& by, const wire::offer& what, const file_sender& give,
+                 const std::function<status()>& roll_back) {
   const auto agreed = offer_to(*by.control, what);
   const auto given = agreed ? give(channel_of(*agreed, by)) : status(agreed.error());
   if (!given) {
@@ -81,7 +86,15 @@ status send_over(const migration_connections& by, const wire::offer& what,
   const auto received = last ? wire::decode_result(last->data) : status(last.error());
   by.control->close();
   by.files->close();
-  return given || (last && !received) ? received : given;
+  auto done = given || (last && !received) ? received : given;
+  if (done || !roll_back) return done;
+  const auto undone = (last ? !received : !given)
+                          ? roll_back()
+                          : fail(errc::unknown_outcome, "it may be running on the other server");
+  return undone
+             ? done
+             : fail(done.error().code,
+                    done.error().detail + ". The instance stays stopped: " + undone.error().detail);
 }
 
 /// Shows the transferred bytes as `fs_progress` in the metadata of an operation.
@@ -174,9 +187,11 @@ result<node::operation> begin_receiving(const context& ctx, node::operation o,
 
 result<node::operation> begin_sending(const context& ctx, node::operation o,
                                       const std::optional<remote_operation>& to,
-                                      const wire::offer& what, const file_sender& give) {
-  return begin(ctx, std::move(o), to,
-               [what, give](const migration_connections& by) { return send_over(by, what, give); });
+                                      const wire::offer& what, const file_sender& give,
+                                      const std::function<status()>& roll_back) {
+  return begin(ctx, std::move(o), to, [what, give, roll_back](const migration_connections& by) {
+    return send_over(by, what, give, roll_back);
+  });
 }
 
 }  // namespace muster::workflows

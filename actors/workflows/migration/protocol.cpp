@@ -175,12 +175,16 @@ bool read_features(std::string_view message, offer& o) {
 
 /// The value in the header's process migration (CRIU) field which says that the instance runs.
 constexpr unsigned running_instance_marker = 2;
+/// muster's own fields of the header.
+constexpr unsigned vm_field = 1000;
+constexpr unsigned memory_field = 1001;
 
 }  // namespace
 
 std::string encode(const offer& what) {
   message_writer to;
   to.add(1, 0);  // transfer type 0: the files are sent by rsync
+  if (what.is_vm) to.add(vm_field, 1).add(memory_field, what.has_memory ? 1 : 0);
   if (what.runs) to.add(2, running_instance_marker);
   for (const auto& s : what.snapshots) to.add(4, s.name);
   for (const auto& s : what.snapshots) to.add(5, snapshot_text(s));
@@ -196,6 +200,8 @@ result<offer> decode_offer(std::string_view message) {
   bool is_good = true;
   bool is_offer = false;
   const bool is_whole = each_field(message, [&](const field& f) {
+    if (f.id == vm_field) o.is_vm = f.number != 0;
+    if (f.id == memory_field) o.has_memory = f.number != 0;
     if (f.id == 2) o.runs = f.number == running_instance_marker;
     if (f.id == 3) is_good = read_ids(f.bytes, o.first_id) && is_good;
     if (f.id == 5) is_good = read_snapshot(f.bytes, o.snapshots) && is_good;

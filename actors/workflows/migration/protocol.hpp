@@ -19,6 +19,10 @@ struct offer {
   bool with_attributes = true;  ///< whether extended attributes are sent
   bool with_deletions = true;   ///< whether deletions between snapshots are applied
   bool is_compressed = false;
+  /// Whether the files are those of a VM in muster's layout. Incus neither sends nor repeats this
+  /// field.
+  bool is_vm = false;
+  bool has_memory = false;  ///< the VM continues from the saved memory among its files
 };
 std::string encode(const offer& what);
 /// Decodes an offer.

@@ -4,13 +4,15 @@
 #include "actors/node/node.hpp"
 #include "actors/rpc/forwarding.hpp"
 #include "http/resources/instances/port_forward.hpp"
+#include "http/resources/volumes/block_exports.hpp"
 #include "http/resources/volumes/volume_json.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/projects.hpp"
 
 #include <charconv>
+#include <thread>
 
-/// Upgraded connections to an instance or a volume on any member: SFTP and forwarded ports.
+/// Upgraded connections to an instance or a volume on any member: SFTP, NBD and forwarded ports.
 namespace muster::http {
 
 namespace {
@@ -39,9 +41,11 @@ failure refusal_of(const failure& why) {
 /// Opens an SFTP stream to the member `there`, which has the files.
 /// @param for_whom the client whose rights apply; if absent, this member has already authorized the
 /// request and uses its own rights
-/// @param port_request if set, the stream is a forwarded port instead
+/// @param protocol "tcp" or "nbd" for such a stream instead
+/// @param port_request the body of the request for "tcp"
 stream_result dial_owner(api& a, const state_view& s, member_id there, const std::string& target,
                          const std::optional<workflows::caller>& for_whom,
+                         const std::string& protocol = "sftp",
                          const std::optional<std::string>& port_request = {}) {
   const auto owner = s.row<member>({}, {there.value});
   if (!owner)
@@ -55,8 +59,10 @@ stream_result dial_owner(api& a, const state_view& s, member_id there, const std
   if (for_whom) ask.headers = rpc::forwarded_headers(*for_whom);
   if (port_request) ask.method = "POST";
   ask.body = port_request.value_or("");
-  auto up = tls::upgrade(**stream, ask, port_request ? "tcp" : "sftp",
-                         clock::now() + limits::forward_deadline);
+  // An NBD export may have to copy the disks first.
+  const auto timeout =
+      protocol == "nbd" ? clock::duration(limits::order_time_max) : limits::forward_deadline;
+  auto up = tls::upgrade(**stream, ask, protocol, clock::now() + timeout);
   return up ? stream : stream_result(refusal_of(up.error()));
 }
 
@@ -79,7 +85,16 @@ stream_result dial_port(api& a, const request& r, const state_view& s, const ins
   }
   if (a.is_of_member(r))
     return fail(errc::unavailable, "members disagree about where the instance is; try again");
-  return dial_owner(a, s, i.owner, r.target, a.for_whom(r), body);
+  return dial_owner(a, s, i.owner, r.target, a.for_whom(r), "tcp", body);
+}
+
+stream_result dial_nbd(api& a, const request& r, const state_view& s) {
+  const auto owner = owner_of_disks(s, r);
+  if (!owner) return owner.error();
+  if (*owner == a.server().self()) return open_nbd_stream(a, s, r);
+  if (a.is_of_member(r))
+    return fail(errc::unavailable, "members disagree about where the disk is; try again");
+  return dial_owner(a, s, *owner, r.target, a.for_whom(r), "nbd");
 }
 
 }  // namespace
@@ -131,6 +146,7 @@ upgrade_answer api::open_files(const request& r) {
   }
   const auto& s = *state->state;
   const auto dial = [&]() -> stream_result {
+    if (r.way->row->path.ends_with("/nbd")) return dial_nbd(*this, r, s);
     if (r.found.contains("pool")) return dial_volume(*this, r, s);
     const auto i = s.by_name<instance>(project_of(s, r, ""), r.found.at("name"));
     if (!i) return fail(errc::not_found, "Instance not found");
@@ -142,7 +158,13 @@ upgrade_answer api::open_files(const request& r) {
     answer.refusal = error(there.error());
     return answer;
   }
-  answer.take_stream = [this, to = *there, of = session_of(r)](std::shared_ptr<tls::stream> here) {
+  // In NBD the server speaks first, and Incus's client discards bytes that it reads together with
+  // the HTTP response.
+  const std::chrono::milliseconds delay(r.way->row->path.ends_with("/nbd") && !is_of_member(r) ? 300
+                                                                                               : 0);
+  answer.take_stream = [this, delay, to = *there,
+                        of = session_of(r)](std::shared_ptr<tls::stream> here) {
+    std::this_thread::sleep_for(delay);
     splices_.join(std::move(here), to, of);
   };
   return answer;

@@ -3,13 +3,17 @@
 #include "actors/host/limits/user_ids.hpp"
 #include "actors/host/process/pid_namespaces.hpp"
 #include "actors/images/fetcher.hpp"
+#include "actors/instances/ready_state.hpp"
 #include "actors/node/node.hpp"
+#include "actors/workflows/instances/moves.hpp"
 #include "http/message/send_file.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
 #include "storage/images/image_files.hpp"
+#include "storage/instances/container_files.hpp"
 
 #include <optional>
 
@@ -20,8 +24,11 @@ namespace {
 std::optional<instance> instance_of(const workflows::context& ctx, const state_view& s, pid_t pid) {
   const auto around = host::pid_namespaces_of(pid);
   for (auto& i : s.referring<instance>(by_id(table::member, ctx.server().self()))) {
-    const auto init = is_machine(i) ? 0 : ctx.drivers().processes->pid_of(i.head.id);
-    if (init != 0 && host::is_in_pid_namespace(init, around)) return std::move(i);
+    const auto init = ctx.drivers().processes->pid_of(i.head.id);
+    // The monitor process of a VM, which is QEMU's parent, relays the guest's connections.
+    if (init != 0 && (is_machine(i) ? pid > 1 && instances::parent_of(init) == pid
+                                    : host::is_in_pid_namespace(init, around)))
+      return std::move(i);
   }
   return std::nullopt;
 }
@@ -57,8 +64,33 @@ response show_guest_instance(const workflows::context& ctx, const state_view& s,
   json_writer w;
   w.begin_object().field("api_version", "1.0").field("instance_type", i.type);
   w.field("location", c && c->enabled ? ctx.server().name() : "none");
-  return plain(w.field("state", "Started").end_object().take(), "application/json");
+  return plain(
+      w.field("state", instances::has_reported_ready(i) ? "Ready" : "Started").end_object().take(),
+      "application/json");
 }
+
+response set_guest_state(const workflows::context& ctx, const request& r, const instance& i) {
+  const auto body = json_object::parse(r.body);
+  const auto state = body ? body->text("state") : "";
+  if (state != "Ready" && state != "Started")
+    return refused(400, "Invalid state: use Ready or Started");
+  const bool is_ready = state == "Ready";
+  auto done = is_ready ? instances::record_ready_process(ctx.server().data_dir(), i.head.id,
+                                                         ctx.drivers().processes->pid_of(i.head.id))
+                       : ok();
+  if (done && is_ready != instances::has_reported_ready(i)) {
+    // Each change is an entry in the Raft log, which all tenants share.
+    constexpr int changes_max = 20;
+    static storage::shared_map<object_id, int> changes(std::chrono::minutes(1));
+    if (changes.update(i.head.id, [](int& count) { return ++count; }) > changes_max)
+      return refused(429, "the state has changed too often: try again in a minute");
+    done = workflows::edit_config(ctx, workflows::internal_caller(r.trace), key_of(i),
+                                  {{instances::ready_key, is_ready ? "true" : "false"}});
+  }
+  return done ? plain("") : refused(503, "the state cannot be recorded now: try again");
+}
+
+bool is_state_change(const request& r) { return r.method == "PATCH" && r.path == "/1.0"; }
 
 response show_config(const string_map& config, const std::string& key) {
   if (!key.empty()) {
@@ -123,10 +155,13 @@ response send_guest_image(const workflows::context& ctx, const state_view& s, co
 std::string guest_group_of(const peer_info& peer) {
   // The last namespace is the host's, so the one before it is the outermost container's.
   const auto spaces = host::pid_namespaces_of(peer.pid);
+  if (spaces.size() < 2 && peer.uid == 0) return "monitor " + std::to_string(peer.pid);
   return spaces.size() < 2 ? "" : std::to_string(spaces[spaces.size() - 2]);
 }
 
 admission admit_guest(const request& r) {
+  constexpr std::size_t state_bytes_max = 1024;
+  if (is_state_change(r)) return {std::nullopt, state_bytes_max, true};
   admission let_in{std::nullopt, 0, true};
   if (r.method != "GET") let_in.refusal = refused(501, "not implemented");
   return let_in;
@@ -137,6 +172,7 @@ response answer_guest(const workflows::context& ctx, const request& r) {
   const auto i = instance_of(ctx, *s, r.peer.pid);
   if (!i) return refused(403, no_guest);
   if (auto refusal = guest_refusal(ctx, *s, r, *i)) return *std::move(refusal);
+  if (is_state_change(r)) return set_guest_state(ctx, r, *i);
   const auto all = expand(*s, *i);
   if (r.method != "GET") return refused(501, "not implemented");
   if (is_guest_download(r)) return send_guest_image(ctx, *s, r, *i);

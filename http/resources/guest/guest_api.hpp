@@ -9,8 +9,8 @@ namespace muster::http {
 
 /// Admits or refuses a guest request from its headers alone, without waiting for a body.
 admission admit_guest(const request& r);
-/// Answers a guest request. Blocks only if `is_guest_download`. The instance is the one in which
-/// the peer process runs as root.
+/// Answers a guest request. Blocks only for PATCH, and if `is_guest_download`. The instance is the
+/// one in which the peer process runs as root.
 response answer_guest(const workflows::context& ctx, const request& r);
 
 /// Returns an identifier of the container that the peer process runs in. All processes of a

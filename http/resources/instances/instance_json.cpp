@@ -7,6 +7,7 @@
 #include "actors/host/net_interfaces.hpp"
 #include "actors/instances/instances_actor.hpp"
 #include "actors/instances/interface_cache.hpp"
+#include "actors/instances/ready_state.hpp"
 #include "actors/node/node.hpp"
 #include "actors/reconcile/vm_spec.hpp"
 #include "actors/rpc/parallel.hpp"
@@ -116,6 +117,12 @@ std::string url(const state_view& s, const instance& row) { return state::path_o
 
 namespace {
 
+shown_status status_with_readiness(const instance& row) {
+  return row.status == instance_status::running && instances::has_reported_ready(row)
+             ? shown_status{"Ready", 113}
+             : status_of(row);
+}
+
 /// Rows that a list asks for again and again are not copied.
 std::string location_of(const state_view& s, const instance& row) {
   const auto c = s.get({table::cluster, {}, {1}});
@@ -147,11 +154,11 @@ std::string whole(const state_view& s, const instance& row, bool is_owner_online
       return (one.first.starts_with("security.") || one.first.starts_with("raw.") ||
               one.first.starts_with("hardware.") || one.first == "backups.incremental" ||
               one.first.starts_with("limits.memory.") || one.first.starts_with("agent.") ||
-              one.first.starts_with("smbios11.")) &&
+              one.first.starts_with("initial.") || one.first.starts_with("smbios11.")) &&
              !check_keys_of_kind({one}, false);
     });
   const auto cloud_init = instances::cloud_init_id(row, all.config, all.devices);
-  const auto status = is_owner_online ? status_of(row) : shown_status{"Error", 112};
+  const auto status = is_owner_online ? status_with_readiness(row) : shown_status{"Error", 112};
   json_writer w;
   w.begin_object().field("architecture", row.architecture);
   auto shown = with_interfaces(s, row, all.devices, row.config);
@@ -183,7 +190,7 @@ namespace {
 std::string state(const state_view& s, const instance& row,
                   const std::optional<instances::usage>& use, const std::string& data_dir,
                   bool is_listed) {
-  const auto status = use ? status_of(row) : shown_status{"Stopped", 102};
+  const auto status = use ? status_with_readiness(row) : shown_status{"Stopped", 102};
   const auto u = use.value_or(instances::usage{});
   json_writer w;
   w.begin_object().field("status", status.text).field("status_code", status.code);

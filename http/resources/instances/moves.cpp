@@ -2,6 +2,7 @@
 
 #include "actors/node/node.hpp"
 #include "actors/replicas/outgoing_syncs.hpp"
+#include "actors/state/live_pool_moves.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/workflows/instances/live_moves.hpp"
 #include "actors/workflows/instances/remakes.hpp"
@@ -82,11 +83,13 @@ result<instance> read_moved(api& a, const request& r, const state_view& s, const
 status check_dependent_volumes_move(const state_view& s, const instance& i, const instance& next,
                                     const member& to) {
   if (next.head.project == i.head.project || has_shared_root(s, i)) return ok();
+  const bool is_live = i.wanted == power::running && workflows::wants_live_move(s, i);
   for (auto& [device, v] : dependent_volumes_of(s, i)) {
     v.row.head.project = next.head.project;
-    const auto why = has_volume_with_same_name(s, v.row, to.id())
-                         ? "the target project has a volume of that name there"
-                         : volume_move_obstacle(v, root_pool_of(expand(s, next).devices));
+    const auto why =
+        has_volume_with_same_name(s, v.row, to.id())
+            ? "the target project has a volume of that name there"
+            : volume_move_obstacle(v, is_live ? v.pool : root_pool_of(expand(s, next).devices));
     if (!why.empty())
       return fail(errc::bad_request, "Cannot move the dependent volume \"" + v.row.name + "\" to " +
                                          to.name + ": " + why);
@@ -94,25 +97,56 @@ status check_dependent_volumes_move(const state_view& s, const instance& i, cons
   return ok();
 }
 
-/// Checks the changes that come with the move of a running instance. Only the project may change.
+/// Returns the pool that a move takes the root disk to; empty if the pool stays the same.
+std::string changed_root_pool(const state_view& s, const instance& i, const instance& next) {
+  const auto pool = root_pool_of(expand(s, next).devices);
+  return pool == root_pool_of(expand(s, i).devices) ? "" : pool;
+}
+
+/// Checks that a VM can keep running while its project or pool changes.
+status check_live_change(const state_view& s, const instance& i, const instance& next) {
+  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+    return fail(errc::unavailable,
+                "A running VM cannot change its project or pool until all members are upgraded");
+  if (is_shared_pool(s, changed_root_pool(s, i, next)))
+    return fail(errc::bad_request, "A running VM cannot move into a shared pool: stop it first");
+  if (home_of(s, i.head.project, "storage.volumes") !=
+          home_of(s, next.head.project, "storage.volumes") &&
+      !volumes_of(s, without_dependent_disks(i)).empty())
+    return fail(errc::bad_request,
+                "The VM uses volumes that stay in its current project: detach them first");
+  if (!workflows::wants_live_move(s, next))
+    return fail(
+        errc::bad_request,
+        "The VM has no migration.stateful in the target project: set the key on the instance");
+  return ok();
+}
+
+/// Checks the changes that come with the move of a running instance. Only the project may change,
+/// and in a live migration the pool.
 status check_running_change(const state_view& s, const instance& i, const instance& next,
                             bool has_target, bool drops_snapshots) {
+  const bool is_live = workflows::wants_live_move(s, i);
   auto expected = i;
-  expected.head.project = next.head.project;
-  expected.devices = next.devices;
-  if (next.head.project == i.head.project || next != expected || drops_snapshots ||
-      workflows::wants_live_move(s, i))
+  expected.config[state::move_pool_key] = is_live ? changed_root_pool(s, i, next) : "";
+  expected = state::with_pool_after_move(s, expected);
+  if ((next.head.project == i.head.project && expected.devices == i.devices) || drops_snapshots ||
+      std::tie(next.name, next.config, next.profiles) != std::tie(i.name, i.config, i.profiles))
     return fail(errc::bad_request,
                 "Only the cluster member can be changed while the instance runs: stop it first");
   if (!has_target)
-    return fail(errc::bad_request,
-                "Live project changes require the instance be moved to another cluster member: add "
-                "--target, or stop the instance first");
-  if (next.devices != i.devices || expand(s, next).devices != expand(s, i).devices)
+    return fail(
+        errc::bad_request,
+        std::string(next.head.project == i.head.project ? "Live storage pool" : "Live project") +
+            " changes require the instance be moved to another cluster member: add --target, or "
+            "stop the instance first");
+  auto in_project = i;
+  in_project.head.project = next.head.project;
+  if (next.devices != expected.devices || expand(s, in_project).devices != expand(s, i).devices)
     return fail(errc::bad_request,
                 "The instance gets other devices in the target project, which a live migration "
                 "can't apply: stop it first");
-  return ok();
+  return is_live ? check_live_change(s, i, next) : ok();
 }
 
 }  // namespace
@@ -164,11 +198,15 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
   return begin_instance_operation(
       a, s, i, "Migrating instance", "", "",
       [&a, by, i, changes, to, runs, notes = choice_in(chosen),
+       pool = changed_root_pool(s, i, *next),
        project = changes ? next->head.project : project_id{}] {
         if (runs)
-          return workflows::relocate_or_stay(
-              a.work(), by, i, *to, workflows::start_after_move::at_once,
-              {.is_live_only = true, .is_aimed_by_user = true, .new_project = project});
+          return workflows::relocate_or_stay(a.work(), by, i, *to,
+                                             workflows::start_after_move::at_once,
+                                             {.is_live_only = true,
+                                              .is_aimed_by_user = true,
+                                              .new_project = project,
+                                              .new_pool = pool});
         return workflows::remake_and_move(a.work(), by, i, changes, to, notes);
       });
 }

@@ -262,7 +262,7 @@ upgrade_answer api::open_upgrade(const std::string& protocol, request& r) {
   if (protocol == rpc::stream_protocol)
     return who.may == access::member ? open_machine(r) : refuse(error(403, "not authorized"));
   if (protocol == "muster-probe") {
-    if (!is_whole || r.peer.is_unix) return refuse(error(403, "not authorized"));
+    if (!is_whole || r.peer.is_unix || who.is_scripted) return refuse(error(403, "not authorized"));
     answer.take_stream = [this](std::shared_ptr<tls::stream> s) {
       with_.probe.serve(std::move(s));
     };
@@ -275,9 +275,9 @@ upgrade_answer api::open_upgrade(const std::string& protocol, request& r) {
   if (protocol == "websocket" && r.segments.size() == 4 && r.segments[1] == "operations" &&
       r.segments[3] == "websocket")
     return open_operation(r);  // it wants a secret
-  if (protocol == "sftp" || protocol == "tcp") {
+  if (protocol == "sftp" || protocol == "nbd" || protocol == "tcp") {
     if (auto no = refused(r, who)) return refuse(*std::move(no));
-    if (r.way && r.way->row->path.ends_with(protocol == "tcp" ? "/port-forward" : "/sftp"))
+    if (r.way && r.way->row->path.ends_with(protocol == "tcp" ? "/port-forward" : "/" + protocol))
       return open_files(r);
   }
   return refuse(error(404, "not found"));

@@ -15,10 +15,6 @@ namespace {
 constexpr const char* live_container_error =
     "Containers cannot be moved while they run: stop it first, or copy it with --stateless";
 
-constexpr const char* no_vms =
-    "Virtual machines cannot be migrated between separate servers yet: use incus export and incus "
-    "import, or muster adopt";
-
 using remote_end = std::optional<workflows::remote_operation>;
 
 result<remote_end> remote_end_in(api& a, const request& r, const json_object& of) {
@@ -69,10 +65,9 @@ void api::cancel_revoked_migrations() {
 response receive_instance(api& a, const request& r, const instance& i, const json_object& body,
                           node::operation o) {
   const auto source = body.object("source");
-  if (is_machine(i)) return error(400, no_vms);
   if (auto may = check_no_dependent_disks(i, "sent to another server"); !may)
     return error(may.error());
-  if (source.flag("live")) return error(400, live_container_error);
+  if (source.flag("live") && !is_machine(i)) return error(400, live_container_error);
   const auto from = source_in(a, r, source);
   if (!from) return error(from.error());
   // In push mode the sender reads this operation again to get its secrets, so record who may see
@@ -86,16 +81,20 @@ response receive_instance(api& a, const request& r, const instance& i, const jso
 
 response send_instance(api& a, const request& r, const state_view& s, const instance& i,
                        const json_object& body, const std::optional<instance_snapshot>& at) {
-  if (is_machine(i)) return error(400, no_vms);
   if (auto may = check_no_dependent_disks(i, "sent to another server"); !may)
     return error(may.error());
   const bool runs = a.drivers().processes->pid_of(i.head.id) != 0;
-  if (runs && !at && body.flag("live")) return error(400, live_container_error);
+  const bool with_memory = runs && !at && body.flag("live");
+  if (with_memory && !is_machine(i)) return error(400, live_container_error);
+  if (with_memory && !units::is_true(value_in(expand(s, i).config, "migration.stateful")))
+    return error(400,
+                 "A running VM needs migration.stateful to take its memory along: stop it first, "
+                 "or copy it with --stateless");
   const auto to = target_in(a, r, body.object("target"));
   if (!to) return error(to.error());
   a.tell(r, "instance-transfer-requested", r.path);
   return a.begun_migration(r, workflows::send_instance(a.work(), a.for_whom(r), s, i, at, *to,
-                                                       !body.flag("instance_only")));
+                                                       !body.flag("instance_only"), with_memory));
 }
 
 response receive_volume(api& a, const request& r, const state_view& s, const volume& v,

@@ -1,4 +1,5 @@
 #include "actors/host/hardware.hpp"
+#include "actors/host/limits/host_features.hpp"
 #include "actors/host/net_interfaces.hpp"
 #include "actors/host/personalities.hpp"
 #include "actors/node/node.hpp"
@@ -10,17 +11,40 @@
 #include "http/config/server_keys.hpp"
 #include "http/config/service_keys.hpp"
 #include "http/extensions/extensions.hpp"
+#include "http/identity/client_authority.hpp"
+#include "http/identity/client_routing.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/scriptlet/placement_scripts.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/shared_pools.hpp"
 
+#include <set>
 #include <sys/utsname.h>
 #include <unistd.h>
 
 namespace muster::http {
 
 namespace {
+
+/// With `direct_backup`, the 7.0 client streams all exports, and leaves out `--target` for a
+/// volume. While the cluster would have to refuse such a request, the extension is hidden, and the
+/// client stores a backup instead.
+std::vector<std::string> usable_extensions(const state_view& s) {
+  bool can_stream = s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
+  std::set<std::tuple<project_id, object_id, std::string>> names;
+  s.each(table::volume, std::nullopt, [&](const object& row) {
+    const auto& v = std::get<volume>(row);
+    can_stream =
+        can_stream && (v.content == "iso" || names.emplace(v.head.project, v.pool, v.name).second);
+    return can_stream;
+  });
+  auto all = announced_extensions();
+  if (!can_stream)
+    std::erase_if(all, [](const std::string& name) {
+      return name == "direct_backup" || name == "backup_iso";
+    });
+  return all;
+}
 
 /// What its users set.
 string_map own_config(const state_view& s, member_id of) {
@@ -82,9 +106,9 @@ void write_environment(json_writer& w, api& a, const state_view& s) {
       .field("driver_version", version)
       .field("firewall", host::has_program("nft") ? "nftables" : "");
   w.field("kernel", u.sysname).field("kernel_architecture", u.machine);
-  w.key("kernel_features").begin_object().end_object();
+  w.field("kernel_features", instances::kernel_features());
   w.field("kernel_version", u.release);
-  w.key("lxc_features").begin_object().end_object();
+  w.field("lxc_features", instances::lxc_features());
   w.field("os_name", host::os_release_field("NAME"))
       .field("os_version", host::os_release_field("VERSION_ID"));
   w.field("project", "default").field("server", "incus");
@@ -114,7 +138,7 @@ response show_server(api& a, const request& r, const state_view& s) {
     w.field("config", config);
   else
     w.key("config").begin_object().end_object();
-  w.field("api_extensions", announced_extensions())
+  w.field("api_extensions", usable_extensions(s))
       .field("api_status", "stable")
       .field("api_version", "1.0");
   w.field("auth", trusted ? "trusted" : "untrusted").field("public", false);
@@ -180,9 +204,10 @@ status move_listeners(api& a, const request& r, const string_map& sent) {
 status check_transfer_keys(const state_view& s, const string_map& sent) {
   if (s.only<cluster>().value_or(cluster{}).level >= levels::sixth) return ok();
   for (const std::string key :
-       {"cluster.move_bandwidth", "cluster.sync_bandwidth", "cluster.transfer_address",
-        "cluster.drill.schedule", "cluster.drill.vault_schedule", "cluster.healing_suspended",
-        "cluster.healing_watchdog", "cluster.healing_watchdog_timeout"})
+       {"network.hwaddr_pattern", "cluster.move_bandwidth", "cluster.sync_bandwidth",
+        "cluster.transfer_address", "cluster.drill.schedule", "cluster.drill.vault_schedule",
+        "cluster.healing_suspended", "cluster.healing_watchdog", "cluster.healing_watchdog_timeout",
+        "instances.tpm.platform_cert", "instances.tpm.platform_key"})
     if (!value_in(sent, key).empty())
       return fail(errc::bad_request, "Cannot set " + key + ": upgrade all cluster members first");
   return ok();
@@ -198,6 +223,28 @@ status check_scriptlet(api& a, const string_map& wanted) {
   if (good) return good;
   return fail(good.error().code,
               "cannot set '" + std::string(key) + "' to '…': " + good.error().detail);
+}
+
+bool changes_authorization(const string_map& next, const string_map& stored) {
+  const auto differs = [&](const auto& item) {
+    const auto& key = item.first;
+    return (key.starts_with("authorization.") || key == "core.trust_ca_certificates") &&
+           value_in(next, key) != value_in(stored, key);
+  };
+  return std::ranges::any_of(next, differs) || std::ranges::any_of(stored, differs);
+}
+
+status check_authorization(api& a, const string_map& next, const string_map& stored) {
+  if (a.server().local_view()->only<cluster>().value_or(cluster{}).level < levels::sixth)
+    return fail(errc::bad_request,
+                "Cannot set authorization.* or core.trust_ca_certificates: upgrade all cluster "
+                "members first");
+  if (const std::string key = "core.trust_ca_certificates";
+      !value_in(next, key).empty() && !stored.contains(key) && !a.authority().is_configured())
+    return fail(errc::bad_request, "Cannot set " + key +
+                                       ": put the CA's certificate into server.ca in the data "
+                                       "directory of each member, and restart musterd");
+  return a.authorization().check(next);
 }
 
 /// Of the keys that name volumes, what they were before a change; empty: it changes none.
@@ -262,6 +309,11 @@ response change_config(api& a, const request& r) {
         !good)
       return error(good.error());
   }
+  auto next = checked->global;
+  if (r.method != "PUT") next.insert(kept.config.begin(), kept.config.end());
+  const bool affects_rights = changes_authorization(next, kept.config);
+  if (auto good = affects_rights ? check_authorization(a, next, kept.config) : ok(); !good)
+    return error(good.error());
   const auto before = a.addresses().now();  // what If-Match speaks of
   const auto how = [&a, before, sent, checked = *checked](const request& q,
                                                           const state_view& s) -> api::change {
@@ -292,7 +344,7 @@ response change_config(api& a, const request& r) {
     return {std::move(change), std::move(done)};
   };
   if (auto moved = move_listeners(a, r, sent); !moved) return error(moved.error());
-  return a.changing(r, how);
+  return affects_rights ? a.change_everywhere(r, how) : a.changing(r, how);
 }
 
 }  // namespace

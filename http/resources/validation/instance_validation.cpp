@@ -5,6 +5,7 @@
 #include "actors/state/networks/network_checks.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
+#include "actors/state/volumes.hpp"
 #include "actors/workflows/placement/vm_support.hpp"
 #include "http/config/device_keys.hpp"
 #include "http/config/instance_keys.hpp"
@@ -18,6 +19,27 @@
 namespace muster::http {
 
 namespace {
+
+/// Returns why the instance cannot have a disk; empty if it can.
+/// @param is_added whether the disk is added to an existing instance. Copies and restored instances
+/// keep their disks.
+std::string vm_disk_conflict(const state_view& s, const instance& i, const string_map& device,
+                             bool is_added) {
+  if (value_in(device, "type") != "disk") return {};
+  for (const auto& [key, value] : device)
+    if (!is_machine(i) && key.starts_with("limits.") && key.ends_with(".burst"))
+      return key + " needs a virtual machine";
+  if (!is_added || units::is_true(value_in(device, "readonly"))) return {};
+  const auto v = state::find_volume(s, home_of(s, i.head.project, "storage.volumes"),
+                                    value_in(device, "pool"), i.owner, value_in(device, "source"));
+  if (!v || v->content != "block" || units::is_true(value_in(v->config, "security.shared")))
+    return {};
+  for (const auto& user : state::users_of_volume(s, *v))
+    if (std::holds_alternative<instance>(user) && head_of(user).id != i.head.id)
+      return "the block volume is attached to another instance: detach it there, or set "
+             "security.shared on the volume";
+  return {};
+}
 
 /// Returns the entries of `after` that are new or changed.
 template <class Map>
@@ -73,7 +95,7 @@ status check_generated_addresses(const state_view& s, const instance& i,
                                  const device_map& devices) {
   for (const auto& [name, device] : devices) {
     const auto wanted = text_rules::lower(value_in(device, "hwaddr"));
-    if (!wanted.starts_with(generated_mac_prefix)) continue;
+    if (wanted.empty()) continue;
     const auto link = state::link_of(device);
     bool is_taken = false;
     const auto look = [&](const instance& other) {
@@ -112,6 +134,10 @@ status check_all_devices(const state_view& s, const instance* before, const inst
   if (auto good = check_pools_and_networks(s, i.head.project, changed_devices); !good) return good;
   if (auto good = check_generated_addresses(s, i, changed_devices); !good) return good;
   if (auto good = check_forwards(devices); !good) return good;
+  for (const auto& [name, device] : changed_devices)
+    if (const auto why = vm_disk_conflict(s, i, device, stays && !old.contains(name)); !why.empty())
+      return fail(errc::bad_request,
+                  "Invalid devices: Device validation failed for \"" + name + "\": " + why);
   return check_paths(s, i, changed_devices);
 }
 

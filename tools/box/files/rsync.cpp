@@ -210,7 +210,9 @@ status copy_to_tree(const std::string& root, const std::string& to,
 
 }  // namespace
 
-status keep_rsynced(const box::rsync_keep& request, const std::function<void()>& tell) {
+status keep_rsynced(const box::rsync_keep& request,
+                    const std::function<status(const std::string& root)>& sanitize,
+                    const std::function<void()>& tell) {
   const auto gathered = gathered_in(request.target);
   const auto root = gathered + "/rootfs";
   const auto directory = container_directory(request.target.data_dir, request.target.id);
@@ -219,6 +221,7 @@ status keep_rsynced(const box::rsync_keep& request, const std::function<void()>&
   std::error_code failed;
   if (!fs::is_directory(fs::symlink_status(root, failed)))
     return fail(errc::bad_request, "the remote server sent no rootfs");
+  if (auto clean = sanitize(root); !clean) return clean;
   fs::create_directories(fs::path(to).parent_path(), failed);
   auto settled = !request.is_last ? copy_to_tree(root, to, tell) : settle_root(gathered, to);
   return settled ? disk.sync() : settled;

@@ -11,7 +11,9 @@ namespace muster::instances {
 status seed_rsync(const box::rsync_seed& request, layout how, const std::function<void()>& tell);
 status give_rsync(const box::rsync_send& request, layout how);
 status take_rsync(const box::rsync_receive& request, layout how);
-status keep_rsynced(const box::rsync_keep& request, const std::function<void()>& tell);
+status keep_rsynced(const box::rsync_keep& request,
+                    const std::function<status(const std::string& root)>& sanitize,
+                    const std::function<void()>& tell);
 status give_folder(const box::rsync_send_directory& request);
 status take_into_folder(const box::rsync_receive_directory& request);
 

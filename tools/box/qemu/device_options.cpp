@@ -63,6 +63,7 @@ arguments disk_device(const std::string& name, const vm_device& one, const base_
   arguments all{{"id", drive_id_of(name, one)}, {"drive", backend_id_of(name, one)}};
   const auto add = [&](const arguments& more) { all.insert(all.end(), more.begin(), more.end()); };
   if (one.boot != 0) all.emplace_back("bootindex", one.boot);
+  if (one.attributes.contains("shared")) all.emplace_back("share-rw", true);
   if (model.place == vm_place::scsi)
     add({{"driver", "scsi" + medium},
          {"bus", "scsi.0"},

@@ -1,5 +1,6 @@
 #include "tools/box/qemu/disk_files.hpp"
 
+#include "actors/host/qemu/hardware_file.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
@@ -251,6 +252,37 @@ status extract_vm_backup(const box::unpack_backup& request, const progress_callb
     if (storage::rename_tree(to + ".new", to) != 0) return errno_failure("create " + to);
   }
   return disk.sync();
+}
+
+status sanitize_received_files(const std::string& tree, bool keeps_memory) {
+  const auto restrict_to_root = [](const fs::path& path, mode_t mode) {
+    return ::chown(path.c_str(), 0, 0) == 0 && ::chmod(path.c_str(), mode) == 0;
+  };
+  std::error_code failed;
+  if (!restrict_to_root(tree, 0700)) return errno_failure("change the owner of " + tree);
+  for (const std::string below : {"", "templates/", "tpm/", "state/"}) {
+    if (!path_exists(tree + "/" + below)) continue;
+    for (const auto& entry : fs::directory_iterator(tree + "/" + below, failed)) {
+      const auto name = below + entry.path().filename().string();
+      const auto type = entry.symlink_status(failed).type();
+      const bool is_directory = type == fs::file_type::directory;
+      const bool is_expected =
+          is_directory
+              ? name == "templates" || name == "tpm" || (name == "state" && keeps_memory)
+              : type == fs::file_type::regular &&
+                    ("/" + name == root_name || below == "state/" ||
+                     (is_auxiliary_file(name) && entry.file_size(failed) <= small_bytes_max));
+      if (!is_expected) fs::remove_all(entry.path(), failed);
+      if (failed || (is_expected && !restrict_to_root(entry.path(), is_directory ? 0700 : 0600)))
+        return errno_failure("check the received file " + name);
+    }
+    if (failed) return errno_failure("read " + tree);
+  }
+  if (::rename((tree + saved_state_name).c_str(), (tree + received_state_name).c_str()) != 0 &&
+      errno != ENOENT)
+    return errno_failure("rename the received memory");
+  return path_exists(tree + root_name) ? ok()
+                                       : fail(errc::bad_request, "the remote server sent no disk");
 }
 
 }  // namespace muster::instances::vms

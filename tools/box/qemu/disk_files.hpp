@@ -25,4 +25,7 @@ status pack_vm_image(const box::publish& request);
 status pack_vm_backup(const box::backup& request);
 status extract_vm_backup(const box::unpack_backup& request, const progress_callback& report);
 
+/// Reduces the files that another server has sent to the regular files of a VM, owned by root.
+status sanitize_received_files(const std::string& tree, bool keeps_memory);
+
 }  // namespace muster::instances::vms

@@ -1,6 +1,7 @@
 #include "tools/box/qemu/hotplug.hpp"
 
 #include "actors/host/instance_devices/device_rules.hpp"
+#include "actors/host/limits/disk_bursts.hpp"
 #include "actors/host/limits/rates.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/qemu_migration.hpp"
@@ -18,6 +19,7 @@
 #include <fcntl.h>
 #include <linux/openat2.h>
 #include <numeric>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <thread>
@@ -35,6 +37,13 @@ status with_device_name(const std::string& name, const status& how) {
 status apply_disk_rate_limits(qmp& to, const std::string& name, const vm_device& one) {
   const auto read = disk_rate_of(value_in(one.limits, "read")).value_or(disk_rate{});
   const auto write = disk_rate_of(value_in(one.limits, "write")).value_or(disk_rate{});
+  const auto read_burst = disk_rate_of(value_in(one.limits, "read.burst")).value_or(disk_rate{});
+  const auto write_burst = disk_rate_of(value_in(one.limits, "write.burst")).value_or(disk_rate{});
+  const auto length = [&](const std::string& direction, std::uint64_t burst) -> std::uint64_t {
+    return burst == 0
+               ? 1
+               : burst_seconds(value_in(one.limits, direction + ".burst.length")).value_or(1);
+  };
   const std::uint64_t none = 0;
   const bool is_virtio = value_in(one.attributes, "bus") == "virtio-blk";
   return to.execute("block_set_io_throttle",
@@ -44,12 +53,20 @@ status apply_disk_rate_limits(qmp& to, const std::string& name, const vm_device&
                      {"bps_rd", read.bytes},
                      {"bps_wr", write.bytes},
                      {"iops_rd", read.operations},
-                     {"iops_wr", write.operations}});
+                     {"iops_wr", write.operations},
+                     {"bps_rd_max", read_burst.bytes},
+                     {"bps_rd_max_length", length("read", read_burst.bytes)},
+                     {"bps_wr_max", write_burst.bytes},
+                     {"bps_wr_max_length", length("write", write_burst.bytes)},
+                     {"iops_rd_max", read_burst.operations},
+                     {"iops_rd_max_length", length("read", read_burst.operations)},
+                     {"iops_wr_max", write_burst.operations},
+                     {"iops_wr_max_length", length("write", write_burst.operations)}});
 }
 
 status drop_backing(qmp& to, const std::string& name, const vm_device& one) {
   const auto id = backend_id_of(name, one);
-  if (one.is_host_device()) return ok();
+  if (one.is_host_device() || uses_9p(one)) return ok();
   if (one.kind() == "nic") return to.execute("netdev_del", {{"id", id}});
   // QEMU releases the back end shortly after its device is gone.
   const auto is_removed = [&]() -> result<bool> {
@@ -211,6 +228,9 @@ result<int> open_disk(const container& c, const std::string& name, const vm_devi
                 errno_failure("open " + path).detail);
   if (!S_ISREG(about.st_mode) && !S_ISBLK(about.st_mode))
     return fail(errc::refused, path + " is neither a file nor a block device");
+  if ((!d || d->host_path.empty()) && ::flock(file.fd, LOCK_SH | LOCK_NB) != 0 &&
+      errno == EWOULDBLOCK)
+    return fail(errc::refused, "the disk is exported over NBD: disconnect the NBD client first");
   ::fcntl(file.fd, F_SETFL, flags & ~O_NONBLOCK);
   return std::exchange(file.fd, -1);
 }
@@ -298,6 +318,9 @@ status unplug_device(const hotplug_context& w, const std::string& name, vm_devic
   if (one.place() == vm_place::sata)
     return fail(errc::refused,
                 "a SATA disk cannot be removed while the VM runs: stop the instance first");
+  if (uses_9p(one))
+    return fail(errc::refused,
+                "a 9p directory cannot be removed while the VM runs: stop the instance first");
   // Refuse while the guest is paused: an unplug request cannot be withdrawn, so the guest would
   // still release the device when it resumes.
   if (one.place() == vm_place::pci && one.kind() != "usb" &&

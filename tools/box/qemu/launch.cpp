@@ -1,8 +1,9 @@
 #include "actors/host/limits/cgroups.hpp"
 #include "actors/host/limits/credentials.hpp"
-#include "actors/host/qemu/command_line.hpp"
+#include "actors/host/qemu/nvram.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/running_vm.hpp"
+#include "actors/host/qemu/startup_commands.hpp"
 #include "actors/host/tree.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "storage/data_layout.hpp"
@@ -13,6 +14,7 @@
 #include "tools/box/qemu/cdroms.hpp"
 #include "tools/box/qemu/hotplug.hpp"
 #include "tools/box/qemu/monitor.hpp"
+#include "tools/box/qemu/shares.hpp"
 
 #include <deque>
 #include <fcntl.h>
@@ -70,16 +72,11 @@ status add_sockets(launch_resources& to, const std::string& directory) {
 }
 
 /// Adds the UEFI firmware. The VM's variables start as a copy of Debian's.
-status add_firmware(launch_resources& to, const base_hardware& of, const std::string& tree) {
-  constexpr std::size_t variables_bytes_max = 4U << 20;
+status add_firmware(launch_resources& to, const container& c, const base_hardware& of,
+                    const std::string& tree) {
   if (firmware_code(of).empty()) return ok();
   const auto own = tree + "/" + firmware_variables(of);
-  const auto first =
-      storage::read_file(firmware_directory + firmware_variables(of), variables_bytes_max);
-  if (!first)
-    return fail(errc::refused, "UEFI firmware is missing: install the Debian package ovmf");
-  if (std::error_code none; std::filesystem::file_size(own, none) != first->size())
-    if (auto made = storage::write_file_durably(own, *first); !made) return made;
+  if (auto there = nvram(c, of, tree).create_if_missing(); !there) return there;
   const int fd = ::open(own.c_str(), O_RDWR | O_NOFOLLOW | O_CLOEXEC);
   if (fd < 0) return errno_failure("open " + own);
   to.add("-add-fd", "set=0,fd=" + to.to_qemu(fd));
@@ -129,6 +126,34 @@ status add_oem_strings(launch_resources& to, const container& c) {
   return file >= 0 && storage::write_all(file, *structure)
              ? ok()
              : errno_failure("write the SMBIOS strings");
+}
+
+status add_setup(launch_resources& to, const qemu_setup& setup) {
+  if (!setup.file.empty()) {
+    const int file = ::memfd_create("qemu.conf", MFD_CLOEXEC);
+    to.add("-readconfig", "/proc/self/fd/" + to.to_qemu(file));
+    if (file < 0 || !storage::write_all(file, setup.file))
+      return errno_failure("write QEMU's configuration");
+  }
+  to.words.insert(to.words.end(), setup.words.begin(), setup.words.end());
+  return ok();
+}
+
+/// QEMU takes the directories of 9p devices only on its command line.
+status add_9p_directories(launch_resources& to, const container& c, hardware& of) {
+  for (auto& [name, one] : of.devices) {
+    if (!uses_9p(one)) continue;
+    const auto mount = open_9p_directory(c, name);
+    if (!mount && !may_be_absent(c, name, mount.error()))
+      return fail(errc::refused, "device " + in_quotes(name) + ": " + mount.error().detail);
+    if (!mount)
+      one.slot = absent_slot;
+    else
+      to.add("-fsdev",
+             "local,security_model=mapped-xattr,multidevs=remap,id=" + backend_id_of(name, one) +
+                 ",path=/proc/self/fd/" + to.to_qemu(*mount) + "/.");
+  }
+  return ok();
 }
 
 /// SATA disks must be on the command line, because QEMU cannot add them later.
@@ -217,18 +242,22 @@ void join_cgroups(const container& c, const char* which) {
 
 result<pid_t> launch(const container& c, hardware& of, const std::string& directory,
                      const std::string& tree, bool is_incoming) {
+  const auto setup = customized_setup(c, of.base);
+  if (!setup) return setup.error();
   launch_resources all;
   all.words = {qemu_program};
   auto added = check_host_provides(c);
   if (added) added = add_sockets(all, directory);
-  if (added) added = add_firmware(all, of.base, tree);
+  if (added) added = add_firmware(all, c, of.base, tree);
   if (added && of.base.has_tpm) added = add_tpm(all, c, tree);
   if (added && !of.base.is_basic) added = add_config_share(all, c, directory);
   if (added) added = add_oem_strings(all, c);
   if (added) added = add_sata_disks(all, c, of, directory, tree);
+  if (added) added = add_9p_directories(all, c, of);
+  if (added) added = add_setup(all, *setup);
   if (!added) return added.error();
   if (is_incoming) all.add("-incoming", "defer");
-  for (auto& word : arguments_for(of.base, c)) all.words.push_back(std::move(word));
+
   const storage::descriptor log(
       ::open((directory + "/qemu.log").c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600));
   int ends[2];

@@ -3,6 +3,7 @@
 #include "actors/host/instance_devices/device_rules.hpp"
 #include "actors/host/limits/cgroups.hpp"
 #include "actors/host/qemu/changes.hpp"
+#include "actors/host/qemu/confined_requests.hpp"
 #include "actors/host/qemu/hardware_file.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/qemu_migration.hpp"
@@ -83,6 +84,8 @@ result<hardware> prepare_boot(const container& c, const std::string& run) {
   host.has_kvm = *has_kvm;
   auto all = plan_hardware(c, host, !agent_program().empty());
   if (!all) return all.error();
+  if (all->base.firmware == "bios" && !initial_variables_of(c.config).empty())
+    return fail(errc::bad_request, "the keys initial.* need UEFI: unset them, or security.csm");
   auto done = check_root_size(c);
   for (const auto& n : c.nics)
     if (done) done = probe_neighbours(n);
@@ -115,16 +118,16 @@ status run_qemu(const container& c, bool from_memory) {
     ::kill(*qemu, SIGKILL);
     return answers ? done : answers;
   }
-  done = run_startup_commands(to, c.config, "early");
+  done = run_startup_commands(to, c, all->base, "early");
   if (done) done = assemble({c, dir, tree, to, all->base}, *all);
   if (done) done = store_hardware(dir, *all);
   if (done) done = connect_all(c);
-  if (done) done = run_startup_commands(to, c.config, "pre-start");
+  if (done) done = run_startup_commands(to, c, all->base, "pre-start");
   // The reset lets the firmware see the added devices.
   if (done) done = from_memory ? load_saved_memory(c, to) : to.execute("system_reset");
   if (done) done = discard_saved_state(c);
   if (done) done = to.execute("cont");
-  return done ? run_startup_commands(to, c.config, "post-start") : done;
+  return done ? run_startup_commands(to, c, all->base, "post-start") : done;
 }
 
 std::string file_identity(const std::string& path) {

@@ -8,6 +8,7 @@
 #include "actors/host/qemu/qemu_migration.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/disk/write_all.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/container_files.hpp"
@@ -76,6 +77,8 @@ public:
           agent_.reset(word.channel);
           greeted_ms_ = steady_ms();
           mount_in_guest();
+        } else if (word.what == channels::kind::open) {
+          open_guest_api(word.channel);
         }
       if (all[1].revents != 0 || all[5].revents != 0) forward_console();
       if (all[2].revents != 0 || all[0].revents != 0) read_qmp_events();
@@ -144,6 +147,34 @@ private:
     });
   }
 
+  /// musterd recognizes the VM by the pid of this process.
+  [[nodiscard]] result<int> connect_to_guest_api() const {
+    const auto data_dir = std::filesystem::path(directory_).parent_path().parent_path().string();
+    return connect_to_unix_socket(data_dir + paths::guest_api, "sock");
+  }
+
+  void open_guest_api(std::uint32_t channel) {
+    if ((channel & channels::from_guest) == 0 || agent_.is_congested()) return;
+    if (!agent_.is_full())
+      if (const auto api = connect_to_guest_api()) return agent_.add(channel, *api);
+    agent_.send_frame(channels::kind::close, channel);
+  }
+
+  /// Ends the state Ready of a guest that reboots.
+  void report_reboot() {
+    const auto api = connect_to_guest_api();
+    if (!api) return;
+    in_child(storage::descriptor(*api).fd, [] {
+      constexpr int connection = 3;
+      constexpr int answer_within_ms = 20'000;
+      pollfd answer{connection, POLLIN, 0};
+      if (storage::write_all(connection,
+                             "PATCH /1.0 HTTP/1.1\r\nHost: guest\r\nContent-Length: "
+                             "19\r\n\r\n{\"state\":\"Started\"}"))
+        ::poll(&answer, 1, answer_within_ms);
+    });
+  }
+
   void press_power_button() const {
     if (halt_reason() == halted_by_pause) send_qmp_command("cont");
     send_qmp_command("system_powerdown");
@@ -173,6 +204,7 @@ private:
       if (has_started) write_pid_file();
       if (event == "SHUTDOWN" && said->object("data").text("reason") == "guest-shutdown")
         ::unlink(monitor_pid_file(directory_).c_str());
+      if (event == "RESET" && has_begun_) report_reboot();
       if (has_gone || has_come) {
         agent_.reset(0);
         if (has_come || event != "RESET") agent_.send_frame(channels::kind::hello);

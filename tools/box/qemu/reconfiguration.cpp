@@ -156,6 +156,14 @@ private:
   status add(const std::string& name, vm_device one) {
     if (one.kind() == "root")
       return fail(errc::refused, "the root disk can only be changed while the instance is stopped");
+    if (uses_9p(one) && !was_absent_.contains(name))
+      return fail(errc::refused,
+                  "a 9p directory cannot be added while the VM runs: stop the instance first");
+    if (uses_9p(one)) {
+      one.slot = absent_slot;
+      has_.devices[name] = one;
+      return ok();
+    }
     if (auto valid = one.kind() == "share" && !was_absent_.contains(name) ? check_can_mount(one)
                                                                           : check_device_model(one);
         !valid)

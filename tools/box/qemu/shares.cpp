@@ -20,7 +20,7 @@ namespace muster::instances::vms {
 namespace {
 
 std::string tag_of_share(const std::string& name, const vm_device& one) {
-  constexpr std::size_t name_bytes_max = 30;
+  const std::size_t name_bytes_max = uses_9p(one) ? 25 : 30;
   const bool is_plain = name.size() <= name_bytes_max && std::ranges::all_of(name, [](char c) {
                           return c > ' ' && c != '\\' && c != '#';
                         });
@@ -28,7 +28,7 @@ std::string tag_of_share(const std::string& name, const vm_device& one) {
 }
 
 /// Returns a detached mount of the directory, by which the host enforces `readonly`.
-result<int> mount_of_share(const disk& d) {
+result<int> mount_of_share(const disk& d, int user_namespace = -1) {
   constexpr int flags = O_PATH | O_DIRECTORY | O_CLOEXEC;
   if (d.directory.empty() && d.host_path.empty())
     return fail(errc::not_found, "the device's storage volume is not on this member");
@@ -45,12 +45,22 @@ result<int> mount_of_share(const disk& d) {
     return fail(errno == ENOENT ? errc::not_found : errc::refused,
                 errno_failure("open the directory " + path).detail);
   return copy_mount("/proc/self/fd/" + std::to_string(directory.fd),
-                    {d.is_recursive, d.is_read_only});
+                    {d.is_recursive, d.is_read_only, user_namespace});
+}
+
+/// Returns virtiofsd's option for `io.cache`.
+std::string cache_option(const std::string& mode) {
+  if (virtiofsd_program() != qemu_virtiofsd)
+    return "--cache=" + (mode == "none" ? "never" : mode == "unsafe" ? "always" : mode);
+  return mode == "none"     ? "-ocache=none"
+         : mode == "unsafe" ? "-ocache=always"
+                            : "-ocache=none,timeout=86400";
 }
 
 /// virtiofsd confines itself to the directory. Without CAP_MKNOD, a guest cannot create device
 /// files on the host.
-[[noreturn]] void become_virtiofsd(const hotplug_context& w, int mount, int listener) {
+[[noreturn]] void become_virtiofsd(const hotplug_context& w, int mount, int listener,
+                                   const std::string& cache) {
   constexpr const char* place = "/var";  // any directory serves, in a private mount namespace
   ::setsid();
   join_cgroups(w.c, "container");
@@ -70,6 +80,7 @@ result<int> mount_of_share(const disk& d) {
   else
     words.insert(words.end(), {"--shared-dir", place, "--xattr", "--modcaps=-mknod",
                                "--announce-submounts", "--log-level=warn"});
+  if (!cache.empty()) words.push_back(cache_option(cache));
   if (::chdir("/") == 0 && ::unshare(CLONE_NEWNS) == 0 &&
       ::mount(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr) == 0 &&
       place_mount(mount, place)) {
@@ -81,7 +92,7 @@ result<int> mount_of_share(const disk& d) {
 }
 
 /// Returns the connection to a new virtiofsd.
-result<int> start_virtiofsd(const hotplug_context& w, const disk& d) {
+result<int> start_virtiofsd(const hotplug_context& w, const disk& d, const std::string& cache) {
   const auto copied = mount_of_share(d);
   if (!copied) return copied;
   const storage::descriptor mount(*copied);
@@ -94,18 +105,24 @@ result<int> start_virtiofsd(const hotplug_context& w, const disk& d) {
   if (!listens) return listens;
   const storage::descriptor listener(*listens);
   auto connection = connect_to_unix_socket(w.directory, "share");
-  if (connection && ::fork() == 0) become_virtiofsd(w, mount.fd, listener.fd);
+  if (connection && ::fork() == 0) become_virtiofsd(w, mount.fd, listener.fd, cache);
   return connection;
 }
 
 }  // namespace
 
 status plug_share(const hotplug_context& w, const std::string& name, const vm_device& one) {
-  const auto* d = find_device(w.c.disks, name);
-  const auto connection =
-      d ? start_virtiofsd(w, *d) : fail(errc::not_found, "the device has no source");
-  if (!connection) return connection.error();
   const auto id = backend_id_of(name, one);
+  if (uses_9p(one))
+    return w.to.execute("device_add", {{"driver", "virtio-9p-pci"},
+                                       {"id", "dev-" + id},
+                                       {"fsdev", id},
+                                       {"mount_tag", tag_of_share(name, one)},
+                                       {"bus", "port" + std::to_string(one.slot)}});
+  const auto* d = find_device(w.c.disks, name);
+  const auto connection = d ? start_virtiofsd(w, *d, value_in(one.attributes, "cache"))
+                            : fail(errc::not_found, "the device has no source");
+  if (!connection) return connection.error();
   const auto address =
       argument::object("addr", {{"type", "fd"}, argument::object("data", {{"str", id}})});
   auto done = w.to.pass_descriptor(id, storage::descriptor(*connection).fd);
@@ -130,8 +147,9 @@ std::string mount_request(const vm_device_map& devices) {
   for (const auto& [name, one] : devices)
     if (const auto path = value_in(one.attributes, "path");
         one.kind() == "share" && one.slot != absent_slot)
-      by_path[path] =
-          encode_strings({tag_of_share(name, one), path, one.is_read_only() ? "ro" : "rw"});
+      by_path[path] = encode_strings(
+          {tag_of_share(name, one), path,
+           std::string(one.is_read_only() ? "ro" : "rw") + (uses_9p(one) ? ",9p" : "")});
   std::string request;
   for (const auto& [path, words] : by_path) request += words;
   return request;
@@ -155,6 +173,13 @@ status ask_guest_about_shares(const std::string& run, message_type what,
   auto text = answer->content.substr(0, std::min(answer->content.size() - 1, message_bytes_max));
   std::ranges::replace_if(text, [](unsigned char c) { return c < ' '; }, ' ');
   return fail(errc::refused, text);
+}
+
+result<int> open_9p_directory(const container& c, const std::string& name) {
+  const auto* d = find_device(c.disks, name);
+  const auto owners =
+      d ? user_namespace_of({user_of(c.id), 1}) : fail(errc::not_found, "the device has no source");
+  return owners ? mount_of_share(*d, storage::descriptor(*owners).fd) : owners;
 }
 
 }  // namespace muster::instances::vms

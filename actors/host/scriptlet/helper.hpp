@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/scheduler/scriptlet/frames.hpp"
+#include "actors/host/scriptlet/frames.hpp"
 
 #include <chrono>
 #include <sys/types.h>

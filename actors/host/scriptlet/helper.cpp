@@ -1,4 +1,4 @@
-#include "actors/scheduler/scriptlet/helper.hpp"
+#include "actors/host/scriptlet/helper.hpp"
 
 #include "actors/host/process/process.hpp"
 

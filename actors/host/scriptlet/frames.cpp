@@ -1,4 +1,4 @@
-#include "actors/scheduler/scriptlet/frames.hpp"
+#include "actors/host/scriptlet/frames.hpp"
 
 #include <cstdint>
 #include <cstring>

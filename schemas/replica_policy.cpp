@@ -3,6 +3,7 @@
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/disk_sources.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/shared_pools.hpp"
 
@@ -29,6 +30,9 @@ std::string device_sync_obstacle(const state_view& s, const instance& i,
     if (value_in(device, "type") == "disk" && value_in(device, "path") != "/" &&
         value_in(device, "source").starts_with('/') && value_in(device, "pool").empty())
       return "its device " + in_quotes(name) + " uses a host path";
+  for (const auto& [name, device] : devices)
+    if (is_ceph_disk(device))
+      return "its device " + in_quotes(name) + " uses Ceph storage outside the storage pools";
   for (const auto& v : volumes_of(s, i))
     if (auto why = volume_move_obstacle(v, pool); !why.empty()) return why;
   return {};

@@ -2,7 +2,10 @@
 #include "actors/maintenance/calls.hpp"
 #include "actors/reconcile/instance_spec.hpp"
 #include "actors/state/healing_conditions.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/disk/resource_lock.hpp"
+#include "storage/driver_pools/volume_pools.hpp"
+#include "storage/owners/pool_mark.hpp"
 #include "tools/daemon.hpp"
 #include "tools/log.hpp"
 #include "tools/service/host_shutdown.hpp"
@@ -24,6 +27,10 @@ status daemon::shut_down() {
   if (!ended) log_error(ended.error().detail);
   maintenance::mark_shutdown_finished(with_.data_dir);
   stop_node();
+  for (const auto& name : ended ? storage::own_pools(with_.data_dir) : std::vector<std::string>{})
+    if (const auto pool = storage::volume_pool_at(paths::pool(with_.data_dir, name)))
+      if (const auto closed = pool->driver->close_pool(*pool); !closed)
+        log_error("Failed to close the storage pool " + name + ": " + closed.error().detail);
   ::kill(::getpid(), SIGTERM);
   return ended;
 }

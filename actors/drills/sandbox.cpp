@@ -5,6 +5,7 @@
 #include "actors/host/limits/user_ids.hpp"
 #include "actors/instances/drivers/drivers.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/disk_sources.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
@@ -23,6 +24,7 @@ namespace {
 namespace fs = std::filesystem;
 
 bool reaches_host(const string_map& device) {
+  if (is_ceph_disk(device)) return true;
   const auto type = value_in(device, "type");
   if (type == "disk")
     return value_in(device, "source").starts_with('/') && value_in(device, "pool").empty();

@@ -1,5 +1,6 @@
 #include "actors/instances/volume_maintenance.hpp"
 
+#include "actors/instances/drivers/image_volumes.hpp"
 #include "actors/instances/holding.hpp"
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/shared_maintenance.hpp"
@@ -7,6 +8,7 @@
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/disk_sources.hpp"
 #include "schemas/shared_pools.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/trash.hpp"
@@ -240,6 +242,7 @@ void maintain_volumes(
       discard_moved_files(*with, moved, {});
       *is_asking = false;
     });
+  remove_deleted_image_volumes(state_of(*with), with->data_dir);
   for (const auto& v : me.view->referring<volume>(by_id(table::member, me.self))) {
     const auto pool = state::pool_name(*me.view, v);
     const bool is_local = !is_shared_pool(*me.view, pool);
@@ -265,6 +268,23 @@ void maintain_volumes(
             else if (owed)
               resolve_deferred_snapshot(*with, self, v);
           });
+  }
+}
+
+void record_initial_copies(const instances_settings& with, const container& c) {
+  for (const auto& d : c.disks) {
+    const auto me =
+        value_in(c.config, initial_copy_key(d.device)) == "due" ? with.acting() : std::nullopt;
+    if (!me) continue;
+    for (auto v : me->view->all<volume>()) {
+      if (!d.directory.ends_with("/" + v.uuid) ||
+          std::exchange(v.config[initial_copied_key], "true") == "true")
+        continue;
+      if (const auto done = with.write(replace_object{v, v.head.modified}, {}, "initial.copy");
+          !done)
+        with.log("Failed to record the initial copy of volume " + v.name +
+                 "; the next start tries again: " + done.error().detail);
+    }
   }
 }
 

@@ -33,4 +33,7 @@ constexpr const char* snapshot_waits = "Scheduled snapshot of a storage volume w
 /// files.
 constexpr const char* files_wait = "Former files of a storage volume are kept";
 
+/// After a container has started, marks the volumes to which `initial.copy` was applied.
+void record_initial_copies(const instances_settings& with, const container& c);
+
 }  // namespace muster::instances

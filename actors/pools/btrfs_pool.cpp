@@ -1,4 +1,5 @@
 #include "actors/host/process/process.hpp"
+#include "actors/host/volume_drivers/common/file_system_options.hpp"
 #include "actors/pools/btrfs_health.hpp"
 #include "actors/pools/pool_driver.hpp"
 #include "actors/pools/pool_places.hpp"
@@ -34,6 +35,19 @@ constexpr auto mount_time_max = 30s;
 constexpr std::uint64_t size_least = 5ULL << 30;
 constexpr std::uint64_t size_most = 30ULL << 30;
 constexpr std::uint64_t size_smallest = 110ULL << 20;  // mkfs.btrfs takes no less
+
+bool is_create_options(std::string_view text) {
+  const auto words = host::parse_create_options("btrfs", text);
+  return words && std::ranges::count(*words, "-L") == 0;  // the label is the name of the pool
+}
+
+result<std::string> format_btrfs(const pool_request& w, const std::string& target) {
+  auto command = host::parse_create_options("btrfs", w.value("btrfs.create_options"));
+  if (!command) return command.error();
+  command->insert(command->begin(), {"mkfs.btrfs", "-q"});
+  command->insert(command->end(), {"-L", w.name, target});
+  return run_program(*command, make_time_max, btrfs_package);
+}
 
 std::string file_of(const pool_request& w) {
   return w.data_dir + paths::disks + "/" + w.name + ".img";
@@ -99,8 +113,7 @@ status make_file(const pool_request& w, const std::string& size) {
       ::open(unfinished.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (made.fd < 0 || ::ftruncate(made.fd, static_cast<off_t>(bytes)) != 0)
     return fail(errc::refused, "cannot create " + unfinished + ": " + std::strerror(errno));
-  auto formatted =
-      run_program({"mkfs.btrfs", "-q", "-L", w.name, unfinished}, make_time_max, btrfs_package);
+  auto formatted = format_btrfs(w, unfinished);
   if (!formatted) {
     fs::remove(unfinished, failed);
     return formatted.error();
@@ -121,7 +134,7 @@ status make_on_device(const pool_request& w, const std::string& device) {
   if (is_to_be_wiped(w))
     if (auto wiped = run_program({"wipefs", "-a", device}, mount_time_max); !wiped)
       return wiped.error();
-  auto made = run_program({"mkfs.btrfs", "-q", "-L", w.name, device}, make_time_max, btrfs_package);
+  auto made = format_btrfs(w, device);
   return made ? ok() : status(made.error());
 }
 
@@ -312,6 +325,12 @@ pool_driver btrfs_driver() {
              harmless,
              denied,
              "Size of the loop file that holds the pool"},
+            {"btrfs.create_options",
+             {"string", is_create_options},
+             acts,
+             harmless,
+             denied,
+             "Additional options of mkfs.btrfs for a block device or loop file"},
             {mount_options_key,
              {"string", is_mount_options},
              acts,

@@ -9,12 +9,14 @@
 #include "storage/driver_pools/shared_storage.hpp"
 #include "storage/driver_volumes/anchors.hpp"
 #include "storage/driver_volumes/mount_points.hpp"
+#include "storage/driver_volumes/volumes.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/sizes/driver_limits.hpp"
 
 #include <cstring>
 #include <filesystem>
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /// Sets up and removes the pools of all volume drivers.
@@ -26,8 +28,22 @@ storage::pool_source volume_source_of(const pool_request& request) {
   const auto file = request.data_dir + paths::disks + "/" + request.name + ".img";
   auto config = request.config;
   config["source"] = source_of(request, file);
-  return {request.name,    config,        file, !request.before && !request.was_made,
-          request.cluster, request.server};
+  return {request.name,
+          config,
+          file,
+          !request.before && !request.was_made,
+          request.cluster,
+          request.server,
+          request.before.value_or(string_map{})};
+}
+
+/// Devices are compared by number, because the mount table keeps the old name of a renamed device.
+bool is_mount_of(const std::string& place, const std::string& source) {
+  if (!source.starts_with('/')) return storage::source_mounted_on(place) == source;
+  struct stat device{};
+  struct stat root{};
+  return ::stat(source.c_str(), &device) == 0 && ::stat(place.c_str(), &root) == 0 &&
+         device.st_rdev == root.st_dev;
 }
 
 result<storage::opened_pool> mount_volume_pool(const storage::volume_driver& of,
@@ -51,7 +67,7 @@ result<storage::opened_pool> mount_volume_pool(const storage::volume_driver& of,
   const auto active = of.activate({&of, place, opened->location}, nullptr);
   if (!active) return active.error();
   if (auto mounted = storage::mount_for_all(*active, place); !mounted) return mounted.error();
-  if (was_mounted && storage::source_mounted_on(place) != active->source)
+  if (was_mounted && !is_mount_of(place, active->source))
     return fail(errc::refused, "another file system is mounted on " + place + ": unmount it");
   return opened;
 }
@@ -74,7 +90,7 @@ result<string_map> make_volume_pool(const storage::volume_driver& of, const pool
     return claimed.error();
   }
   const storage::volume_pool pool{&of, place, opened->location};
-  if (const auto registered = storage::register_volume_pool(pool); !registered)
+  if (const auto registered = storage::register_volume_pool(pool, request.config); !registered)
     return registered.error();
   // One damaged volume must not make the pool unavailable. The periodic maintenance reports the
   // error.
@@ -167,7 +183,9 @@ pool_driver volume_pool_driver(const storage::volume_driver& of) {
     if (!storage::outage_of(*pool).empty()) return ok();
     const auto maintained = storage::maintain_volume_pool(*pool);
     const auto grown = storage::grow_block_volumes(*pool);
-    return maintained ? grown : maintained;
+    const auto freed = storage::cancel_reservations_in_trash(*pool);
+    if (!maintained) return maintained;
+    return grown ? freed : grown;
   };
   return d;
 }

@@ -101,7 +101,7 @@ public:
   status fetch_files(const repository& repo, const std::string& id) {
     std::vector<std::string> paths;
     for (const auto& v : plan_.volumes) {
-      const volumes::place place{ctx_.server().data_dir(), v.pool, v.row.uuid};
+      const volumes::place place{ctx_.server().data_dir(), v.pool, v.row.uuid, v.row.config};
       if (auto made = volumes::make(place, cluster_of(*current_view())); !made) return made;
       auto held = volumes::volume_lock::take(place.directory());
       if (!held) return held.error();

@@ -66,7 +66,7 @@ public:
         for (const auto& one : std::next(of_members.begin(), static_cast<long>(n))->second) {
           if (!is_leader_with_quorum(ctx_) || !job_.check()) return;
           job_.progress("Saving " + one.shown, ++begun, all.size());
-          save(one);
+          save_wherever_it_is(one);
         }
       };
     });
@@ -164,6 +164,22 @@ private:
       out.error += "; " + owner.name + ": " + owner_error;
     if (out.error.empty() || ctx_.server().local_view()->get(one.key))
       record_status(std::move(n), one.shown, owner.name, saver, out);
+  }
+
+  /// Follows a subject that changes its project, and with that its key, before or during its
+  /// backup.
+  void save_wherever_it_is(vault_subject one) {
+    for (int attempt = 0; attempt < 3; ++attempt) {
+      save(one);
+      const auto s = ctx_.server().local_view();
+      if (s->get(one.key)) return;
+      const auto all = subjects_of(*s, plan_);
+      const auto moved = std::ranges::find(all, one.name, &vault_subject::name);
+      if (moved == all.end())
+        return;  // it was deleted, or the vault does not cover its new project
+      one = *moved;
+    }
+    record_problem(one.shown + " is not saved: it keeps changing its project");
   }
 
   void record_status(vault_note n, const std::string& shown, const std::string& owner,

@@ -46,7 +46,8 @@ MUSTER_MESSAGE(workflows::calls::receive_refresh, ReceiveRefresh, (what, What), 
 MUSTER_MESSAGE(workflows::calls::end_refresh, EndRefresh, (what, What),
                (excludes_older, ExcludesOlder))
 MUSTER_PART(workflows::calls::volume_directories, (pool, Pool), (uuids, Uuids))
-MUSTER_MESSAGE(workflows::calls::receive_volumes, ReceiveVolumes, (what, What))
+MUSTER_MESSAGE(workflows::calls::receive_volumes, ReceiveVolumes, (what, What),
+               (driver_keys, DriverKeys))
 MUSTER_MESSAGE(workflows::calls::check_volumes, CheckVolumes, (what, What))
 MUSTER_MESSAGE(workflows::calls::keep_volumes, KeepVolumes, (what, What))
 MUSTER_MESSAGE(workflows::calls::drop_volumes, DropVolumes, (what, What),

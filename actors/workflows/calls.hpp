@@ -160,6 +160,7 @@ struct volume_directories {
 /// Uploads the files of a volume and its snapshots.
 struct receive_volumes {
   volume_directories what{};
+  std::string driver_keys{};  ///< KEY=VALUE lines
 };
 /// Checks that the uploaded files exist.
 struct check_volumes {

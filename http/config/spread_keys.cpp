@@ -5,7 +5,9 @@
 #include "http/config/volume_keys.hpp"
 #include "http/extensions/extensions.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "storage/driver_pools/driver_keys.hpp"
 
 namespace muster::http {
 
@@ -130,8 +132,10 @@ void fill_defaults(const spread_noun& n, std::string_view kind, const state_view
 }
 
 status check_keys_known_to_all(const state_view& s, const string_map& config) {
-  for (const std::string key : {"bridge.multicast_snooping", "ipv6.ra", "btrfs.compression",
-                                "volume.btrfs.compression", "btrfs.mount_options"})
+  for (const std::string key :
+       {"bridge.multicast_snooping", "ipv6.ra", "btrfs.compression", "volume.btrfs.compression",
+        "btrfs.mount_options", "btrfs.create_options", "security.unmapped",
+        "volume.security.unmapped"})
     if (!value_in(config, key).empty() &&
         s.only<cluster>().value_or(cluster{}).level < levels::sixth)
       return fail(errc::bad_request, "Cannot set " + key + ": upgrade all cluster members first");
@@ -143,14 +147,26 @@ status check_pool_keys_apply(const object& row, const string_map* before) {
   const bool has_errors = std::ranges::any_of(spread_of(row)->parts, [](const auto& one) {
     return one.second.state == part_state::errored;
   });
-  for (const auto& [id, p] : spread_of(row)->parts)
-    if (const auto source = value_in(p.config, "source");
-        config.contains("btrfs.mount_options") && !source.empty() && !source.starts_with("/dev/") &&
-        !source.ends_with(".img"))
-      return fail(errc::bad_request, "btrfs.mount_options does not apply to the directory " +
-                                         source + ": change the mount of its file system instead");
-  for (const std::string key : {"lvm.metadata_size", "lvm.thinpool_metadata_size",
-                                "volume.lvm.stripes", "volume.lvm.stripes.size"})
+  for (const auto& [id, p] : spread_of(row)->parts) {
+    const auto source = value_in(p.config, "source");
+    for (const std::string key : {"btrfs.mount_options", "btrfs.create_options"})
+      if (config.contains(key) && !source.empty() && !source.starts_with("/dev/") &&
+          !source.ends_with(".img"))
+        return fail(errc::bad_request, key + " does not apply to the directory " + source +
+                                           ": change its file system or mount instead");
+    if (units::is_true(value_in(config, "zfs.export")) && source.find('/') != source.npos &&
+        !source.starts_with('/') && source.find('=') == source.npos)
+      return fail(errc::bad_request, "zfs.export does not apply to the dataset " + source +
+                                         ": its zpool may have other users");
+  }
+  if (const auto* pool = std::get_if<storage_pool>(&row)) {
+    string_map defaults;
+    storage::add_driver_defaults(*pool, defaults);
+    if (auto good = check_volume_in_pool(pool->driver, defaults); !good) return good;
+  }
+  for (const std::string key :
+       {"btrfs.create_options", "lvm.metadata_size", "lvm.thinpool_metadata_size",
+        "volume.lvm.stripes", "volume.lvm.stripes.size"})
     if (before && !has_errors && value_in(*before, key) != value_in(config, key))
       return fail(errc::bad_request,
                   key + " cannot be changed: it applies when the pool is created");

@@ -2,8 +2,11 @@
 #include "actors/oidc/tokens.hpp"
 #include "actors/rpc/forwarding.hpp"
 #include "http/extensions/extensions.hpp"
+#include "http/identity/client_authority.hpp"
+#include "http/identity/client_routing.hpp"
 #include "http/identity/oidc_logins.hpp"
 #include "http/routing/api.hpp"
+#include "http/routing/push_secrets.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -33,7 +36,8 @@ bool is_read(const request& r) { return r.method == "GET" || r.method == "HEAD";
 
 /// SFTP is asked for by GET, and writes all the same; single files go by it.
 bool opens_files(const endpoint& asked) {
-  return asked.path.ends_with("/sftp") || asked.path.ends_with("/files");
+  return asked.path.ends_with("/sftp") || asked.path.ends_with("/nbd") ||
+         asked.path.ends_with("/files");
 }
 
 /// `incus webui` shows the page at a port of its user's computer, without TLS, and passes on what
@@ -80,6 +84,7 @@ caller oidc_caller(const request& r, const state_view& s, std::string name,
 
 /// Explains a refusal to a client with grants.
 std::string missing_role(const request& r, const caller& asks) {
+  if (!asks.denial.empty()) return ": " + asks.denial;
   if (!asks.provider_error.empty()) return ": " + asks.provider_error;
   if (!asks.roles || !r.way || r.way->row->may == open_to::members) return {};
   if (asks.roles->empty()) return ": you have no role. Ask an admin to run muster access grant";
@@ -94,9 +99,20 @@ std::string missing_role(const request& r, const caller& asks) {
   return needs + " in project " + in_quotes(api::project_asked(r));
 }
 
+std::vector<std::string> projects_in_header(const std::string& header) {
+  std::vector<std::string> all;
+  for (const auto& item : units::list(header))
+    if (auto name = percent_decode(item, false); name && !name->empty()) all.push_back(*name);
+  return all;
+}
+
 /// Restores the projects of a restricted client for a step of its request. The list can be too long
 /// for a header.
 void restore_projects(const request& r, const state_view& s, requestor& who) {
+  if (rpc::has_inline_rights(who)) {
+    who.projects = projects_in_header(r.header("x-muster-asked-projects"));
+    return;
+  }
   const auto client = s.row<certificate>({}, who.certificate_id);
   who.role = named_in<access_role>(state::role_names, r.header("x-muster-asked-role"))
                  .value_or(access_role::none);
@@ -178,7 +194,8 @@ void api::take_identity(request& r) const {
   for (const std::string prefix : {"x-incus-forwarded-", "x-muster-asked-"}) {
     const auto first = r.headers.lower_bound(prefix);
     if (first == r.headers.end() || !first->first.starts_with(prefix) || is_of_member(r)) continue;
-    for (const char* name : {"username", "protocol", "address", "rights", "grants", "role"})
+    for (const char* name :
+         {"username", "protocol", "address", "rights", "grants", "role", "projects"})
       r.headers.erase(prefix + name);
   }
 }
@@ -191,8 +208,10 @@ caller api::rights_by_token(const request& r) const {
             .token_error = token->is_bearer ? token->user.error().detail : "",
             .needs_provider = token->needs_provider};
   const auto view = node_.local_view();
-  return oidc_caller(r, *view, token->user->name,
-                     state::grants_of_user(*view, token->user->name, token->user->groups));
+  auto client = oidc_caller(r, *view, token->user->name,
+                            state::grants_of_user(*view, token->user->name, token->user->groups));
+  client.claims = token->user->claims;
+  return client;
 }
 
 std::vector<std::string> api::log_in(request& r) {
@@ -206,20 +225,50 @@ std::vector<std::string> api::log_in(request& r) {
   return {};
 }
 
-/// A client for which a member speaks has the rights that it has here.
+bool api::is_trusted_by_authority(const peer_info& peer) const {
+  return authority_->is_configured() &&
+         units::is_true(value_in(server_config_now(), "core.trust_ca_certificates")) &&
+         authority_->verify(peer.certificate) == client_authority::verdict::issued;
+}
+
+caller api::rights_by_credentials(const request& r, const node::trusted* known) const {
+  if (r.peer.is_unix || (!known && is_trusted_by_authority(r.peer))) return {access::full, {}};
+  if (!known) return rights_by_token(r);
+  if (authority_->verify(known->client->pem) != client_authority::verdict::revoked)
+    return client_of(r, *known);
+  const auto& loaded = authority_->load_status();
+  return {.projects = {},
+          .denial = loaded ? "the CA has revoked the certificate" : loaded.error().detail};
+}
+
 caller api::rights_of(const request& r) const {
-  if (r.peer.is_unix) return {access::full, {}};
-  auto who = r.peer.fingerprint.empty() ? std::nullopt : node_.find_trusted(r.peer.fingerprint);
-  if (!who) return rights_by_token(r);
-  if (!who->member) return client_of(r, *who);
+  if (is_local_administrator(r)) return {access::full, {}};
+  const auto known =
+      r.peer.fingerprint.empty() ? std::nullopt : node_.find_trusted(r.peer.fingerprint);
+  if (known && known->member) return forwarded_rights(r);
+  if (auto pushed = known ? std::nullopt : rights_by_push_secret(r)) {
+    pushed->is_scripted = false;  // the scriptlet has allowed the push when the secret was issued
+    return *std::move(pushed);
+  }
+  return routed(r, rights_by_credentials(r, known ? &*known : nullptr), server_config_now());
+}
+
+/// A client for which a member speaks has the rights that it has here, unless the request carries
+/// them.
+caller api::forwarded_rights(const request& r) const {
   const auto protocol = r.header("x-incus-forwarded-protocol");
   if (protocol.empty()) return {access::member, {}};
+  if (requestor sent; rpc::read_rights(r.header("x-incus-forwarded-rights"), sent)) {
+    if (sent.kind == principal_kind::restricted)
+      return {access::restricted, projects_in_header(r.header("x-incus-forwarded-projects")), true};
+    return {sent.kind == principal_kind::administrator ? access::full : access::none, {}};
+  }
   if (protocol == "unix") return {access::full, {}};
   if (protocol == oidc_protocol)
     return oidc_caller(r, *node_.local_view(), r.header("x-incus-forwarded-username"),
                        rpc::parse_grant_list(r.header("x-incus-forwarded-grants")));
   if (protocol != "tls") return {};
-  who = node_.find_trusted(r.header("x-incus-forwarded-username"));
+  const auto who = node_.find_trusted(r.header("x-incus-forwarded-username"));
   if (!who) return {};
   return who->member ? caller{access::member, {}} : client_of(r, *who);
 }
@@ -251,6 +300,8 @@ requestor api::principal_of(const request& r, const caller& rights) const {
 const caller& api::authenticate(request& r) const {
   take_identity(r);
   auto resolved = rights_of(r);
+  if (resolved.is_scripted)
+    resolved = authorization_->authorize(*node_.local_view(), r, std::move(resolved));
   resolved.who = principal_of(r, resolved);
   r.principal = std::make_shared<const caller>(std::move(resolved));
   return *r.principal;
@@ -263,7 +314,8 @@ requestor api::requestor_of(const request& r) {
 }
 
 bool api::is_stranger(const peer_info& peer) const {
-  return !peer.is_unix && (peer.fingerprint.empty() || !node_.find_trusted(peer.fingerprint));
+  return !peer.is_unix && (peer.fingerprint.empty() || !node_.find_trusted(peer.fingerprint)) &&
+         !is_trusted_by_authority(peer);
 }
 
 std::vector<connection_share> api::shares_of(const peer_info& peer) const {
@@ -275,12 +327,18 @@ std::vector<connection_share> api::shares_of(const peer_info& peer) const {
 }
 
 std::optional<std::vector<connection_share>> api::shares_by_token(const request& r) const {
+  if (const auto pushed = rights_by_push_secret(r))
+    return pushed->may == access::restricted ? shares_in(pushed->projects)
+                                             : std::vector<connection_share>{};
   auto peer = r.peer;
   if (auto signer = token_signer(node_, r)) {
     peer.fingerprint = *std::move(signer);
     return shares_of(peer);
   }
   const auto roles = is_stranger(r.peer) ? rights_by_token(r).roles : nullptr;
+  if (const auto route = roles ? client_route("oidc", server_config_now()) : "";
+      route == "allow" || route == "scriptlet")
+    return route == "allow" ? shares_in({every_project}) : shares_in({});
   if (!roles || roles->empty()) return std::nullopt;
   return shares_in(roles->projects_with(access_role::viewer));
 }
@@ -441,6 +499,7 @@ admission api::admit(request& r) const {
   if (!is_upload(r)) a.body_bytes_max = bounds::body_bytes_max;
   const auto asks = rights_of(r);
   if (asks.may == access::none && is_of_member(r)) return a;  // it may be known after a read index
+  if (asks.is_scripted) return a;  // the scriptlet may block, so it runs with the handler
   if (!asks.needs_provider) a.refusal = refused(r, asks);
   if (a.refusal && a.refusal->status == 403) audit_denial(r, asks);
   if (asks.may == access::none) {

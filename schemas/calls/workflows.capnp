@@ -34,7 +34,7 @@ struct BeginRefresh { what @0 :Refresh; }
 struct ReceiveRefresh { what @0 :Refresh; how @1 :UInt8; isDifference @2 :Bool; }
 struct EndRefresh { what @0 :Refresh; excludesOlder @1 :Bool; }
 struct VolumeDirectories { pool @0 :Text; uuids @1 :List(Text); }
-struct ReceiveVolumes { what @0 :VolumeDirectories; }
+struct ReceiveVolumes { what @0 :VolumeDirectories; driverKeys @1 :Text; }
 struct CheckVolumes { what @0 :VolumeDirectories; }
 struct KeepVolumes { what @0 :VolumeDirectories; }
 struct DropVolumes { what @0 :VolumeDirectories; isUnrecorded @1 :Bool; }

@@ -11,13 +11,16 @@ failure unsupported_by(const volume_driver& driver, const char* what) {
 
 }  // namespace
 
-status volume_driver::set_limit(const volume_pool&, const volume_id&, std::uint64_t) const {
+status volume_driver::set_limit(const volume_pool&, const volume_id&, std::uint64_t,
+                                const string_map&) const {
   return unsupported_by(*this, "size limits");
 }
-status volume_driver::configure(const volume_pool&, const volume_id&, const string_map&) const {
-  return ok();
+status volume_driver::configure(const mounted_volume&) const { return ok(); }
+status volume_driver::copy(const volume_pool&, const volume_id&, const volume_id&) const {
+  return unsupported_by(*this, "full copies");
 }
-status volume_driver::grow(const volume_pool&, const volume_id&) const {
+
+status volume_driver::grow(const mounted_volume&) const {
   return unsupported_by(*this, "growing volumes");
 }
 result<std::string> volume_driver::capture(const volume_pool&, const volume_id&,

@@ -26,6 +26,13 @@ struct volume_id {
   bool is_checkpoint = false;
 };
 
+struct mounted_volume {
+  volume_pool pool;
+  volume_id id;
+  std::string path;
+  string_map config;  ///< the values of the driver's `volume_keys`, and `size` if it is reserved
+};
+
 /// The configuration of a pool on this member.
 struct pool_source {
   std::string name;
@@ -34,6 +41,7 @@ struct pool_source {
   bool is_new = false;       ///< only a new pool may be created or wiped
   std::string cluster{};     ///< the cluster's UUID
   std::string server{};      ///< this member's name
+  string_map before{};       ///< the configuration that was last applied
 };
 
 /// The arguments of mount(2).
@@ -67,11 +75,13 @@ struct volume_driver_facts {
   string_map programs;  ///< the Debian package of each program that the driver needs
   std::vector<config_key> keys;
   std::vector<std::string_view> chosen_keys;
-  /// Whether volumes are thin block devices with ext4. Their limits are project quotas, so the
-  /// driver implements `grow` instead of `set_limit`.
+  /// Whether all volumes are thin block devices. The file system on a device enforces its limit, so
+  /// the driver implements `grow` instead of `set_limit`.
   bool has_block_volumes = false;
   /// The keys of custom volumes that only this driver has.
   std::vector<config_key> volume_keys{};
+  /// Checks the combination of a volume's keys, without I/O. May be null.
+  status (*check_volume)(const string_map& config) = nullptr;
 };
 
 /// A storage driver that gives each root disk, custom volume and snapshot a file system of its own.
@@ -88,6 +98,9 @@ public:
   [[nodiscard]] virtual result<opened_pool> open_pool(const pool_source& source) const = 0;
   /// Destroys what `open_pool` has created. Fails if the pool still holds anything else.
   [[nodiscard]] virtual status destroy_pool(const pool_source& source) const = 0;
+  /// Lets go of the pool if its keys ask for that. Runs at shutdown, after all instances have
+  /// stopped.
+  [[nodiscard]] virtual status close_pool(const volume_pool& /*pool*/) const { return ok(); }
   /// Returns what is wrong with the pool's disks, or an empty text.
   [[nodiscard]] virtual result<std::string> find_damage(const pool_source& source) const = 0;
   /// Returns whether any access to the pool would block. Does not block itself.
@@ -102,22 +115,29 @@ public:
   /// own: each member keeps the pool's directory in its data directory.
   [[nodiscard]] virtual const shared_storage* shared() const { return nullptr; }
 
-  [[nodiscard]] virtual status create(const volume_pool& pool, const volume_id& id) const = 0;
+  [[nodiscard]] virtual status create(const volume_pool& pool, const volume_id& id,
+                                      const string_map& config) const = 0;
   /// Creates the volume `id` with the contents of a volume or checkpoint.
   [[nodiscard]] virtual status clone(const volume_pool& pool, const volume_id& from,
                                      const volume_id& id) const = 0;
+  /// Returns whether the copies that users request are made by `copy` instead of `clone`.
+  [[nodiscard]] virtual bool wants_full_copies(const volume_pool& /*pool*/) const { return false; }
+  /// Like `clone`, but `id` is the first volume of a new family, and shares no data with its
+  /// source.
+  [[nodiscard]] virtual status copy(const volume_pool& pool, const volume_id& from,
+                                    const volume_id& id) const;
   /// @param bytes 0 removes the limit
   [[nodiscard]] virtual status set_limit(const volume_pool& pool, const volume_id& id,
-                                         std::uint64_t bytes) const;
+                                         std::uint64_t bytes, const string_map& config) const;
   /// Applies the values of `volume_keys`. A missing key returns to its default.
-  [[nodiscard]] virtual status configure(const volume_pool& pool, const volume_id& id,
-                                         const string_map& config) const;
-  /// Returns the bytes that the volume on `path` holds, if statvfs does not report them.
-  [[nodiscard]] virtual std::optional<std::uint64_t> used_bytes(const std::string& /*path*/) const {
+  [[nodiscard]] virtual status configure(const mounted_volume& volume) const;
+  /// Returns the bytes that the volume holds, if statvfs does not report them.
+  [[nodiscard]] virtual std::optional<std::uint64_t> used_bytes(
+      const mounted_volume& /*volume*/) const {
     return std::nullopt;
   }
-  /// Doubles the size of a mounted block volume.
-  [[nodiscard]] virtual status grow(const volume_pool& pool, const volume_id& id) const;
+  /// Doubles the size of a block volume.
+  [[nodiscard]] virtual status grow(const mounted_volume& volume) const;
   /// Durably marks a volume or checkpoint for deletion. Succeeds if the object does not exist.
   [[nodiscard]] virtual status release(const volume_pool& pool, const volume_id& id) const = 0;
   /// Frees the space of a family's released objects, as far as no other object needs their data.

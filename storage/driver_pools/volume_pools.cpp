@@ -1,6 +1,8 @@
 #include "storage/driver_pools/volume_pools.hpp"
 
+#include "schemas/expanded.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/driver_pools/driver_keys.hpp"
 #include "storage/identity.hpp"
 
 #include <filesystem>
@@ -38,12 +40,25 @@ std::optional<volume_pool> volume_pool_at(const std::string& path) {
   return std::nullopt;
 }
 
-status register_volume_pool(const volume_pool& pool) {
+std::string pool_setting(const volume_pool& pool, const std::string& key) {
+  const auto text = read_file(bookkeeping_file(pool.directory, "settings"));
+  return text ? value_in(keys_in_lines(*text), key) : "";
+}
+
+status register_volume_pool(const volume_pool& pool, const string_map& config) {
   std::error_code failed;
   std::filesystem::create_directories(pending_directory(pool), failed);
   if (failed)
     return fail(errc::refused,
                 "Failed to create " + pending_directory(pool) + ": " + failed.message());
+  auto settings = config;
+  std::erase_if(settings, [&](const auto& item) {
+    return !item.first.starts_with(pool.driver->facts().name);
+  });
+  if (auto stored =
+          write_if_changed(bookkeeping_file(pool.directory, "settings"), keys_as_lines(settings));
+      !stored)
+    return stored;
   return write_if_changed(bookkeeping_file(pool.directory, "driver"),
                           std::string(pool.driver->facts().name) + " " + pool.location);
 }

@@ -11,7 +11,9 @@ inline constexpr const char* volume_pool_files = ".volumes";
 /// Returns the pool of a volume driver that contains the existing file `path`.
 std::optional<volume_pool> volume_pool_at(const std::string& path);
 /// Writes the files by which `volume_pool_at` recognizes a mounted pool.
-status register_volume_pool(const volume_pool& pool);
+status register_volume_pool(const volume_pool& pool, const string_map& config);
+/// Returns the value of one of the driver's keys, as it was registered.
+std::string pool_setting(const volume_pool& pool, const std::string& key);
 /// Returns the directory of the volumes that are being created or deleted.
 std::string pending_directory(const volume_pool& pool);
 

@@ -2,6 +2,7 @@
 
 #include "schemas/basic/fault_point.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/driver_pools/driver_keys.hpp"
 #include "storage/driver_volumes/mount_points.hpp"
 #include "storage/driver_volumes/shared_disks.hpp"
 #include "storage/identity.hpp"
@@ -130,7 +131,7 @@ std::vector<std::string> abandoned_entries(const volume_pool& pool) {
 
 std::string anchor::attribute(const std::string& name) const {
   const descriptor directory(open_beneath_mount(path));
-  std::array<char, 512> value{};
+  std::array<char, 1024> value{};
   const auto size = ::fgetxattr(directory.fd, (anchor_attribute_prefix + name).c_str(),
                                 value.data(), value.size() - 1);
   return size < 0 ? "" : value.data();
@@ -143,6 +144,10 @@ status anchor::set_attribute(const std::string& name, const std::string& value) 
       ::fsync(directory.fd) != 0)
     return anchor_failure("set an attribute of", path);
   return ok();
+}
+
+mounted_volume anchor::with_config() const {
+  return {pool, id, path, keys_in_lines(attribute(config_attribute))};
 }
 
 status anchor::mount() const {

@@ -18,7 +18,13 @@ struct anchor {
   [[nodiscard]] std::string attribute(const std::string& name) const;
   [[nodiscard]] status set_attribute(const std::string& name, const std::string& value) const;
   [[nodiscard]] status mount() const;
+  [[nodiscard]] mounted_volume with_config() const;
 };
+
+/// The attribute with the driver's keys for the volume.
+inline constexpr const char* config_attribute = "config";
+/// A copy of the volume's size limit, so that reading the usage starts no program.
+inline constexpr const char* limit_attribute = "limit";
 
 /// If an anchor in a shared pool has this attribute, removing the anchor keeps the volume.
 inline constexpr const char* borrowed_attribute = "borrowed";

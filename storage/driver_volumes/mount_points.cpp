@@ -6,11 +6,13 @@
 #include <filesystem>
 #include <fstream>
 #include <functional>
+#include <linux/magic.h>
 #include <sched.h>
 #include <sstream>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <sys/vfs.h>
 #include <sys/wait.h>
 
 namespace muster::storage {
@@ -54,6 +56,17 @@ bool leave_all_mounts() {
          ::umount2("/", MNT_DETACH) == 0;
 }
 
+mount_arguments topmost_mount(const std::string& directory) {
+  std::error_code failed;
+  const auto real = std::filesystem::canonical(directory, failed).string();
+  mount_arguments found;
+  std::ifstream mounts("/proc/self/mounts");
+  for (std::string source, point, type, options, rest;
+       std::getline(mounts >> source >> point >> type >> options, rest);)
+    if (unescape_mount_point(point) == real) found = {unescape_mount_point(source), type, options};
+  return found;
+}
+
 struct directory_entry {
   explicit directory_entry(const std::filesystem::path& path)
       : parent(::open(path.parent_path().c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC)),
@@ -82,13 +95,26 @@ std::vector<std::string> mount_points_below(const std::string& directory) {
 }
 
 std::string source_mounted_on(const std::string& directory) {
-  std::error_code failed;
-  const auto real = std::filesystem::canonical(directory, failed).string();
-  std::string found;
-  std::ifstream mounts("/proc/self/mounts");
-  for (std::string source, point, rest; std::getline(mounts >> source >> point, rest);)
-    if (unescape_mount_point(point) == real) found = unescape_mount_point(source);
-  return found;
+  return topmost_mount(directory).source;
+}
+
+std::string mount_options_of(const std::string& directory) {
+  return topmost_mount(directory).options;
+}
+
+std::string block_file_system_of(const std::string& path) {
+  struct statfs about{};
+  if (::statfs(path.c_str(), &about) != 0) return {};
+  switch (static_cast<std::uint32_t>(about.f_type)) {
+    case EXT4_SUPER_MAGIC:
+      return "ext4";
+    case XFS_SUPER_MAGIC:
+      return "xfs";
+    case BTRFS_SUPER_MAGIC:
+      return "btrfs";
+    default:
+      return {};
+  }
 }
 
 bool is_mounted_on(const std::string& directory) {

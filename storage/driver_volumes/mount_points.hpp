@@ -11,6 +11,10 @@ namespace muster::storage {
 std::vector<std::string> mount_points_below(const std::string& directory);
 /// Returns the source of the topmost mount on a directory, or an empty text.
 std::string source_mounted_on(const std::string& directory);
+/// Returns the options of the topmost mount on a directory, or an empty text.
+std::string mount_options_of(const std::string& directory);
+/// Returns ext4, xfs or btrfs for a path in such a file system, and otherwise an empty text.
+std::string block_file_system_of(const std::string& path);
 /// Returns whether a directory is on another file system than its parent.
 bool is_mounted_on(const std::string& directory);
 /// Opens a directory itself, even if a mount covers it. Returns -1 and sets errno on failure.

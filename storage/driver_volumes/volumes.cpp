@@ -1,8 +1,18 @@
 #include "storage/driver_volumes/volumes.hpp"
 
+#include "schemas/basic/units.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/disk/sha256.hpp"
+#include "storage/driver_pools/driver_keys.hpp"
+#include "storage/driver_pools/volume_pools.hpp"
+#include "storage/driver_volumes/mount_points.hpp"
 #include "storage/write_error_watch.hpp"
 
 #include <cstring>
+#include <fcntl.h>
+#include <filesystem>
+#include <linux/btrfs.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 
@@ -13,6 +23,45 @@ namespace {
 /// Passes the pages that were changed through memory mappings to the file system.
 status flush_volume(const anchor& of) {
   return of.id.is_checkpoint ? ok() : write_error_watch(of.path).sync();
+}
+
+/// A btrfs copy has got a new UUID, after which the kernel suspends its quotas until a rescan.
+status mount_copy(const anchor& copy) {
+  if (auto mounted = copy.mount(); !mounted || block_file_system_of(copy.path) != "btrfs")
+    return mounted;
+  const descriptor root(::open(copy.path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  btrfs_ioctl_quota_rescan_args rescan{};
+  // The other error numbers mean that a rescan is running, or that the volume has no quotas.
+  if (::ioctl(root.fd, BTRFS_IOC_QUOTA_RESCAN, &rescan) == 0 || errno == EINPROGRESS ||
+      errno == EINVAL || errno == ENOTCONN || errno == EBUSY)
+    return ok();
+  return fail(errc::refused,
+              "Failed to rescan the quotas of " + copy.path + ": " + std::strerror(errno));
+}
+
+constexpr const char* inherited_attribute = "new-volumes";
+
+/// Returns the keys that the driver has. The values are checked here because a backup can bring
+/// any.
+result<string_map> keys_of_driver(const volume_pool& pool, const string_map& config) {
+  string_map own;
+  for (const auto& [key, value] : config) {
+    const auto* known = find_key(pool.driver->facts().volume_keys, key);
+    if (!known || value.empty()) continue;
+    if (!known->takes.is_valid(value))
+      return fail(errc::bad_request, "Invalid value \"" + value + "\" for the volume key " + key);
+    own[key] = value;
+  }
+  return own;
+}
+
+string_map inherited_keys(const volume_pool& pool, const std::filesystem::path& path) {
+  std::error_code failed;
+  for (auto at = std::filesystem::canonical(path.parent_path(), failed);
+       at.string().size() > pool.directory.size(); at = at.parent_path())
+    if (const auto text = anchor{pool, {}, at}.attribute(inherited_attribute); !text.empty())
+      return keys_in_lines(text);
+  return {};
 }
 
 /// Sets the property that new files of a custom volume inherit. The volume's outer directory gets
@@ -32,14 +81,18 @@ status apply_btrfs_compression(const std::string& path, const string_map& config
 
 }  // namespace
 
-status create_volume(const std::string& path, const std::function<status(const anchor&)>& prepare) {
+status create_volume(const std::string& path, const string_map& config,
+                     const std::function<status(const anchor&)>& prepare) {
   return create_anchor(path, {}, [&](const anchor& made) {
-    auto done = made.pool.driver->create(made.pool, made.id);
+    const auto keys =
+        keys_of_driver(made.pool, config.empty() ? inherited_keys(made.pool, path) : config);
+    auto done = keys ? made.pool.driver->create(made.pool, made.id, *keys) : keys.error();
     if (done) done = made.mount();
     if (done && ::chmod(made.path.c_str(), S_IRWXU) != 0)
       done = fail(errc::refused,
                   "Failed to set the mode of " + made.path + ": " + std::strerror(errno));
     if (done) done = prepare(made);
+    if (done) done = configure_volume(made.path, *keys);
     return done ? flush_volume(made) : done;
   });
 }
@@ -55,22 +108,79 @@ status clone_volume(const anchor& from, const std::string& to,
   return create_anchor(to, {from.id.family, {}}, [&](const anchor& made) {
     auto done = flush_volume(from);
     if (done) done = made.pool.driver->clone(made.pool, from.id, made.id);
-    if (done) done = made.mount();
+    if (done) done = mount_copy(made);
     return done && prepare ? prepare(made.path) : done;
   });
 }
 
+status copy_volume(const anchor& from, const std::string& to,
+                   const std::function<status(const std::string&)>& prepare) {
+  if (!from.pool.driver->wants_full_copies(from.pool)) return clone_volume(from, to, prepare);
+  return create_anchor(to, {}, [&](const anchor& made) {
+    auto done = flush_volume(from);
+    if (done) done = made.pool.driver->copy(made.pool, from.id, made.id);
+    if (done) done = mount_copy(made);
+    return done && prepare ? prepare(made.path) : done;
+  });
+}
+
+status separate_from_origin(const std::string& path) {
+  const auto clone = find_anchor(path);
+  if (!clone || !clone->pool.driver->wants_full_copies(clone->pool)) return ok();
+  return copy_volume(*clone, path, [&](const std::string&) -> status {
+    std::error_code failed;
+    remove_tree(path, failed);
+    return failed ? fail(errc::refused, "Failed to remove " + path + ": " + failed.message())
+                  : ok();
+  });
+}
+
+status set_keys_for_new_volumes(const std::string& directory, const string_map& config) {
+  const auto pool = volume_pool_at(directory);
+  if (!pool) return ok();
+  const auto keys = keys_of_driver(*pool, config);
+  if (!keys) return keys.error();
+  const anchor parent{*pool, {}, directory + "/."};
+  const auto text = keys_as_lines(*keys);
+  return parent.attribute(inherited_attribute) == text
+             ? ok()
+             : parent.set_attribute(inherited_attribute, text);
+}
+
+status cancel_reservations_in_trash(const volume_pool& pool) {
+  status last_error = ok();
+  for (const auto& one : anchors_below(pool, pool.directory + "/trash"))
+    if (auto config = one.with_config().config; config.erase("size") != 0)
+      if (auto done = configure_volume(one.path, config); !done) last_error = done;
+  return last_error;
+}
+
 status configure_volume(const std::string& path, const string_map& config) {
-  constexpr const char* applied = "config";
+  constexpr const char* applied = "applied";
   const auto found = find_anchor(path);
   if (!found) return apply_btrfs_compression(path, config);
-  std::string wanted;
-  for (const auto& [key, value] : config)
-    if (find_key(found->pool.driver->facts().volume_keys, key)) wanted += key + "=" + value + " ";
-  if (found->attribute(applied) == wanted) return ok();
+  auto keys = keys_of_driver(found->pool, config);
+  if (!keys) return keys.error();
+  if (units::is_true(value_in(*keys, "zfs.reserve_space")) && config.contains("size"))
+    (*keys)["size"] = config.at("size");
+  const auto text = keys_as_lines(*keys);
+  // Mount options are lost with the mount, so the current options are part of what is compared.
+  const auto digest = [&] {
+    return text.empty()
+               ? ""
+               : sha256_hex(text +
+                            (keys->contains("block.mount_options") ? mount_options_of(path) : ""));
+  };
+  if (found->attribute(applied) == digest()) return ok();
+  if (!outage_of(found->pool).empty() || !is_mounted_on(path))
+    return fail(errc::unavailable, "Failed to configure " + path + ": its storage is unavailable");
   auto done = found->set_attribute(applied, "unknown");
-  if (done) done = found->pool.driver->configure(found->pool, found->id, config);
-  return done ? found->set_attribute(applied, wanted) : done;
+  if (done) done = found->set_attribute(config_attribute, text);
+  // The keys decide how the driver enforces the limit, so the limit must be set again.
+  if (done && !found->attribute(limit_attribute).empty())
+    done = found->set_attribute(limit_attribute, "unknown");
+  if (done) done = found->pool.driver->configure({found->pool, found->id, path, *keys});
+  return done ? found->set_attribute(applied, digest()) : done;
 }
 
 status capture_checkpoint(const anchor& of, const std::string& to) {

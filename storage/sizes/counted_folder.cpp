@@ -35,13 +35,13 @@ descriptor open_folder(const std::string& path) {
 
 }  // namespace
 
-result<bool> make_counted(const std::string& folder) {
+result<bool> make_counted(const std::string& folder, const string_map& config) {
   const std::filesystem::path path = folder;
   const descriptor above(::open(path.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (above.fd < 0) return system_refuses("cannot open " + path.parent_path().string());
   if (::geteuid() != 0) return false;
   if (pool_for_anchor(folder)) {
-    const auto made = create_volume(folder, prepare_limits);
+    const auto made = create_volume(folder, config, prepare_limits);
     return made ? result<bool>(true) : made.error();
   }
   const auto* way = find_way(&way_to_count::is_possible, above.fd);

@@ -2,6 +2,7 @@
 #include "schemas/basic/result.hpp"
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,7 +17,9 @@ inline constexpr const char* not_counted =
     "with prjquota; a directory created before quotas were enabled gets one when it is copied";
 
 /// @return false: the file system counts no folders, and none was made. @errors errc::refused
-result<bool> make_counted(const std::string& folder);
+/// @param config the keys of the volume, in the pool of a volume driver
+result<bool> make_counted(const std::string& folder,
+                          const std::map<std::string, std::string>& config = {});
 /// The new `folder` begins with what another one holds at this moment, and shares that with it; it
 /// is on the disk. Returns nothing if the file system cannot do that, and nothing was made.
 std::optional<status> try_clone(const std::string& counted, const std::string& folder);

@@ -121,6 +121,7 @@ class StorageExtensions(unittest.TestCase):
         self.refused(f"import {whole} c4", "that name is taken")
         self.incus(f"import {whole} c4 --device data,source=v4", f"import {root} c5")
         self.assertEqual(self.read("v4"), "new")
+        self.incus("snapshot restore c5 s1")
         self.assertNotIn("data", self.get("/1.0/instances/c5")["devices"])
 
     def test_dependent_volume_refuses_other_uses_until_it_is_detached(self):
@@ -173,8 +174,9 @@ class StorageExtensions(unittest.TestCase):
         given, exported = self.directory / "given.iso", self.directory / "exported.iso"
         given.write_bytes(os.urandom(3 << 20))
         self.incus(f"storage volume import default {given} cd")
-        self.refused(f"storage volume export default cd {exported}", "ISO volumes cannot be backed up")
-        self.assertTrue(given.read_bytes() == self.api.ask("POST", f"{VOLUMES}/custom/cd/backups", {}, headers={"Accept": "application/octet-stream"}).body)
+        self.incus(f"storage volume export default cd {exported}")
+        self.assertTrue(given.read_bytes() == exported.read_bytes())
+        self.assertIn("ISO volumes cannot be backed up", self.api.ask("POST", f"{VOLUMES}/custom/cd/backups", {}).json["error"])  # as the 6.0 client asks
 
     def test_direct_backup_is_streamed_through_any_member_and_not_stored(self):
         self.incus("storage volume create default v1 --target n2", "init tiny c1 --target n2")
@@ -188,6 +190,54 @@ class StorageExtensions(unittest.TestCase):
             self.assertEqual(self.get(url), [])
             self.assertIn("Invalid compression", self.api.ask("POST", url, {"compression_algorithm": "rar"}, headers=accept).json["error"])
 
+    def test_initial_copy_fills_an_empty_volume_once(self):
+        self.incus("storage volume create default v1 --target n2", "storage volume create default v2 --target n2", "launch tiny c1 --target n2")
+        describe = "cd /etc; stat -c '%N %a %u %g %Y' own link passwd; ls"
+        expected = self.shell("c1", f"cd /etc; echo a >own; chown 7:8 own; chmod 640 own; ln -s /nowhere link; rm group; mkdir /d; echo b >/d/f; {describe}")
+        add = "config device add c1 etc disk pool=default source=v1 path=/etc initial.copy=true"
+        self.refused(add, "stop the container first")
+        self.incus("stop -f c1", add, "config device add c1 d disk pool=default source=v2/part path=/d initial.copy=true initial.mode=0755", "start c1")
+        self.assertEqual(self.shell("c1", describe), expected)
+        self.assertEqual(self.shell("c1", "cat /d/f; rm /d/f"), ["b"])
+        self.assertEqual(self.incus("restart -f c1", "storage volume get default v2 volatile.initial.copied"), "true")
+        self.assertEqual(self.shell("c1", "ls /d"), [])
+
+    def test_unmapped_volume_belongs_to_the_id_map_that_had_it(self):
+        self.incus("storage volume create default v1 --target n2", "launch tiny c1 --target n2", "launch tiny c2 --target n2 -c security.idmap.isolated=true",
+                   "storage volume attach default v1 c1 data /mnt", "storage volume set default v1 security.unmapped=true",
+                   "storage volume attach default v1 c2 data /mnt", "restart -f c1")
+        self.shell("c1", "echo a >/mnt/f")
+        self.assertEqual(self.shell("c2", "stat -c %u /mnt/f; cat /mnt/f; touch /mnt/g 2>/dev/null || echo denied"), ["65534", "a", "denied"])
+        self.incus("storage volume unset default v1 security.unmapped", "restart -f c2")
+        self.shell("c2", "touch /mnt/g")
+
+    def test_image_is_copied_in_push_and_relay_mode(self):
+        self.incus("init tiny c1", "publish c1 --alias split --format split --compression none")
+        self.addCleanup(self.incus, "image delete split")
+        for name, mode in (("tiny", "push"), ("split", "push"), ("tiny", "relay")):
+            self.incus(f"image copy {name} far: --mode {mode} --alias copied")
+            self.assertEqual(self.client.json("image", "list", "far:", "copied")[0]["fingerprint"], self.get(f"/1.0/images/aliases/{name}")["target"])
+            self.refused(f"image copy {name} far: --mode push", "already exists")
+            self.incus("image delete far:copied")
+
+    def test_push_secret_allows_one_upload_of_one_image(self):
+        far, fingerprint = self.far[0].unix(60), self.get("/1.0/images/aliases/tiny")["target"]
+        secret = far.ask("POST", "/1.0/images", {"source": {"mode": "push", "fingerprint": "0" * 64}}).metadata["metadata"]["secret"]
+        push = {"target": f"https://{self.far[0].address}", "certificate": far.done("GET", "/1.0")["environment"]["certificate"], "secret": secret}
+        for change, reason in (({"secret": "wrong"}, "not authorized"), ({"project": "other"}, "not authorized"), ({}, "t match"), ({}, "not authorized")):
+            with self.assertRaisesRegex(AssertionError, reason):
+                self.api.done("POST", f"/1.0/images/{fingerprint}/export", {**push, **change})
+
+    def test_tenant_cannot_use_the_servers_network_or_ceph_credentials(self):
+        far, config = self.far[0].unix(60), self.directory / "tenant"
+        config.mkdir()
+        tenant = Incus(str(config), self.far[0].dir)
+        far.done("POST", "/1.0/projects", {"name": "t", "config": {"restricted": "true", "restricted.devices.disk": "allow"}})
+        tenant("remote", "add", "own", tenant("config", "trust", "add", "tenant", "-q", "--restricted", "--projects", "t").split()[-1])
+        backup = json.dumps({"target": {"protocol": "s3", "url": f"https://{self.far[0].address}"}})
+        self.assertIn("only an admin", tenant.run("query", "-X", "POST", "-d", backup, "own:/1.0/instances/c1/backups?project=t").stderr)
+        self.assertIn("Ceph credentials", tenant.run(*"profile device add own:default d disk source=ceph:a/b path=/mnt --project t".split()).stderr)
+
     def test_a_container_that_has_never_run_moves_with_its_volume(self):
         self.incus("storage volume create default v1 --target n1", "init tiny c1 --target n1")
         self.write("v1", "data")
@@ -199,6 +249,7 @@ class StorageExtensions(unittest.TestCase):
         self.write("v1", "data")
         self.incus("storage volume create default v1 --target n1", f"storage volume export default v1 {self.directory}/chosen --target n2",
                    "storage volume delete default v1 --target n1")
+        self.assertIn("direct_backup", self.get("/1.0")["api_extensions"])  # it was hidden while the name was ambiguous
         with tarfile.open(self.directory / "chosen") as backup:
             self.assertIn("backup/volume/f", backup.getnames())
 

@@ -1,4 +1,5 @@
 """Tests which backup `muster vault restore` selects, the restore plan, and the settings of a vault. Needs root and restic."""
+import fcntl
 import glob
 import json
 import os
@@ -312,6 +313,21 @@ class Restores(OnVaultCluster):
             self.assertIn("security.capability could not be restored", said)
             self.incus.run("start", "meta")
             self.assertEqual(in_container(describe), before)
+
+
+class ProjectChanges(OnVaultCluster):
+    def test_an_instance_that_changes_its_project_during_a_run_is_saved(self) -> None:
+        self.with_volume("first")
+        self.incus("init", "tiny", "second", given="")
+        self.incus("project", "create", "other", *SHARED_PROJECT)
+        self.create("all")
+        (lock,) = glob.glob(f"{self.c[0].dir}/storage-pools/default/custom/*/lock")
+        with ThreadPoolExecutor() as pool, open(lock) as held:
+            fcntl.flock(held, fcntl.LOCK_EX)  # the run waits at the first instance
+            run = pool.submit(self.c.vault, "run", "all")
+            wait_for(lambda: b"Saving default/first" in self.c[0].unix().get("/1.0/operations?recursion=1").body, 60)
+            self.incus("move", "second", "--target-project", "other")
+        self.assertIn("Backed up other/second", run.result())
 
 
 class Settings(OnVaultCluster):

@@ -311,7 +311,7 @@ class EverydayFeatures(WithImage):
         for wrong in ({"properties": []}, {"compression_algorithm": 3}):
             said = self.unix.ask("POST", "/1.0/images", {"source": {"type": "instance", "name": "t1"}, **wrong})
             self.assertEqual((said.status, next(iter(wrong)) in said.json["error"]), (400, True))
-        self.assertIn("S3", self.unix.ask("POST", at + "/backups", {"target": {"url": "https://s3.invalid"}}).json["error"])
+        self.assertIn("protocol must be s3", self.unix.ask("POST", at + "/backups", {"target": {"url": "https://s3.invalid"}}).json["error"])
         self.assertEqual(self.unix.get(at).metadata, before)
 
     def test_a_snapshot_update_with_a_stale_etag_is_refused(self) -> None:

@@ -62,6 +62,8 @@ class CephCluster(contextlib.ExitStack):
         self.start("mon", "a")
 
     def create_file_system(self):
+        if "name: files," in self.run("ceph fs ls"):
+            return
         for command in ("osd pool create metadata 4", "osd pool create data 4", "fs new files metadata data"):
             self.run(f"ceph {command}")
         self.run("ceph auth caps client.muster", "mon", "profile rbd, allow r", "mds", "allow rwps",

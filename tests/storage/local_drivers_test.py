@@ -6,6 +6,7 @@ import re
 import unittest
 
 import conformance
+from conformance import C1
 from loopback import WebSocket, upload_image
 from rigs import TIMEOUT_S, LocalRig
 
@@ -70,6 +71,22 @@ class Tmpfs(conformance.Files, conformance.FullPool, OnThisMachine):
 class Btrfs(conformance.Files, conformance.Moves, conformance.Replicas, conformance.Quotas, conformance.FullPool, OnThisMachine):
     driver = "btrfs"
     config = {"size": "300MiB"}
+
+    def test_deleted_image_volume_is_removed_once_no_instance_needs_it(self):
+        def image_volumes():
+            return [(one["name"], one["location"]) for one in self.done("GET", f"{self.url}/volumes?recursion=1") if one["type"] == "image"]
+        self.create_pool()
+        self.launch()
+        image = self.done("GET", C1)["config"]["volatile.base_image"]
+        self.assertEqual(image_volumes(), [(image, "n2")])
+        self.done("DELETE", f"{self.url}/volumes/image/{image}?target=n2")
+        self.assertEqual(image_volumes(), [])
+        self.shell("cat /etc/passwd")
+        self.change("stop")
+        self.done("DELETE", C1)
+        self.until(lambda: not os.path.exists(f"{self.rig.directory}/n2/storage-pools/{self.pool}/images/{image}"))
+        self.launch()
+        self.assertEqual(image_volumes(), [(image, "n2")])
 
     def test_mount_options_apply_at_creation_and_when_changed(self):
         self.cluster_config = {"btrfs.mount_options": "noatime,compress=lzo"}

@@ -1,6 +1,11 @@
 #include "actors/host/limits/disk_size.hpp"
 
+#include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/driver_pools/driver_keys.hpp"
+#include "storage/driver_pools/volume_pools.hpp"
+#include "storage/driver_volumes/volumes.hpp"
+#include "storage/instances/container_files.hpp"
 
 namespace muster::instances {
 
@@ -15,9 +20,24 @@ std::string counted_tree(const container& c) {
   return {};
 }
 
+status configure_root(const container& c) {
+  const auto tree = counted_tree(c);
+  return tree.empty() ? ok() : storage::configure_volume(tree, storage::root_volume_keys(c.config));
+}
+
+bool reports_root_usage(const container& c) {
+  const auto directory = container_directory(c.data_dir, c.id);
+  const auto pool = storage::shared_pool_at(directory);
+  if (!pool || units::flag(storage::pool_setting(*pool, "ceph.rbd.du")).value_or(true)) return true;
+  const auto run = load_run_mark(directory);
+  return run && is_alive(run->init);
+}
+
 }  // namespace
 
 status hold_to_disk_size(const container& c) {
+  (void)configure_root(c).ok();  // `check_disk_size` reports the error
+
   const auto tree = counted_tree(c);
   if (!tree.empty()) return storage::hold_to_size(tree, c.disk_size);
   if (c.disk_size == 0) return ok();
@@ -25,6 +45,7 @@ status hold_to_disk_size(const container& c) {
 }
 
 status check_disk_size(const container& c) {
+  if (auto configured = configure_root(c); !configured) return configured;
   const auto tree = c.disk_size == 0 ? std::string{} : counted_tree(c);
   if (c.disk_size == 0 || (!tree.empty() && storage::bytes_in(tree))) return ok();
   return fail(errc::refused, storage::not_counted);
@@ -43,7 +64,8 @@ std::map<std::string, storage::counted_bytes> disk_uses(const container& c,
     if (use) all[device] = *use;
   };
   for (const auto& [name, device] : devices)
-    if (value_in(device, "type") == "disk" && value_in(device, "path") == "/")
+    if (value_in(device, "type") == "disk" && value_in(device, "path") == "/" &&
+        reports_root_usage(c))
       add(name, counted_tree(c));
   for (const auto& d : c.disks) add(d.device, d.directory);
   return all;

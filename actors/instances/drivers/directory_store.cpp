@@ -3,14 +3,17 @@
 #include "actors/host/instance_devices/reservations.hpp"
 #include "actors/host/limits/cgroup_migration.hpp"
 #include "actors/host/process/box_client.hpp"
+#include "actors/instances/drivers/image_volumes.hpp"
 #include "actors/instances/drivers/settling.hpp"
 #include "schemas/applications.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/folder_modes.hpp"
 #include "storage/disk/resource_lock.hpp"
+#include "storage/driver_pools/driver_keys.hpp"
 #include "storage/driver_volumes/mount_points.hpp"
 #include "storage/driver_volumes/shared_disks.hpp"
+#include "storage/driver_volumes/volumes.hpp"
 #include "storage/identity.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/images/parts/tar_bytes.hpp"
@@ -120,7 +123,7 @@ status directory_store::make_directory(const container& c) const {
   }
   if (failed) return fail(errc::refused, "cannot create " + directory + ": " + failed.message());
   if (is_new) storage::close_container(directory, 0);  // the start says whose it is
-  return ok();
+  return storage::set_keys_for_new_volumes(directory, storage::root_volume_keys(c.config));
 }
 
 /// Ids begin again in each cluster: what another one has left here lies on under another name.
@@ -219,9 +222,13 @@ status directory_store::create(const container& c) {
   if (has_disk) return ok();
   std::error_code ignored;
   if (auto unpacked = unpack(pool_of(data_dir_, c.id), c); !unpacked) return unpacked;
+  if (auto kept = mark_image_volume(data_dir_, pool_of(data_dir_, c.id), c.image, false); !kept)
+    return kept;
   if (who->how == layout::copy) return run_long(c, box::create_root{c});
   std::filesystem::create_directory(directory + "/rootfs", ignored);  // what is mounted there later
-  if (!c.tree.empty() || !storage::shared_pool_at(directory)) return ok();
+  if (!c.tree.empty() ||
+      (!storage::shared_pool_at(directory) && storage::root_volume_keys(c.config).empty()))
+    return ok();
   auto first = c;  // other pools create the upper layer at its first use
   first.tree = tree_name(c, who->how);
   return run_long(c, box::renew_root{first, {}, {}});
@@ -256,7 +263,13 @@ status directory_store::publish(const container& c, const publish_request& what)
 status directory_store::copy_files(const container& c, const std::string& to,
                                    const std::string& from, const std::string& into) {
   if (auto there = check_pool(pool_of(data_dir_, c.id)); !there) return there;
-  return run_long(c, box::copy_root{c, from, to, into});
+  auto copied = run_long(c, box::copy_root{c, from, to, into});
+  if (!copied || into.empty()) return copied;
+  const auto source = storage::volume_pool_at(container_directory(data_dir_, c.id));
+  const auto target = storage::volume_pool_at(into);
+  return source && target && source->directory == target->directory
+             ? storage::separate_from_origin(into + "/" + to)
+             : ok();
 }
 
 status directory_store::create_fresh_root(const container& c, const container& before) {
@@ -284,6 +297,10 @@ status directory_store::copy_to_pool(const container& now, const container& next
   if (!who) return who.error();
   const auto place = begin_gathering(next);
   if (!place) return place.error();
+  if (auto stored =
+          storage::set_keys_for_new_volumes(*place, storage::root_volume_keys(next.config));
+      !stored)
+    return stored;
   const auto can = layout_on(next, next.pool, *place);
   if (!can) return can.error();
   if (*can != who->how) return different_layouts();

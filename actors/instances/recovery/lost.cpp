@@ -368,7 +368,8 @@ void note_old_folders(const std::string& data_dir) {
   storage::record_legacy_provenance(data_dir, old);
 }
 
-bool is_below_a_container(const std::string& data_dir, const std::string& image) {
+bool is_below_a_container(const std::string& data_dir, const std::string& image,
+                          bool includes_trash) {
   std::vector<std::string> folders;
   auto places = own_containers(data_dir);
   for (const auto& pool : storage::own_pools(data_dir))
@@ -378,7 +379,8 @@ bool is_below_a_container(const std::string& data_dir, const std::string& image)
     for (const auto& entry : fs::directory_iterator(place, none))
       if (!entry.is_symlink(none)) folders.push_back(entry.path());
   }
-  for (const auto& thrown : look_into_trash(data_dir)) folders.push_back(thrown.path);
+  if (includes_trash)
+    for (const auto& thrown : look_into_trash(data_dir)) folders.push_back(thrown.path);
   return std::any_of(folders.begin(), folders.end(), [&](const std::string& folder) {
     const auto was = read_last_record(folder);
     return was && lies_over(*was, image);

@@ -95,6 +95,9 @@ result<reply> perform(CURL* handle, const char* protocols, const std::string& ad
   }
   if (code == CURLE_OK) code = curl_easy_perform(handle);
   curl_easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &received.status);
+  if (curl_header* tag = nullptr;
+      curl_easy_header(handle, "ETag", 0, CURLH_HEADER, -1, &tag) == CURLHE_OK)
+    received.etag = tag->value;
   curl_easy_reset(handle);
   if (code == CURLE_OK) return received;
   return fail(
@@ -140,6 +143,20 @@ result<reply> post(const std::string& address, const std::string& content_type,
   auto* const handle = handle_of_thread();
   const auto headers = list_of({"Content-Type: " + content_type, "Expect:"});
   curl_easy_setopt(handle, CURLOPT_HTTPHEADER, headers.get());
+  curl_easy_setopt(handle, CURLOPT_POSTFIELDSIZE, static_cast<long>(body.size()));
+  curl_easy_setopt(handle, CURLOPT_POSTFIELDS, body.c_str());
+  return perform(handle, "http,https", address, with);
+}
+
+result<reply> send_signed(const char* method, const std::string& address, const std::string& region,
+                          const std::string& body, const std::string& body_sha256,
+                          const client_options& with) {
+  auto* const handle = handle_of_thread();
+  const auto headers =
+      list_of({"Content-Type: application/octet-stream", "x-amz-content-sha256: " + body_sha256});
+  curl_easy_setopt(handle, CURLOPT_HTTPHEADER, headers.get());
+  curl_easy_setopt(handle, CURLOPT_AWS_SIGV4, ("aws:amz:" + region + ":s3").c_str());
+  curl_easy_setopt(handle, CURLOPT_CUSTOMREQUEST, method);
   curl_easy_setopt(handle, CURLOPT_POSTFIELDSIZE, static_cast<long>(body.size()));
   curl_easy_setopt(handle, CURLOPT_POSTFIELDS, body.c_str());
   return perform(handle, "http,https", address, with);

@@ -43,6 +43,7 @@ struct client_options {
 struct reply {
   long status = 0;
   std::string body{};  ///< at most 256 KiB
+  std::string etag{};
 
   [[nodiscard]] bool is_success() const { return status / 100 == 2; }
 };
@@ -52,6 +53,11 @@ struct reply {
 result<reply> get(const std::string& address, const client_options& with);
 result<reply> post(const std::string& address, const std::string& content_type,
                    const std::string& body, const client_options& with);
+/// Sends an S3 request, signed with the username and password of `with`.
+/// @param address its query must be in canonical form, because libcurl before 8.3 signs it as it is
+result<reply> send_signed(const char* method, const std::string& address, const std::string& region,
+                          const std::string& body, const std::string& body_sha256,
+                          const client_options& with);
 /// Encodes the fields as a query, or as the body of a form. Empty fields are left out.
 std::string encode_form(const string_map& fields);
 

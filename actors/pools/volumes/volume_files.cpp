@@ -8,6 +8,7 @@
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/disk_room.hpp"
+#include "storage/driver_pools/driver_keys.hpp"
 #include "storage/driver_volumes/volumes.hpp"
 #include "storage/identity.hpp"
 #include "storage/images/parts/tar_bytes.hpp"
@@ -49,8 +50,9 @@ status begin(const place& where, const std::string& cluster) {
   std::error_code failed;
   fs::create_directories(above, failed);
   const auto birth = storage::record_creation(where.data_dir, directory);  // or nobody removes it
-  const auto counted =
-      fs::exists(directory, failed) ? result<bool>(true) : storage::make_counted(directory);
+  const auto counted = fs::exists(directory, failed)
+                           ? result<bool>(true)
+                           : storage::make_counted(directory, where.config);
   if (!counted) return counted.error();
   if (!*counted) fs::create_directory(directory, failed);
   if (failed) return fail(errc::refused, "cannot create " + directory + ": " + failed.message());
@@ -132,10 +134,6 @@ status make_of_file(const place& where, const std::string& cluster, const std::s
   return disk.sync();
 }
 
-status copy(const place& from, const place& to, const std::string& cluster) {
-  return copy(places{from}, places{to}, cluster);
-}
-
 namespace {
 
 constexpr const char* unfinished = "/files.new";
@@ -163,41 +161,51 @@ status finish(const places& all) {
 }
 
 status clone_all(const std::vector<storage::anchor>& from, const places& to,
-                 const std::string& cluster) {
+                 const std::string& cluster, bool is_user_copy) {
   std::vector<volume_lock> held;
   for (std::size_t i = 0; i < from.size(); ++i) {
     const auto birth = storage::record_creation(to[i].data_dir, to[i].directory());
-    auto cloned =
-        storage::clone_volume(from[i], to[i].directory(), [&](const std::string& clone) -> status {
-          auto lock = volume_lock::take(clone);
-          if (!lock) return lock.error();
-          held.push_back(*std::move(lock));
-          for (const char* of_source :
-               {instances::record_name, instances::replaced_name, instances::lost_name})
-            ::unlink((clone + of_source).c_str());
-          return instances::store_container_identity(
-              clone, {cluster, to[i].uuid, 1, instances::layout::overlay, birth});
-        });
+    const auto duplicate = is_user_copy ? storage::copy_volume : storage::clone_volume;
+    auto cloned = duplicate(from[i], to[i].directory(), [&](const std::string& clone) -> status {
+      auto lock = volume_lock::take(clone);
+      if (!lock) return lock.error();
+      held.push_back(*std::move(lock));
+      for (const char* of_source :
+           {instances::record_name, instances::replaced_name, instances::lost_name})
+        ::unlink((clone + of_source).c_str());
+      return instances::store_container_identity(
+          clone, {cluster, to[i].uuid, 1, instances::layout::overlay, birth});
+    });
     if (!cloned) return cloned;
   }
   return ok();
 }
 
-}  // namespace
-
-status copy(const places& from, const places& to, const std::string& cluster) {
+status clone_or_copy(const places& from, const places& to, const std::string& cluster,
+                     bool is_user_copy) {
   std::vector<storage::anchor> sources;
   for (std::size_t i = 0; i < from.size(); ++i)
     if (auto source = storage::clone_source(from[i].directory(), to[i].directory());
-        source && ::access(to[i].directory().c_str(), F_OK) != 0)
+        source && storage::has_same_format(from[i].config, to[i].config) &&
+        ::access(to[i].directory().c_str(), F_OK) != 0)
       sources.push_back(*std::move(source));
-  if (sources.size() == from.size()) return clone_all(sources, to, cluster);
+  if (sources.size() == from.size()) return clone_all(sources, to, cluster, is_user_copy);
   const auto held = begin_all(to, cluster);
   if (!held) return held.error();
   for (std::size_t i = 0; i < from.size(); ++i)
     if (auto copied = copy_folder(from[i].files(), to[i].directory() + unfinished); !copied)
       return copied;
   return finish(to);
+}
+
+}  // namespace
+
+status copy(const place& from, const place& to, const std::string& cluster) {
+  return clone_or_copy({from}, {to}, cluster, false);
+}
+
+status copy(const places& from, const places& to, const std::string& cluster) {
+  return clone_or_copy(from, to, cluster, true);
 }
 
 status send(const places& from, const std::function<status(std::string_view)>& take) {

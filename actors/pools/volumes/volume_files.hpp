@@ -14,6 +14,7 @@ struct place {
   std::string data_dir;
   std::string pool;
   std::string uuid;
+  string_map config{};  ///< the volume's keys; needed only to create its files
   [[nodiscard]] std::string directory() const;
   [[nodiscard]] std::string files() const { return directory() + "/files"; }
 };
@@ -43,6 +44,7 @@ status copy_folder(const std::string& from, const std::string& to);
 status copy(const place& from, const place& to, const std::string& cluster);
 /// The same of a volume and its snapshots. None of them is left over before all are there.
 using places = std::vector<place>;
+/// Unlike the copy of a single volume, which serves snapshots, this follows `zfs.clone_copy`.
 status copy(const places& from, const places& to, const std::string& cluster);
 /// The same in two halves, for another member; all lie in one pool.
 status send(const places& from, const std::function<status(std::string_view)>& take);

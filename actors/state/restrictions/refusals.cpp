@@ -4,7 +4,9 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/disk_sources.hpp"
 #include "schemas/keys/instance_key_table.hpp"
+#include "schemas/keys/shared_ids.hpp"
 #include "schemas/keys/vm_device_models.hpp"
 #include "schemas/passthrough.hpp"
 
@@ -94,6 +96,9 @@ std::string refused_disk(const project& p, const string_map& device, std::uint32
   if (value_in(device, "path") == "/" && !value_in(device, "pool").empty()) return {};
   const auto rule = restriction(p, "restricted.devices.disk", "managed");
   if (rule == "block") return "Disk devices are forbidden";
+  if (level >= levels::sixth && is_ceph_disk(device))
+    return "Restricted projects may not use the server's Ceph credentials: use a volume of a ceph "
+           "or cephfs pool";
   if (const auto source = value_in(device, "source");
       level >= levels::fifth && (source == "cloud-init:config" || source == "agent:config"))
     return {};
@@ -140,13 +145,16 @@ std::string refused_key(const project& p, const member_of_project& of, const std
        (key.starts_with("raw.qemu.") || (of.is_machine && key == "limits.memory.oom_priority")));
   if (level >= levels::fifth && is_of_vms)
     return restriction(p, "restricted.virtual-machines.lowlevel", "") == "allow" ? "" : low_level;
-  if (level >= levels::sixth && values::is_one_of(key, {"security.syscalls.intercept.mknod",
-                                                        "security.syscalls.intercept.setxattr",
-                                                        "security.syscalls.intercept.sysinfo"}))
-    return units::is_true(value) &&
-                   restriction(p, "restricted.containers.interception", "block") == "block"
-               ? "Container syscall interception is forbidden"
-               : "";
+  if (level >= levels::sixth && key.starts_with("security.syscalls.intercept.") &&
+      !key.ends_with(".sched_setscheduler")) {
+    const auto allows = restriction(p, "restricted.containers.interception", "block");
+    const bool mounts_by_kernel = key.ends_with(".allowed") || key.ends_with(".shift");
+    return units::flag(value) == false || allows == "full" ||
+                   (allows == "allow" && !mounts_by_kernel)
+               ? ""
+               : "Container syscall interception is forbidden";
+  }
+  if (level >= levels::sixth && key == "raw.idmap" && maps_only_delegated_ids(p, value)) return {};
   if (key == "security.idmap.isolated") {
     const bool must = restriction(p, "restricted.containers.privilege", "") == "isolated";
     return must && !units::is_true(value) ? "Non-isolated containers are forbidden" : "";
@@ -177,6 +185,16 @@ std::string refused_device(const state_view& s, const project& p, const string_m
                         (level >= levels::sixth && is_passthrough(device));
   if (is_known && restriction(p, "restricted.devices." + type, "block") == "allow") return {};
   return "Devices of type " + in_quotes(type) + " are forbidden";
+}
+
+bool maps_only_delegated_ids(const project& p, const std::string& raw_idmap) {
+  const auto all = instances::read_shared_ids(raw_idmap);
+  return all && std::ranges::all_of(*all, [&](const instances::shared_ids& one) {
+           return (!one.are_users ||
+                   instances::lies_within(one, value_in(p.config, "restricted.idmap.uid"))) &&
+                  (!one.are_groups ||
+                   instances::lies_within(one, value_in(p.config, "restricted.idmap.gid")));
+         });
 }
 
 }  // namespace muster::state

@@ -7,6 +7,7 @@
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/basic/text_rules.hpp"
+#include "storage/driver_pools/driver_keys.hpp"
 
 namespace muster::workflows {
 
@@ -28,8 +29,9 @@ status as_conflict(const status& checked) {
 }
 
 status serve(const context& ctx, const rpc::incoming& from, const calls::receive_volumes& r) {
-  const auto all = directories_of(ctx, r.what);
+  auto all = directories_of(ctx, r.what);
   if (!all) return all.error();
+  for (auto& one : *all) one.config = storage::keys_in_lines(r.driver_keys);
   const auto unpack = [&](const part_source& read) {
     auto taken = volumes::take(*all, cluster_of(*ctx.server().local_view()), read);
     if (taken) taken = volumes::attach_new(*ctx.server().local_view(), *all);

@@ -91,7 +91,7 @@ status copy_consistently(const context& ctx, const caller& by, const volume& v,
                   instances::orders::run_frozen{
                       [&ctx, v, to, users] { return copy_in_pool(ctx, v, to, users); },
                       {users.begin() + 1, users.end()},
-                      v.content.empty()});
+                      v.content.empty() || users.size() > 1});
     if (done || done.error().code != errc::changed) return done;
   }
   return never_idle_failure();

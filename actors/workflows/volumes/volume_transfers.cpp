@@ -9,6 +9,7 @@
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/projects.hpp"
+#include "storage/driver_pools/driver_keys.hpp"
 
 namespace muster::workflows {
 
@@ -31,8 +32,13 @@ void discard_replaced(const context& ctx, const caller& by, const volume_transfe
 
 status send_files(const context& ctx, const caller& by, const volume_transfer& j,
                   const volumes::places& from) {
+  auto keys = std::get<volume>(j.what.value).config;
+  std::erase_if(keys, [](const auto& item) {
+    return !item.first.starts_with("zfs.") && !item.first.starts_with("block.");
+  });
   const auto post = ctx.peers().begin_upload(
-      by, j.to, calls::receive_volumes{arriving(j).directories}, {j.from_pool});
+      by, j.to, calls::receive_volumes{arriving(j).directories, storage::keys_as_lines(keys)},
+      {j.from_pool});
   auto sent = volumes::send(from, [&](std::string_view part) { return post->write(part); });
   return sent ? post->write({}) : sent;
 }
@@ -71,8 +77,10 @@ void mark_as_moving(const context& ctx, const volume_transfer& j, const volumes:
 /// Transfers the files, then commits the Raft log entry that assigns them to the volume. The caller
 /// holds the volume's lock, so that no instance starts with the volume, and no snapshot changes.
 status transfer_and_commit(const context& ctx, const caller& by, const volume_transfer& j) {
-  const auto from = places_of(ctx, j.from_pool, j.old_uuids);
-  const auto to = places_of(ctx, j.to_pool, j.new_uuids);
+  auto from = places_of(ctx, j.from_pool, j.old_uuids);
+  auto to = places_of(ctx, j.to_pool, j.new_uuids);
+  for (auto& one : from) one.config = j.of.config;
+  for (auto& one : to) one.config = std::get<volume>(j.what.value).config;
   const bool stays = j.to.id() == ctx.server().self();
   auto copied = stays ? ctx.drivers().store->check_pool(j.to_pool) : ok();
   if (copied)

@@ -192,7 +192,8 @@ status initialize_files(const state_view& s, const volume& v, const volumes::pla
 status make_volume(const context& ctx, const caller& by, const volume& v) {
   const auto now = ctx.server().local_view();
   if (is_witness(*now, ctx.server().self())) return witness_refusal(ctx.server().name());
-  const auto place = place_of(ctx, *now, v);
+  auto place = place_of(ctx, *now, v);
+  place.config = v.config;
   if (auto there = ctx.drivers().store->check_pool(place.pool); !there) return there;
   if (auto made = volumes::make(place, cluster_of(*now)); !made) return made;
   const auto filled = initialize_files(*now, v, place);
@@ -214,6 +215,7 @@ status create_volume_from_files(const context& ctx, const caller& by, const volu
     to.push_back({to[0].data_dir, to[0].pool, one.uuid});
     made.kept.emplace_back(one);
   }
+  for (auto& one : to) one.config = v.config;
   auto filled = ctx.drivers().store->check_pool(to[0].pool);
   if (filled) filled = fill(to, cluster_of(*now));
   if (filled) filled = volumes::attach_new(*now, to);
@@ -320,7 +322,8 @@ status rebuild_volume(const context& ctx, const caller& by, const volume& v) {
                 "Cannot rebuild storage volume \"" + v.name + "\": delete its snapshots first");
   auto next = v;
   next.uuid = node::make_uuid({0});
-  const auto place = place_of(ctx, *now, next);
+  auto place = place_of(ctx, *now, next);
+  place.config = v.config;
   auto done = volumes::make(place, cluster_of(*now));
   if (done) done = initialize_files(*now, next, place);
   done = handle_commit_result(

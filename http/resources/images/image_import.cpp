@@ -11,6 +11,7 @@
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/resources.hpp"
 #include "http/routing/body_fields.hpp"
+#include "http/routing/push_secrets.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -107,11 +108,47 @@ result<workflows::image_request> read_image_wish(const json_object& body) {
 
 namespace {
 
-response upload_image(api& a, const request& r) {
+/// Gives an operation a secret, which only the response to this request shows.
+status attach_push_secret(node::operation& o, const request& r, push_permit permit) {
+  const auto secret = issue_push_secret(std::move(permit));
+  if (!secret) return secret.error();
+  json_writer w;
+  o.private_json = w.begin_object().field("secret", *secret).end_object().take();
+  o.who = api::requestor_of(r);
+  return ok();
+}
+
+response expect_pushed_image(api& a, const request& r, const json_object& body) {
+  auto wanted = read_image_wish(body);
+  if (!wanted) return error(wanted.error());
+  wanted->fingerprint = body.object("source").text("fingerprint");
+  wanted->properties = body.map("properties").value_or(string_map{});
+  if (!storage::is_fingerprint(wanted->fingerprint))
+    return error(400, "A pushed image needs its full fingerprint in source.fingerprint");
+  if (auto good = check_image_wish(*a.server().local_view(), r, *wanted); !good)
+    return error(good.error());
+  auto o = a.new_operation("Image upload token", api::project_asked(r));
+  o.kind = node::op_class::token;
+  o.resources["images"] = {"/1.0/images/" + wanted->fingerprint};
+  if (auto issued =
+          attach_push_secret(o, r, {r.path, o.project, api::caller_of(r), a.for_whom(r), *wanted});
+      !issued)
+    return error(issued.error());
+  return a.start_operation(std::move(o), [](node::operations::handle&) { return ok(); });
+}
+
+/// @param permit set if another server pushes the image; that server chooses only the profiles and
+/// the file name
+response upload_image(api& a, const request& r, std::optional<push_permit> permit = std::nullopt) {
   auto now = a.server().read(node::freshness::usual);
   if (!now) return error(now.error());
   auto wish = wish_in_headers(r);
   if (!wish) return error(wish.error());
+  if (permit) {
+    if (!wish->profiles.empty()) permit->image.profiles = wish->profiles;
+    if (permit->image.filename.empty()) permit->image.filename = wish->filename;
+    *wish = std::exchange(permit->image, {});
+  }
   if (auto good = check_image_wish(*now->state, r, *wish); !good) return error(good.error());
   now->state.reset();
   auto begun = storage::image_upload::begin(a.server().data_dir());
@@ -122,11 +159,15 @@ response upload_image(api& a, const request& r) {
     return error(read.error());
   if (auto whole = body.finish(); !whole) return error(whole.error());
   if (!body.file_name().empty()) wish->filename = body.file_name();
-  return a.start_operation(
-      a.new_operation("Downloading image", api::project_asked(r)),
-      [&a, by = a.for_whom(r), file, w = *std::move(wish)](node::operations::handle& h) {
-        return workflows::add_image(a.work(), by, w, *file, h);
-      });
+  auto o = a.new_operation("Downloading image", api::project_asked(r));
+  if (permit) {
+    permit->path = "/1.0/operations/" + o.uuid + "/wait";
+    if (auto issued = attach_push_secret(o, r, *permit); !issued) return error(issued.error());
+  }
+  return a.start_operation(std::move(o), [&a, by = permit ? permit->by : a.for_whom(r), file,
+                                          w = *std::move(wish)](node::operations::handle& h) {
+    return workflows::add_image(a.work(), by, w, *file, h);
+  });
 }
 
 // --- images of instances
@@ -268,6 +309,15 @@ response pull_image(api& a, const request& r, const json_object& body) {
 /// A file in the body, or a description of what it is to be made of.
 response create_image(api& a, const request& asked) {
   if (!asked.read_body) return error(400, "an image is expected in the body");
+  // Such a request may have its rights from the secret, so it must not reach the other branches.
+  if (!asked.header("x-incus-secret").empty()) {
+    auto permit = redeem_push_secret(asked);
+    return permit
+               ? upload_image(a, asked, std::move(permit))
+               : error(
+                     403,
+                     "not authorized: the secret is used, expired, or from another cluster member");
+  }
   if (!asked.header("content-type").starts_with("application/json")) return upload_image(a, asked);
   auto r = asked;
   r.read_body = nullptr;
@@ -284,7 +334,7 @@ response create_image(api& a, const request& asked) {
   if (!body) return error(body.error());
   const auto type = body->object("source").text("type");
   const bool is_push = body->object("source").text("mode") == "push";  // and has no type
-  if (is_push) return error(400, no_pushed_images);
+  if (is_push) return expect_pushed_image(a, r, *body);
   if (type == "image" || type == "url") return pull_image(a, r, *body);
   if (type == "container" || type == "instance" || type == "snapshot")
     return publish_instance(a, r, *body);

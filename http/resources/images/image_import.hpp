@@ -4,8 +4,10 @@
 
 namespace muster::http {
 
-constexpr const char* no_pushed_images =
-    "Images are not pushed from server to server: copy them with --mode=pull or --mode=relay";
+/// Starts the operation that sends an image to the server that the request names.
+/// @param open_file returns the image as the response to a download
+response push_image(api& a, const request& r, const image& i,
+                    const std::function<response()>& open_file);
 
 /// What a request asks of a new image in its JSON body. @errors errc::bad_request
 result<workflows::image_request> read_image_wish(const json_object& body);

@@ -208,6 +208,18 @@ response export_image(api& a, const request& r, const state_view& s, const std::
   return answer;
 }
 
+response begin_image_push(api& a, request r) {
+  const auto now = a.server().read(node::freshness::strict);
+  if (!now) return error(now.error());
+  const auto i =
+      find_image(*now->state, api::project_of(*now->state, r, "images"), r.found.at("fingerprint"));
+  if (!i) return no_image(r.found.at("fingerprint"));
+  r.headers.erase("range");
+  return push_image(a, r, *i, [&a, r, name = i->fingerprint] {
+    return export_image(a, r, *a.server().local_view(), name);
+  });
+}
+
 }  // namespace
 
 void add_image_routes(router& routes, api& a) {
@@ -238,7 +250,7 @@ void add_image_routes(router& routes, api& a) {
                return export_image(a, r, s, c.at("fingerprint"));
              }));
   routes.add("POST", "/1.0/images/{fingerprint}/export",
-             [](const request&, const captures&) { return error(400, no_pushed_images); });
+             [&a](const request& r, const captures&) { return begin_image_push(a, r); });
   routes.add("POST", "/1.0/images/{fingerprint}/refresh",
              [&a](const request& r, const captures&) { return refresh(a, r); });
   routes.add("GET", "/internal/debug/image-refresh", [&a](const request&, const captures&) {

@@ -14,6 +14,7 @@
 #include "http/resources/instances/dependent_volumes.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
+#include "http/resources/instances/s3_upload.hpp"
 #include "http/resources/instances/snapshots_json.hpp"
 #include "http/resources/resources.hpp"
 #include "http/routing/streamed_response.hpp"
@@ -92,24 +93,31 @@ status pack_instance(api& a, const request& r, const instance& i, instances::bac
 }
 
 response begin_backup(api& a, const request& r, const state_view& s, const instance& i,
-                      const backup& made, const std::string& compression) {
+                      const backup& made, const std::string& compression,
+                      const std::optional<s3_target>& target) {
   auto files = *backup_wish_of(s, i, made);
   files.compression = compression;
   const auto dependents = plan_dependent_backups(a, s, i, !made.instance_only);
-  if (!wants_stream(r))
+  const auto produce = [=, &a](const part_sink& take) {
+    auto streamed = files;
+    streamed.take = take;
+    return pack_instance(a, r, i, streamed, dependents, std::nullopt);
+  };
+  if (!wants_stream(r) && !target)
     return begin_instance_operation(
         a, s, i, "Backing up instance", "backups", state::path_of(s, made),
         [=, &a] { return pack_instance(a, r, i, files, dependents, made); });
   a.tell(r, "instance-backup-retrieved", r.path);
-  return streamed_response([=, &a](const part_sink& take) mutable {
-    files.take = take;
-    return pack_instance(a, r, i, files, dependents, std::nullopt);
-  });
+  if (!target) return streamed_response(produce);
+  return begin_instance_operation(a, s, i, "Backing up instance", "backups", {},
+                                  [=] { return upload_to_s3(*target, produce); });
 }
 
 response create_backup(api& a, const request& r) {
   const auto body = json_object::parse(r.body);
   if (!body) return error(body.error());
+  const auto target = parse_s3_target(a, r, *body);
+  if (!target) return error(target.error());
   if (wants_stream(r)) {
     const auto now = a.server().read(node::freshness::strict);
     if (auto good = now ? check_direct_backup(*now->state, *body) : now.error(); !good)
@@ -138,7 +146,7 @@ response create_backup(api& a, const request& r) {
     if (auto good = state::check_texts(made, true); !good) return error(good.error());
     if (auto may = state::check_restrictions(s, nullptr, made); !may) return error(may.error());
     const auto packed = body->flag("root_only") ? without_dependent_disks(i) : i;
-    return begin_backup(a, r, s, packed, made, *compression);
+    return begin_backup(a, r, s, packed, made, *compression, *target);
   });
 }
 
@@ -266,10 +274,6 @@ std::string backup_index(const backup_index_fields& what, const std::string& con
 
 result<std::string> backup_compression(const state_view& s, project_id in,
                                        const json_object& body) {
-  if (!body.object("target").text("url").empty())
-    return fail(
-        errc::bad_request,
-        "Backups are not sent to S3 servers: leave out \"target\", and download the backup file");
   constexpr const char* key = "backups.compression_algorithm";
   auto name = body.text("compression_algorithm");
   if (name.empty())

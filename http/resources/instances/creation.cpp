@@ -14,6 +14,7 @@
 #include "actors/workflows/placement/image_architectures.hpp"
 #include "actors/workflows/volumes/shared_handover.hpp"
 #include "http/config/instance_keys.hpp"
+#include "http/config/volume_keys.hpp"
 #include "http/resources/image_lookup.hpp"
 #include "http/resources/instances/applications.hpp"
 #include "http/resources/instances/copies.hpp"
@@ -27,6 +28,7 @@
 #include "schemas/basic/architectures.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/relations/mac_patterns.hpp"
 
 #include <charconv>
 #include <cmath>
@@ -169,17 +171,6 @@ string_map extract_portable_keys(string_map& config) {
   return kept;
 }
 
-/// Copies the `initial.user.*` keys of the root disk device to the configuration of the root
-/// volume.
-void apply_initial_keys(const state_view& s, instance& i) {
-  constexpr std::string_view initial = "initial.";
-  const auto all = expand(s, i);
-  for (const auto& [name, device] : all.devices)
-    for (const auto& [key, value] : device)
-      if (key.starts_with("initial.user.") && !value.empty() && value_in(device, "path") == "/")
-        i.config.try_emplace(std::string(volume_notes) + key.substr(initial.size()), value);
-}
-
 /// Returns the existing instance that the request refreshes from another server, if any.
 std::optional<instance> find_refreshed(const state_view& s, const request& r,
                                        const json_object& body) {
@@ -236,7 +227,7 @@ result<instance> parse_new_instance(api& a, const state_view& s, const request& 
   if (auto good = state::check_restrictions(s, nullptr, i); !good) return good.error();
   i.image_fingerprint = from->fingerprint;
   i.config.merge(std::move(notes));
-  apply_initial_keys(s, i);
+  if (auto good = apply_initial_keys(s, i); !good) return good.error();
   i.architecture = from->architecture;
   // image.os selects the hardware of a VM, so a value in the request takes precedence.
   for (const auto& [key, value] : from->properties)
@@ -245,7 +236,7 @@ result<instance> parse_new_instance(api& a, const state_view& s, const request& 
   copy_image_layer(s, i);
   workflows::record_due_templates(s, i, "create");
   if (i.name.empty()) i.name = "instance-" + node::random_hex(4);
-  i.uuid = node::make_uuid({0});
+  i.uuid = with_mac_pattern(s, i.head.project, node::make_uuid({0}));
   return i;
 }
 

@@ -11,11 +11,13 @@
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/validation/instance_validation.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
+#include "schemas/relations/mac_patterns.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/images/parts/backup_index.hpp"
 
@@ -42,13 +44,18 @@ void read_wishes(const json_object& from, instance& i) {
 }
 
 /// It is the same one again, unless that is still there.
-std::string free_uuid(const state_view& s, const json_object& from) {
+std::string free_uuid(const state_view& s, project_id in, const json_object& from) {
   const auto config = from.map("config").value_or(string_map{});
   const auto old = value_in(config, "volatile.uuid");
   constexpr std::size_t uuid_size = 36;
   const bool is_one =
       old.size() == uuid_size && old.find_first_not_of("0123456789abcdef-") == std::string::npos;
-  return !is_one || s.is_referred<instance>(by_uuid(old)) ? node::make_uuid({0}) : old;
+  // An edited backup could otherwise take any MAC address.
+  const bool has_foreign_pattern =
+      mac_pattern_in(old) != mac_pattern_in("") && mac_pattern_in(old) != mac_pattern_for(s, in);
+  return !is_one || has_foreign_pattern || s.is_referred<instance>(by_uuid(old))
+             ? with_mac_pattern(s, in, node::make_uuid({0}))
+             : old;
 }
 
 /// What users have noted of a root disk as a volume, where backups of Incus have it.
@@ -108,7 +115,7 @@ result<instance> read_instance(const state_view& s, const request& r, const json
   if (!instances::is_instance_kind(i.type))
     return fail(errc::bad_request,
                 "Instance type \"" + i.type + "\" is not supported on this server");
-  i.uuid = free_uuid(s, from);
+  i.uuid = free_uuid(s, i.head.project, from);
   i.tree = "tree-" + i.uuid;
   i.generation = 1;
   i.status = instance_status::creating;
@@ -161,7 +168,7 @@ status create_imported(const workflows::context& ctx, const workflows::caller& b
     if (done || !is_first || done.error().code != errc::changed ||
         !ctx.server().local_view()->is_referred<instance>(by_uuid(i.uuid)))
       return done;
-    i.uuid = node::make_uuid({0});
+    i.uuid = with_mac_pattern(*ctx.server().local_view(), i.head.project, node::make_uuid({0}));
     i.tree = "tree-" + i.uuid;
   }
 }
@@ -187,6 +194,7 @@ response import_instance(api& a, const request& asked) {
   const auto& s = *state->state;
   auto i = read_instance(s, r, config.object(config.has("instance") ? "instance" : "container"));
   if (!i) return error(i.error());
+  const auto backed_up = i->devices;
   new_dependent_volumes dependents;
   i->owner = a.server().self();
   auto valid = dependents.plan_imports(s, config, file->path(), *i);
@@ -199,7 +207,14 @@ response import_instance(api& a, const request& asked) {
   std::vector<object> kept;
   files.file = file->path();
   if (auto good = add_snapshots(config, *i, kept, files); !good) return error(good.error());
-  for (auto& one : kept) dependents.redirect(std::get<instance_snapshot>(one).was.devices);
+  for (auto& one : kept) {
+    auto& devices = std::get<instance_snapshot>(one).was.devices;
+    // The backup has no volume for such a disk, for example after `export --root-only`.
+    std::erase_if(devices, [&](const auto& device) {
+      return is_dependent_disk(device.second) && !backed_up.contains(device.first);
+    });
+    dependents.redirect(devices);
+  }
   files.snapshots.emplace_back("backup/" + i->type, i->tree);  // last: when it is there, all is
   // Its files are here; another member gets them only if somebody wants that.
   const auto by = a.for_whom(r);

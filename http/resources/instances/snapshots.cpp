@@ -15,9 +15,11 @@
 #include "http/resources/migration/migration.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/validation/instance_validation.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
+#include "storage/driver_pools/driver_keys.hpp"
 #include "storage/instances/container_files.hpp"
 #include "storage/instances/snapshot_names.hpp"
 #include "storage/sizes/counted_folder.hpp"
@@ -140,6 +142,20 @@ status drop_snapshot(api& a, const request& r, const instance& i, const instance
   return ok();
 }
 
+/// Returns the snapshots that `zfs.remove_snapshots` deletes after a restore.
+std::vector<instance_snapshot> snapshots_to_remove(const state_view& s, const instance& i,
+                                                   const instance_snapshot& restored) {
+  const auto pool = s.by_name<storage_pool>({}, root_pool_of(expand(s, i).devices));
+  if (!pool || pool->driver != "zfs") return {};
+  auto config = storage::root_volume_keys(i.config);
+  storage::add_driver_defaults(*pool, config);
+  if (!units::is_true(value_in(config, "zfs.remove_snapshots"))) return {};
+  auto all = s.all<instance_snapshot>(within(i));
+  std::erase_if(all,
+                [&](const auto& one) { return one.head.created_ms <= restored.head.created_ms; });
+  return all;
+}
+
 response change_snapshot(api& a, const request& r) {
   const auto body = json_object::parse(r.method == "DELETE" ? "{}" : r.body);
   if (!body) return error(body.error());
@@ -201,8 +217,15 @@ response restore_instance_from(api& a, const request& r, const state_view& s, co
     return error(may.error());
   return begin_instance_operation(
       a, s, i, "Restoring snapshot", "instances_snapshots", {},
-      [&a, r, i, how = orders::restore{*from, is_stateful, is_disk_only}] {
-        return a.order(r, key_of(i), how);
+      [&a, r, i, how = orders::restore{*from, is_stateful, is_disk_only},
+       newer = snapshots_to_remove(s, i, *from)]() -> status {
+        if (auto restored = a.order(r, key_of(i), how); !restored) return restored;
+        for (const auto& one : newer)
+          if (auto gone = drop_snapshot(a, r, i, one); !gone)
+            return fail(gone.error().code, "The instance was restored, but its newer snapshot \"" +
+                                               one.name +
+                                               "\" was not deleted: " + gone.error().detail);
+        return ok();
       });
 }
 

@@ -10,6 +10,7 @@
 #include "schemas/projects.hpp"
 #include "schemas/witnesses.hpp"
 
+#include <algorithm>
 #include <set>
 
 namespace muster::http::spread_json {
@@ -95,7 +96,10 @@ std::string status_of(const object& row, std::optional<member_id> of) {
   }
   for (const auto& [id, p] : across.parts)
     if (p.state == part_state::errored) return "Errored";
-  return "Created";
+  const bool is_set_up =
+      across.version == 0 ||
+      std::ranges::any_of(across.parts, [](const auto& one) { return one.second.version != 0; });
+  return is_set_up || table_of(row) != table::storage_pool ? "Created" : "Pending";
 }
 
 std::string whole(const state_view& s, const object& row, std::optional<member_id> of,

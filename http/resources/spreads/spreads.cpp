@@ -18,6 +18,7 @@
 #include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/shared_pools.hpp"
 #include "schemas/tunnel_keys.hpp"
 #include "schemas/witnesses.hpp"
 
@@ -111,7 +112,9 @@ response after_members(api& a, const request& r, const spread_noun& n, const std
   if (!of && row) of = key_of(*row);
   if (!of) return done;
   progress last;
-  a.rows().wait_until(clock::now() + limits::parts_deadline, [&] {
+  // Ceph may have to create OSD pools and a file system first.
+  const bool is_slow = row && r.method == "POST" && is_shared_driver(kind_of(*row));
+  a.rows().wait_until(clock::now() + (is_slow ? 9 : 1) * limits::parts_deadline, [&] {
     last = progress_of(a, *a.server().local_view(), *of);
     return last.is_done;
   });

@@ -1,10 +1,12 @@
 #include "actors/workflows/instances/creation.hpp"
+#include "http/config/spread_keys.hpp"
 #include "http/config/volume_keys.hpp"
 #include "http/resources/instances/backups.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/instances/snapshots_json.hpp"
 #include "http/resources/volumes/volume_json.hpp"
 #include "schemas/expanded.hpp"
+#include "storage/driver_pools/driver_keys.hpp"
 
 #include <algorithm>
 
@@ -45,9 +47,10 @@ struct root_edit {
 status check_root_config(const string_map& config) {
   if (auto good = check_volume_config(config); !good) return good;
   for (const auto& [key, value] : config)
-    if (!key.starts_with("user.") && !value.empty())
-      return fail(errc::bad_request, "The root volume of an instance accepts only user.* keys: \"" +
-                                         key + "\" is set on the disk device of the instance");
+    if (!key.starts_with("user.") && !is_driver_key(key) && !value.empty())
+      return fail(errc::bad_request,
+                  "The root volume of an instance accepts only user.* keys and driver keys: \"" +
+                      key + "\" is set on the disk device of the instance");
   return ok();
 }
 
@@ -134,7 +137,13 @@ response change_root_disk(api& a, const request& r) {
     if (!i) return error(404, "Storage volume not found");
     if (auto match = check_etag(q, [&] { return writable_notes(i->config); }); !match)
       return error(match.error());
+    const auto before = volume_json::noted_config(i->config);
     edit.write_into(i->config);
+    const auto after = volume_json::noted_config(i->config);
+    const auto driver =
+        s.by_name<storage_pool>({}, q.found.at("pool")).value_or(storage_pool{}).driver;
+    if (auto good = check_volume_in_pool(driver, after, &before); !good) return error(good.error());
+    if (auto known = check_keys_known_to_all(s, after); !known) return error(known.error());
     const auto expected = i->head.modified;
     return {replace_object{*std::move(i), expected}, empty_sync()};
   });
@@ -153,7 +162,14 @@ response change_root_snapshot(api& a, const request& r) {
                    "upgrade them first");
     if (auto match = check_etag(q, [&] { return writable_notes(one->was.config); }); !match)
       return error(match.error());
+    const auto fixed = storage::root_volume_keys(one->was.config);
     edit.write_into(one->was.config);
+    std::erase_if(one->was.config,
+                  [](const auto& item) { return !storage::root_volume_keys({item}).empty(); });
+    for (const auto& [key, value] : fixed) one->was.config[std::string(volume_notes) + key] = value;
+    for (const auto& [key, value] : edit.config)
+      if (is_driver_key(key) && value != value_in(fixed, key))
+        return error(400, key + " cannot be changed on a snapshot");
     const auto expected = one->head.modified;
     return {replace_object{*std::move(one), expected}, empty_sync()};
   });

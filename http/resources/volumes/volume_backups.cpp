@@ -10,6 +10,7 @@
 #include "http/config/volume_keys.hpp"
 #include "http/resources/instances/backups.hpp"
 #include "http/resources/instances/requests.hpp"
+#include "http/resources/instances/s3_upload.hpp"
 #include "http/resources/instances/snapshots_json.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/volumes/volume_json.hpp"
@@ -61,7 +62,7 @@ response begin_backup_work(api& a, const state_view& s, const volume& v, const c
                            const std::string& name, std::function<status()> work) {
   auto o = a.new_operation(description, project_name(s, v.head.project));
   o.resources["storage_volumes"] = {state::path_of(s, v)};
-  o.resources["backups"] = {url_of(s, v, name)};
+  if (!name.empty()) o.resources["backups"] = {url_of(s, v, name)};
   return a.start_operation(std::move(o),
                            [work = std::move(work)](node::operations::handle&) { return work(); });
 }
@@ -69,6 +70,8 @@ response begin_backup_work(api& a, const state_view& s, const volume& v, const c
 response create_volume_backup(api& a, const request& r) {
   const auto body = json_object::parse(r.body);
   if (!body) return error(body.error());
+  const auto target = parse_s3_target(a, r, *body);
+  if (!target) return error(target.error());
   if (auto good = wants_stream(r) ? check_direct_backup(*a.server().local_view(), *body) : ok();
       !good)
     return error(good.error());
@@ -93,16 +96,21 @@ response create_volume_backup(api& a, const request& r) {
     if (auto good = text_rules::check_path_name("backup", made.name); !good)
       return error(good.error());
     if (is_taken(made.name)) return error(409, "Backup \"" + made.name + "\" already exists");
-    if (v.content == "iso" && !wants_stream(r))
-      return error(400, "ISO volumes cannot be backed up: keep the original ISO file instead");
+    if (v.content == "iso" && !wants_stream(r) && !*target)
+      return error(400,
+                   "ISO volumes cannot be backed up: export them with the client of Incus 7.0, or "
+                   "keep the original ISO file");
     if (auto may = check_backups(s, v); !may) return error(may.error());
     auto what = plan_volume_backup(a, s, v, !made.volume_only, "backup");
     what.compression = *std::move(compression);
-    if (wants_stream(r)) {
+    if (wants_stream(r) || *target) {
       a.tell(r, "storage-volume-backup-retrieved", r.path);
-      return streamed_response([&a, by = a.for_whom(r), what](const part_sink& take) {
+      const auto produce = [&a, by = a.for_whom(r), what](const part_sink& take) {
         return workflows::stream_volume_backup(a.work(), by, what, take);
-      });
+      };
+      if (!*target) return streamed_response(produce);
+      return begin_backup_work(a, s, v, "Creating storage volume backup", {},
+                               [produce, to = **target] { return upload_to_s3(to, produce); });
     }
     return begin_backup_work(a, s, v, "Creating storage volume backup", made.name,
                              [&a, r, what, folder, made, source = source_of(s, v, made.name)] {

@@ -10,11 +10,14 @@
 #include "http/config/volume_keys.hpp"
 #include "http/resources/migration/migration.hpp"
 #include "http/resources/resources.hpp"
+#include "http/resources/volumes/image_volumes.hpp"
 #include "http/resources/volumes/volume_json.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/disk_sources.hpp"
+#include "storage/driver_pools/driver_keys.hpp"
 #include "storage/driver_volumes/volumes.hpp"
 #include "storage/sizes/counted_folder.hpp"
 
@@ -61,9 +64,10 @@ namespace {
 void take_defaults(const storage_pool& pool, volume& v) {
   constexpr std::string_view of_volumes = "volume.";
   for (const auto& [key, value] : pool.config)
-    if (key.starts_with(of_volumes) &&
-        !key.starts_with("volume.lvm."))  // those describe the thin pool
+    if (key.starts_with(of_volumes) && !key.starts_with("volume.block.") &&
+        !key.starts_with("volume.lvm."))  // the lvm keys describe the thin pool
       v.config.try_emplace(key.substr(of_volumes.size()), value);
+  storage::add_driver_defaults(pool, v.config);
   if (v.content == "block") v.config.try_emplace("size", "10GiB");
 }
 
@@ -110,7 +114,7 @@ response create_volume(api& a, const request& r, const std::string& in_path) {
     take_defaults(*pool, *v);
   else
     drop_foreign_keys(pool->driver, v->config);
-  if (auto good = check_driver_keys(pool->driver, v->config); !good) return error(good.error());
+  if (auto good = check_volume_in_pool(pool->driver, v->config); !good) return error(good.error());
   v->uuid = node::make_uuid({0});
   const bool is_refresh = !is_new && body->object("source").flag("refresh");
   if (auto there = state::find_volume(s, v->head.project, pool->name, v->owner, v->name)) {
@@ -197,6 +201,8 @@ response list_volumes(api& a, const request& r, const state_view& s) {
       objects.push_back(volume_json::root_of(s, i));
       if (is_full) objects.back() = volume_json::with_details(a, s, i, objects.back());
     }
+  if (type == r.found.end() || type->second == "image")
+    list_image_volumes(a, r, s, is_full, urls, objects);
   if (listed.empty()) return list_answer(r, urls, objects);
   auto all = filtered_list(r, objects);
   if (!all) return error(all.error());
@@ -208,6 +214,7 @@ response list_volumes(api& a, const request& r, const state_view& s) {
 
 response show_volume(api& a, const request& r, const state_view& s) {
   if (instances::is_instance_kind(r.found.at("type"))) return show_root_disk(a, r, s);
+  if (r.found.at("type") == "image") return serve_image_volume(a, r);
   const auto v = volume_asked(s, r);
   if (!v) return error(v.error());
   if (auto there = details_from_owner(a, r, v->owner)) return *std::move(there);
@@ -230,13 +237,56 @@ status check_size(api& a, const state_view& s, const volume& v, const volume& ne
                                      std::to_string((needed >> 20) + 1) + "MiB");
 }
 
+/// Applies `zfs.remove_snapshots`. The snapshots of a dependent volume follow those of its
+/// instance.
+status remove_newer_snapshots(api& a, const request& r, const state_view& s, const volume& v,
+                              const volume_snapshot& restored) {
+  auto config = v.config;
+  storage::add_driver_defaults(s.row<storage_pool>({}, v.pool).value_or(storage_pool{}), config);
+  if (!units::is_true(value_in(config, "zfs.remove_snapshots")) || instance_owning(s, v))
+    return ok();
+  auto files = workflows::place_of(a.work(), s, v);
+  for (const auto& one : s.all<volume_snapshot>(within(v))) {
+    if (one.head.created_ms <= restored.head.created_ms) continue;
+    if (const auto erased = a.submit(r, erase_object{key_of(one), {}}); !erased)
+      return fail(erased.error().code, "The volume was restored, but its newer snapshot \"" +
+                                           one.name +
+                                           "\" was not deleted: " + erased.error().detail);
+    files.uuid = one.uuid;
+    (void)volumes::move_to_trash(files).ok();  // a later cleanup retries
+  }
+  return ok();
+}
+
 response restore_from(api& a, const request& r, const state_view& s, const volume& v,
                       const std::string& name) {
   const auto from = s.by_name<volume_snapshot>(within(v), name);
   if (!from) return error(404, "Storage volume snapshot not found");
   const auto restored = workflows::restore_volume(a.work(), a.for_whom(r), v, *from);
   if (restored) a.tell(r, "storage-volume-restored", r.path, {{"snapshot", name}});
-  return answer_of(restored);
+  if (restored) workflows::enforce_size(a.work(), key_of(v));
+  return answer_of(restored ? remove_newer_snapshots(a, r, s, v, *from) : restored);
+}
+
+/// When `security.unmapped` is turned on, records the ID maps of the containers that have the
+/// volume.
+void record_id_maps(const state_view& s, const volume& v, volume& next) {
+  next.config.erase(kept_maps_key);
+  if (!units::is_true(value_in(next.config, "security.unmapped"))) return;
+  const bool was_unmapped = units::is_true(value_in(v.config, "security.unmapped"));
+  auto maps = was_unmapped ? value_in(v.config, kept_maps_key) : "";
+  for (const auto& i : was_unmapped ? std::vector<instance>{} : s.all<instance>()) {
+    const auto attaches_volume = [&](const auto& device) {
+      const auto found = state::find_volume(s, home_of(s, i.head.project, "storage.volumes"),
+                                            value_in(device.second, "pool"), i.owner,
+                                            value_in(device.second, "source"));
+      return found && found->head.id == v.head.id;
+    };
+    if (is_machine(i) || std::ranges::none_of(expand(s, i).devices, attaches_volume)) continue;
+    if (const auto name = id_map_name(s, i); maps.find(name) == std::string::npos)
+      maps += (maps.empty() ? "" : ",") + name;
+  }
+  if (!maps.empty()) next.config[kept_maps_key] = maps;
 }
 
 response update_volume(api& a, const request& r, const state_view& s, const volume& v) {
@@ -262,9 +312,17 @@ response update_volume(api& a, const request& r, const state_view& s, const volu
     return error(400, "ISO volume configuration cannot be changed");
   if (auto good = check_volume_config(next.config, v.config); !good) return error(good.error());
   const auto driver = s.row<storage_pool>({}, v.pool).value_or(storage_pool{}).driver;
-  if (auto good = check_driver_keys(driver, next.config, v.config); !good)
+  if (auto good = check_volume_in_pool(driver, next.config, &v.config); !good)
     return error(good.error());
   if (auto good = check_size(a, s, v, next); !good) return error(good.error());
+  record_id_maps(s, v, next);
+  const object before = v;
+  // The driver must not reserve space beyond the project's limits.
+  if (auto may = next.config.contains("zfs.reserve_space")
+                     ? state::check_restrictions(s, &before, next)
+                     : ok();
+      !may)
+    return error(may.error());
   const auto applied =
       storage::configure_volume(workflows::place_of(a.work(), s, v).directory(), next.config);
   const auto done = applied ? a.submit(r, replace_object{next, v.head.modified}) : applied.error();
@@ -288,6 +346,7 @@ response change_volume(api& a, const request& r) {
   if (instances::is_instance_kind(r.found.at("type")) && (r.method == "PUT" || r.method == "PATCH"))
     return change_root_disk(a, r);
   if (r.method == "POST") return move_volume(a, r);
+  if (r.method == "DELETE" && r.found.at("type") == "image") return serve_image_volume(a, r);
   constexpr int changed_meanwhile = 412;
   for (;;) {
     auto answer = at_volume(a, r, [&](const state_view& s, const volume& v) {

@@ -2,10 +2,12 @@
 
 #include "actors/host/limits/cgroups.hpp"
 #include "actors/host/process/process.hpp"
+#include "schemas/disk_sources.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/folder_modes.hpp"
 #include "storage/instances/container_files.hpp"
+#include "tools/box/devices/ceph_disks.hpp"
 #include "tools/box/devices/lxc_handle.hpp"
 #include "tools/box/files/root.hpp"
 
@@ -305,6 +307,13 @@ result<std::string> find_source(const container& c, const disk& d, const id_rang
   if (d.host_path == "tmpfs-overlay:") return mount_memory_overlay(c, d, ids);
   if (!d.below.empty()) return hold_beneath(c, d);
   if (!d.node.empty()) return make_node(c, d, ids);
+  if (is_ceph_source(d.host_path)) {
+    auto place = mounted_in(c) + "/" + d.device;
+    make_place(place, true);
+    const auto mounted = mount_ceph_disk(c, d, place);
+    if (mounted) return place;
+    return d.is_required ? result<std::string>(mounted.error()) : std::string{};
+  }
   const auto source = d.host_path.empty() ? d.directory + "/files" : d.host_path;
   struct stat about{};
   if ((d.host_path.empty() && d.directory.empty()) || ::stat(source.c_str(), &about) != 0)
@@ -323,6 +332,13 @@ result<std::string> source_of(const container& c, const disk& d, const id_range&
 }
 
 }  // namespace
+
+result<int> open_volume_directory(const disk& d) {
+  if (auto made = d.host_path.empty() ? ok() : make_part(d); !made) return made.error();
+  const auto files = d.directory + "/files";
+  const int found = open_beneath(files, d.host_path.empty() ? files : d.host_path);
+  return found < 0 ? result<int>(not_here(d)) : found;
+}
 
 std::string as_fstab_field(const std::string& path) { return escaped(path); }
 
@@ -369,6 +385,7 @@ void let_go(const container& c) {
     std::filesystem::remove(entry.path(), failed);  // a folder, a file or a device
   }
   ::rmdir(mounted_in(c).c_str());
+  unmap_unused_images(c, true);
 }
 
 void hide_node(const container& c, const disk& d) {
@@ -379,6 +396,11 @@ void let_go(const container& c, const disk& d, bool began_with_it) {
   const auto place = mounted_in(c) + "/" + d.device;
   struct stat about{};
   unmount_all(place);
+  if (is_ceph_source(d.host_path)) {
+    ::rmdir(place.c_str());  // also detaches the copies in other mount namespaces
+    if (began_with_it) make_place(place, true);
+    unmap_unused_images(c, false);
+  }
   if (::lstat(place.c_str(), &about) != 0 || (began_with_it && S_ISDIR(about.st_mode))) return;
   std::error_code failed;
   std::filesystem::remove(place, failed);
@@ -392,6 +414,10 @@ bool is_covered(const disk& d, const std::vector<disk>& others) {
 }
 
 status plug(const container& c, const disk& d, pid_t init, const id_range& ids, bool covered) {
+  if (value_in(c.config, initial_copy_key(d.device)) == "due")
+    return fail(errc::refused,
+                "the volume of a disk with initial.copy is filled when the container starts: stop "
+                "the container first");
   const auto source = source_of(c, d, ids);
   if (!source) return source.error();
   if (source->empty() || covered) return ok();

@@ -28,6 +28,9 @@ status unplug(const disk& d, pid_t init, const id_range& ids);
 /// A privileged container has lost `gone`: it keeps the right to devices that it still has, and to
 /// those that all have.
 void take_right(const container& c, const disk& gone);
+/// Opens the directory of a custom volume that the disk shows, with O_PATH.
+result<int> open_volume_directory(const disk& d);
+
 /// Escapes a path for a line of liblxc's mount table.
 std::string as_fstab_field(const std::string& path);
 

@@ -290,4 +290,6 @@ status add_inside(const std::string& root, const id_range& ids, const std::funct
   });
 }
 
+status run_in_child(const std::function<status()>& work) { return in_own_process(work); }
+
 }  // namespace muster::instances

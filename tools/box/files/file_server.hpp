@@ -22,4 +22,7 @@ status work_inside(const container& c, layout how, const std::function<status()>
 /// Devices are not closed there: `work` makes and removes files, and opens none that it finds.
 status add_inside(const std::string& root, const id_range& ids, const std::function<void()>& work);
 
+/// Runs `work` in a child process, and returns its result.
+status run_in_child(const std::function<status()>& work);
+
 }  // namespace muster::instances

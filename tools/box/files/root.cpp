@@ -3,12 +3,15 @@
 #include "actors/host/limits/disk_size.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/folder_modes.hpp"
+#include "storage/driver_pools/driver_keys.hpp"
 #include "storage/driver_volumes/anchors.hpp"
 #include "storage/identity.hpp"
 #include "tools/box/files/copy_tree.hpp"
 
 #include <cstring>
+#include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 namespace muster::instances {
@@ -26,6 +29,20 @@ status begin_upper(const container& c, const std::string& tree) {
       (!is_new && errno == EEXIST))
     return ok();
   return fail(errc::refused, "cannot create " + *files + ": " + std::strerror(errno));
+}
+
+/// An overlay does not have the mount flags of its upper layer, which `block.mount_options` sets.
+status inherit_mount_flags(const std::string& overlay, const std::string& upper) {
+  constexpr unsigned long inherited =
+      ST_NOSUID | ST_NODEV | ST_NOEXEC | ST_NOATIME | ST_NODIRATIME;  // equal to the MS_ flags
+  struct statvfs own{};
+  struct statvfs below{};
+  if (::statvfs(overlay.c_str(), &own) == 0 && ::statvfs(upper.c_str(), &below) == 0 &&
+      ::mount("", overlay.c_str(), nullptr,
+              MS_REMOUNT | MS_BIND | ((own.f_flag | below.f_flag) & inherited), nullptr) == 0)
+    return ok();
+  return fail(errc::refused,
+              "Failed to apply block.mount_options to " + overlay + ": " + std::strerror(errno));
 }
 
 /// Copies the image under a temporary name, and renames the complete copy.
@@ -67,11 +84,13 @@ result<std::string> lay_out(const container& c, layout how, const id_range& ids)
   if (!tree) return tree;
   storage::close_container(directory, 0);  // shuts out the user ids of the last run
   if (how == layout::overlay) lift_disk_size(c);
-  const auto mounted =
-      how == layout::overlay ? mount_rootfs(lower_of(c), directory, *tree, ids) : ok();
+  auto mounted = how == layout::overlay ? mount_rootfs(lower_of(c), directory, *tree, ids) : ok();
   (void)hold_to_disk_size(c).ok();
   storage::close_container(directory, ids.base);
   if (how == layout::copy) return tree;
+  if (mounted && storage::root_volume_keys(c.config).contains("block.mount_options") &&
+      storage::find_anchor(directory + "/" + tree_name(c, how)))
+    mounted = inherit_mount_flags(directory + "/rootfs", *tree);
   return mounted ? result<std::string>(directory + "/rootfs") : mounted.error();
 }
 

@@ -162,7 +162,7 @@ status begin(container c, opened& o) {
   if (auto written = write_templates(c, who->how); !written) return written;
   auto program = is_application(c.config) ? first_process_of(c) : std::vector<std::string>{};
   if (!program) return program.error();
-  auto configured = is_application(c.config) ? seed_volumes(c, who->how) : ok();
+  auto configured = seed_volumes(c, who->how);
   if (configured) configured = configure(lxc, c, who->how);
   if (configured && is_application(c.config)) configured = write_hostname_and_resolver(c, who->how);
   lxc->pidfile = ::strdup(monitor_pid_file(directory).c_str());  // liblxc takes ownership
@@ -211,7 +211,7 @@ status apply_container_devices(const container& c) {
   const auto init = o->lxc->init_pid(o->lxc.get());
   const auto ids = ids_inside(init);
   auto fitted = fit(c, init, ids);
-  auto renewed = has_lxcfs(init) ? ok() : renew_lxcfs(init, ids.count == 0);
+  auto renewed = has_lxcfs(c, init) ? ok() : renew_lxcfs(init, ids.count == 0);
   return fitted ? renewed : fitted;
 }
 

@@ -1,9 +1,14 @@
 #include "tools/box/oci/image_volumes.hpp"
 
+#include "schemas/applications.hpp"
+#include "schemas/disk_sources.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/disk/sha256.hpp"
 #include "storage/identity.hpp"
+#include "tools/box/devices/disks.hpp"
 #include "tools/box/files/copy_tree.hpp"
+#include "tools/box/files/file_server.hpp"
 #include "tools/box/files/pack.hpp"
 #include "tools/box/files/root.hpp"
 
@@ -38,25 +43,41 @@ failure volume_failure(const std::string& what) {
   return fail(errc::refused, what + ": " + std::strerror(errno));
 }
 
+status remove_device_nodes(const std::string& directory) {
+  namespace fs = std::filesystem;
+  std::error_code failed;
+  for (fs::recursive_directory_iterator at(directory, failed), end; !failed && at != end;
+       at.increment(failed))
+    if (const auto type = at->symlink_status(failed);
+        (fs::is_block_file(type) || fs::is_character_file(type)) &&
+        ::unlink(at->path().c_str()) != 0)
+      return volume_failure("Failed to remove " + at->path().string());
+  return failed ? fail(errc::refused, "Failed to list " + directory + ": " + failed.message())
+                : ok();
+}
+
 /// Fills an empty volume with the files that the image has at the volume's mount path. Another
 /// container may change the volume meanwhile, so the files are first copied to a staging directory
 /// and then renamed into the volume. If a crash has left a complete staging directory, the renaming
 /// is resumed.
-status seed_volume(const disk& d, int image_root) {
+/// @param is_requested the disk has `initial.copy`, so the volume's owner does not matter
+status seed_volume(const disk& d, int image_root, const std::string& files, bool is_requested) {
   namespace fs = std::filesystem;
-  const auto files = d.directory + "/files";
-  const auto staged = d.directory + "/seed";
+  const auto staged = d.directory + "/seed" +
+                      (d.host_path.empty() ? "" : "-" + sha256_hex(d.host_path).substr(0, 16));
   std::error_code failed;
   struct stat about{};
   if (!fs::exists(staged, failed)) {
     const storage::descriptor source(open_in_root(image_root, d.path));
-    if (source.fd < 0 || ::stat(files.c_str(), &about) != 0 || about.st_uid != 0 ||
-        about.st_gid != 0 || !fs::is_empty(files, failed) || failed)
+    if (source.fd < 0 || ::stat(files.c_str(), &about) != 0 ||
+        (!is_requested && (about.st_uid != 0 || about.st_gid != 0)) ||
+        !fs::is_empty(files, failed) || failed)
       return ok();
     fs::remove_all(staged + ".new", failed);
     if (auto copied = copy_tree(path_to_descriptor(source.fd) + "/.", staged + ".new", [] {});
         !copied)
       return copied;
+    if (auto removed = remove_device_nodes(staged + ".new"); !removed) return removed;
     if (::rename((staged + ".new").c_str(), staged.c_str()) != 0)
       return volume_failure("Failed to rename " + staged + ".new");
   }
@@ -73,6 +94,18 @@ status seed_volume(const disk& d, int image_root) {
   if (auto synced = storage::sync_directory(files); !synced) return synced;
   fs::remove_all(staged, failed);
   return ok();
+}
+
+/// Applies `initial.copy`. Changes the mount namespace of this process.
+status copy_covered_files(const container& c, layout how, const disk& d) {
+  const auto alone = begin_alone();
+  const auto shown = alone ? show_tree(c, how, {}) : alone.error();
+  if (!shown) return shown.error();
+  const auto opened = open_volume_directory(d);
+  if (!opened) return d.is_required ? status(opened.error()) : ok();
+  const storage::descriptor target(*opened);
+  const storage::descriptor root(open_root(*shown));
+  return seed_volume(d, root.fd, path_to_descriptor(target.fd) + "/.", true);
 }
 
 /// Opens the directory `path` in the new root file system. Creates missing directories of the path
@@ -117,6 +150,12 @@ status copy_image_volume(int old_root, int new_root, const std::string& path,
 }  // namespace
 
 status seed_volumes(const container& c, layout how) {
+  for (const auto& d : c.disks)
+    if (value_in(c.config, initial_copy_key(d.device)) == "due")
+      if (const auto copied = run_in_child([&] { return copy_covered_files(c, how, d); }); !copied)
+        return fail(copied.error().code, "Failed to apply initial.copy of device \"" + d.device +
+                                             "\": " + copied.error().detail);
+  if (!is_application(c.config)) return ok();
   // The unpacked image, the container's root file system and a volume all store user and group ids
   // without the container's id shift, so the ids need no translation.
   const auto root =
@@ -126,8 +165,10 @@ status seed_volumes(const container& c, layout how) {
   if (!root) return root.error();
   const storage::descriptor image_root(open_root(*root));
   for (const auto& d : c.disks) {
-    if (d.directory.empty() || !d.host_path.empty() || d.is_read_only) continue;
-    if (const auto seeded = seed_volume(d, image_root.fd); !seeded)
+    if (d.directory.empty() || !d.host_path.empty() || d.is_read_only ||
+        c.config.contains(initial_copy_key(d.device)))
+      continue;
+    if (const auto seeded = seed_volume(d, image_root.fd, d.directory + "/files", false); !seeded)
       return fail(seeded.error().code, "Failed to fill the volume of device \"" + d.device +
                                            "\" from the image: " + seeded.error().detail);
   }

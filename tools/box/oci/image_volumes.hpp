@@ -9,8 +9,9 @@
 /// process, while it holds the lock of a stopped container.
 namespace muster::instances {
 
-/// Fills each empty, writable storage volume of the container with the files that the image has at
-/// the volume's mount path. The volume gets the owner and mode of that image directory.
+/// Applies `initial.copy`. Also fills each empty, writable volume of an application container with
+/// the files that the image has at the volume's mount path. The volume gets the owner and mode of
+/// that image directory.
 status seed_volumes(const container& c, layout how);
 /// Copies the directories that the old image declares as volumes into the new root file system of a
 /// rebuilt instance.

@@ -7,6 +7,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "storage/disk/sha256.hpp"
+#include "storage/driver_pools/volume_pools.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -53,6 +54,56 @@ status create_osd_pool(const connection& ceph, const std::string& placement_grou
                          " does not exist, and cannot be created: " + done.error().detail);
 }
 
+/// Incus marks its OSD pools with a placeholder image.
+status check_unused_by_incus(const connection& ceph) {
+  const auto images = ceph.output_of({"rbd", "ls", ceph.pool});
+  if (!images) return images.error();
+  if (("\n" + *images + "\n").find("\nincus_" + ceph.pool + "\n") == std::string::npos) return ok();
+  return fail(errc::refused,
+              "The OSD pool " + ceph.pool +
+                  " is in use by an Incus server, which may delete it with its storage pool: "
+                  "choose another OSD pool, or set ceph.osd.force_reuse=true");
+}
+
+status check_features(const std::string& text) {
+  if (text.empty()) return ok();
+  const auto chosen = units::list(text);
+  for (const auto& feature : chosen)
+    if (std::ranges::count(units::list(default_features), feature) == 0)
+      return fail(errc::bad_request, "ceph.rbd.features cannot have \"" + feature +
+                                         "\": choose from " + default_features);
+  const auto has = [&](const char* feature) { return std::ranges::count(chosen, feature) != 0; };
+  if (!has("layering"))
+    return fail(errc::bad_request,
+                "ceph.rbd.features must have layering, which snapshots and copies need");
+  if ((has("object-map") || has("fast-diff")) && !has("exclusive-lock"))
+    return fail(errc::bad_request,
+                "ceph.rbd.features must have exclusive-lock for object-map and fast-diff");
+  return ok();
+}
+
+std::string features_of(const volume_pool& pool) {
+  auto text = storage::pool_setting(pool, "ceph.rbd.features");
+  std::erase(text, ' ');
+  return text;
+}
+
+/// Without an object map, RBD visits every possible object of an image.
+std::chrono::seconds whole_image_timeout(const volume_pool& pool) {
+  return features_of(pool).empty() ? command_timeout : 10 * command_timeout;
+}
+
+/// `noshare` gives each image a client of its own, so that blocklisting affects only that image.
+/// `exclusive` would prevent snapshots.
+result<mapping> map_image(const volume_pool& pool, const volume_id& id) {
+  const connection ceph(pool.location);
+  const auto done =
+      mapping_of(id)
+          ? ok()
+          : ceph.run({"rbd", "map", "--options=noshare,noudev", ceph.path(image_of(id))});
+  return done ? mapping_of(id) : done.error();
+}
+
 /// Removes the snapshots that interrupted clones have left.
 status remove_origins(const connection& ceph, const std::string& image) {
   const auto text = ceph.output_of({"rbd", "snap", "ls", image});
@@ -69,7 +120,8 @@ status destroy_image(const volume_pool& pool, const volume_id& id) {
   const connection ceph(pool.location);
   const auto image = ceph.path(image_of(id));
   const auto remove = [&] {
-    return ceph.remove({"rbd", "rm", "--rbd_move_parent_to_trash_on_remove=true", image});
+    return ceph.remove({"rbd", "rm", "--rbd_move_parent_to_trash_on_remove=true", image},
+                       whole_image_timeout(pool));
   };
   auto done = remove();
   if (!done && done.error().code == errc::refused && remove_origins(ceph, image)) done = remove();
@@ -90,28 +142,32 @@ storage::volume_driver_facts describe_driver() {
   constexpr value_kind name{"string", is_ceph_name};
   constexpr value_kind count{"integer",
                              [](std::string_view v) { return units::number(v).value_or(0) != 0; }};
-  return {
-      "ceph",
-      {{"rbd", package}, {"rados", package}, {"ceph", package}, {"mkfs.ext4", "e2fsprogs"}},
-      {{"source", name, acts, harmless, denied,
-        "OSD pool that holds the images; the same on all members"},
-       {"ceph.cluster_name", name, acts, harmless, denied,
-        "Name of the Ceph cluster, which selects its files in /etc/ceph", "ceph"},
-       {"ceph.user.name", name, acts, harmless, denied, "Ceph user, without the prefix client",
-        "admin"},
-       {"ceph.osd.pool_name", name, acts, harmless, denied,
-        "OSD pool, if source is not set; by default the name of the storage pool"},
-       {"ceph.osd.data_pool_name", name, acts, harmless, denied,
-        "OSD pool for the data of new images, such as an erasure-coded pool"},
-       {"ceph.osd.pg_num", count, acts, harmless, denied,
-        "Number of placement groups, if the OSD pool is created", "32"},
-       {"ceph.rbd.features", values::plain, acts, harmless, denied,
-        "Features that images must have; they always have all of the default", required_features},
-       {"ceph.rbd.clone_copy", values::flag, acts, harmless, denied,
-        "Whether copies are clones; only true is supported", "true"}},
-      {"source"},
-      true,
-      host::block_volume_keys()};
+  return {"ceph",
+          {{"rbd", package}, {"rados", package}, {"ceph", package}, {"mkfs.ext4", "e2fsprogs"}},
+          {{"source", name, acts, harmless, denied,
+            "OSD pool that holds the images; the same on all members"},
+           {"ceph.cluster_name", name, acts, harmless, denied,
+            "Name of the Ceph cluster, which selects its files in /etc/ceph", "ceph"},
+           {"ceph.user.name", name, acts, harmless, denied, "Ceph user, without the prefix client",
+            "admin"},
+           {"ceph.osd.pool_name", name, acts, harmless, denied,
+            "OSD pool, if source is not set; by default the name of the storage pool"},
+           {"ceph.osd.data_pool_name", name, acts, harmless, denied,
+            "OSD pool for the data of new images, such as an erasure-coded pool"},
+           {"ceph.osd.pg_num", count, acts, harmless, denied,
+            "Number of placement groups, if the OSD pool is created", "32"},
+           {"ceph.rbd.features", values::plain, acts, harmless, denied,
+            "Features of new images: layering, and any other of the default", default_features},
+           {"ceph.rbd.du", values::flag, acts, harmless, denied,
+            "Whether the disk usage of stopped instances is reported", "true"},
+           {"ceph.osd.force_reuse", values::flag, acts, harmless, denied,
+            "Whether the OSD pool may be one that an Incus server uses", "false"},
+           {"ceph.rbd.clone_copy", values::flag, acts, harmless, denied,
+            "Whether copies are clones; only true is supported", "true"}},
+          {"source"},
+          true,
+          host::block_volume_keys(),
+          host::check_block_volume};
 }
 
 class ceph_driver final : public storage::volume_driver {
@@ -123,11 +179,7 @@ public:
     for (const std::string key : {"ceph.cluster_name", "ceph.osd.pool_name", "ceph.osd.pg_num"})
       if (!before.empty() && value_in(before, key) != value_in(config, key))
         return fail(errc::bad_request, key + " cannot be changed");
-    const auto supported = units::list(required_features);
-    for (const auto& feature : units::list(value_in(config, "ceph.rbd.features")))
-      if (!feature.empty() && std::ranges::count(supported, feature) == 0)
-        return fail(errc::bad_request, "ceph.rbd.features cannot have " + feature +
-                                           ": images have the features " + required_features);
+    if (auto good = check_features(value_in(config, "ceph.rbd.features")); !good) return good;
     if (const auto clones = value_in(config, "ceph.rbd.clone_copy");
         !clones.empty() && !units::is_true(clones))
       return fail(errc::bad_request, "ceph.rbd.clone_copy must be true: copies are always clones");
@@ -145,6 +197,8 @@ public:
                     loaded.error().detail + ": a ceph pool needs a kernel with the module rbd");
     auto done =
         source.is_new ? create_osd_pool(ceph, value_in(source.config, "ceph.osd.pg_num")) : ok();
+    if (done && source.is_new && !units::is_true(value_in(source.config, "ceph.osd.force_reuse")))
+      done = check_unused_by_incus(ceph);
     if (done && source.is_new) done = probe(ceph);
     if (!done) return done.error();
     return storage::opened_pool{*location, {{"source", ceph.pool}}};
@@ -193,27 +247,22 @@ public:
                                      ": check that a Ceph manager is running");
   }
 
-  /// `noshare` gives each image a client of its own, so that blocklisting affects only that image.
-  /// `exclusive` would prevent snapshots.
   result<storage::mount_arguments> activate(const volume_pool& pool,
                                             const volume_id* id) const override {
-    const connection ceph(pool.location);
-    const auto done =
-        mapping_of(*id)
-            ? ok()
-            : ceph.run({"rbd", "map", "--options=noshare,noudev", ceph.path(image_of(*id))});
-    const auto mapped = done ? mapping_of(*id) : done.error();
+    const auto mapped = map_image(pool, *id);
     if (!mapped) return mapped.error();
     return host::mount_arguments_of(mapped->device());
   }
 
-  status create(const volume_pool& pool, const volume_id& id) const override {
+  status create(const volume_pool& pool, const volume_id& id,
+                const string_map& config) const override {
     const connection ceph(pool.location);
     const auto made =
         ceph.create({"rbd", "create", "--size", std::to_string(host::initial_device_bytes) + "B",
-                     ceph.path(image_of(id))});
-    const auto active = made ? activate(pool, &id) : made.error();
-    return active ? host::format_device(active->source) : active.error();
+                     ceph.path(image_of(id))},
+                    features_of(pool));
+    const auto mapped = made ? map_image(pool, id) : made.error();
+    return mapped ? host::format_device(mapped->device(), config) : mapped.error();
   }
 
   /// The snapshot is crash-consistent, and mounting the clone replays its journal. Ceph keeps the
@@ -226,18 +275,26 @@ public:
     const auto origin = ceph.path(image_of(from)) + "@" + std::string(origin_prefix) + id.name;
     if (auto taken = ceph.run({"rbd", "snap", "create", "--skip-quiesce", origin}); !taken)
       return taken;
-    auto done = ceph.create({"rbd", "clone", "--rbd_default_clone_format=2", origin, image});
+    auto done = ceph.create({"rbd", "clone", "--rbd_default_clone_format=2", origin, image},
+                            features_of(pool));
     if (auto removed = ceph.run({"rbd", "snap", "rm", origin}); done) done = removed;
-    return done && has_many_ancestors(*source) ? ceph.run({"rbd", "flatten", image}) : done;
+    if (done && has_many_ancestors(*source))
+      done = ceph.run({"rbd", "flatten", image}, whole_image_timeout(pool));
+    const auto mapped = done ? map_image(pool, id) : done.error();
+    return mapped ? host::prepare_clone(mapped->device()) : mapped.error();
   }
 
-  status grow(const volume_pool& pool, const volume_id& id) const override {
-    const auto mapped = mapping_of(id);
+  status configure(const storage::mounted_volume& volume) const override {
+    return host::remount_volume(volume);
+  }
+
+  status grow(const storage::mounted_volume& volume) const override {
+    const auto mapped = mapping_of(volume.id);
     if (!mapped) return mapped.error();
-    const connection ceph(pool.location);
-    return host::grow_file_system(mapped->device(), [&](std::uint64_t bytes) {
+    const connection ceph(volume.pool.location);
+    return host::grow_file_system(mapped->device(), volume.path, [&](std::uint64_t bytes) {
       return ceph.run(
-          {"rbd", "resize", "--size", std::to_string(bytes) + "B", ceph.path(image_of(id))});
+          {"rbd", "resize", "--size", std::to_string(bytes) + "B", ceph.path(image_of(volume.id))});
     });
   }
 

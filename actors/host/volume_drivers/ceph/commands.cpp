@@ -91,13 +91,14 @@ status connection::run(std::vector<std::string> command, std::chrono::seconds ti
   return output ? ok() : output.error();
 }
 
-status connection::remove(std::vector<std::string> command) const {
-  const auto removed = run(std::move(command));
+status connection::remove(std::vector<std::string> command, std::chrono::seconds timeout) const {
+  const auto removed = run(std::move(command), timeout);
   return removed || removed.error().code == errc::not_found ? ok() : removed;
 }
 
-status connection::create(std::vector<std::string> command) const {
-  command.insert(command.end(), {"--image-feature", required_features});
+status connection::create(std::vector<std::string> command, const std::string& features) const {
+  command.insert(command.end(),
+                 {"--image-feature", features.empty() ? default_features : features});
   if (!data_pool.empty()) command.insert(command.end(), {"--data-pool", data_pool});
   return run(std::move(command));
 }

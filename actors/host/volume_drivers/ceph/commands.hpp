@@ -9,7 +9,7 @@ inline constexpr const char* package = "ceph-common";
 inline constexpr std::chrono::seconds command_timeout{60};
 /// Clones need `layering`. Deleting a large thin image is quick only with `object-map`, which needs
 /// `exclusive-lock`.
-inline constexpr const char* required_features =
+inline constexpr const char* default_features =
     "layering,exclusive-lock,object-map,fast-diff,deep-flatten";
 
 /// Runs Ceph's programs for one pool.
@@ -30,14 +30,16 @@ struct connection {
   [[nodiscard]] status run(std::vector<std::string> command,
                            std::chrono::seconds timeout = command_timeout) const;
   /// Like `run`, but succeeds if the object does not exist.
-  [[nodiscard]] status remove(std::vector<std::string> command) const;
+  [[nodiscard]] status remove(std::vector<std::string> command,
+                              std::chrono::seconds timeout = command_timeout) const;
   /// Sends a command to the monitors, and returns its output.
   [[nodiscard]] result<std::string> ask_monitor(const std::string& json) const;
   /// Atomically removes an omap key if its value has the prefix, and the object with its last key.
   [[nodiscard]] status remove_key_if(const std::string& object, const std::string& key,
                                      const std::string& prefix) const;
   /// Runs a command that creates an image.
-  [[nodiscard]] status create(std::vector<std::string> command) const;
+  [[nodiscard]] status create(std::vector<std::string> command,
+                              const std::string& features = {}) const;
   [[nodiscard]] std::string path(const std::string& image) const { return pool + "/" + image; }
 };
 

@@ -318,7 +318,7 @@ public:
     return storage::mount_arguments{directory_of(pool, *id), "none", {}, MS_BIND};
   }
 
-  status create(const volume_pool& pool, const volume_id& id) const override {
+  status create(const volume_pool& pool, const volume_id& id, const string_map&) const override {
     return change(pool, {"mkdir", directory_of(pool, id)});
   }
 
@@ -335,8 +335,8 @@ public:
     return done ? removed : done;
   }
 
-  status set_limit(const volume_pool& pool, const volume_id& id,
-                   std::uint64_t bytes) const override {
+  status set_limit(const volume_pool& pool, const volume_id& id, std::uint64_t bytes,
+                   const string_map&) const override {
     const auto value = std::to_string(bytes);
     if (::setxattr(directory_of(pool, id).c_str(), "ceph.quota.max_bytes", value.data(),
                    value.size(), 0) == 0)
@@ -346,7 +346,8 @@ public:
                                    ": check that the Ceph user has the right p");
   }
 
-  std::optional<std::uint64_t> used_bytes(const std::string& path) const override {
+  std::optional<std::uint64_t> used_bytes(const storage::mounted_volume& volume) const override {
+    const auto& path = volume.path;
     std::array<char, 32> text{};
     ::getxattr(path.c_str(), "ceph.dir.rbytes", text.data(), text.size() - 1);
     return units::number(text.data()).value_or(0);

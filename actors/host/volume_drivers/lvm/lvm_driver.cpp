@@ -110,16 +110,27 @@ storage::volume_driver_facts describe_driver() {
         "Whether volumes are in a thin pool; only true is supported", "true"}},
       {"source", "size", "lvm.vg_name", "lvm.thinpool_name"},
       true,
-      host::block_volume_keys()};
+      host::block_volume_keys(),
+      host::check_block_volume};
 }
 
 class lvm_driver final : public storage::volume_driver {
 public:
   const storage::volume_driver_facts& facts() const override { return facts_; }
   status check_config(const string_map& before, const string_map& config) const override {
-    for (const std::string key : {"lvm.vg_name", "lvm.thinpool_name", "lvm.thinpool_metadata_size"})
-      if (before.contains(key) && config.contains(key) && before.at(key) != config.at(key))
-        return fail(errc::bad_request, key + " cannot be changed");
+    const auto changes = [&](const char* key) {
+      return before.contains(key) && config.contains(key) && before.at(key) != config.at(key);
+    };
+    if (changes("lvm.thinpool_metadata_size"))
+      return fail(errc::bad_request, "lvm.thinpool_metadata_size cannot be changed");
+    if (changes("lvm.vg_name") && changes("lvm.thinpool_name"))
+      return fail(
+          errc::bad_request,
+          "lvm.vg_name and lvm.thinpool_name cannot be changed together: change one at a time");
+    if (changes("lvm.vg_name") && units::is_true(value_in(config, "lvm.vg.force_reuse")))
+      return fail(errc::bad_request,
+                  "lvm.vg_name cannot be changed with lvm.vg.force_reuse: other users of the "
+                  "volume group depend on its name");
     if (const auto thin = value_in(config, "lvm.use_thinpool");
         !thin.empty() && !units::is_true(thin))
       return fail(errc::bad_request,
@@ -157,21 +168,30 @@ public:
     return host::mount_arguments_of(thin.device(name));
   }
 
-  status create(const volume_pool& pool, const volume_id& id) const override {
+  status create(const volume_pool& pool, const volume_id& id,
+                const string_map& config) const override {
     const thin_pool thin(pool.location);
     auto done = check_space(thin);
     if (done) done = thin.create(volume_name(id), host::initial_device_bytes);
-    return done ? host::format_device(thin.device(volume_name(id))) : done;
+    return done ? host::format_device(thin.device(volume_name(id)), config) : done;
   }
 
   status clone(const volume_pool& pool, const volume_id& from, const volume_id& id) const override {
-    return create_snapshot(thin_pool(pool.location), volume_name(from), id);
+    const thin_pool thin(pool.location);
+    auto done = create_snapshot(thin, volume_name(from), id);
+    if (done) done = thin.activate(volume_name(id));
+    return done ? host::prepare_clone(thin.device(volume_name(id))) : done;
   }
 
-  status grow(const volume_pool& pool, const volume_id& id) const override {
-    const thin_pool thin(pool.location);
-    return host::grow_file_system(thin.device(volume_name(id)),
-                                  [&](std::uint64_t bytes) { return extend(thin, id, bytes); });
+  status configure(const storage::mounted_volume& volume) const override {
+    return host::remount_volume(volume);
+  }
+
+  status grow(const storage::mounted_volume& volume) const override {
+    const thin_pool thin(volume.pool.location);
+    return host::grow_file_system(
+        thin.device(volume_name(volume.id)), volume.path,
+        [&](std::uint64_t bytes) { return extend(thin, volume.id, bytes); });
   }
 
   status release(const volume_pool& pool, const volume_id& id) const override {

@@ -36,7 +36,7 @@ result<parsed_source> parse_source(const storage::pool_source& source) {
   const bool is_file = text == source.default_file;
   const bool is_group = !text.starts_with('/');
   const auto group = value("lvm.vg_name", is_group ? text : source.name);
-  if (is_group && group != text)
+  if (source.is_new && is_group && group != text)
     return fail(errc::refused, "The source must match lvm.vg_name if specified");
   if (!is_lvm_name(group))
     return fail(errc::refused,
@@ -140,8 +140,46 @@ status create_own_volume(const storage::pool_source& source, const parsed_source
   auto done = has(pool.name) ? ok() : run(command);
   constexpr std::uint64_t own_bytes = 1ULL << 40;  // mostly for unpacked images
   if (done) done = has(unfinished) ? pool.activate(unfinished) : pool.create(unfinished, own_bytes);
-  if (done) done = host::format_device(pool.device(unfinished), true);
+  if (done) done = host::format_device(pool.device(unfinished), {}, true);
   return done ? run({"lvrename", pool.group, unfinished, pool.own_volume()}) : done;
+}
+
+status rename_group(const thin_pool& old, const std::string& name) {
+  const auto tags = tags_of(old.group);
+  if (!tags || !*tags)
+    return tags ? ok() : tags.error();  // an interrupted attempt has renamed the group
+  const auto all = list(old.group);
+  if (!all) return all.error();
+  for (const auto& one : *all)
+    if (one.name != old.name && (one.thin_pool != old.name || !one.name.starts_with("muster")))
+      return fail(errc::refused, "the volume group also holds " + one.name);
+  return run({"vgrename", old.group, name});
+}
+
+status rename_thin_pool(const thin_pool& old, const thin_pool& next) {
+  const auto all = list(old.group);
+  if (!all) return all.error();
+  const auto has = [&](const std::string& name) {
+    return std::ranges::count(*all, name, &logical_volume::name) != 0;
+  };
+  if (!has(old.own_volume())) return ok();  // an interrupted attempt has renamed both volumes
+  if (has(next.own_volume()))
+    return fail(errc::refused, next.path(next.own_volume()) + " already exists");
+  const auto done = has(old.name) ? run({"lvrename", old.group, old.name, next.name}) : ok();
+  return done ? run({"lvrename", old.group, old.own_volume(), next.own_volume()}) : done;
+}
+
+/// Applies a change of `lvm.vg_name` or `lvm.thinpool_name`. Volumes stay mounted.
+status apply_new_names(const string_map& before, const thin_pool& next) {
+  const thin_pool old(value_in(before, "lvm.vg_name") + "/" +
+                      value_in(before, "lvm.thinpool_name"));
+  if (old.group.empty() || old.name.empty()) return ok();
+  auto done = old.group == next.group ? ok() : rename_group(old, next.group);
+  if (done && old.name != next.name) done = rename_thin_pool(thin_pool(next.path(old.name)), next);
+  return done ? done
+              : fail(errc::refused, "Failed to rename " + old.path(old.name) + ": " +
+                                        done.error().detail +
+                                        ". Set the key to its former value or to another name");
 }
 
 /// Each step is repeated, because an earlier attempt may have been interrupted.
@@ -202,6 +240,7 @@ result<storage::opened_pool> open_pool(const storage::pool_source& source) {
     if (auto device = loop_device_of(from->text); !device) return device.error();
   auto done = source.is_new && !from->is_group ? create_group(source, *from, bytes) : ok();
   if (done && source.is_new) done = create_own_volume(source, *from);
+  if (done) done = apply_new_names(source.before, pool);
   if (done) done = pool.activate(pool.own_volume());
   if (done && from->is_file && !source.is_new) done = grow_loop_file(*from, bytes);
   if (!done) return done.error();

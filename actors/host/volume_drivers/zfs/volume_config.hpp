@@ -4,7 +4,9 @@
 namespace muster::zfs {
 
 std::vector<config_key> volume_keys();
-/// @param size a value of `zfs.blocksize`; if it is empty, the dataset inherits its record size
-status set_record_size(const std::string& dataset, const std::string& size);
+status check_volume(const string_map& config);
+status configure_dataset(const std::string& dataset, const storage::mounted_volume& volume);
+/// Returns whether the size of a volume includes its snapshots.
+bool counts_snapshots(const string_map& config);
 
 }  // namespace muster::zfs

@@ -1,6 +1,8 @@
 #include "actors/host/volume_drivers/zfs/zfs_driver.hpp"
 
+#include "actors/host/volume_drivers/common/block_volumes.hpp"
 #include "actors/host/volume_drivers/zfs/commands.hpp"
+#include "actors/host/volume_drivers/zfs/datasets.hpp"
 #include "actors/host/volume_drivers/zfs/family.hpp"
 #include "actors/host/volume_drivers/zfs/volume_config.hpp"
 #include "actors/host/volume_drivers/zfs/zpool.hpp"
@@ -12,6 +14,7 @@
 #include <charconv>
 #include <cstring>
 #include <set>
+#include <sstream>
 #include <thread>
 
 namespace muster::zfs {
@@ -65,7 +68,7 @@ auto without_cleanup(const volume_pool& pool, const std::string& family, const W
 }
 
 result<listing> list(const std::string& dataset) {
-  const auto text = output_of({"zfs", "list", "-Hp", "-r", "-t", "filesystem,snapshot", "-s",
+  const auto text = output_of({"zfs", "list", "-Hp", "-r", "-t", "filesystem,volume,snapshot", "-s",
                                "createtxg", "-o", listing_columns, dataset});
   if (text) return parse_listing(*text);
   return is_missing(text.error()) ? result<listing>(listing{}) : text.error();
@@ -99,6 +102,11 @@ status create_family(const volume_pool& pool, const std::string& family) {
   return run({"zfs", "create", "-u", "-o", released_mark(family), pool.location + "/" + family});
 }
 
+status clone_snapshot(const std::string& origin, const std::string& dataset) {
+  const auto cloned = run({"zfs", "clone", origin, dataset});
+  return cloned ? prepare_copy(dataset) : cloned;
+}
+
 status release_checkpoint(const listing& all, const volume_id& id) {
   const auto snapshot = find_snapshot(all, checkpoint_suffix(id));
   if (!snapshot) return ok();
@@ -112,12 +120,15 @@ status release_checkpoint(const listing& all, const volume_id& id) {
 storage::volume_driver_facts describe_driver() {
   using namespace key_columns;
   constexpr value_kind source{
-      "string", [](std::string_view v) { return v.starts_with('/') || is_dataset_name(v); }};
+      "string", [](std::string_view v) { return parse_vdev(v) || is_dataset_name(v); }};
+  constexpr value_kind copy_mode{
+      "string", [](std::string_view v) { return v == "rebase" || units::flag(v).has_value(); }};
   return {
       "zfs",
       {{"zfs", package}, {"zpool", package}},
       {{"source", source, acts, harmless, denied,
-        "Block device, or existing zpool or dataset, that holds the pool"},
+        "Existing zpool or dataset, or comma-separated block devices with an optional prefix "
+        "stripe=, mirror=, raidz1= or raidz2="},
        {"source.wipe", values::flag, acts, harmless, denied,
         "Whether the block device is wiped before the pool is created", "false"},
        {"size", values::size, acts, harmless, denied, "Size of the loop file that holds the pool"},
@@ -127,13 +138,16 @@ storage::volume_driver_facts describe_driver() {
         harmless,
         denied,
         "Name of the zpool; by default that of the storage pool"},
-       {"zfs.clone_copy", values::plain, acts, harmless, denied,
-        "Whether copies are clones; only true is supported", "true"},
+       {"zfs.clone_copy", copy_mode, acts, harmless, denied,
+        "Whether copies are clones; with false or rebase they share only the image with their "
+        "source",
+        "true"},
        {"zfs.export", values::flag, acts, harmless, denied,
-        "Whether the zpool is exported when the daemon stops; only false is supported", "false"}},
+        "Whether the zpool is exported when the member shuts down with its instances", "false"}},
       {"source", "size", "zfs.pool_name"},
       false,
-      volume_keys()};
+      volume_keys(),
+      check_volume};
 }
 
 class zfs_driver final : public storage::volume_driver {
@@ -143,14 +157,6 @@ public:
     if (const auto name = value_in(before, "zfs.pool_name");
         !name.empty() && config.contains("zfs.pool_name") && name != config.at("zfs.pool_name"))
       return fail(errc::bad_request, "zfs.pool_name cannot be changed");
-    if (const auto clones = value_in(config, "zfs.clone_copy");
-        !clones.empty() && !units::is_true(clones))
-      return fail(errc::bad_request,
-                  "zfs.clone_copy must be true: copies are always clones, and deleting their "
-                  "source frees its space");
-    if (units::is_true(value_in(config, "zfs.export")))
-      return fail(errc::bad_request,
-                  "zfs.export must be false: instances keep running while musterd is stopped");
     return ok();
   }
 
@@ -160,6 +166,10 @@ public:
   status destroy_pool(const storage::pool_source& source) const override {
     return zfs::destroy_pool(source);
   }
+  status close_pool(const volume_pool& pool) const override {
+    return units::is_true(storage::pool_setting(pool, "zfs.export")) ? export_zpool(pool) : ok();
+  }
+
   result<std::string> find_damage(const storage::pool_source& source) const override {
     return zfs::find_damage(source);
   }
@@ -197,13 +207,17 @@ public:
 
   result<storage::mount_arguments> activate(const volume_pool& pool,
                                             const volume_id* id) const override {
+    const auto device = id ? device_of(dataset_of(pool, *id)) : std::string{};
+    if (!device) return device.error();
+    if (!device->empty()) return host::mount_arguments_of(*device);
     return storage::mount_arguments{id ? dataset_of(pool, *id) : metadata_of(pool.location), "zfs"};
   }
 
-  status create(const volume_pool& pool, const volume_id& id) const override {
+  status create(const volume_pool& pool, const volume_id& id,
+                const string_map& config) const override {
     return without_cleanup(pool, id.family, [&] {
       const auto made = create_family(pool, id.family);
-      return made ? run({"zfs", "create", "-u", dataset_of(pool, id)}) : made;
+      return made ? create_dataset(dataset_of(pool, id), config) : made;
     });
   }
 
@@ -211,24 +225,63 @@ public:
     if (from.is_checkpoint)
       return with_listing(pool, id.family, [&](const listing& all) {
         const auto origin = find_snapshot(all, checkpoint_suffix(from));
-        return origin ? run({"zfs", "clone", *origin, dataset_of(pool, id)}) : origin.error();
+        return origin ? clone_snapshot(*origin, dataset_of(pool, id)) : origin.error();
       });
     return without_cleanup(pool, id.family, [&] {
       const auto origin = dataset_of(pool, from) + std::string(origin_prefix) + id.name;
       const auto taken = run({"zfs", "snapshot", origin});
-      return taken ? run({"zfs", "clone", origin, dataset_of(pool, id)}) : taken;
+      return taken ? clone_snapshot(origin, dataset_of(pool, id)) : taken;
     });
   }
 
-  status set_limit(const volume_pool& pool, const volume_id& id,
-                   std::uint64_t bytes) const override {
-    return run({"zfs", "set", "refquota=" + (bytes == 0 ? "none" : std::to_string(bytes)),
-                dataset_of(pool, id)});
+  bool wants_full_copies(const volume_pool& pool) const override {
+    const auto mode = storage::pool_setting(pool, "zfs.clone_copy");
+    return !mode.empty() && !units::is_true(mode);
   }
 
-  status configure(const volume_pool& pool, const volume_id& id,
+  /// Both snapshots have no clones, so the cleanup destroys them.
+  status copy(const volume_pool& pool, const volume_id& from, const volume_id& id) const override {
+    const auto suffix = std::string(origin_prefix) + id.name;
+    const auto transfer = [&] {
+      auto done = run({"zfs", "snapshot", dataset_of(pool, from) + suffix});
+      if (done) done = create_family(pool, id.family);
+      if (done)
+        done = send_and_receive(dataset_of(pool, from) + suffix, dataset_of(pool, id) + suffix);
+      return done ? prepare_copy(dataset_of(pool, id)) : done;
+    };
+    return without_cleanup(pool, from.family,
+                           [&] { return without_cleanup(pool, id.family, transfer); });
+  }
+
+  /// `refquota` is always set, because `quota` ignores the data that a clone shares with its
+  /// origin.
+  status set_limit(const volume_pool& pool, const volume_id& id, std::uint64_t bytes,
                    const string_map& config) const override {
-    return set_record_size(dataset_of(pool, id), value_in(config, "zfs.blocksize"));
+    const auto limit = bytes == 0 ? "none" : std::to_string(bytes);
+    return run({"zfs", "set", "refquota=" + limit,
+                "quota=" + (counts_snapshots(config) ? limit : "none"), dataset_of(pool, id)});
+  }
+
+  std::optional<std::uint64_t> used_bytes(const storage::mounted_volume& volume) const override {
+    if (!counts_snapshots(volume.config)) return std::nullopt;
+    const auto text = property_of(dataset_of(volume.pool, volume.id), "referenced,usedbysnapshots");
+    std::uint64_t current = 0;
+    std::uint64_t earlier = 0;
+    if (!text || !(std::istringstream(*text) >> current >> earlier)) return std::nullopt;
+    return current + earlier;
+  }
+
+  status configure(const storage::mounted_volume& volume) const override {
+    return configure_dataset(dataset_of(volume.pool, volume.id), volume);
+  }
+
+  status grow(const storage::mounted_volume& volume) const override {
+    const auto dataset = dataset_of(volume.pool, volume.id);
+    const auto device = device_of(dataset);
+    if (!device) return device.error();
+    return host::grow_file_system(*device, volume.path, [&](std::uint64_t bytes) {
+      return run({"zfs", "set", "volsize=" + std::to_string(bytes), dataset});
+    });
   }
 
   status release(const volume_pool& pool, const volume_id& id) const override {
@@ -239,8 +292,8 @@ public:
       if (own != all.end() && own->is_partial)
         done = run({"zfs", "receive", "-A", own->name});
       else if (own != all.end() && !own->is_released)
-        done =
-            run({"zfs", "set", released_mark(id.name), "com.sun:auto-snapshot=false", own->name});
+        done = run({"zfs", "set", released_mark(id.name), "com.sun:auto-snapshot=false",
+                    "reservation=none", "refreservation=none", own->name});
       return done && id.is_checkpoint ? release_checkpoint(all, id) : done;
     });
   }

@@ -4,12 +4,14 @@
 #include "actors/host/volume_drivers/zfs/commands.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/driver_pools/metadata_space.hpp"
+#include "storage/driver_volumes/mount_points.hpp"
 
 #include <algorithm>
 #include <array>
 #include <cstring>
 #include <fstream>
 #include <sstream>
+#include <sys/mount.h>
 #include <unistd.h>
 
 namespace muster::zfs {
@@ -34,7 +36,7 @@ result<parsed_source> parse_source(const storage::pool_source& source) {
   using enum parsed_source::kind;
   auto text = value_in(source.config, "source");
   if (text.empty()) text = source.default_file;
-  const auto is = text == source.default_file ? file : text.starts_with('/') ? device : dataset;
+  const auto is = text == source.default_file ? file : parse_vdev(text) ? device : dataset;
   auto name = value_in(source.config, "zfs.pool_name");
   if (name.empty()) name = is == dataset ? text : source.name;
   if (is == dataset && name != text)
@@ -90,17 +92,22 @@ status create_zpool(const storage::pool_source& source, const parsed_source& fro
                     std::uint64_t bytes) {
   const bool is_file = from.is == parsed_source::kind::file;
   const bool may_wipe = units::is_true(value_in(source.config, "source.wipe"));
-  const auto is_used = host::holds_data(from.text, is_file);
-  if (!is_used) return is_used.error();
-  if (*is_used && is_file) {
+  const auto layout = is_file ? vdev{{}, {from.text}} : parse_vdev(from.text).value_or(vdev{});
+  std::string used;
+  for (const auto& device : layout.devices) {
+    const auto is_used = host::holds_data(device, is_file);
+    if (!is_used) return is_used.error();
+    if (*is_used) used = device;
+  }
+  if (!used.empty() && is_file) {
     const auto imported = import_zpool(from);
     return imported ? ok()
                     : fail(errc::refused,
                            from.text + " already exists and cannot be imported: move it away (" +
                                imported.error().detail + ")");
   }
-  if (*is_used && !may_wipe)
-    return fail(errc::refused, from.text +
+  if (!used.empty() && !may_wipe)
+    return fail(errc::refused, used +
                                    " holds data: set source.wipe=true to wipe it, or set source to "
                                    "the name of its zpool to use that");
   std::vector<std::string> command{"zpool", "create",
@@ -115,7 +122,9 @@ status create_zpool(const storage::pool_source& source, const parsed_source& fro
     command.insert(command.end(), {"-o", "cachefile=none"});
   }
   if (may_wipe) command.emplace_back("-f");
-  command.insert(command.end(), {from.dataset, from.text});
+  command.push_back(from.dataset);
+  if (!layout.type.empty()) command.push_back(layout.type);
+  command.insert(command.end(), layout.devices.begin(), layout.devices.end());
   const auto created = run(command);
   if (const auto written = host::holds_data(from.text, is_file);
       !created && is_file && written && !*written)
@@ -198,6 +207,28 @@ result<std::vector<std::string>> datasets_in(const std::string& dataset) {
 }
 
 }  // namespace
+
+std::optional<vdev> parse_vdev(std::string_view source) {
+  vdev parsed;
+  if (const auto equals = source.find('='); !source.starts_with('/') && equals != source.npos) {
+    parsed.type = source.substr(0, equals);
+    source.remove_prefix(equals + 1);
+    if (!values::is_one_of(parsed.type, {"stripe", "mirror", "raidz1", "raidz2"}))
+      return std::nullopt;
+    if (parsed.type == "stripe") parsed.type.clear();
+  }
+  parsed.devices = units::list(source);
+  const bool are_paths = std::ranges::all_of(
+      parsed.devices, [](const std::string& one) { return one.starts_with('/'); });
+  return are_paths && !source.empty() ? std::optional(parsed) : std::nullopt;
+}
+
+status export_zpool(const storage::volume_pool& pool) {
+  // Removing the directory also detaches the mounts that other mount namespaces have inherited.
+  if (storage::remove_mount_point(pool.directory) != 0)
+    return fail(errc::refused, "Failed to unmount " + pool.directory + ": " + std::strerror(errno));
+  return run({"zpool", "export", zpool_of(pool.location)});
+}
 
 bool is_dataset_name(std::string_view name) {
   constexpr std::size_t length_max = 150;  // ZFS allows 255 bytes, and muster appends its own names

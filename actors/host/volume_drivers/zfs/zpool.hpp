@@ -6,6 +6,16 @@
 namespace muster::zfs {
 
 bool is_dataset_name(std::string_view name);
+
+struct vdev {
+  std::string type;  ///< empty for a stripe
+  std::vector<std::string> devices;
+};
+/// Parses a source of the form [TYPE=]DEVICE[,DEVICE...].
+std::optional<vdev> parse_vdev(std::string_view source);
+/// Unmounts the pool with its volumes, and exports its zpool.
+status export_zpool(const storage::volume_pool& pool);
+
 /// Returns the dataset that holds everything but the volumes.
 inline std::string metadata_of(const std::string& location) { return location + "/metadata"; }
 

@@ -1,0 +1,40 @@
+#pragma once
+#include "schemas/basic/units.hpp"
+#include "schemas/expanded.hpp"
+
+/// Facts about disk devices that the API, the reconciler and muster-box share.
+namespace muster {
+
+/// Returns whether the source names an RBD image or a CephFS directory outside the storage pools.
+inline bool is_ceph_source(std::string_view source) {
+  return source.starts_with("ceph:") || source.starts_with("cephfs:");
+}
+
+inline bool is_ceph_disk(const string_map& device) {
+  return value_in(device, "type") == "disk" && value_in(device, "pool").empty() &&
+         is_ceph_source(value_in(device, "source"));
+}
+
+/// The volume key that records that `initial.copy` has been applied.
+inline constexpr const char* initial_copied_key = "volatile.initial.copied";
+
+/// Returns the key that tells muster-box whether a device's `initial.copy` is "due" or "done".
+inline std::string initial_copy_key(const std::string& device) {
+  return "volatile." + device + ".initial_copy";
+}
+
+/// The volume key that lists the ID maps that own the files despite `security.unmapped`.
+inline constexpr const char* kept_maps_key = "volatile.idmap.kept";
+
+/// Returns the name of a container's ID map in `kept_maps_key`.
+inline std::string id_map_name(const state_view& s, const instance& i) {
+  const auto config = expand(s, i).config;
+  if (units::is_true(value_in(config, "security.privileged"))) return "none";
+  const auto limits = s.row<project>({}, {i.head.project.value}).value_or(project{}).config;
+  const bool is_isolated = units::is_true(value_in(config, "security.idmap.isolated")) ||
+                           (units::is_true(value_in(limits, "restricted")) &&
+                            value_in(limits, "restricted.containers.privilege") == "isolated");
+  return is_isolated ? i.uuid : "shared";
+}
+
+}  // namespace muster

@@ -202,7 +202,7 @@ class EverydayFeatures(WithImage):
         self.assertEqual(self.ask_as_guest(at, "/1.0/config/user.role"), "web")
         self.assertTrue(is_closed(idle[0]))
         idle[-1].sendall(b"PATCH /1.0 HTTP/1.1\r\nHost: x\r\nContent-Length: 900000\r\n\r\n")
-        self.assertEqual(answer_of(idle[-1])[0], 501)
+        self.assertEqual(answer_of(idle[-1])[0], 413)
 
     def test_syslog_socket_keeps_working_after_an_empty_datagram(self) -> None:
         self.unix.done("PATCH", "/1.0", {"config": {"core.syslog_socket": "true"}})

@@ -1,12 +1,13 @@
 """Passes emulated hardware to containers and VMs. The member n1 has none; n2 and n3 each have a GPU, a PCI card and a USB controller."""
 import unittest
+from pathlib import Path
 
 import counter_vm
 from device_guests import CARD, CARD_IDS, GPU, MODULES, DeviceGuest, full_kernel
 from guest import TIMEOUT_S, program_files
 from guest_cluster import GuestCluster
 from hosts import in_parallel
-from loopback import wait_for
+from loopback import BIN, wait_for
 from member import execute
 from storage_guests import enter_guest_network
 
@@ -34,6 +35,7 @@ class Passthrough(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         image, modules = full_kernel()
+        modules["/usr/sbin/muster-scriptlet"] = Path(BIN, "muster-scriptlet")
         enter_guest_network()
         cls.cluster = cls.enterClassContext(GuestCluster({**modules, **counter_vm.qemu_files(), **program_files(USB_MODULE)}, image, DeviceGuest))
         cls.n2 = cls.cluster.guests["n2"]

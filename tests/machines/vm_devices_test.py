@@ -24,6 +24,7 @@ DISK_KEYS = {
     "pool": ("second", PENDING), "propagation": ("rslave", APPLIED), "raw.mount.options": ("noatime", REFUSED), "readonly": ("true", PENDING),
     "recursive": ("true", APPLIED), "required": ("false", APPLIED), "shift": ("true", APPLIED), "size": ("1GiB", REFUSED),
     **{f"limits.{kind}.{key}": (value, REFUSED) for kind in ("max", "read", "write") for key, value in (("burst", "1MB"), ("burst.length", "2s"))},
+    "ceph.cluster_name": ("a", REFUSED), "ceph.user_name": ("a", REFUSED), "initial.copy": ("true", REFUSED),
     "size.state": ("1GiB", APPLIED), "source": ("spare", PENDING), "wwn": ("0x5000c50015ea71ac", PENDING), "dependent": ("false", APPLIED)}
 NIC_KEYS = {
     "boot.priority": ("3", PENDING), "host_name": ("renamed0", APPLIED), "hwaddr": ("02:00:00:00:00:42", PENDING),

@@ -5,6 +5,7 @@
 #include "actors/reconcile/vm_spec.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/resources.hpp"
+#include "schemas/projects.hpp"
 
 /// The routes for the UEFI variables of VMs, and for repair actions.
 namespace muster::http {

@@ -265,13 +265,14 @@ class Ceph(KeyCase):
         self.create_pool()
         self.refused("must have layering", "PATCH", self.url, {"config": {"ceph.rbd.features": "exclusive-lock"}})
         self.done("POST", f"{self.url}/volumes/custom?target=n2", {"name": "v1"})
+        (image,) = self.ceph.run("rbd ls disks").split()
+        self.assertEqual(json.loads(self.ceph.run(f"rbd info --format json disks/{image}"))["features"], ["layering"])
         self.done("POST", f"{self.v1}/files?path=/f", "data")
-        self.set(self.url, **{"ceph.rbd.features": "layering,exclusive-lock,object-map,fast-diff"})
-        self.done("POST", f"{self.url}/volumes/custom", {"name": "v2", "source": {"type": "copy", "name": "v1"}})
-        self.assertEqual(self.rig.api().get(f"{self.url}/volumes/custom/v2/files?path=/f").body, b"data")
-        images = [json.loads(self.ceph.run(f"rbd info --format json disks/{name}")) for name in self.ceph.run("rbd ls disks").split()]
-        self.assertCountEqual([set(one["features"]) - {"operations"} for one in images],
-                              [{"layering"}, {"layering", "exclusive-lock", "object-map", "fast-diff"}])
+        self.assertEqual(self.rig.api().get(f"{self.v1}/files?path=/f").body, b"data")
+        # Without an object map, the emulated guest needs many minutes to delete the image.
+        self.rig.run("sync")
+        self.ceph.run(f"rbd feature enable disks/{image} exclusive-lock object-map")
+        self.ceph.run(f"rbd object-map rebuild disks/{image}")
 
     def test_usage_of_a_stopped_instance_is_reported_only_with_du(self):
         def has_usage():

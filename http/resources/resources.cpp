@@ -36,9 +36,6 @@ constexpr void (*route_groups[])(router&, api&){
     add_instance_state_routes,
     add_exec_routes,
     add_console_routes,
-    add_debug_memory_routes,
-    add_nvram_routes,
-    add_block_export_routes,
     add_operation_routes,
     add_spread_routes,
     add_network_state_routes,
@@ -78,8 +75,12 @@ constexpr void (*route_groups[])(router&, api&){
     add_legacy_routes,
 };
 
+constexpr void (*vm_route_groups[])(router&, api&){add_debug_memory_routes, add_nvram_routes,
+                                                   add_block_export_routes};
+
 void add_resources(api& a) {
   for (const auto add : route_groups) add(a.routes(), a);
+  for (const auto add : vm_route_groups) add(a.routes(), a);
   a.routes().check_whole();
 }
 

@@ -142,7 +142,9 @@ result<user> user_of(const json_t* claims, const settings& with) {
       name.starts_with(' ') || name.ends_with(' '))
     return invalid_token("has no valid user name in the claim " + in_quotes(claim));
   const auto* const groups = claim_at(claims, with.groups_claim);
-  return user{name, json_is_string(groups) ? units::list(string_of(groups)) : strings_of(groups)};
+  const std::unique_ptr<char, decltype(&::free)> all(json_dumps(claims, JSON_COMPACT), &::free);
+  return user{name, json_is_string(groups) ? units::list(string_of(groups)) : strings_of(groups),
+              all ? all.get() : ""};
 }
 
 }  // namespace

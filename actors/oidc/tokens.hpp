@@ -26,6 +26,7 @@ struct settings {
 struct user {
   std::string name;
   std::vector<std::string> groups{};
+  std::string claims{};  ///< all claims of the token, as JSON
 };
 
 /// Checks the token's algorithm, signature, issuer, audience and lifetime.

@@ -2,6 +2,7 @@
 
 #include "actors/state/restrictions/grants.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 
 namespace muster::rpc {
@@ -15,6 +16,14 @@ std::map<std::string, std::string> headers_with(const caller& by, const std::str
                                              {prefix + "protocol", by.who.protocol},
                                              {prefix + "address", by.who.address}};
   if (!by.who.grants.empty()) headers[prefix + "grants"] = grant_list(by.who.grants);
+  if (!has_inline_rights(by.who)) return headers;
+  headers[prefix + "rights"] = std::to_string(static_cast<unsigned>(by.who.kind)) + ",0";
+  // The projects that the request names come first. A longer list only occurs when objects are
+  // listed.
+  constexpr std::size_t projects_bytes_max = 4096;
+  for (const auto& name : by.who.projects)
+    if (auto& list = headers[prefix + "projects"]; list.size() < projects_bytes_max)
+      list += (list.empty() ? "" : ",") + text_rules::percent_encode(name);
   return headers;
 }
 
@@ -63,6 +72,11 @@ std::vector<object_id> parse_grant_list(const std::string& list) {
   for (const auto& item : units::list(list))
     if (const auto id = units::number(item)) grants.push_back({*id});
   return grants;
+}
+
+bool has_inline_rights(const requestor& who) {
+  return !who.certificate_id && who.grants.empty() && who.kind != principal_kind::system &&
+         who.kind != principal_kind::unresolved;
 }
 
 }  // namespace muster::rpc

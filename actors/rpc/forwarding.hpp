@@ -15,6 +15,9 @@ std::map<std::string, std::string> forwarded_headers(const caller& by);
 /// Returns the headers for a request that one member makes of another. They carry the original
 /// client's name, but not its restrictions.
 std::map<std::string, std::string> headers_of_member(const caller& by);
+/// Returns whether the headers carry the client's rights, because neither the trust store nor a
+/// grant has them.
+bool has_inline_rights(const requestor& who);
 /// Sets `who.kind` and `who.certificate_id` from the header that `headers_of_member` writes.
 /// Returns false if the header is missing or malformed.
 bool read_rights(const std::string& header, requestor& who);

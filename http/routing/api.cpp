@@ -7,12 +7,14 @@
 #include "actors/rpc/forwarding.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/workflows/sessions/exec_session.hpp"
+#include "http/identity/client_authority.hpp"
 #include "http/identity/oidc_logins.hpp"
 #include "http/identity/oidc_sessions.hpp"
 #include "http/identity/secret_masking.hpp"
 #include "http/message/when_answered.hpp"
 #include "http/routing/audited_actions.hpp"
 #include "http/routing/body_fields.hpp"
+#include "http/routing/client_routing.hpp"
 #include "http/routing/file_sessions.hpp"
 #include "http/routing/incoming_parcels.hpp"
 #include "http/routing/member_events.hpp"
@@ -37,7 +39,12 @@ api::api(services with)
       files_(std::make_unique<file_sessions>()),
       parcels_(std::make_unique<incoming_parcels>()),
       logins_(std::make_unique<oidc_logins>(node_, [this] { return node_.shown_pair().key; })),
-      sessions_(std::make_unique<oidc_sessions>()) {
+      sessions_(std::make_unique<oidc_sessions>()),
+      authority_(std::make_unique<client_authority>(node_.data_dir())),
+      authorization_(std::make_unique<scripted_authorization>()) {
+  if (const auto& loaded = authority_->load_status(); !loaded)
+    log_line(log_part::http, log_level::error,
+             "All client certificates are refused, because " + loaded.error().detail);
   waits_ = std::make_unique<operation_waits>([this](const request& r) {
     auto look = r;
     look.target = r.path + "?timeout=0";
@@ -48,7 +55,10 @@ api::api(services with)
 
 api::~api() = default;
 
-void api::keep_house() { files_->drop_expired(); }
+void api::keep_house() {
+  files_->drop_expired();
+  if (!has_scriptlet_route(server_config_now())) authorization_->stop();
+}
 
 /// Images, single files, and instances and volumes that come from another member or from a
 /// backup.
@@ -165,6 +175,10 @@ response api::handle(request& r) {
   response answer;
   answer.content_type.clear();
   if (r.method != "OPTIONS") answer = handle_known(r);
+  if (r.principal->is_scripted)
+    answer = when_answered(std::move(answer), [this, asked = r.keep()](response& made) {
+      authorization_->filter(*node_.local_view(), *asked, made);
+    });
   if (!r.peer.is_unix && !is_of_member(r))
     answer = when_answered(std::move(answer), [this, cookies, asked = r.keep()](response& made) {
       made.cookies.insert(made.cookies.end(), cookies.begin(), cookies.end());
@@ -177,6 +191,7 @@ response api::handle(request& r) {
 upgrade_answer api::on_upgrade(const std::string& protocol, request& r) {
   // The method and the path determine the role that the stream needs.
   routes_.look_up(r);
+  const auto config = server_config_now();
   log_in(r);
   const auto& who = *r.principal;
   upgrade_answer answer;
@@ -184,13 +199,22 @@ upgrade_answer api::on_upgrade(const std::string& protocol, request& r) {
     answer.refusal = logins_->challenge(who.token_error);
     return answer;
   }
-  const bool is_oidc = who.roles && who.who.protocol == oidc_protocol;
-  if (is_oidc) sessions_->open(who.who, *who.roles, logins_->provider().current_settings());
+  const bool is_oidc = who.who.protocol == oidc_protocol && who.may != access::member;
+  const bool is_routed = !who.client_class.empty() && !r.peer.is_unix;
+  const auto policy = routing_policy(who.client_class, config);
+  if (is_routed) stream_policies_.put(session_of(r), {who.client_class, policy});
+  if (is_oidc)
+    sessions_->open(who.who, who.roles ? *who.roles : state::role_set{},
+                    logins_->provider().current_settings());
   answer = open_upgrade(protocol, r);
   // Opening a stream can take seconds, in which a revocation finds nothing to close.
   if (const auto now = rights_of(r).roles;
       !answer.refusal && who.roles && now && !now->includes(*who.roles))
     answer.refusal = error(403, "not authorized: a role was revoked during the request");
+  if (!answer.refusal && is_routed &&
+      policy != routing_policy(who.client_class, server_config_now()))
+    answer.refusal =
+        error(403, "not authorized: the authorization settings changed during the request");
   if (is_oidc || (r.headers.contains("authorization") && !is_of_member(r)))
     answer.session = session_of(r);
   if (!answer.refusal) audit_success(r);
@@ -200,12 +224,20 @@ upgrade_answer api::on_upgrade(const std::string& protocol, request& r) {
 
 std::string api::session_of(const request& r) {
   const auto& who = *r.principal;
-  return who.roles && who.who.protocol == oidc_protocol ? oidc_sessions::name_of(who.who)
-                                                        : r.peer.fingerprint;
+  return who.who.protocol == oidc_protocol && who.may != access::member
+             ? oidc_sessions::name_of(who.who)
+             : r.peer.fingerprint;
 }
 
 std::vector<std::string> api::take_revoked_sessions() {
-  return sessions_->take_revoked(*node_.local_view());
+  auto revoked = sessions_->take_revoked(*node_.local_view());
+  const auto config = server_config_now();
+  stream_policies_.erase_if([&](const std::string& session, const auto& opened) {
+    if (opened.second == routing_policy(opened.first, config)) return false;
+    revoked.push_back(session);
+    return true;
+  });
+  return revoked;
 }
 
 /// For whoever listens to the log.
@@ -263,8 +295,10 @@ response api::handle_known(request& r) {
 bool api::is_quick(request& r) const {
   routes_.look_up(r);
   const auto token = logins_->identify(r);
-  r.must_not_block = !r.query.contains("target") && r.way && r.way->how == pace::quick &&
-                     !(token && token->needs_provider);
+  r.must_not_block =
+      !r.query.contains("target") && r.way && r.way->how == pace::quick &&
+      !(token && token->needs_provider) &&
+      (is_local_administrator(r) || !has_scriptlet_route(server_config_now()) || is_of_member(r));
   return r.must_not_block;
 }
 
@@ -336,7 +370,8 @@ response api::forward(const request& r, const member& to, clock::duration within
   ask.target = r.target;
   ask.body = r.body;
   ask.headers = rpc::forwarded_headers({requestor_of(r), r.trace});
-  for (const char* name : {"content-type", "if-match"})
+  for (const char* name :
+       {"content-type", "if-match", "accept", "x-incus-attributes", "x-incus-timestamp"})
     if (const auto value = r.header(name); !value.empty()) ask.headers[name] = value;
   const rpc::liveness_guard there(peers().liveness(), to.id(), [&way] { way->give_up(); });
   auto answer = way->ask(ask, {deadline, limits::answer_bytes_max, {}});
@@ -353,7 +388,7 @@ response api::forward(const request& r, const member& to, clock::duration within
   for (const char* name :
        {"Location", "ETag", "Retry-After", "Content-Disposition", "Content-Range", "Accept-Ranges",
         "Last-Modified", "X-Content-Type-Options", "X-Muster-Stale", "X-Muster-Project",
-        "X-Incus-Type"})
+        "X-Incus-Type", "X-Incus-attributes", "X-Incus-timestamp"})
     if (const auto at = answer->headers.find(text_rules::lower(name)); at != answer->headers.end())
       out.headers[name] = at->second;
   if (const auto type = answer->headers.find("content-type"); type != answer->headers.end())

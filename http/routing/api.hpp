@@ -23,14 +23,20 @@ namespace muster::workflows {
 class exec_sessions;
 }
 
+namespace muster::node {
+struct trusted;
+}
+
 namespace muster::http {
 
+class client_authority;
 class file_sessions;
 class incoming_parcels;
 class oidc_logins;
 class oidc_sessions;
 class operation_waits;
 class placement_scripts;
+class scripted_authorization;
 
 /// What a caller may do.
 enum class access : unsigned char { none, metrics, restricted, full, member };
@@ -42,10 +48,14 @@ struct caller {
   bool is_confined = false;  ///< its certificate is restricted to `projects`, whatever its type
   requestor who{};           ///< the principal that its commands carry
   std::shared_ptr<const state::role_set>
-      roles{};                   ///< of an OIDC user, or a certificate with a grant
-  std::string token_error{};     ///< why its bearer token is invalid
-  std::string provider_error{};  ///< why the OIDC provider could not be asked about its token
-  bool needs_provider = false;   ///< only the OIDC provider can tell whether its token is valid
+      roles{};                      ///< of an OIDC user, or a certificate with a grant
+  std::string token_error{};        ///< why its bearer token is invalid
+  std::string provider_error{};     ///< why the OIDC provider could not be asked about its token
+  bool needs_provider = false;      ///< only the OIDC provider can tell whether its token is valid
+  std::string claims{};             ///< of its OIDC token, as JSON
+  std::string denial{};             ///< why a route, the scriptlet or the CA refuses the client
+  std::string_view client_class{};  ///< as in authorization.client.*; empty if no route applies
+  bool is_scripted = false;         ///< the authorization scriptlet decides about each request
 
   [[nodiscard]] bool sees(const std::string& project) const {
     return may == access::full || may == access::member ||
@@ -93,13 +103,15 @@ public:
       const request& r) const;
   /// Returns the name by which the streams of the request's client are cut off.
   static std::string session_of(const request& r);
-  /// Returns the sessions of the OIDC users that have lost rights since the last call.
+  /// Returns the sessions of the clients that may have lost rights since the last call.
   std::vector<std::string> take_revoked_sessions();
   /// Like `begun`, for a migration between servers. Its secrets need no other credentials, so the
   /// migration is cancelled when its client loses rights.
   response begun_migration(const request& r, const result<node::operation>& o);
   void cancel_revoked_migrations();
   oidc_logins& logins() { return *logins_; }
+  [[nodiscard]] const client_authority& authority() const { return *authority_; }
+  scripted_authorization& authorization() { return *authorization_; }
   /// Ends what is passed on to other members for this certificate.
   void cut_off(const std::string& fingerprint) { splices_.cut_off(fingerprint); }
   /// The tokens of the cluster as operations of this member: those that came and went.
@@ -222,6 +234,9 @@ private:
   /// Resolves who asks and with which rights, and stores the result in the request.
   const caller& authenticate(request& r) const;
   [[nodiscard]] caller rights_of(const request& r) const;
+  [[nodiscard]] caller rights_by_credentials(const request& r, const node::trusted* known) const;
+  [[nodiscard]] caller forwarded_rights(const request& r) const;
+  [[nodiscard]] bool is_trusted_by_authority(const peer_info& peer) const;
   [[nodiscard]] caller rights_by_token(const request& r) const;
 
   /// Like `authenticate`, but may ask the OIDC provider. Returns the cookies for the response.
@@ -259,6 +274,11 @@ private:
   std::unique_ptr<incoming_parcels> parcels_;
   std::unique_ptr<oidc_logins> logins_;
   std::unique_ptr<oidc_sessions> sessions_;
+  std::unique_ptr<client_authority> authority_;
+  std::unique_ptr<scripted_authorization> authorization_;
+  /// For each session that has opened a stream, its client class and the `routing_policy` at that
+  /// time.
+  storage::shared_map<std::string, std::pair<std::string_view, std::string>> stream_policies_;
   storage::shared_map<std::string, requestor> migration_clients_;  ///< by operation
 
   link::pump splices_;  ///< WebSockets of operations on other members

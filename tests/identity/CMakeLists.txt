@@ -1,6 +1,7 @@
 # Roles, single sign-on and ACME, against Debian's glewlwyd and pebble.
 muster_add_test(oidc_provider COMMAND ./get-oidc-provider ${CMAKE_SOURCE_DIR}/build/oidc-provider PROPERTIES FIXTURES_SETUP oidc_provider)
 muster_server_test(identity_grants_test grants_test)
+muster_server_test(identity_authorization_test authorization_test)
 muster_server_test(identity_acme_test acme_test TIER extended PROPERTIES FIXTURES_REQUIRED incus_client)
 # Debian's modules are installed for Debian's Python.
 muster_add_test(identity_oidc_test NEEDS test_programs COMMAND /usr/bin/python3 -W ignore ../support/run_cases.py oidc_test

@@ -67,6 +67,12 @@ class SingleSignOn(AccessTest):
         self.root("PATCH", "/1.0", {"config": config})
         self.addCleanup(self.root, "PATCH", "/1.0", {"config": dict.fromkeys(config, "")})
 
+    def test_a_scriptlet_decides_by_the_claims_of_the_token(self):
+        self.configure({"authorization.client.oidc": "scriptlet",
+                        "authorization.scriptlet": "def authorize(details, object, entitlement): return details.Claims.get('team') == details.ProjectName"})
+        for claims, status in (({"team": "shop", "groups": None}, 200), ({"team": "other"}, 403)):
+            self.assertEqual(self.ask(self.token(**claims), path="/1.0/instances/web/state?project=shop").status, status)
+
     def check_client(self, directory):
         program, home = f"{ROOT}/build/{directory}/incus", tempfile.mkdtemp(dir=self.cluster.folder)
         options = {"env": {**os.environ, "INCUS_CONF": home, "BROWSER": "none"}, "text": True, "stdin": subprocess.DEVNULL}

@@ -3,7 +3,9 @@
 #include "actors/node/secrets.hpp"
 #include "actors/state/cluster/outdated.hpp"
 #include "http/config/server_keys.hpp"
+#include "http/identity/client_authority.hpp"
 #include "http/resources/resources.hpp"
+#include "http/routing/client_routing.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "storage/disk/sha256.hpp"
@@ -149,6 +151,7 @@ response redeem(api& a, const request& r, const json_object& body) {
     auto done = a.submit(r, claim_token{hash, c.fingerprint});
     return done ? created("/1.0/certificates/" + c.fingerprint) : error(done.error());
   }
+  if (auto issued = a.authority().check_addition(c.pem); !issued) return error(issued.error());
   return in_force(a, a.submit(r, redeem_token{hash, c}),
                   created("/1.0/certificates/" + c.fingerprint));
 }
@@ -178,6 +181,7 @@ response add_certificate(api& a, const request& r) {
     return error(good.error());
   c.pem = *clean;
   c.fingerprint = *tls::fingerprint_of(*clean);
+  if (auto issued = a.authority().check_addition(c.pem); !issued) return error(issued.error());
   if (c.name.empty()) c.name = c.fingerprint.substr(0, 12);
   return in_force(a, a.submit(r, create_object{c}), created("/1.0/certificates/" + c.fingerprint));
 }
@@ -239,6 +243,14 @@ response change_certificate(api& a, const request& r, const std::string& print) 
       return error(400,
                    "Cannot change the restrictions of the certificate: a grant determines its "
                    "rights. Use muster access instead");
+    if (auto issued = next->pem == c->pem ? ok() : a.authority().check_addition(next->pem); !issued)
+      return error(issued.error());
+    if (is_bounded && next->pem != c->pem &&
+        units::is_true(value_in(s.only<server_config>().value_or(server_config{}).config,
+                                "core.trust_ca_certificates")))
+      return error(403,
+                   "not authorized: with core.trust_ca_certificates, the replaced certificate "
+                   "would be unrestricted. Ask an admin to renew the certificate");
     if (next->fingerprint != c->fingerprint)
       return {remake_object{key_of(*c), seen, *std::move(next), false, {}}, empty_sync()};
     return {replace_object{*std::move(next), seen}, empty_sync()};
@@ -246,18 +258,34 @@ response change_certificate(api& a, const request& r, const std::string& print) 
 }
 
 /// Clients that may work in a project.
-response show_access(const state_view& s, const std::string& project) {
+response show_access(api& a, const state_view& s, const std::string& project,
+                     const std::string& instance) {
+  const auto config = s.only<server_config>().value_or(server_config{}).config;
+  const auto scripted = a.authorization().users_with_access(s, project, instance);
+  if (!scripted)
+    return error(500, "The authorization scriptlet failed: " + scripted.error().detail);
   json_writer w;
   w.begin_array();
   const auto add = [&](const std::string& identifier, const state::role_set& roles,
                        const char* provider) {
-    if (const auto role = roles.role_in(project); role != access_role::none)
+    const bool is_restricted =
+        provider == std::string_view("tls") && roles.in_cluster != access_role::admin;
+    const auto route = client_route(is_restricted ? "tls-restricted" : provider, config);
+    if (route == "deny" || route == "scriptlet") return;
+    if (const auto role = route == "allow" ? access_role::admin : roles.role_in(project);
+        role != access_role::none)
       w.begin_object()
           .field("identifier", identifier)
           .field("role", state::role_name(role))
           .field("provider", provider)
           .end_object();
   };
+  for (const auto& user : *scripted)
+    w.begin_object()
+        .field("identifier", user)
+        .field("role", "unknown")
+        .field("provider", "scriptlet")
+        .end_object();
   for (const auto& c : s.all<certificate>())
     add(c.fingerprint, state::roles_of_certificate(s, c), "tls");
   for (const auto& grant : s.all<access_grant>())
@@ -290,16 +318,16 @@ void add_certificate_routes(router& routes, api& a) {
                return answer;
              }));
   routes.add("GET", "/1.0/projects/{name}/access",
-             a.reading([](const request&, const captures& c, const state_view& s) {
+             a.reading([&a](const request&, const captures& c, const state_view& s) {
                if (!s.find(table::project, {}, c.at("name")))
                  return error(404, "Project not found");
-               return show_access(s, c.at("name"));
+               return show_access(a, s, c.at("name"), "");
              }));
   routes.add("GET", "/1.0/instances/{name}/access",
-             a.reading([](const request& r, const captures& c, const state_view& s) {
+             a.reading([&a](const request& r, const captures& c, const state_view& s) {
                if (!s.find(table::instance, api::project_of(s, r, ""), c.at("name")))
                  return error(404, "Instance not found");
-               return show_access(s, api::project_asked(r));
+               return show_access(a, s, api::project_asked(r), c.at("name"));
              }));
   for (const char* method : {"PUT", "PATCH", "DELETE"})
     routes.add(method, "/1.0/certificates/{fingerprint}",

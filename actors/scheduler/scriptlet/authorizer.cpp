@@ -1,0 +1,31 @@
+#include "actors/scheduler/scriptlet/authorizer.hpp"
+
+#include "storage/disk/resource_lock.hpp"
+
+namespace muster::scriptlet {
+
+result<std::vector<std::string>> authorizer::run(const std::string& source,
+                                                 const std::string& query, const logger& log) {
+  constexpr std::chrono::seconds timeout{10};
+  const storage::resource_lock turn("authorizer", timeout);
+  if (!turn) return fail(errc::busy, "the scriptlet is busy with other requests");
+  if (auto started = helper_.is_there() ? ok() : helper_.start(); !started) return started.error();
+  const auto deadline = clock::now() + timeout;
+  if (auto sent = helper_.send(encode('U', {source, query}), deadline); !sent) return sent.error();
+  for (;;) {
+    auto next = helper_.receive(deadline);
+    if (!next) return next.error();
+    auto& parts = next->parts;
+    if (next->what == 'D') return std::move(parts);
+    parts.resize(2);
+    if (next->what != 'L')
+      return fail(errc::bad_request, parts[0] + (parts[1].empty() ? "" : " (" + parts[1] + ")"));
+    log(parts[0], parts[1]);
+  }
+}
+
+void authorizer::stop() {
+  if (const storage::resource_lock turn("authorizer", std::chrono::seconds(0)); turn) helper_.end();
+}
+
+}  // namespace muster::scriptlet

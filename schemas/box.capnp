@@ -10,7 +10,8 @@ struct Nic { device @0 :Text; name @1 :Text; type @2 :Text; link @3 :Text; hwadd
   gate @14 :Text; routes @15 :Text; vlan @16 :Text; own @17 :Text; gateway @18 :Text; bridgeMtu @19 :Text;
   mode @20 :Text; hostAddresses @21 :Text; withoutGateway @22 :Text; ipv4Tables @23 :Text; ipv6Tables @24 :Text;
   unprobed @25 :Text; taggedVlans @26 :Text; priority @27 :Text; qdisc @28 :Text; qdiscAttachment @29 :Text;
-  own6 @30 :Text; gateway6 @31 :Text; ipvlanAddresses @32 :Text; hasGvrp @33 :Bool; isConnected @34 :Bool; }
+  own6 @30 :Text; gateway6 @31 :Text; ipvlanAddresses @32 :Text; hasGvrp @33 :Bool; isConnected @34 :Bool;
+  ingressBucket @35 :Text; ingressBurst @36 :Text; egressBucket @37 :Text; egressBurst @38 :Text; }
 struct Disk { device @0 :Text; directory @1 :Text; path @2 :Text; hostPath @3 :Text; below @4 :Text; isReadOnly @5 :Bool;
   isRecursive @6 :Bool; isShifted @7 :Bool; isRequired @8 :Bool; node @9 :Text; owners @10 :Text; propagation @11 :Text; options @12 :Text;
   }

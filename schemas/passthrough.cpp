@@ -47,7 +47,7 @@ bool selects(const string_map& device, const host_device& candidate) {
          allows("productid", as_id, candidate.product_id) &&
          allows("serial", std::identity{}, candidate.serial) &&
          allows("address", parse_pci_address, candidate.address) &&
-         allows("pci", parse_pci_address, candidate.address) &&
+         (candidate.kind == "usb" || allows("pci", parse_pci_address, candidate.address)) &&
          allows("id", as_number, candidate.number) &&
          allows("busnum", as_number, candidate.number.substr(0, slash)) &&
          allows("devnum", as_number, candidate.number.substr(slash + 1));

@@ -71,6 +71,10 @@ std::string device_survey::directory_of(const host_device& device) const {
          device.address;
 }
 
+bool device_survey::is_behind(const host_device& device, const std::string& pci_address) const {
+  return sysfs_target(directory_of(device)).find("/" + pci_address + "/") != std::string::npos;
+}
+
 std::vector<std::string> device_survey::entries_of(const host_device& device) const {
   const auto own = sysfs_target(directory_of(device));
   std::vector<std::string> all;

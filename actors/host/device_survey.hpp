@@ -32,6 +32,9 @@ public:
   /// device file open counts too.
   [[nodiscard]] std::string probe_any_use(const host_device& device) const;
 
+  /// Returns whether the device is connected through the PCI device with this address.
+  [[nodiscard]] bool is_behind(const host_device& device, const std::string& pci_address) const;
+
 private:
   [[nodiscard]] std::string directory_of(const host_device& device) const;
   [[nodiscard]] std::vector<std::string> entries_of(const host_device& device) const;

@@ -21,6 +21,7 @@
 #include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
+#include "schemas/relations/mac_patterns.hpp"
 #include "storage/disk/sha256.hpp"
 
 #include <algorithm>
@@ -65,10 +66,8 @@ nic nic_on(const state_view& state, const string_map& device, member_id self, pr
 }
 
 /// The same at each start: the lower half comes from the instance and the device.
-std::string address_for(const std::string& seed) {
-  const auto hash = sha256_hex(seed);
-  return generated_mac_prefix + hash.substr(0, 2) + ":" + hash.substr(2, 2) + ":" +
-         hash.substr(4, 2);
+std::string address_for(const std::string& uuid, const std::string& device) {
+  return fill_mac_pattern(mac_pattern_in(uuid), sha256_hex(uuid + "/" + device));
 }
 
 /// Other end of an interface for which nobody has chosen one.
@@ -82,6 +81,19 @@ std::string decimal_in(const string_map& config, const char* key) {
   const auto number =
       net::parse_number(value_in(config, key), UINT32_MAX, net::number_syntax::lenient);
   return number ? std::to_string(*number) : std::string{};
+}
+
+void add_rate_limits(const string_map& device, nic& n) {
+  const auto limit = [&](const char* direction, const char* suffix) {
+    const auto bits = nic_limit(device, direction, suffix);
+    return bits ? std::to_string(*bits) : std::string{};
+  };
+  n.ingress = limit("ingress", "");
+  n.ingress_burst = limit("ingress", ".burst");
+  n.ingress_bucket = limit("ingress", ".bucket");
+  n.egress = limit("egress", "");
+  n.egress_burst = limit("egress", ".burst");
+  n.egress_bucket = limit("egress", ".bucket");
 }
 
 /// Returns the NIC's fixed IPv6 address, or else the one that it derives from its MAC address. On
@@ -114,7 +126,7 @@ std::vector<nic> nics_of(const state_view& state, const device_map& devices,
     n.name = value_in(device, "name");
     n.hwaddr = value_in(device, "hwaddr");
     if (n.hwaddr.empty() && n.type != "phys" && n.type != "ipvlan")
-      n.hwaddr = address_for(seed + "/" + name);
+      n.hwaddr = address_for(seed, name);
     if (n.type == "veth" || n.type == routed_type) n.host_name = value_in(device, "host_name");
     if ((n.type == "veth" || n.type == routed_type) && n.host_name.empty())
       n.host_name = host_name_for(state, seed, n);
@@ -130,13 +142,7 @@ std::vector<nic> nics_of(const state_view& state, const device_map& devices,
     n.queue = decimal_in(device, "queue.tx.length");
     n.mode = units::is_true(value_in(device, "security.port_isolation")) ? isolated_port
                                                                          : value_in(device, "mode");
-    const auto rate = [&device = device](const char* key) {
-      const auto own = bit_rate(value_in(device, key));
-      const auto bits = own ? own : bit_rate(value_in(device, "limits.max"));
-      return bits ? std::to_string(*bits) : std::string{};
-    };
-    n.ingress = rate("limits.ingress");
-    n.egress = rate("limits.egress");
+    add_rate_limits(device, n);
     n.priority = decimal_in(device, "limits.priority");
     if (n.priority == "0" || (!n.priority.empty() && !state::may_prioritize_traffic(state, of)))
       n.priority.clear();
@@ -314,7 +320,7 @@ void keep_running_addresses(container& c, device_map& devices) {
     if (one.kind() != "nic" || device == devices.end() || value_in(device->second, "type") != "nic")
       continue;
     auto next = value_in(device->second, "hwaddr");
-    if (next.empty()) next = address_for(c.uuid + "/" + name);
+    if (next.empty()) next = address_for(c.uuid, name);
     const auto running = value_in(one.attributes, "hwaddr");
     if (next == running) continue;
     device->second["hwaddr"] = running;

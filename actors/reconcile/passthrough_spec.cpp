@@ -55,6 +55,9 @@ device_map selected_device_files(const state_view& s, const instance& row,
       if (!is_passthrough(device) || !selects(device, hardware) ||
           claimed.contains(hardware.address))
         continue;
+      if (const auto controller = parse_pci_address(value_in(device, "pci"));
+          controller && hardware.kind == "usb" && !survey.is_behind(hardware, *controller))
+        continue;
       for (const auto& node :
            nodes_for_type(survey, hardware, value_in(device, "type"), attached)) {
         auto file_name = name + node.path;

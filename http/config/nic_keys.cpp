@@ -118,6 +118,29 @@ status check_addresses_of(const string_map& device, const std::string& kind) {
                            "A NIC of type routed needs \"ipv4.address\" or \"ipv6.address\""));
 }
 
+status check_nic_bursts(const string_map& device) {
+  // tc stores a bucket as a time and as bytes, each in 32 bits.
+  constexpr std::uint64_t bucket_seconds_max = 240;
+  constexpr std::uint64_t bucket_bits_max = 16'000'000'000;
+  for (const std::string direction : {"ingress", "egress"}) {
+    const auto key = "limits." + direction;
+    const auto rate = instances::nic_limit(device, direction, "");
+    const auto burst = instances::nic_limit(device, direction, ".burst");
+    const auto bucket = instances::nic_limit(device, direction, ".bucket");
+    if (!burst && !bucket) continue;
+    if (!rate || !bucket)
+      return fail(errc::bad_request, "A burst needs both " + key + " and " + key + ".bucket");
+    if (burst && *burst <= *rate)
+      return fail(errc::bad_request, key + ".burst must be higher than " + key);
+    if (*bucket > bucket_bits_max || *bucket / bucket_seconds_max > *rate)
+      return fail(errc::bad_request,
+                  key + ".bucket can hold at most 16Gbit, and 240 seconds of " + key);
+  }
+  return ok();
+}
+
+constexpr value_kind bit_amount{"string", is_bit_rate};
+
 using namespace key_columns;
 constexpr config_key nic_table[] = {
     {"attached", values::flag, acts, harmless, allowed,
@@ -240,18 +263,30 @@ constexpr config_key nic_table[] = {
      harmless,
      allowed,
      "Rate limit for outgoing traffic: 100Mbit"},
+    {"limits.egress.bucket", bit_amount, acts, harmless, allowed,
+     "Bits by which outgoing traffic may exceed its rate limit"},
+    {"limits.egress.burst", bit_amount, acts, harmless, allowed,
+     "Rate at which outgoing traffic may use its bucket"},
     {"limits.ingress",
      {"string", is_bit_rate},
      acts,
      harmless,
      allowed,
      "Rate limit for incoming traffic"},
+    {"limits.ingress.bucket", bit_amount, acts, harmless, allowed,
+     "Bits by which incoming traffic may exceed its rate limit"},
+    {"limits.ingress.burst", bit_amount, acts, harmless, allowed,
+     "Rate at which incoming traffic may use its bucket"},
     {"limits.max",
      {"string", is_bit_rate},
      acts,
      harmless,
      allowed,
      "Rate limit for both incoming and outgoing traffic"},
+    {"limits.max.bucket", bit_amount, acts, harmless, allowed,
+     "Bits by which the traffic in each direction may exceed its rate limit"},
+    {"limits.max.burst", bit_amount, acts, harmless, allowed,
+     "Rate at which the traffic in each direction may use its bucket"},
     {"limits.priority",
      {"integer", is_packet_priority},
      acts,
@@ -346,6 +381,7 @@ status check_nic(const string_map& device) {
   if (value_in(device, "network").empty() == kind.empty())
     return fail(errc::bad_request, "exactly one of \"network\" and \"nictype\" is needed");
   if (auto good = check_addresses_of(device, kind); !good) return good;
+  if (auto good = check_nic_bursts(device); !good) return good;
   const auto has = [&](const char* key) { return !value_in(device, key).empty(); };
   if (has("queue.discipline.attach") && !has("queue.discipline"))
     return fail(errc::bad_request, "queue.discipline.attach needs queue.discipline");

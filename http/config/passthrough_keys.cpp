@@ -42,6 +42,7 @@ std::vector<config_key> passthrough_keys(std::string_view type) {
     add("required", values::flag, "Whether the instance fails to start if the device is missing",
         "false");
   }
+  if (type == "unix-hotplug") add("pci", pci_address, "PCI address of the USB controller");
   if (type == "usb") {
     add("attached", values::flag, "Whether the device is plugged into the instance", "true");
     add("busnum", values::count, "Number of the USB bus");
@@ -60,8 +61,10 @@ std::string missing_selector(const string_map& device) {
     return R"("vendorid" and "productid" must be set together)";
   if (type == "pci" && !has("address") && !has("vendorid"))
     return R"("address" is needed, or "vendorid" and "productid")";
-  if (type == "unix-hotplug" && !has("vendorid") && !has("productid"))
-    return R"("vendorid" or "productid" is needed)";
+  if (type == "unix-hotplug" && !has("vendorid") && !has("productid") && !has("pci"))
+    return R"("vendorid" or "productid" is needed, or "pci")";
+  if (type == "unix-hotplug" && has("pci") && is_required_hardware(device))
+    return R"("required" cannot be combined with "pci", because members do not report USB controllers to the scheduler)";
   return {};
 }
 

@@ -2,6 +2,7 @@
 
 #include "http/config/server_keys.hpp"
 #include "http/extensions/extensions.hpp"
+#include "schemas/relations/mac_patterns.hpp"
 #include "storage/images/image_writer.hpp"
 
 namespace muster::http {
@@ -99,6 +100,12 @@ constexpr config_key project_table[] = {
      "Maximum number of profiles; 2000 if the project is restricted"},
     {"limits.virtual-machines", values::count, acts, harmless, denied,
      "Maximum number of virtual machines"},
+    {"network.hwaddr_pattern",
+     {"string", is_mac_pattern},
+     acts,
+     harmless,
+     denied,
+     "Pattern for the MAC addresses of new instances; unset: the server's"},
     {"restricted", values::flag, acts, harmless, denied, "Whether the restricted.* keys apply",
      "false"},
     {"restricted.backups",
@@ -122,7 +129,8 @@ constexpr config_key project_table[] = {
      acts,
      harmless,
      denied,
-     "Whether mknod, setxattr and sysinfo may be intercepted",
+     "Whether system calls may be intercepted: block, allow, or full to include mounts by the "
+     "kernel",
      "block"},
     {"restricted.containers.lowlevel",
      {"string", is_permission},
@@ -217,10 +225,10 @@ constexpr config_key project_table[] = {
      denied,
      "Whether usb devices are allowed",
      "block"},
-    {"restricted.idmap.gid", values::any, none, harmless, denied,
-     "Host group IDs that raw.idmap may map"},
-    {"restricted.idmap.uid", values::any, none, harmless, denied,
-     "Host user IDs that raw.idmap may map"},
+    {"restricted.idmap.gid", values::any, acts, harmless, denied,
+     "Host group IDs that raw.idmap may map: 1000,2000-2999"},
+    {"restricted.idmap.uid", values::any, acts, harmless, denied,
+     "Host user IDs that raw.idmap may map: 1000,2000-2999"},
     {"restricted.images.servers", values::any, acts, harmless, denied,
      "Image servers and registries that the project may download from, as HOST or HOST:PORT; "
      "unset: all"},

@@ -28,7 +28,8 @@ constexpr string_view needs_storage_product =
 constexpr string_view needs_openfga = "It needs OpenFGA. Grant roles with muster access instead.";
 constexpr string_view needs_go =
     "It reports on Incus's Go runtime. Use the metrics of muster, or muster support, instead.";
-constexpr string_view lacks_test = "No test shows yet that it works.";
+constexpr string_view needs_nvidia =
+    "It needs an NVIDIA GPU. The keys nvidia.* are passed to liblxc, but were never tried.";
 
 /// Works, as the test shows.
 constexpr api_extension offered(string_view name, string_view test) { return {name, true, test}; }

@@ -81,6 +81,7 @@ bool may_have_lines(std::string_view key) {
                                 "instances.tpm.",
                                 "systemd.credential.",
                                 "systemd.credential-binary."};
+  if (key.starts_with("security.syscalls.intercept.")) return false;
   return key == "instances.placement.scriptlet" || key == "core.trust_ca_certificates" ||
          key == "authorization.scriptlet" || key == "acme.provider.environment" ||
          key == "loki.api.ca_cert" ||

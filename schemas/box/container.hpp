@@ -52,6 +52,11 @@ struct nic {
   std::string ipvlan_addresses{};  ///< comma-separated, in CIDR notation
   bool has_gvrp = false;
   bool is_connected = true;
+  // The bits that may exceed `ingress` or `egress`, and the bit rate at which they may.
+  std::string ingress_bucket{};
+  std::string ingress_burst{};
+  std::string egress_bucket{};
+  std::string egress_burst{};
   bool operator==(const nic&) const = default;
 };
 
@@ -161,6 +166,8 @@ enum class layout : unsigned char { overlay, copy, last = copy };
 /// search domains that an application container's networks would provide by DHCP.
 inline constexpr const char* dhcp_name_servers_key = "volatile.dns.nameservers";
 inline constexpr const char* dhcp_search_key = "volatile.dns.search";
+/// Likewise; present if `instances.lxcfs.per_instance` is set.
+inline constexpr const char* own_lxcfs_key = "volatile.lxcfs";
 
 /// Type of an interface on a network that is the same on all members: see devices/routed_nics.hpp.
 constexpr const char* wire_type = "wire";

@@ -14,7 +14,9 @@ MUSTER_STRUCT(instances::nic, (device, Device), (name, Name), (type, Type), (lin
               (ipv4_tables, Ipv4Tables), (ipv6_tables, Ipv6Tables), (unprobed, Unprobed),
               (tagged_vlans, TaggedVlans), (priority, Priority), (qdisc, Qdisc),
               (qdisc_attachment, QdiscAttachment), (own6, Own6), (gateway6, Gateway6),
-              (ipvlan_addresses, IpvlanAddresses), (has_gvrp, HasGvrp), (is_connected, IsConnected))
+              (ipvlan_addresses, IpvlanAddresses), (has_gvrp, HasGvrp), (is_connected, IsConnected),
+              (ingress_bucket, IngressBucket), (ingress_burst, IngressBurst),
+              (egress_bucket, EgressBucket), (egress_burst, EgressBurst))
 MUSTER_STRUCT(instances::disk, (device, Device), (directory, Directory), (path, Path),
               (host_path, HostPath), (below, Below), (is_read_only, IsReadOnly),
               (is_recursive, IsRecursive), (is_shifted, IsShifted), (is_required, IsRequired),

@@ -5,8 +5,8 @@ import socket
 import debian
 from storage_guests import ResettableGuest, image_with_kernel
 
-MODULES = ("vfio-pci", "vfio_iommu_type1", "xhci_pci", "virtio_gpu", "ftdi_sio", "usb-storage", "sd_mod", "pvpanic-pci", "overlay", "macvlan", "8021q", "e1000e",
-           "veth", "vxlan", "bridge", "nft_fib_inet", "nft_reject_inet", "nft_ct", "nft_nat", "nft_masq", "nft_chain_nat", "nf_conntrack_netlink")
+MODULES = ("vfio-pci", "vfio_iommu_type1", "xhci_pci", "virtio_gpu", "ftdi_sio", "usb-storage", "sd_mod", "pvpanic-pci", "overlay", "macvlan", "8021q",
+           "veth", "vxlan", "bridge", "nft_fib_inet", "nft_reject_inet", "nft_ct", "nft_nat", "nft_masq", "nft_chain_nat", "nf_conntrack_netlink", "e1000e")
 GPU, CARD = "0000:00:10.0", "0000:00:11.0"
 CARD_IDS = {"vendorid": "1b36", "productid": "0011"}  # QEMU's pvpanic card, which has a driver on the host
 

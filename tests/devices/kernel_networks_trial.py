@@ -131,6 +131,14 @@ class KernelNetworks(unittest.TestCase):
             self.plug(eth0={"nictype": "routed", "ipv4.address": "192.0.2.1", "host_name": "queued", **keys})
             self.assertEqual([qdisc["kind"] for qdisc in json.loads(self.guest.run("tc -j qdisc show dev queued"))], kinds)
 
+    def test_a_bucket_admits_traffic_above_the_limit_at_the_burst_rate(self):
+        for direction in ("ingress", "egress"):
+            for keys, passes in (({}, False), ({".bucket": "8Mbit", ".burst": "1Gbit"}, True), ({".bucket": "8Mbit", ".burst": "48kbit"}, False)):
+                limits = {f"limits.{direction}{suffix}": value for suffix, value in {"": "40kbit", **keys}.items()}
+                self.plug(eth0={"nictype": "routed", "ipv4.address": "192.0.2.1", **limits})
+                report = self.inside("busybox ping -q -c20 -i0.05 -W5 -s20000 169.254.0.1 || true")
+                self.assertEqual(" 20 packets received" in report, passes, (limits, report))
+
     def test_limits_of_an_overlay_nic_drop_excess_traffic(self):
         self.network("ov", "ovn", {"ipv4.address": "10.7.0.1/24", "ipv4.nat": "true", "ipv6.address": "none"})
         for key in ("limits.ingress", "limits.egress", "limits.max", "user.unlimited"):

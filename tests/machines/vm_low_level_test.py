@@ -179,9 +179,11 @@ class LowLevel(unittest.TestCase):
         for name in ("v1", "v2"):
             self.create(*BIOS, name=name)
         self.incus("storage volume attach default common v1")
-        self.assertIn("security.shared", self.refusal("storage volume attach default common v2"))
-        self.incus("storage volume set default common security.shared=true")
         self.incus("storage volume attach default common v2")
+        self.incus("start v1")
+        self.assertIn("lock", self.refusal("start v2"))
+        self.incus("stop -f v1")
+        self.incus("storage volume set default common security.shared=true")
         self.incus("start v1 v2")
         self.qemu_io("v1", False, "write -P 1 0 512")
         self.qemu_io("v2", False, "write -P 2 512 512")

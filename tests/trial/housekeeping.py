@@ -84,6 +84,7 @@ def finish(trial):
         succeeds(trial, "backups", lambda: restore_backup(trial, key))
     for server in trial.cluster.members:
         trial.perform_alone(user.request("PATCH", f"/1.0?target={server.name}", {"config": {"core.dns_address": "", "cluster.healing_watchdog": ""}}))
+    trial.perform_alone(user.request("PATCH", "/1.0", {"config": {"authorization.client.default": ""}}))
     for kind in ("certificate", *reversed(KINDS)):
         for key, shown in trial.inventory.of(kind).items():
             if kind != "member" and not key.parent and not common.is_permanent(key, shown):

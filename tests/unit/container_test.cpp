@@ -3,7 +3,7 @@
 #include "actors/instances/boot_order.hpp"
 #include "actors/host/instance_devices/device_changes.hpp"
 #include "actors/host/limits/id_ranges.hpp"
-#include "actors/host/limits/shared_ids.hpp"
+#include "schemas/keys/shared_ids.hpp"
 #include "actors/host/limits/cgroups.hpp"
 #include "actors/host/limits/cpu_assignment.hpp"
 #include "actors/host/limits/lxc_lines.hpp"

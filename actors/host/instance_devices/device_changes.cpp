@@ -22,6 +22,7 @@ nic fixed_part(nic n) {
   n.queue.clear();
   n.ingress.clear();
   n.egress.clear();
+  n.ingress_bucket = n.ingress_burst = n.egress_bucket = n.egress_burst = {};
   n.filter.clear();
   n.filter_label.clear();
   if (n.type == "veth") n.routes.clear();  // the server has these

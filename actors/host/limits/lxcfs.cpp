@@ -1,5 +1,6 @@
 #include "actors/host/limits/lxcfs.hpp"
 
+#include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
 
@@ -33,18 +34,12 @@ std::string lxcfs_run() {
   return device == device_of(lxcfs_directory.parent_path()) ? std::string{} : device;
 }
 
-lxc_lines lxcfs_lines() {
-  lxc_lines all;
-  if (lxcfs_run().empty()) return all;
-  const auto add = [&](const fs::path& from, const std::string& to) {
-    all.emplace_back("lxc.mount.entry", from.string() + " " + to + " none bind,optional 0 0");
-  };
-  for (const auto& file : lxcfs_files()) add(lxcfs_directory / file, file);
-  add(lxcfs_directory, lxcfs_directory.relative_path());  // for containers inside
-  return all;
+fs::path own_lxcfs_directory(const container& c) {
+  return container_directory(c.data_dir, c.id) + "/disks/.own lxcfs";
 }
 
-bool has_lxcfs(pid_t init) {
+bool has_lxcfs(const container& c, pid_t init) {
+  if (!device_of(own_lxcfs_directory(c)).empty()) return true;
   const auto run = lxcfs_run();
   const auto all = lxcfs_mounts_in(init);
   return !all || (all->empty() == run.empty() &&
@@ -52,15 +47,15 @@ bool has_lxcfs(pid_t init) {
                               [&](const lxcfs_mount& one) { return one.device == run; }));
 }
 
-std::vector<std::string> lxcfs_files() {
+std::vector<std::string> lxcfs_files(const fs::path& served) {
   std::vector<std::string> all;
   std::error_code failed;
-  for (const auto& entry : fs::directory_iterator(lxcfs_directory / "proc", failed))
+  for (const auto& entry : fs::directory_iterator(served / "proc", failed))
     all.push_back("proc/" + entry.path().filename().string());
   const std::string cpus = "sys/devices/system/cpu";
-  if (fs::exists(lxcfs_directory / cpus / "uevent", failed))
+  if (fs::exists(served / cpus / "uevent", failed))
     all.push_back(cpus);  // it has all that the kernel shows there
-  else if (fs::exists(lxcfs_directory / cpus / "online", failed))
+  else if (fs::exists(served / cpus / "online", failed))
     all.push_back(cpus + "/online");
   return all;
 }

@@ -1,6 +1,7 @@
 #pragma once
 #include "actors/host/limits/lxc_lines.hpp"
 #include "schemas/basic/result.hpp"
+#include "schemas/box/container.hpp"
 
 #include <filesystem>
 #include <optional>
@@ -13,14 +14,15 @@ namespace muster::instances {
 
 /// Tells its runs apart; empty: it does not serve. Asks it nothing: it may hang.
 std::string lxcfs_run();
-/// They show its files from the start.
-lxc_lines lxcfs_lines();
+/// Returns the mount point for `instances.lxcfs.per_instance`, which is unmounted together with the
+/// container's disks.
+std::filesystem::path own_lxcfs_directory(const container& c);
 /// Whether the container has the files of the run that serves now, and no others.
-bool has_lxcfs(pid_t init);
+bool has_lxcfs(const container& c, pid_t init);
 
 inline const std::filesystem::path lxcfs_directory = "/var/lib/lxcfs";
 /// Returns the paths that lxcfs serves, relative to a container's root.
-std::vector<std::string> lxcfs_files();
+std::vector<std::string> lxcfs_files(const std::filesystem::path& served = lxcfs_directory);
 struct lxcfs_mount {
   std::string device;
   std::string at;

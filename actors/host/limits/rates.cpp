@@ -52,4 +52,10 @@ std::vector<group_limit> disk_limits(const std::string& device, std::string_view
   return all;
 }
 
+std::optional<std::uint64_t> nic_limit(const string_map& device, const std::string& direction,
+                                       const std::string& suffix) {
+  const auto own = bit_rate(value_in(device, "limits." + direction + suffix));
+  return own ? own : bit_rate(value_in(device, "limits.max" + suffix));
+}
+
 }  // namespace muster::instances

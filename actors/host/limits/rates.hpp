@@ -1,5 +1,6 @@
 #pragma once
 #include "actors/host/limits/limits_core.hpp"
+#include "schemas/records.hpp"
 
 #include <cstdint>
 #include <string_view>
@@ -25,5 +26,10 @@ std::optional<disk_rate> disk_rate_of(std::string_view text);
 /// Holds a container to such rates on a block device, "254:0". Damaged ones count as none.
 std::vector<group_limit> disk_limits(const std::string& device, std::string_view read,
                                      std::string_view write);
+
+/// Returns a NIC's limits.DIRECTION, or else limits.max, in bits.
+/// @param suffix of the key: empty, ".burst" or ".bucket"
+std::optional<std::uint64_t> nic_limit(const string_map& device, const std::string& direction,
+                                       const std::string& suffix);
 
 }  // namespace muster::instances

@@ -1,5 +1,6 @@
 #include "actors/host/limits/syscall_policy.hpp"
 
+#include "actors/host/limits/mount_policy.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 
@@ -47,6 +48,12 @@ result<std::string> syscall_policy_of(const string_map& config, const std::strin
   const auto allowed = syscall_rules(syscall_setting(config, "allow", "whitelist"));
   auto denied = syscall_rules(syscall_setting(config, "deny", "blacklist"));
   if (!allowed || !denied) return allowed ? denied : allowed;
+  const auto mounts = mount_policy_of(config);
+  if (!mounts) return mounts.error();
+  if (!denied->empty() && !mounts->fuse_programs.empty())
+    return fail(errc::bad_request,
+                "security.syscalls.deny would not apply to the programs of "
+                "security.syscalls.intercept.mount.fuse: unset one of the keys");
   if (const auto intercepted = interception_rules_of(config); !intercepted.empty())
     *denied += "[all]\n" + intercepted;
   const auto has_default =
@@ -64,15 +71,22 @@ result<std::string> syscall_policy_of(const string_map& config, const std::strin
 
 std::string interception_rules_of(const string_map& config) {
   // The conditions select character devices, and attribute values of one byte.
-  const string_map by_key{{"mknod",
-                           "mknod notify [1,8192,SCMP_CMP_MASKED_EQ,61440]\nmknodat notify "
-                           "[2,8192,SCMP_CMP_MASKED_EQ,61440]\n"},
-                          {"sched_setscheduler", "sched_setscheduler notify\n"},
-                          {"setxattr", "setxattr notify [3,1,SCMP_CMP_EQ]\n"},
-                          {"sysinfo", "sysinfo notify\n"}};
+  const string_map by_key{
+      {"mknod",
+       "mknod notify [1,8192,SCMP_CMP_MASKED_EQ,61440]\nmknodat notify "
+       "[2,8192,SCMP_CMP_MASKED_EQ,61440]\n"},
+      // Without fsopen, programs fall back on mount(2). Remounts, bind mounts and moves need no
+      // help.
+      {"mount", "fsopen errno 38\nfspick errno 38\nmount notify [3,0,SCMP_CMP_MASKED_EQ,12320]\n"},
+      {"sched_setscheduler", "sched_setscheduler notify\n"},
+      {"setxattr", "setxattr notify [3,1,SCMP_CMP_EQ]\n"},
+      {"sysinfo", "sysinfo notify\n"}};
   std::string all;
   for (const auto& [key, rules] : by_key)
     if (units::is_true(value_in(config, "security.syscalls.intercept." + key))) all += rules;
+  if (units::is_true(value_in(config, "security.syscalls.intercept.bpf")) &&
+      units::is_true(value_in(config, "security.syscalls.intercept.bpf.devices")))
+    all += "bpf notify [0,5,SCMP_CMP_EQ]\n";  // BPF_PROG_LOAD
   return all;
 }
 

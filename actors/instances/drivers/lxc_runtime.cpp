@@ -5,6 +5,7 @@
 #include "actors/host/limits/cgroups.hpp"
 #include "actors/host/limits/disk_size.hpp"
 #include "actors/host/limits/lxcfs.hpp"
+#include "actors/host/limits/mount_policy.hpp"
 #include "actors/host/limits/oom_priority.hpp"
 
 namespace muster::instances {
@@ -22,13 +23,15 @@ status lxc_runtime::limit(const container& c) {
   (void)hold_to_disk_size(c).ok();  // size_warning.cpp reports a size that the pool cannot enforce
   if (processes().pid_of(c.id) == 0) return ok();
   reserve(c);
+  const auto stored = store_mount_policy(c, false);
   const auto limited = apply_cgroup_limits(c.data_dir, c.id, all_limits(c));
+  if (!stored) return stored.error();
   return limited ? apply_oom_priority(processes().pid_of(c.id), c.config) : limited;
 }
 
 bool lxc_runtime::has_devices(const container& c) const {
   const auto init = processes().pid_of(c.id);
-  return init == 0 || (instances::has_devices(c, init) && has_lxcfs(init));
+  return init == 0 || (instances::has_devices(c, init) && has_lxcfs(c, init));
 }
 
 result<int> lxc_runtime::files(const container& c) { return store().serve_files(c); }

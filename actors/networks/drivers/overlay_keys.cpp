@@ -1,6 +1,7 @@
 #include "actors/networks/drivers/network_keys.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/relations/identities.hpp"
+#include "schemas/relations/mac_patterns.hpp"
 #include "schemas/tunnel_keys.hpp"
 
 namespace muster::networks {
@@ -108,11 +109,10 @@ void fill_overlay_defaults(const state_view& state, string_map& config,
   choose_subnets(state, config, random);
   config.try_emplace("bridge.mtu",
                      units::is_true(value_in(config, encryption_key)) ? encrypted_mtu : usual_mtu);
-  auto hwaddr = *net::mac_address::parse(std::string(generated_mac_prefix) + "00:00:00");
-  auto bits = random();
-  for (std::size_t i = 3; i < hwaddr.bytes.size(); ++i, bits >>= 8)
-    hwaddr.bytes[i] = static_cast<std::uint8_t>(bits);
-  config.try_emplace("bridge.hwaddr", hwaddr.text());
+  std::string digits;
+  for (std::uint64_t bits = random(); digits.size() < 12; bits >>= 4)
+    digits += "0123456789abcdef"[bits & 0xf];
+  config.try_emplace("bridge.hwaddr", fill_mac_pattern(mac_pattern_for(state, {}), digits));
 }
 
 }  // namespace muster::networks

@@ -15,4 +15,8 @@ std::string refused_key(const project& p, const member_of_project& of, const std
 std::string refused_device(const state_view& s, const project& p, const string_map& device,
                            std::uint32_t level);
 
+/// Returns whether all host IDs of a `raw.idmap` are in `restricted.idmap.uid` and
+/// `restricted.idmap.gid`.
+bool maps_only_delegated_ids(const project& p, const std::string& raw_idmap);
+
 }  // namespace muster::state

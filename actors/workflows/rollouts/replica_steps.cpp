@@ -13,6 +13,7 @@
 #include "schemas/applications.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/relations/mac_patterns.hpp"
 
 #include <thread>
 
@@ -26,7 +27,7 @@ result<member> place_replica(const context& ctx, const state_view& s, const prof
   constexpr std::size_t stem_max = 50;
   const auto stem = p.name.substr(0, stem_max) + "-";
   next.name = (state::is_valid_instance_name(stem + "0") ? stem : "replica-") + node::random_hex(3);
-  next.uuid = node::make_uuid({0});
+  next.uuid = with_mac_pattern(s, next.head.project, node::make_uuid({0}));
   auto unsuitable = unsuitable_members(s, p, latest, others, next);
   if (!unsuitable) return unsuitable.error();
   placement_options request;

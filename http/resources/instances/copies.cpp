@@ -16,6 +16,7 @@
 #include "http/resources/validation/instance_validation.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/relations/mac_patterns.hpp"
 
 /// New instances from others, or from their snapshots.
 namespace muster::http {
@@ -53,7 +54,7 @@ result<instance> read_copy(api& a, const state_view& s, const request& r, const 
   i.head.project = api::project_of(s, r, "");
   i.name = body.text("name");
   if (i.name.empty()) i.name = "instance-" + node::random_hex(4);
-  i.uuid = node::make_uuid({0});
+  i.uuid = with_mac_pattern(s, i.head.project, node::make_uuid({0}));
   i.tree = "tree-" + i.uuid;
   i.owner = from.of.owner;
   i.generation = 1;

@@ -74,6 +74,9 @@ response list_allocations(api& a, const request& r, const state_view& s) {
   const auto who = a.caller_of(r);
   for (const auto& n : s.all<network>()) {
     if (n.across.is_pending) continue;
+    if (r.query.contains("project") && !r.asks("all-projects") &&
+        find_network(s, api::project_of(s, r, ""), n.name).value_or(network{}).head.id != n.head.id)
+      continue;
     for (auto& one : allocations_of(a, s, n)) {
       const auto user = json_at(one, "used_by").value_or("");
       if (!who.seen_of({user}).empty()) objects.push_back(std::move(one));

@@ -1,5 +1,6 @@
 #include "actors/host/device_survey.hpp"
 #include "actors/host/hardware.hpp"
+#include "actors/host/limits/host_features.hpp"
 #include "actors/host/tree.hpp"
 #include "actors/node/node.hpp"
 #include "http/reports/calls.hpp"
@@ -192,6 +193,8 @@ void write_devices(json_writer& w, const devices& all, const availability_writer
   });
   write_counted(w, "network", "cards", all.network, [](json_writer& to, const network_card& c) {
     write_pci(to, c.device);
+    if (!c.ports.empty())
+      write_known(to, "firmware_version", instances::firmware_version_of(c.ports.front().name));
     if (!c.ports.empty())
       write_list(to, "ports", c.ports, [&](const network_port& p) { write_port(to, p); });
   });

@@ -12,9 +12,9 @@
 #include "http/config/service_keys.hpp"
 #include "http/extensions/extensions.hpp"
 #include "http/identity/client_authority.hpp"
-#include "http/identity/client_routing.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/scriptlet/placement_scripts.hpp"
+#include "http/routing/client_routing.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/shared_pools.hpp"
 

@@ -21,23 +21,11 @@ namespace muster::http {
 namespace {
 
 /// Returns why the instance cannot have a disk; empty if it can.
-/// @param is_added whether the disk is added to an existing instance. Copies and restored instances
-/// keep their disks.
-std::string vm_disk_conflict(const state_view& s, const instance& i, const string_map& device,
-                             bool is_added) {
+std::string vm_disk_conflict(const instance& i, const string_map& device) {
   if (value_in(device, "type") != "disk") return {};
   for (const auto& [key, value] : device)
     if (!is_machine(i) && key.starts_with("limits.") && key.ends_with(".burst"))
       return key + " needs a virtual machine";
-  if (!is_added || units::is_true(value_in(device, "readonly"))) return {};
-  const auto v = state::find_volume(s, home_of(s, i.head.project, "storage.volumes"),
-                                    value_in(device, "pool"), i.owner, value_in(device, "source"));
-  if (!v || v->content != "block" || units::is_true(value_in(v->config, "security.shared")))
-    return {};
-  for (const auto& user : state::users_of_volume(s, *v))
-    if (std::holds_alternative<instance>(user) && head_of(user).id != i.head.id)
-      return "the block volume is attached to another instance: detach it there, or set "
-             "security.shared on the volume";
   return {};
 }
 
@@ -135,7 +123,7 @@ status check_all_devices(const state_view& s, const instance* before, const inst
   if (auto good = check_generated_addresses(s, i, changed_devices); !good) return good;
   if (auto good = check_forwards(devices); !good) return good;
   for (const auto& [name, device] : changed_devices)
-    if (const auto why = vm_disk_conflict(s, i, device, stays && !old.contains(name)); !why.empty())
+    if (const auto why = vm_disk_conflict(i, device); !why.empty())
       return fail(errc::bad_request,
                   "Invalid devices: Device validation failed for \"" + name + "\": " + why);
   return check_paths(s, i, changed_devices);

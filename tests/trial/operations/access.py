@@ -2,6 +2,7 @@
 from ..objects import TENANTS
 from ..requests import read
 from ..user import operation
+from .maintenance import require_current_release
 
 GRANTS = "/1.0/access/grants"
 
@@ -25,3 +26,11 @@ def reset_grant(user):
     tenant = user.choose(*TENANTS)
     user.do(set_grant(user, tenant))
     return user.request("DELETE", f"{GRANTS}?subject=certificate:{tenant}-client", verify=lambda: differing_roles(user, tenant, "operator"))
+
+
+@operation("server-authorize-by-scriptlet", "tenants", "PATCH /1.0")
+def authorize_by_scriptlet(user):
+    """Restricted clients keep their own route, so the isolation checks show that the scriptlet does not apply to them."""
+    require_current_release(user)
+    return user.request("PATCH", "/1.0", {"config": {"authorization.client.default": "scriptlet", "authorization.client.tls-restricted": "tls",
+                                                     "authorization.scriptlet": "def authorize(details, object, entitlement): return True"}})

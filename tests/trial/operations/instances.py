@@ -83,7 +83,8 @@ def start_all(user):
 def configure(user):
     name, values = user.choose(("limits.memory", ("64MiB", "128MiB")), ("limits.processes", ("200",)), ("environment.NOTE", ("a b",)),
                                ("cluster.evacuate", ("migrate", "stop")), ("boot.stop.priority", ("1", "5")), ("systemd.credential-binary.key", ("AAE=",)),
-                               ("security.syscalls.intercept.sysinfo", ("true",)))
+                               ("security.syscalls.intercept.sysinfo", ("true",)), ("security.syscalls.intercept.mount", ("true",)),
+                               ("security.syscalls.intercept.mount.fuse", ("ext4=fuse2fs",)))
     return user.update(user.container(), {"config": {name: user.choose(None, *values)}})
 
 

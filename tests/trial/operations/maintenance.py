@@ -131,6 +131,13 @@ def add_and_remove_witness(user):
     return Action("muster join --witness, and its removal", perform, [])
 
 
+@operation("server-set-instance-defaults", "", "PATCH /1.0")
+def set_instance_defaults(user):
+    require_current_release(user)
+    return user.request("PATCH", "/1.0", {"config": {"network.hwaddr_pattern": user.choose("", "02:xx:xx:xx:xx:xx"),
+                                                     "instances.lxcfs.per_instance": user.choose("", "true")}})
+
+
 @operation("member-set-watchdog", "members replicas", "PATCH /1.0", is_exclusive=True)
 def set_watchdog(user):
     """The test servers share their kernel, so they name a device that does not exist. Fencing must work without the device."""

@@ -22,7 +22,8 @@ def is_overlay(key, network):
 
 
 def new_nic(user, network=None):
-    return {"type": "nic", "name": "eth0", "network": (network or user.need("network")).name, "connected": "true", "limits.egress": "1Gbit"}
+    return {"type": "nic", "name": "eth0", "network": (network or user.need("network")).name, "connected": "true", "limits.ingress": "1Gbit",
+            "limits.ingress.bucket": "1Gbit", "limits.ingress.burst": "2Gbit"}
 
 
 def connected_container(user):

@@ -6,6 +6,7 @@ from ..requests import FAILED, REFUSED, fetch, send
 from ..user import Action, operation
 from .images import BINARY
 from .instances import replace_file, undelete
+from .maintenance import require_current_release
 
 VOLUMES = route_of("volume")
 
@@ -57,6 +58,33 @@ def attach(user):
 def detach(user):
     instance = user.need("instance", lambda key, shown: volumes_of(key.project, shown["devices"]), "volume-attach")
     return user.update(instance, {"devices": {"data1": None, "data2": None}})
+
+
+@operation("volume-dependent", "volumes snapshots", is_exclusive=True)
+def follow_instance(user):
+    """A dependent volume follows a snapshot, a move, a restore and the deletion of its container. The model knows only the deletion."""
+    require_current_release(user)
+    instance, api = user.container("Stopped"), user.trial.cluster.api
+    location, pool = user.inventory[instance]["location"], user.inventory[instance]["expanded_devices"]["root"]["pool"]
+    volume, target, snapshot = user.new_key("volume", pool), user.server(other_than=location).name, user.new_name("snapshot")
+    file, disk = volume.url("/files", path="/note"), {"type": "disk", "pool": pool, "source": volume.name, "path": "/dependent", "dependent": "true"}
+    user.do(user.update(instance, {"devices": {"data1": None, "data2": None}}))
+    contents = []
+
+    def perform():
+        if not (result := send(api, "POST", volume.collection_url(target=location), {"name": volume.name})):
+            return result
+        if not (result := send(api, "PATCH", instance.url(), {"devices": {"dependent": disk}})):
+            assert send(api, "DELETE", volume.url())
+            return result
+        for request in (("POST", file, b"before"), ("POST", instance.url("/snapshots"), {"name": snapshot}), ("POST", file, b"after"),
+                        ("POST", instance.url(target=target), {"migration": True}), ("PUT", instance.url(), {"restore": snapshot})):
+            result = send(api, *request)
+            assert result or (result.outcome == REFUSED and "target=" in request[1]), (request, result)  # the target may be unsuitable
+        contents.append(fetch(api, file).body)
+        return send(api, "DELETE", instance.url())
+    return Action(f"dependent volume {volume} of {instance}", perform, [model.deletes(instance)],
+                  verify=lambda: [f"{volume} has {content} after the restore" for content in contents if content != b"before"])
 
 
 @operation("volume-resize", "volumes", f"PUT {VOLUMES}/*")

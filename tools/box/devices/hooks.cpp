@@ -9,6 +9,7 @@
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/device_record.hpp"
+#include "tools/box/devices/bpffs.hpp"
 #include "tools/box/devices/nics.hpp"
 #include "tools/box/devices/routed_nics.hpp"
 #include "tools/box/devices/static_addresses.hpp"
@@ -25,7 +26,8 @@ namespace muster::instances {
 namespace {
 
 /// The file that passes data to liblxc's hooks. It holds a `device_record` with the container's
-/// NICs. The field `config` holds the sysctls, and `notes` lists the NICs that were removed.
+/// NICs. The field `config` holds the sysctls and security.bpffs.*, and `notes` lists the NICs that
+/// were removed.
 constexpr const char* hook_file = "/hook";
 constexpr const char* hook_failure_file = "/hook.error";
 
@@ -47,6 +49,7 @@ status set_sysctls_inside(const string_map& sysctls, pid_t init) {
       return fail(errc::refused, "Failed to enter " + path + ": " + std::strerror(errno));
   }
   for (const auto& [name, value] : sysctls) {
+    if (name.starts_with(bpffs_prefix)) continue;
     auto path = name;
     std::ranges::replace(path, '.', '/');
     const storage::descriptor file(::open(("/proc/sys/" + path).c_str(), O_WRONLY | O_CLOEXEC));
@@ -80,6 +83,7 @@ status run_start_hook(const device_record& record) {
     if (auto done = set_up_nic(record.has, n, init); !done)
       return fail(done.error().code, "device " + in_quotes(n.device) + ": " + done.error().detail);
   }
+  if (auto mounted = mount_bpffs(bpffs_keys_of(record.has.config), init); !mounted) return mounted;
   return set_sysctls_inside(record.has.config, init);
 }
 
@@ -114,6 +118,7 @@ result<lxc_lines> prepare_hooks(const container& c) {
   record.has.id = c.id;
   record.has.uuid = c.uuid;
   record.has.config = sysctls_set_by_host(c.config);
+  record.has.config.merge(bpffs_keys_of(c.config));
   bool needs_stop_hook = false;
   for (auto n : c.nics) {
     if (is_routed_nic(n)) {

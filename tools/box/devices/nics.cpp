@@ -90,6 +90,25 @@ void add_qdisc(host_net::batch& to, const nic& n, unsigned queues) {
   }
 }
 
+/// Appends the parameters of a token bucket, which tbf and police have in common.
+std::vector<std::string> with_token_bucket(std::vector<std::string> command,
+                                           const std::string& rate, const std::string& bucket,
+                                           const std::string& burst_rate) {
+  // A bucket holds at least 10 ms of traffic, and a large packet.
+  const auto least_bytes = [](const std::string& of) {
+    return std::max<std::uint64_t>(units::number(of).value_or(0) / 800, 65536);
+  };
+  command.insert(
+      command.end(),
+      {"rate", rate + "bit", "burst",
+       std::to_string(std::max(least_bytes(rate), units::number(bucket).value_or(0) / 8))});
+  // The burst rate has a second bucket, whose size tc calls "mtu".
+  if (!burst_rate.empty())
+    command.insert(command.end(), {"peakrate", burst_rate + "bit", "mtu",
+                                   std::to_string(2 * least_bytes(burst_rate))});
+  return command;
+}
+
 status make(const container& c, nic n, pid_t init) {
   if (is_routed_nic(n))
     return run_steps(
@@ -113,10 +132,6 @@ status make(const container& c, nic n, pid_t init) {
 
 /// What it receives is held where the server sends it; what it sends, where the server takes it.
 status hold_to_rates(const container& c, const nic& n) {
-  // What may come at once: a hundredth of a second's worth, and never less than a large packet.
-  const auto burst = [](const std::string& rate) {
-    return std::to_string(std::max<std::uint64_t>(units::number(rate).value_or(0) / 800, 65536));
-  };
   const auto where = host_side_of(c, n);
   const auto& end = n.host_name;
   const auto present = host_net::qdiscs_of(where, interface_index(where, end));
@@ -125,8 +140,9 @@ status hold_to_rates(const container& c, const nic& n) {
   if (present->has_root) commands.add({"qdisc", "del", "dev", end, "root"});
   if (present->has_ingress) commands.add({"qdisc", "del", "dev", end, "ingress"});
   if (!n.ingress.empty())
-    commands.add({"qdisc", "add", "dev", end, "root", "handle", "1:", "tbf", "rate",
-                  n.ingress + "bit", "burst", burst(n.ingress), "latency", "100ms"});
+    commands.add(with_token_bucket(
+        {"qdisc", "add", "dev", end, "root", "handle", "1:", "tbf", "latency", "100ms"}, n.ingress,
+        n.ingress_bucket, n.ingress_burst));
   if (!n.qdisc.empty()) {
     const auto link = read_interface(where, end);
     if (!link) return link.error();
@@ -134,8 +150,9 @@ status hold_to_rates(const container& c, const nic& n) {
   }
   if (!n.egress.empty()) {
     commands.add({"qdisc", "add", "dev", end, "ingress"});
-    commands.add({"filter", "add", "dev", end, "parent", "ffff:", "matchall", "action", "police",
-                  "rate", n.egress + "bit", "burst", burst(n.egress), "conform-exceed", "drop"});
+    commands.add(with_token_bucket({"filter", "add", "dev", end, "parent", "ffff:", "matchall",
+                                    "action", "police", "conform-exceed", "drop"},
+                                   n.egress, n.egress_bucket, n.egress_burst));
   }
   return commands.run(where);
 }

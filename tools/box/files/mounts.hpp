@@ -1,7 +1,7 @@
 #pragma once
-#include "actors/host/limits/shared_ids.hpp"
 #include "actors/host/limits/user_ids.hpp"
 #include "schemas/basic/result.hpp"
+#include "schemas/keys/shared_ids.hpp"
 
 #include <functional>
 #include <string>

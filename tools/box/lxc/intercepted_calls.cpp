@@ -5,7 +5,10 @@
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/instances/container_files.hpp"
+#include "tools/box/lxc/intercepted_bpf.hpp"
+#include "tools/box/lxc/intercepted_mounts.hpp"
 
+#include <algorithm>
 #include <climits>
 #include <csignal>
 #include <fcntl.h>
@@ -27,36 +30,11 @@ namespace muster::instances {
 
 namespace {
 
-/// Returns the last number of a line in the status file of a process.
-std::optional<std::uint64_t> status_number(const std::string& process, const std::string& field,
-                                           int base = 10) {
-  std::ifstream status(process + "/status");
-  for (std::string line; std::getline(status, line);)
-    if (line.starts_with(field + ":"))
-      return std::strtoull(line.c_str() + line.rfind('\t') + 1, nullptr, base);
-  return std::nullopt;
-}
-
-bool shares_namespace(const std::string& process, const std::string& other,
-                      const std::string& type) {
-  std::error_code exited;
-  return std::filesystem::equivalent(process + "/ns/" + type, other + "/ns/" + type, exited);
-}
-
-bool set_effective_capabilities(std::uint64_t wanted) {
-  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
-  __user_cap_data_struct sets[2]{};
-  if (::syscall(SYS_capget, &header, sets) != 0) return false;
-  sets[0].effective = sets[0].permitted & static_cast<std::uint32_t>(wanted);
-  sets[1].effective = sets[1].permitted & static_cast<std::uint32_t>(wanted >> 32);
-  return ::syscall(SYS_capset, &header, sets) == 0;
-}
-
 class calling_process {
 public:
   explicit calling_process(const intercepted_call& call)
       : call_(call),
-        path_("/proc/self/fd/" + std::to_string(call.process)),
+        path_(call.directory()),
         capabilities_(status_number(path_, "CapEff", 16).value_or(0)) {}
 
   [[nodiscard]] int make_node(int directory, std::uint64_t name, std::uint64_t mode,
@@ -71,9 +49,9 @@ public:
                        makedev(1, 9),
                        makedev(5, 0)};
     const dev_t device = static_cast<std::uint32_t>(number);
-    if (!S_ISCHR(mode) || std::ranges::count(safe, device) == 0 || !has(CAP_MKNOD))
+    if (!S_ISCHR(mode) || std::ranges::count(safe, device) == 0 || !call_.has(CAP_MKNOD))
       return left_to_kernel;
-    const std::filesystem::path path = text_at(name);
+    const std::filesystem::path path = call_.text_at(name);
     ::umask(static_cast<mode_t>(status_number(path_, "Umask", 8).value_or(022)));
     const storage::descriptor parent(open_writable_directory(directory, path.parent_path() / "."));
     if (parent.fd < 0 || !path.has_filename()) return left_to_kernel;
@@ -85,10 +63,11 @@ public:
   [[nodiscard]] int set_attribute() const {
     constexpr const char* opaque = "trusted.overlay.opaque";
     const auto& arguments = call_.what.data.args;
-    if (!has(CAP_SYS_ADMIN) || text_at(arguments[1]) != opaque || arguments[3] != 1 ||
-        !text_at(arguments[2]).starts_with('y'))
+    if (!call_.has(CAP_SYS_ADMIN) || call_.text_at(arguments[1]) != opaque || arguments[3] != 1 ||
+        !call_.text_at(arguments[2]).starts_with('y'))
       return left_to_kernel;
-    const storage::descriptor directory(open_writable_directory(AT_FDCWD, text_at(arguments[0])));
+    const storage::descriptor directory(
+        open_writable_directory(AT_FDCWD, call_.text_at(arguments[0])));
     if (directory.fd < 0) return left_to_kernel;
     return ::fsetxattr(directory.fd, opaque, "y", 1, static_cast<int>(arguments[4])) == 0 ? 0
                                                                                           : errno;
@@ -97,8 +76,8 @@ public:
   [[nodiscard]] int set_scheduler() const {
     const auto& arguments = call_.what.data.args;
     sched_param priority{};
-    if (!has(CAP_SYS_NICE) || ::pread(call_.memory, &priority, sizeof priority,
-                                      static_cast<off_t>(arguments[2])) != sizeof priority)
+    if (!call_.has(CAP_SYS_NICE) || ::pread(call_.memory, &priority, sizeof priority,
+                                            static_cast<off_t>(arguments[2])) != sizeof priority)
       return left_to_kernel;
     const auto target = host_pid_of(static_cast<std::uint32_t>(arguments[0]));
     if (target == 0) return left_to_kernel;
@@ -126,17 +105,6 @@ public:
   }
 
 private:
-  /// A capability in a nested user namespace does not count, because any user can get that.
-  [[nodiscard]] bool has(int capability) const {
-    return (capabilities_ >> capability & 1) != 0 &&
-           shares_namespace(path_, "/proc/" + std::to_string(call_.init), "user");
-  }
-
-  [[nodiscard]] std::string text_at(std::uint64_t address) const {
-    char text[PATH_MAX + 1]{};
-    return ::pread(call_.memory, text, PATH_MAX, static_cast<off_t>(address)) > 0 ? text : "";
-  }
-
   /// Finds a thread of the caller, or a process in the caller's PID namespace. Returns 0 if there
   /// is none.
   [[nodiscard]] pid_t host_pid_of(std::uint32_t inner) const {
@@ -199,6 +167,8 @@ int perform_call(const container& c, const intercepted_call& call) {
   if (data.nr == SYS_mknodat)
     return caller.make_node(static_cast<int>(data.args[0]), data.args[1], data.args[2],
                             data.args[3]);
+  if (data.nr == SYS_mount) return perform_mount(c, call);
+  if (data.nr == SYS_bpf) return load_device_program(call);
   if (data.nr == SYS_setxattr) return caller.set_attribute();
   if (data.nr == SYS_sched_setscheduler) return caller.set_scheduler();
   return data.nr == SYS_sysinfo ? caller.report_system(c) : left_to_kernel;

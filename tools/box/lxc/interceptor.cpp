@@ -8,6 +8,7 @@
 #include <cstring>
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -38,6 +39,7 @@ int perform_with_timeout(const container& c, const intercepted_call& call) {
   // While the child of an earlier call is blocked, do not add more.
   for (pid_t reaped = 0; (reaped = ::waitpid(-1, nullptr, WNOHANG)) >= 0;)
     if (reaped == 0) return left_to_kernel;
+  *call.returned = 0;
   const pid_t child = ::fork();
   if (child < 0) return EAGAIN;
   ::setpgid(child, child);
@@ -63,13 +65,15 @@ bool answer_call(const container& c, int connection) {
   if (size <= 0) return false;
   if (const auto* rights = CMSG_FIRSTHDR(&header))
     std::memcpy(passed, CMSG_DATA(rights), std::min(sizeof passed, rights->cmsg_len - CMSG_LEN(0)));
-  const bool is_valid =
-      size == sizeof message && message.sizes.seccomp_notif == sizeof message.call;
-  const int outcome =
-      is_valid ? perform_with_timeout(c, {message.call, message.init, passed[0], passed[1]})
-               : ENOSYS;
+  static auto* const returned = static_cast<std::int64_t*>(::mmap(
+      nullptr, sizeof(std::int64_t), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0));
+  const bool is_valid = returned != MAP_FAILED && size == sizeof message &&
+                        message.sizes.seccomp_notif == sizeof message.call;
+  const int outcome = is_valid ? perform_with_timeout(c, {message.call, message.init, passed[0],
+                                                          passed[1], passed[2], returned})
+                               : ENOSYS;
   for (const int fd : passed) ::close(fd);
-  message.response = {message.call.id, 0, -outcome, 0};
+  message.response = {message.call.id, outcome == 0 ? *returned : 0, -outcome, 0};
   if (outcome == left_to_kernel)
     message.response = {message.call.id, 0, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE};
   return is_valid && ::send(connection, &message, sizeof message, MSG_NOSIGNAL) > 0;

@@ -4,6 +4,7 @@
 #include "actors/host/limits/credentials.hpp"
 #include "actors/host/limits/disk_size.hpp"
 #include "actors/host/limits/lxcfs.hpp"
+#include "actors/host/limits/mount_policy.hpp"
 #include "actors/host/limits/syscall_policy.hpp"
 #include "actors/host/process/process.hpp"
 #include "schemas/applications.hpp"
@@ -20,6 +21,7 @@
 #include "tools/box/files/mounts.hpp"
 #include "tools/box/files/root.hpp"
 #include "tools/box/lxc/interceptor.hpp"
+#include "tools/box/lxc/lxcfs_mounts.hpp"
 #include "tools/box/oci/application_start.hpp"
 
 #include <cctype>
@@ -73,10 +75,19 @@ private:
 };
 
 /// Its own scripts do the same by a dozen processes, and sleep for half a second at each end.
-void set_lxcfs(items& to) {
+status set_lxcfs(items& to, const container& c) {
   for (const char* key : {"lxc.hook.mount", "lxc.hook.post-stop"})
     to.drop_hooks(key, "/usr/share/lxcfs/");
-  for (const auto& [key, value] : lxcfs_lines()) to.set(key, value);
+  const bool has_own = c.config.contains(own_lxcfs_key);
+  if (auto started = has_own ? start_own_lxcfs(c) : ok(); !started) return started;
+  if (!has_own && lxcfs_run().empty()) return ok();
+  const auto served = has_own ? own_lxcfs_directory(c) : lxcfs_directory;
+  const auto bind = [&](const std::string& from, const std::string& inside) {
+    to.set("lxc.mount.entry", as_fstab_field(from) + " " + inside + " none bind,optional 0 0");
+  };
+  for (const auto& file : lxcfs_files(served)) bind(served / file, file);
+  bind(served, lxcfs_directory.relative_path());  // for nested containers
+  return ok();
 }
 
 /// What VPNs, FUSE and systemd look for, as on any server. What this one has not is left out.
@@ -133,6 +144,7 @@ status set_nvidia(items& to, const container& c) {
 status set_syscall_policy(items& to, const container& c) {
   const auto compat_mark = container_directory(c.data_dir, c.id) + compat_filter_name;
   ::unlink(compat_mark.c_str());
+  if (auto stored = store_mount_policy(c, true); !stored) return stored;
   const auto first = c.config.lower_bound("security.syscalls.");
   if (first == c.config.end() || !first->first.starts_with("security.syscalls.")) return ok();
   const auto by_default = storage::read_file("/usr/share/lxc/config/common.seccomp");
@@ -288,7 +300,7 @@ status configure(lxc_container* lxc, const container& c, layout how) {
   lxc->clear_config(lxc);
   items to(lxc);
   to.set("lxc.include", lxc_common_config);
-  set_lxcfs(to);
+  if (auto set = set_lxcfs(to, c); !set) return set;
 
   if (value_in(c.config, "limits.cpu").find('=') != std::string::npos)
     return fail(

@@ -1,11 +1,17 @@
 #include "tools/box/lxc/lxcfs_mounts.hpp"
 
 #include "actors/host/limits/lxcfs.hpp"
+#include "actors/host/process/process.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "tools/box/files/mounts.hpp"
 
+#include <csignal>
+#include <fcntl.h>
 #include <list>
 #include <sys/mount.h>
+#include <sys/wait.h>
+#include <thread>
+#include <unistd.h>
 
 namespace muster::instances {
 
@@ -22,6 +28,36 @@ status renew_lxcfs(pid_t init, bool is_privileged) {
       (void)place_mount(tree.fd, to).ok();  // a container may lack the file
     return ok();
   });
+}
+
+status start_own_lxcfs(const container& c) {
+  using namespace std::chrono_literals;
+  const auto failed = [](const std::string& why) {
+    return fail(errc::refused, "Failed to start LXCFS for instances.lxcfs.per_instance: " + why);
+  };
+  const auto program = host::find_program("lxcfs");
+  if (program.empty()) return failed("install the package lxcfs");
+  const std::string place = own_lxcfs_directory(c);
+  std::error_code reported_by_lxcfs;
+  std::filesystem::create_directories(place, reported_by_lxcfs);
+  const pid_t child = ::fork();
+  if (child == 0) {
+    ::setsid();
+    const int nothing = ::open("/dev/null", O_RDWR | O_CLOEXEC);
+    for (const int fd : {0, 1, 2}) ::dup2(nothing, fd);
+    ::closefrom(3);  // releases the instance's lock
+    ::execl(program.c_str(), "lxcfs", "--pidfile", (place + ".pid").c_str(), place.c_str(),
+            nullptr);
+    ::_exit(1);
+  }
+  for (const auto deadline = std::chrono::steady_clock::now() + 30s;
+       std::chrono::steady_clock::now() < deadline; std::this_thread::sleep_for(5ms)) {
+    if (child < 0 || ::waitpid(child, nullptr, WNOHANG) != 0)
+      return failed("lxcfs has exited; check that the host has /dev/fuse");
+    if (::access((place + "/proc").c_str(), F_OK) == 0) return ok();
+  }
+  ::kill(child, SIGKILL);
+  return failed("lxcfs has not mounted its file system within 30 s");
 }
 
 }  // namespace muster::instances

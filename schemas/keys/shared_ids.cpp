@@ -1,4 +1,4 @@
-#include "actors/host/limits/shared_ids.hpp"
+#include "schemas/keys/shared_ids.hpp"
 
 #include "schemas/basic/units.hpp"
 
@@ -98,6 +98,13 @@ std::string mount_map(const std::vector<shared_ids>& all, bool of_users, unsigne
   }
   if (next < end) add(next, next, end - next);
   return map;
+}
+
+bool lies_within(const shared_ids& ids, const std::string& ranges) {
+  return std::ranges::any_of(units::words(ranges), [&](const std::string& text) {
+    const auto range = span_in(text, ids_max);
+    return range && range->first <= ids.here && here_of(ids).last <= range->last;
+  });
 }
 
 }  // namespace muster::instances

@@ -25,4 +25,7 @@ result<std::vector<shared_ids>> read_shared_ids(std::string_view text);
 std::string mount_map(const std::vector<shared_ids>& all, bool of_users, unsigned base,
                       unsigned count);
 
+/// Returns whether the host IDs lie within one item of a list such as "1000,2000-2999".
+bool lies_within(const shared_ids& ids, const std::string& ranges);
+
 }  // namespace muster::instances

@@ -17,6 +17,12 @@ inline bool is_ceph_disk(const string_map& device) {
 
 /// The volume key that records that `initial.copy` has been applied.
 inline constexpr const char* initial_copied_key = "volatile.initial.copied";
+/// The volume key that holds the `initial_copy_source` of the container at that time.
+inline constexpr const char* initial_source_key = "volatile.initial.source";
+
+inline std::string initial_copy_source(const auto& of) {
+  return of.uuid + "/" + std::to_string(of.generation) + "/" + of.tree;
+}
 
 /// Returns the key that tells muster-box whether a device's `initial.copy` is "due" or "done".
 inline std::string initial_copy_key(const std::string& device) {

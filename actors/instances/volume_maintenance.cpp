@@ -277,9 +277,11 @@ void record_initial_copies(const instances_settings& with, const container& c) {
         value_in(c.config, initial_copy_key(d.device)) == "due" ? with.acting() : std::nullopt;
     if (!me) continue;
     for (auto v : me->view->all<volume>()) {
-      if (!d.directory.ends_with("/" + v.uuid) ||
-          std::exchange(v.config[initial_copied_key], "true") == "true")
-        continue;
+      if (!d.directory.ends_with("/" + v.uuid)) continue;
+      const auto before = v.config;
+      v.config[initial_copied_key] = "true";
+      v.config[initial_source_key] = initial_copy_source(c);
+      if (v.config == before) continue;
       if (const auto done = with.write(replace_object{v, v.head.modified}, {}, "initial.copy");
           !done)
         with.log("Failed to record the initial copy of volume " + v.name +

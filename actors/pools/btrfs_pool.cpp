@@ -131,6 +131,8 @@ bool is_to_be_wiped(const pool_request& w) {
 }
 
 status make_on_device(const pool_request& w, const std::string& device) {
+  if (auto there = run_program({"mkfs.btrfs", "--version"}, mount_time_max, btrfs_package); !there)
+    return there.error();
   if (is_to_be_wiped(w))
     if (auto wiped = run_program({"wipefs", "-a", device}, mount_time_max); !wiped)
       return wiped.error();

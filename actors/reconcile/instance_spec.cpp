@@ -126,6 +126,13 @@ std::vector<disk> disks_of(const state_view& state, const device_map& devices, c
   return all;
 }
 
+/// A restore or a failover may have taken the volume back to before the copy.
+bool has_initial_copy(const volume& v, const instance& row) {
+  const auto source = value_in(v.config, initial_source_key);
+  return units::is_true(value_in(v.config, initial_copied_key)) &&
+         (!source.starts_with(row.uuid) || source == initial_copy_source(row));
+}
+
 /// Adds the pool's defaults for the root volume, and the state of each `initial.copy`.
 void add_volume_keys(const state_view& state, const instance& row, const device_map& devices,
                      container& c) {
@@ -140,8 +147,7 @@ void add_volume_keys(const state_view& state, const instance& row, const device_
       if (const auto v =
               state::find_volume(state, home_of(state, row.head.project, "storage.volumes"),
                                  value_in(device, "pool"), row.owner, value_in(device, "source")))
-        c.config[initial_copy_key(name)] =
-            units::is_true(value_in(v->config, initial_copied_key)) ? "done" : "due";
+        c.config[initial_copy_key(name)] = has_initial_copy(*v, row) ? "done" : "due";
 }
 
 /// With `nat`, 0.0.0.0 stands for the address that the instance has.

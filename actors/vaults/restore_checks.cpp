@@ -4,6 +4,7 @@
 #include "actors/workflows/recovery/recover_files.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/disk_sources.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/spread.hpp"
@@ -137,7 +138,7 @@ void add_side_effects(const state_view& s, const instance& i, std::vector<std::s
     if (type == "proxy")
       lines.push_back("device " + name + " listens on " + value_in(device, "listen") +
                       " when it runs");
-    if (type == "disk" && source.starts_with('/'))
+    if (type == "disk" && (source.starts_with('/') || is_ceph_disk(device)))
       lines.push_back("device " + name + " uses " + source +
                       " of the server, which is not in the backup");
   }

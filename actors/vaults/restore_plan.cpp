@@ -17,6 +17,7 @@
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
+#include "schemas/relations/mac_patterns.hpp"
 #include "storage/disk/sha256.hpp"
 
 #include <algorithm>
@@ -152,7 +153,8 @@ private:
     if (!state::is_valid_instance_name(next.name))
       return fail(errc::bad_request, in_quotes(next.name) + " is not a valid instance name");
     plan_.starts = request_.starts && next.wanted != power::stopped;
-    const auto copy_uuid = uuid_of_copy(next.uuid, plan_.in.name + "/" + next.name);
+    const auto copy_uuid =
+        with_mac_pattern(trial_, home_, uuid_of_copy(next.uuid, plan_.in.name + "/" + next.name));
     if (const auto there = trial_.by_name<instance>(home_, next.name)) {
       if (auto may =
               plan_name_conflict(*there, there->uuid == next.uuid || there->uuid == copy_uuid);
@@ -162,8 +164,9 @@ private:
     } else {
       is_copy_ = is_copy_ || trial_.is_referred<instance>(by_uuid(next.uuid));
       if (is_copy_)
-        next.uuid =
-            trial_.is_referred<instance>(by_uuid(copy_uuid)) ? node::make_uuid({0}) : copy_uuid;
+        next.uuid = trial_.is_referred<instance>(by_uuid(copy_uuid))
+                        ? with_mac_pattern(trial_, home_, node::make_uuid({0}))
+                        : copy_uuid;
       next.head.project = home_;
       std::erase_if(next.config, [](const auto& item) {
         return state::volatile_scope_of(item.first) == state::volatile_scope::instance_only;

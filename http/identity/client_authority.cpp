@@ -12,6 +12,20 @@ namespace muster::http {
 
 namespace {
 
+std::shared_ptr<X509> parse_client_certificate(const std::string& pem) {
+  const std::shared_ptr<BIO> text(BIO_new_mem_buf(pem.c_str(), -1), BIO_free);
+  return {PEM_read_bio_X509(text.get(), nullptr, nullptr, nullptr), X509_free};
+}
+
+X509* issuer_in_store(X509* subject, X509_STORE* store) {
+  const auto* all = X509_STORE_get0_objects(store);
+  for (int n = 0; n < sk_X509_OBJECT_num(all); ++n)
+    if (auto* issuer = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(all, n));
+        issuer && issuer != subject && X509_check_issued(issuer, subject) == X509_V_OK)
+      return issuer;
+  return nullptr;
+}
+
 bool is_signed_by_authority(X509_CRL* list, X509_STORE* store) {
   const auto* all = X509_STORE_get0_objects(store);
   for (int n = 0; n < sk_X509_OBJECT_num(all); ++n)
@@ -35,6 +49,8 @@ client_authority::client_authority(const std::string& data_dir) {
           : fail(
                 errc::bad_request,
                 "server.ca has no certificate in PEM format: correct the file and restart musterd");
+  sk_X509_OBJECT_sort(
+      X509_STORE_get0_objects(store_.get()));  // otherwise the first lookup sorts while others read
   ERR_clear_error();
 }
 
@@ -60,12 +76,14 @@ client_authority::verdict client_authority::verify(const std::string& pem) const
   if (!store_ || pem.empty()) return verdict::foreign;
   if (!loaded_) return verdict::revoked;
   if (recently_verified_.get(pem)) return verdict::issued;
-  const std::shared_ptr<BIO> text(BIO_new_mem_buf(pem.c_str(), -1), BIO_free);
-  const std::shared_ptr<X509> client(PEM_read_bio_X509(text.get(), nullptr, nullptr, nullptr),
-                                     X509_free);
-  for (const auto& list : revocation_lists_)
-    if (client && X509_CRL_get0_by_cert(list.get(), nullptr, client.get()) == 1)
-      return verdict::revoked;
+  const auto client = parse_client_certificate(pem);
+  // Verification stops at the first CA in the store, so follow the issuers here.
+  constexpr int depth_max = 10;
+  auto* link = client.get();
+  for (int depth = 0; link && depth < depth_max;
+       ++depth, link = issuer_in_store(link, store_.get()))
+    for (const auto& list : revocation_lists_)
+      if (X509_CRL_get0_by_cert(list.get(), nullptr, link) == 1) return verdict::revoked;
   const std::shared_ptr<X509_STORE_CTX> check(X509_STORE_CTX_new(), X509_STORE_CTX_free);
   const bool is_issued =
       client && X509_STORE_CTX_init(check.get(), store_.get(), client.get(), nullptr) == 1 &&
@@ -85,6 +103,16 @@ status client_authority::check_addition(const std::string& pem) const {
                        ? "ca.crl revokes it"
                        : "it is not a valid client certificate of the CA in server.ca") +
                   ". Ask the CA for a new certificate");
+}
+
+std::string client_authority::public_key_of(const std::string& pem) const {
+  if (auto known = public_keys_.find(pem)) return *std::move(known);
+  const auto parsed = parse_client_certificate(pem);
+  const auto* bits = parsed ? X509_get0_pubkey_bitstr(parsed.get()) : nullptr;
+  std::string key;
+  if (bits) key.assign(bits->data, bits->data + bits->length);
+  public_keys_.put(pem, key);
+  return key;
 }
 
 }  // namespace muster::http

@@ -25,12 +25,15 @@ public:
   /// Checks that the certificate may be added to the trust store. @errors errc::bad_request
   [[nodiscard]] status check_addition(const std::string& pem) const;
 
+  [[nodiscard]] std::string public_key_of(const std::string& pem) const;
+
 private:
   status load_revocation_lists(const std::string& path);
 
   std::shared_ptr<X509_STORE> store_;
   std::vector<std::shared_ptr<X509_CRL>> revocation_lists_;
   status loaded_ = ok();
+  mutable storage::shared_map<std::string, std::string> public_keys_{std::chrono::hours(1)};
   mutable storage::shared_map<std::string, bool> recently_verified_{std::chrono::seconds(10)};
 };
 

@@ -226,9 +226,15 @@ std::vector<std::string> api::log_in(request& r) {
 }
 
 bool api::is_trusted_by_authority(const peer_info& peer) const {
-  return authority_->is_configured() &&
-         units::is_true(value_in(server_config_now(), "core.trust_ca_certificates")) &&
-         authority_->verify(peer.certificate) == client_authority::verdict::issued;
+  if (!authority_->is_configured() ||
+      !units::is_true(value_in(server_config_now(), "core.trust_ca_certificates")) ||
+      authority_->verify(peer.certificate) != client_authority::verdict::issued)
+    return false;
+  // A renewed or re-encoded certificate must not escape the restrictions of its trust store entry.
+  const auto key = authority_->public_key_of(peer.certificate);
+  return std::ranges::none_of(
+      node_.local_view()->all<certificate>(),
+      [&](const certificate& stored) { return authority_->public_key_of(stored.pem) == key; });
 }
 
 caller api::rights_by_credentials(const request& r, const node::trusted* known) const {

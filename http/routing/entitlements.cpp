@@ -209,6 +209,9 @@ request_needs needs_of(const state_view& s, const request& r) {
   else if (row.method == "GET" &&
            values::is_one_of(row.path, {"/1.0/networks/{name}", "/1.0/storage-pools/{name}"}))
     needs.lifts_restrictions.object = needs.required.front().object;
+  // An image can be published from an instance of the named project.
+  if (is_collection && namer.home() != namer.project)
+    needs.required.push_back({"project:" + namer.project, "can_view"});
   add_needs_of_body(r, namer, is_collection, needs);
   return needs;
 }

@@ -62,6 +62,7 @@ std::string with_mac_pattern(const state_view& s, project_id in, std::string ran
     if (pattern[n] == 'x') wildcards[n / 4] |= 1U << (n % 4);
   std::ranges::replace(pattern, 'x', 'f');
   random_uuid.resize(wildcards_at);
+  random_uuid.back() = '8';
   for (const auto bits : wildcards) random_uuid += pattern_digits[bits];
   return random_uuid.append(pattern_marker).append(pattern);
 }

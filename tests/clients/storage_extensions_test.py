@@ -202,6 +202,12 @@ class StorageExtensions(unittest.TestCase):
         self.assertEqual(self.incus("restart -f c1", "storage volume get default v2 volatile.initial.copied"), "true")
         self.assertEqual(self.shell("c1", "ls /d"), [])
 
+    def test_initial_copy_is_repeated_after_a_restore_has_emptied_the_volume(self):
+        self.incus("storage volume create default v1 --target n2", "init tiny c1 --target n2",
+                   "config device add c1 etc disk pool=default source=v1 path=/etc initial.copy=true dependent=true",
+                   "snapshot create c1 empty", "start c1", "stop -f c1", "snapshot restore c1 empty", "start c1")
+        self.assertIn("passwd", self.shell("c1", "ls /etc"))
+
     def test_unmapped_volume_belongs_to_the_id_map_that_had_it(self):
         self.incus("storage volume create default v1 --target n2", "launch tiny c1 --target n2", "launch tiny c2 --target n2 -c security.idmap.isolated=true",
                    "storage volume attach default v1 c1 data /mnt", "storage volume set default v1 security.unmapped=true",

@@ -139,6 +139,23 @@ class ContainerExtensions(unittest.TestCase):
         for invalid in ("01:xx:xx:xx:xx:xx", "02:xx", "02:00:00:00:00:01"):
             self.assertRaisesRegex(AssertionError, "unicast", self.configure, {key: invalid}, "/1.0")
 
+    def test_an_unbindable_disk_and_a_routed_queue_apply_at_the_start_and_later(self):
+        disk = lambda path: {"type": "disk", "source": str(self.data), "path": path, "propagation": "unbindable"}
+        self.start({}, first=disk("/first"))
+        self.api.done("PATCH", C1, {"devices": {"second": disk("/second"), "eth0": {
+            "type": "nic", "nictype": "routed", "ipv4.address": "198.18.69.1", "queue.tx.length": "88"}}})
+        self.assertEqual(self.shell("grep -c unbindable /proc/self/mountinfo"), "2")
+        self.assertIn("qlen 88", output("ip", "link", "show", self.api.done("GET", C1)["config"]["volatile.eth0.host_name"]))
+
+    def test_images_count_towards_the_disk_limit(self):
+        self.api.done("POST", "/1.0/projects", {"name": "small", "config": {"limits.disk": "20MiB"}})
+        image = upload_image(self.api, self.cluster.folder, project="small")
+        self.assertEqual(self.api.done("GET", "/1.0/projects/small/state")["resources"]["disk"]["Usage"],
+                         self.api.done("GET", f"/1.0/images/{image}?project=small")["size"])
+        create = lambda size: self.api.done("POST", "/1.0/storage-pools/default/volumes/custom?project=small", {"name": "a", "config": {"size": size}})
+        self.assertRaisesRegex(AssertionError, "including its images", create, "20MiB")
+        create("10MiB")
+
     def test_a_restricted_project_needs_a_permission_for_mounts_and_host_ids(self):
         self.api.done("POST", "/1.0/projects", {"name": "shop", "config": {
             "restricted": "true", "restricted.containers.interception": "allow", "restricted.idmap.uid": "7,1000-1009"}})

@@ -78,6 +78,7 @@ class Networks(unittest.TestCase):
         self.assertRegex(self.launch("a2"), rf"has {self.net}\.[57]\d,")
         self.assertIn(f"{self.net}.9", self.finds("a2", "a1.incus"))
         leases = self.unix.get(f"/1.0/networks/{self.bridge}/leases").metadata
+        self.assertRegex(" ".join(x["address"] for x in leases if x["hostname"] == "a2"), "ff:fe")
         others = ("b2", "d1")  # of other tests
         self.assertEqual({(x["hostname"], x["type"]) for x in leases if "." in x["address"] and x["hostname"] not in others},
                          {(self.bridge + ".gw", "gateway"), ("a1", "static"), ("a2", "dynamic")})

@@ -257,6 +257,11 @@ class ServerExtensions(HostsTest):
                 pass
         self.assertEqual((event["type"], event["location"], event["project"]), ("lifecycle", "n2", "watched"))
         self.assertEqual((event["metadata"]["name"], event["metadata"]["project"]), ("c1", "watched"))
+        with contextlib.closing(WebSocket.unix(self.n1.socket, "/1.0/events?type=lifecycle&all-projects=true")) as events:
+            self.api.done("PATCH", "/1.0/projects/watched", {"description": "changed"})
+            while (event := json.loads(events.read()[1]))["metadata"]["action"] != "project-updated":
+                pass
+        self.assertEqual(event["project"], "watched")
 
     def test_certificate_is_updated_with_put_and_patch(self):
         url = f"/1.0/certificates/{fingerprint_of(self.certificate('edited', description='first'))}"

@@ -77,6 +77,13 @@ class Authorization(AccessTest):
             self.assertEqual(web_socket(raw_tls(member, *pair), "/1.0/events?project=shop"), 403)
         self.assertIn({"identifier": "shop web", "role": "unknown", "provider": "scriptlet"}, self.root("GET", f"{WEB}/access?project=shop"))
 
+    def test_shared_images_give_no_access_to_the_instances_of_a_project(self):
+        self.root("POST", "/1.0/projects", {"name": "sharing", "config": {"features.images": "false"}})
+        self.configure({"authorization.scriptlet": "def authorize(details, object, entitlement): return ':default' in object",
+                        "authorization.client.tls": "scriptlet"})
+        refusal = self.n1.tls(*self.trusted("publisher")).ask("POST", "/1.0/images?project=sharing", {"source": {"type": "instance", "name": "a"}})
+        self.assertIn("project:sharing", refusal.json["error"])
+
     def test_a_scriptlet_sees_the_certificate_and_denies_when_it_fails(self):
         client = self.n2.tls(*self.trusted("named", description="team"))
         for result, expected in (('details.Chain[0].Subject.CommonName == "named" and details.Certificate.description == "team"', SECRET),
@@ -103,16 +110,21 @@ class Authorization(AccessTest):
         (directory / "index").touch()
         (directory / "ca.cnf").write_text("[ca]\ndefault_ca=c\n[c]\ndatabase=index\ncertificate=ca.crt\nprivate_key=ca.key\ndefault_md=sha256\n")
         for command in (*(f"req -x509 -key {name}.key -subj /CN={name} -CA ca.crt -CAkey ca.key -out {name}.crt" for name in ("issued", "limited", "revoked")),
+                        "req -x509 -key limited.key -subj /CN=renewed -CA ca.crt -CAkey ca.key -out renewed.crt",
+                        "req -x509 -key issued.key -subj /CN=leaf -CA revoked.crt -CAkey revoked.key -out leaf.crt",
                         "ca -config ca.cnf -revoke revoked.crt", "ca -config ca.cnf -gencrl -crldays 1 -out ca.crl"):
             subprocess.run(["openssl", *command.split()], cwd=directory, check=True, capture_output=True)
         self.assertRaisesRegex(AssertionError, "server.ca", self.configure, {"core.trust_ca_certificates": "true"})
         self.assertEqual(trust(self.n1, "revoked", revoked).status, 201)
         self.addCleanup(self.restart_with, {})
-        self.restart_with({"server.ca": ca[0], "ca.crl": directory / "ca.crl"})
+        (directory / "both").write_text(Path(ca[0]).read_text() + Path(revoked[0]).read_text())
+        self.restart_with({"server.ca": directory / "both", "ca.crl": directory / "ca.crl"})
         self.assertEqual([trust(self.n1, "new", pair, restricted=True, projects=["shop"]).status for pair in (foreign, limited)], [400, 201])
         self.assertEqual(self.snapshot_status(issued, "pki"), 403)
         self.configure({"core.trust_ca_certificates": "true"})
         self.assertEqual([self.snapshot_status(pair, "pki") for pair in (foreign, revoked, limited, issued)], [403, 403, 403, 200])
+        for name, key in (("renewed.crt", limited[1]), ("leaf.crt", issued[1])):
+            self.assertEqual(self.snapshot_status((directory / name, key), "other"), 403, name)
         self.restart_with({"server.ca": ca[0], "ca.crl": foreign[0]})
         self.assertEqual([self.snapshot_status(pair, "damaged") for pair in (revoked, issued)], [403, 403])
         self.assertIn("ca.crl is not a revocation list", self.n1.log_text())

@@ -151,6 +151,15 @@ class LowLevel(unittest.TestCase):
         self.api.done("DELETE", f"{volume}/bitmaps/monday")
         self.assertEqual(self.api.get(f"{volume}/bitmaps").metadata, [])
 
+    def test_a_disk_with_a_writable_nbd_session_is_not_moved(self):
+        self.create(*BIOS)
+        self.incus("storage volume create default written --type=block size=1MiB --target n2")
+        for volume, move in (("virtual-machine/v1", "move v1 --target n1"),
+                             ("written", "storage volume move default/written default/written --target n2 --destination-target n1")):
+            with self.exported(f"storage volume nbd default {volume} --writable") as url, self.connected(url):
+                self.assertIn("exported for writing", self.refusal(move))
+            wait_for(lambda move=move: self.cluster.incus.run(*move.split()).returncode == 0, 60)
+
     def test_all_disks_of_a_vm_are_exported_as_they_were_at_one_instant(self):
         self.check_export_of_all_disks("default")
 

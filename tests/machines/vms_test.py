@@ -106,6 +106,7 @@ class VirtualMachines(unittest.TestCase):
         self.inside("ping -c 1 -W 20 10.91.0.1")
         state = self.cluster.shown("v1", "/state")
         self.assertEqual((state["os_info"]["os"], state["disk"]["root"]["total"] >= 10 << 30), ("Tiny", True))
+        self.assertEqual(state["os_info"]["fqdn"], state["os_info"]["hostname"])
         self.assertGreater(state["processes"], 3)
 
     def test_console_works_in_text_and_vga_mode(self) -> None:

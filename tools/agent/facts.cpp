@@ -24,6 +24,15 @@ std::string value_after(const std::string& text, const std::string& start) {
   return rest;
 }
 
+/// Looks only in /etc/hosts, because a DNS query could block.
+std::string canonical_name(const std::string& host) {
+  const auto hosts = text_of("/etc/hosts");
+  for (const char* before : {" ", "\t"})
+    if (const auto at = hosts.find(before + host + "."); at != hosts.npos)
+      return hosts.substr(at + 1, hosts.find_first_of(" \t\r\n#", at + 1) - at - 1);
+  return host;
+}
+
 std::string memory_line() {
   const auto all = text_of("/proc/meminfo");
   const auto bytes = [&](const char* name) {
@@ -99,7 +108,8 @@ std::string facts() {
   return "processes " + std::to_string(processes) + "\n" + memory_line() + network_lines() +
          "system os " + value_after(release, "NAME=") + "\nsystem os_version " +
          value_after(release, "VERSION_ID=") + "\nsystem kernel_version " + system.release +
-         "\nsystem hostname " + system.nodename + "\n";
+         "\nsystem hostname " + system.nodename + "\nsystem fqdn " +
+         canonical_name(system.nodename) + "\n";
 }
 
 }  // namespace muster::agent

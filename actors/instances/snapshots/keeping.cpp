@@ -1,6 +1,7 @@
 #include "actors/instances/snapshots/keeping.hpp"
 
 #include "actors/instances/holding.hpp"
+#include "actors/instances/ready_state.hpp"
 #include "actors/instances/shared/root_disks.hpp"
 #include "actors/instances/snapshots/dependent_volumes.hpp"
 #include "actors/instances/snapshots/disk_snapshots.hpp"
@@ -51,6 +52,7 @@ status start_again(const subject& of) {
   auto c = container_of(*me->view, *row, of.with.data_dir);
   auto started = vms::choose_cpu(*me->view, *row, c);
   if (started) started = vms::prepare_cold_start(of, c);
+  if (started) started = clear_ready_for_start(of.with, key_of(*row));
   if (started) started = of.with.drivers.runtime_of(c).start(c);
   return started ? told(of, instance_status::running) : started;
 }

@@ -1,5 +1,6 @@
 #include "actors/instances/transfer/remaking.hpp"
 
+#include "actors/host/qemu/nbd_writers.hpp"
 #include "actors/instances/drivers/settling.hpp"
 #include "actors/instances/shared/root_disks.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
@@ -118,6 +119,8 @@ status remake(const subject& of, const remake_request& wish) {
     return fail(errc::bad_request, "Instance must be stopped");
   const auto me = of.with.acting();
   if (!me) return fail(errc::unavailable, "this server is not currently an active cluster member");
+  const auto unwritten = vms::exclude_nbd_writers({of.row.head.id});
+  if (!unwritten) return unwritten.error();
   const auto shut =
       drivers.store->block_file_access(of.row.head.id);  // what came later would be lost
   if (auto ended = end_file_servers(container_directory(of.with.data_dir, of.row.head.id)); !ended)

@@ -1,5 +1,6 @@
 #include "actors/workflows/instances/moves.hpp"
 
+#include "actors/host/qemu/nbd_writers.hpp"
 #include "actors/instances/instances_actor.hpp"
 #include "actors/replicas/base_images.hpp"
 #include "actors/replicas/replica_tracker.hpp"
@@ -268,6 +269,10 @@ status move_stopped_instance(const context& ctx, const caller& by, const instanc
     if (auto may = check_move(*s, *now, to, true); !may) return may;
     if (auto may = check_volumes_movable(ctx, *now, to); !may) return may;
 
+    std::vector<object_id> disks{i.head.id};
+    for (const auto& v : volumes_of(*s, *now)) disks.push_back(v.row.head.id);
+    const auto unwritten = instances::vms::exclude_nbd_writers(disks);
+    if (!unwritten) return unwritten.error();
     offer_log(ctx, by, *now, to);
     auto sent = has_shared_root(*s, *now) ? hand_over_shared(ctx, by, *now, to)
                                           : send_files(ctx, by, *now, to);

@@ -4,6 +4,7 @@
 #include "actors/state/networks/uplinks.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/disk_sources.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/passthrough.hpp"
 #include "schemas/projects.hpp"
@@ -45,7 +46,7 @@ std::string written_source(const string_map& device) {
       units::is_true(value_in(device, "readonly")))
     return {};
   if (!pool.empty()) return pool + "/" + source;
-  return source.starts_with('/') ? source : "";
+  return source.starts_with('/') || is_ceph_disk(device) ? source : "";
 }
 
 std::string exclusive_resources::text() const {

@@ -1,5 +1,6 @@
 #include "actors/workflows/volumes/volume_work.hpp"
 
+#include "actors/host/qemu/nbd_writers.hpp"
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/vms/open_volumes.hpp"
 #include "actors/node/secrets.hpp"
@@ -79,6 +80,8 @@ result<volumes::volume_lock> lock_unused_volume(const context& ctx, const volume
       [&ctx](object_id id) { return ctx.drivers().processes->pid_of(id) != 0; },
       ctx.server().data_dir(), v);
   if (auto closed = held ? check_closed(ctx, v) : ok(); !closed) return closed.error();
+  if (auto unwritten = instances::vms::exclude_nbd_writers({v.head.id}); !unwritten)
+    return unwritten.error();
   return held;
 }
 

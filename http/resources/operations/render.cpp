@@ -118,7 +118,14 @@ std::string event(const muster::event& e, const std::string& location) {
   if (!e.name.empty() && !e.project.empty()) w.field("project", e.project);
   w.end_object();
   w.field("location", location);
-  if (!e.project.empty()) w.field("project", e.project);
+  // These events are stored without a project, so that restricted clients do not receive them.
+  constexpr std::string_view projects = "/1.0/projects/";
+  if (!e.project.empty())
+    w.field("project", e.project);
+  else if (e.source.starts_with(projects))
+    w.field("project", percent_decode(e.source.substr(projects.size()), false).value_or(""));
+  else if (e.source.starts_with("/1.0/networks/") || e.action == "config-updated")
+    w.field("project", default_project);
   return w.end_object().take();
 }
 

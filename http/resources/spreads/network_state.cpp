@@ -2,6 +2,8 @@
 #include "actors/host/instance_devices/vlans.hpp"
 #include "actors/networks/drivers/network_driver.hpp"
 #include "actors/node/node.hpp"
+#include "actors/reconcile/nic_spec.hpp"
+#include "actors/state/network_users.hpp"
 #include "actors/state/networks/host_reports.hpp"
 #include "actors/state/networks/uplinks.hpp"
 #include "http/reports/calls.hpp"
@@ -10,6 +12,7 @@
 #include "http/resources/spreads/leases.hpp"
 #include "http/resources/spreads/spread_json.hpp"
 #include "http/resources/spreads/visible_networks.hpp"
+#include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/witnesses.hpp"
@@ -167,6 +170,23 @@ reports::dhcp_leases own_leases(api& a, const network& n) {
   return own;
 }
 
+/// Returns the IPv6 addresses that the instances on a bridge derive from their MAC addresses.
+reports::dhcp_leases slaac_leases(api& a, const state_view& s, const network& n) {
+  reports::dhcp_leases derived;
+  const auto config = net::parse_network_config(n.config);
+  if (n.type != "bridge" || !config.ipv6.gateway || config.has_stateful_dhcp6) return derived;
+  state::each_instance_on(s, n, [&](const instance& user, const device_map& nics) {
+    const auto location = a.server().is_clustered()
+                              ? s.row<member>({}, {user.owner.value}).value_or(member{}).name
+                              : "none";
+    for (const auto& nic : instances::nics_of(s, nics, user.uuid, user.owner, user.head.project))
+      if (const auto hwaddr = net::mac_address::parse(nic.hwaddr))
+        if (const std::optional address = net::eui64(*config.ipv6.gateway, *hwaddr))
+          derived.all.push_back({user.name, hwaddr->text(), address->text(), "dynamic", location});
+  });
+  return derived;
+}
+
 /// Where the log gives addresses, members drop the lease of a deleted instance a moment later.
 std::string without_ended_leases(const state_view& s, const std::string& leases) {
   const auto parsed = json_object::parse("{\"all\":" + leases + "}", leases.size() + 16);
@@ -205,6 +225,7 @@ std::string leases_everywhere(api& a, const state_view& s, const network& n) {
   auto members =
       a.work().query_others(s, reports::list_leases{project_name(s, n.head.project), n.name});
   members.insert(members.begin(), own_leases(a, n));
+  members.push_back(slaac_leases(a, s, n));
   for (const auto& overlay : state::overlays_on(s, n)) {
     const auto home =
         overlay.head.project ? project_name(s, overlay.head.project) : std::string(default_project);
@@ -216,8 +237,11 @@ std::string leases_everywhere(api& a, const state_view& s, const network& n) {
   }
   json_writer w;
   w.begin_array();
+  std::set<std::string> gateways;
   for (const auto& one : members)
-    for (const auto& lease : one.all) reports::write_lease(w, lease);
+    for (const auto& lease : one.all)
+      if (lease.type != "gateway" || gateways.insert(lease.address).second)
+        reports::write_lease(w, lease);
   return w.end_array().take();
 }
 

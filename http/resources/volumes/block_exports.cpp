@@ -1,6 +1,7 @@
 #include "http/resources/volumes/block_exports.hpp"
 
 #include "actors/host/qemu/nbd_server.hpp"
+#include "actors/host/qemu/nbd_writers.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/running_vm.hpp"
 #include "actors/host/qemu/user_bitmaps.hpp"
@@ -174,6 +175,13 @@ status register_nbd_session(const row_key& key, const nbd_session& added) {
               "disconnect a client first");
 }
 
+/// A move of a custom volume holds the volume's lock.
+status register_nbd_writer(api& a, const block_source& source, const nbd_session& session) {
+  if (!source.custom) return vms::add_nbd_writer(source.key.id, session);
+  const auto unused = workflows::lock_unused_volume(a.work(), *source.custom);
+  return unused ? vms::add_nbd_writer(source.key.id, session) : unused.error();
+}
+
 result<nbd_session> start_nbd_session(api& a, const state_view& s, const request& r,
                                       const block_source& source) {
   const auto found = locate_disks(a, s, r, source);
@@ -188,6 +196,7 @@ result<nbd_session> start_nbd_session(api& a, const state_view& s, const request
                 "Writable NBD requires the instance be stopped, without saved memory");
   auto session = std::make_shared<vms::nbd_server>();
   auto done = register_nbd_session(source.key, session);
+  if (done && is_writable) done = register_nbd_writer(a, source, session);
   if (done && vm) {
     const auto copy = [disks = found->disks,
                        directory = instances::container_directory(a.server().data_dir(), vm->id)] {

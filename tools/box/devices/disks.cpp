@@ -293,7 +293,9 @@ result<std::string> share_owners(const container& c, const disk& d, const std::s
 result<std::string> leave_out_mounts(const container& c, const disk& d, const std::string& source) {
   const auto place = mounted_in(c) + "/" + d.device;
   make_place(place, true);
-  const auto tree = copy_mount(source, {false, false, -1, d.propagation});
+  const auto tree = copy_mount(
+      source,
+      {false, false, -1, d.propagation.ends_with("unbindable") ? "private" : d.propagation});
   if (!tree) return tree.error();
   const storage::descriptor held(*tree);
   auto placed = place_mount(held.fd, place);

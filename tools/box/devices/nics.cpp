@@ -281,6 +281,11 @@ status tune(const container& c, const nic& was, const nic& n, pid_t init) {
     return set;
   if (n.type == wire_type)
     if (auto updated = update_overlay_nic(c, was, n, init); !updated) return updated;
+  if (n.type == routed_type && !(was.queue + n.queue).empty())
+    if (auto set =
+            host_net::set_link({}, n.host_name, {"txqueuelen", n.queue.empty() ? "1000" : n.queue});
+        !set)
+      return set;
   if (is_routed_nic(n)) return hold_to_rates(c, n);
   if (n.type != "veth") return ok();
   if (auto set = apply_interface_settings({}, n.host_name, wanted); !set) return set;

@@ -185,7 +185,7 @@ BOOST_AUTO_TEST_CASE(keys_are_the_ones_that_are_listed) {
 
 BOOST_AUTO_TEST_CASE(keys_are_described_in_the_shape_of_incus) {
   const auto text = configuration_json();
-  for (const char* part : {"{\"configs\":{\"server\":{\"server\":{\"keys\":[{\"backups.",
+  for (const char* part : {"{\"configs\":{\"server\":{\"server\":{\"keys\":[{\"authorization.",
                            "\"devices\":{\"disk\":{\"keys\":[", "\"nic\":{\"keys\":[",
                            "\"network-bridge\":{\"common\":{\"keys\":[", "{\"user.*\":{"})
     BOOST_CHECK_MESSAGE(text.find(part) != std::string::npos, part);

@@ -110,12 +110,14 @@ void unpack_base_image(const context& ctx, const state_view& s, const instance& 
 
 void confirm_replica(const context& ctx, object_id id, const std::string& store,
                      const instances::sync_manifest& sync, std::chrono::milliseconds ago) {
-  ctx.replicas().confirm(id, sync.number, clock::now() - ago);
+  const auto at = clock::now() - ago;
   const auto now = wall_ms();
   const auto at_ms = now - std::min(now, static_cast<std::uint64_t>(ago.count()));
   if (auto stored = store_confirmation(store, sync, at_ms); !stored)
     ctx.log("warning", "Failed to record that the replica of " + instances::container_name(id) +
                            " is current: " + stored.error().detail);
+  // Last, so that a restart cannot take back a time that was already reported.
+  ctx.replicas().confirm(id, sync.number, at);
 }
 
 /// Adds what a pool of a volume driver has kept of interrupted syncs, so that the owner resumes

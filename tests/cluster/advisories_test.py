@@ -362,7 +362,7 @@ class Advisories(unittest.TestCase):
     def test_cve_2026_23953_ghsa_m3j6_line_breaks(self):
         may_have_lines = ("user.", "cloud-init.", "image.", "volatile.", "raw.lxc")  # of which each line is checked
         # Lists with one checked item on each line, and the contents of files.
-        multiline = {*(f"security.syscalls.{name}" for name in ("allow", "deny", "blacklist", "whitelist")),
+        multiline = {*(f"security.syscalls.{name}" for name in ("allow", "deny", "blacklist", "whitelist")), "raw.qemu.conf", "raw.qemu.scriptlet",
                      *(f"systemd.{name}.{suffix}" for name in ("credential", "credential-binary") for suffix in ("", "X"))}
         tables = [(self.keys_of(entity, entity), *where) for entity, *where in (
             ("server", "PATCH", "/1.0", {}), ("instance", "PATCH", "/1.0/instances/c-own?project=own", {}),

@@ -433,13 +433,21 @@ status plug(const container& c, const disk& d, pid_t init, const id_range& ids, 
       return fail(errc::refused,
                   "the container cannot be given access to " + d.path + " until it is restarted");
   }
-  const auto tree = copy_mount(*source, {d.is_recursive, d.is_read_only, owners.fd, d.propagation});
+  // The kernel does not attach an unbindable mount below a shared mount.
+  const bool is_unbindable = d.propagation.ends_with("unbindable");
+  const auto tree = copy_mount(*source, {d.is_recursive, d.is_read_only, owners.fd,
+                                         is_unbindable ? "private" : d.propagation});
   if (!tree) return tree.error();
   const storage::descriptor held(*tree);
   const bool as_folder = is_folder(*source);
   return run_inside(init, ids.count == 0, [&] {
     make_place(d.path, as_folder);
-    return place_mount(held.fd, d.path);
+    auto placed = place_mount(held.fd, d.path);
+    if (placed && is_unbindable &&
+        ::mount(nullptr, d.path.c_str(), nullptr, MS_UNBINDABLE | MS_REC, nullptr) != 0)
+      placed =
+          fail(errc::refused, "Failed to make " + d.path + " unbindable: " + std::strerror(errno));
+    return placed;
   });
 }
 

@@ -144,6 +144,22 @@ status load_modules(const container& c) {
   return ok();
 }
 
+/// liblxc makes all mounts shared when it starts the container.
+status restore_unbindable_disks(const container& c, pid_t init) {
+  for (const auto& d : c.disks) {
+    if (!d.propagation.ends_with("unbindable")) continue;
+    auto done = run_inside(init, ids_inside(init).count == 0, [&]() -> status {
+      if (::mount(nullptr, d.path.c_str(), nullptr, MS_UNBINDABLE | MS_REC, nullptr) == 0 ||
+          !d.is_required)
+        return ok();
+      return fail(errc::refused,
+                  "Failed to make " + d.path + " unbindable: " + std::strerror(errno));
+    });
+    if (!done) return done;
+  }
+  return ok();
+}
+
 status begin(container c, opened& o) {
   name_nics(c.nics);
   const auto directory = container_directory(c.data_dir, c.id);
@@ -177,6 +193,7 @@ status begin(container c, opened& o) {
   if (!has_started)
     return fail(errc::refused, "Failed to start the container: " + first_lxc_error(c));
   if (const auto init = lxc->init_pid(lxc); init > 0) {
+    if (auto restored = restore_unbindable_disks(c, init); !restored) return restored;
     for (const auto& p : c.proxies)
       if (auto served = plug(c, p, init, ids_inside(init)); !served)
         return fail(errc::refused,

@@ -40,7 +40,20 @@ inline std::string id_map_name(const state_view& s, const instance& i) {
   const bool is_isolated = units::is_true(value_in(config, "security.idmap.isolated")) ||
                            (units::is_true(value_in(limits, "restricted")) &&
                             value_in(limits, "restricted.containers.privilege") == "isolated");
-  return is_isolated ? i.uuid : "shared";
+  const auto base = value_in(config, "security.idmap.base");
+  if (is_isolated) return i.uuid;
+  return base.empty() ? "shared" : "from-" + base;
 }
+
+/// Gives the copy of a volume to the ID map of the instance that was copied with it.
+inline void replace_kept_map(string_map& volume_config, const std::string& old_uuid,
+                             const std::string& new_uuid) {
+  const auto at = value_in(volume_config, kept_maps_key).find(old_uuid);
+  if (!old_uuid.empty() && at != std::string::npos)
+    volume_config[kept_maps_key].replace(at, old_uuid.size(), new_uuid);
+}
+
+/// The source of the disk that holds a container's systemd credentials. Users cannot name it.
+inline constexpr const char* credentials_source = "credentials:";
 
 }  // namespace muster

@@ -4,6 +4,8 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 
+#include <cstdlib>
+
 namespace muster::instances {
 
 boot_wish boot_position(const state_view& s, const instance& row) {
@@ -19,9 +21,10 @@ boot_wish boot_position(const state_view& s, const instance& row) {
 }
 
 std::vector<std::vector<std::size_t>> stop_groups(const std::vector<string_map>& configs) {
-  std::map<std::uint64_t, std::vector<std::size_t>, std::greater<>> by_priority;
+  std::map<std::int64_t, std::vector<std::size_t>, std::greater<>> by_priority;
   for (std::size_t n = 0; n < configs.size(); ++n)
-    by_priority[units::number(value_in(configs[n], "boot.stop.priority")).value_or(0)].push_back(n);
+    by_priority[std::strtoll(value_in(configs[n], "boot.stop.priority").c_str(), nullptr, 10)]
+        .push_back(n);
   std::vector<std::vector<std::size_t>> groups;
   groups.reserve(by_priority.size());
   for (auto& [priority, group] : by_priority) groups.push_back(std::move(group));

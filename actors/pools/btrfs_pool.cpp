@@ -306,6 +306,8 @@ status remove_btrfs_pool(const pool_request& w) {
 }
 
 bool is_btrfs_compression(std::string_view v) {
+  if (v.starts_with("zstd:") || v.starts_with("zlib:"))
+    return v.size() <= 7 && units::number(v.substr(5), 15);
   return values::is_one_of(v, {"zstd", "lzo", "zlib", "none", "no"});
 }
 

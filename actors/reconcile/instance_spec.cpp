@@ -38,24 +38,23 @@ disk node_of(const std::string& name, const string_map& device) {
     const auto value = value_in(device, key);
     return value.empty() ? std::string(otherwise) : value;
   };
-  const auto path = set("path", value_in(device, "source").c_str());
+  auto path = set("path", value_in(device, "source").c_str());
+  if (!path.starts_with('/')) path.insert(0, 1, '/');
   disk d{name, {}, path, set("source", path.c_str())};
   d.is_required = units::flag(set("required", "true")).value_or(true);
   const bool is_block = value_in(device, "type") == "unix-block";
   auto major = set("major", "-1");
   auto minor = set("minor", "-1");
-  if (const auto is = device_at(d.host_path, is_block ? S_IFBLK : S_IFCHR);
-      is && value_in(device, "major").empty()) {
-    major = std::to_string(::major(*is));
-    minor = std::to_string(::minor(*is));
+  if (const auto is = device_at(d.host_path, is_block ? S_IFBLK : S_IFCHR)) {
+    if (major == "-1") major = std::to_string(::major(*is));
+    if (minor == "-1") minor = std::to_string(::minor(*is));
   }
   d.node = (is_block ? "b " : "c ") + major + " " + minor + " " + set("mode", "0660") + " " +
            set("uid", "0") + " " + set("gid", "0");
   return d;
 }
 
-/// Owner, group and mode of a part of a volume that is made if it is missing. Empty: it is not
-/// made.
+/// Returns the owner, group and mode of new directories; empty if the device sets none of them.
 std::string first_owner_of(const string_map& device) {
   std::string all;
   bool is_wished = false;
@@ -126,6 +125,19 @@ std::vector<disk> disks_of(const state_view& state, const device_map& devices, c
   return all;
 }
 
+/// Adds a container's credentials as a disk. The options hold their digest, so that a change
+/// replaces the disk in a running container.
+void add_credentials_disk(container& c) {
+  std::string all;
+  for (const auto& [key, value] : c.config)
+    if (key.starts_with("systemd.credential") && !value.empty()) all += key + '\0' + value + '\0';
+  if (all.empty()) return;
+  disk d{".systemd credentials", {}, "/dev/.incus-systemd-credentials", credentials_source};
+  d.is_read_only = true;
+  d.options = sha256_hex(c.uuid + all);
+  c.disks.push_back(std::move(d));
+}
+
 /// A restore or a failover may have taken the volume back to before the copy.
 bool has_initial_copy(const volume& v, const instance& row) {
   const auto source = value_in(v.config, initial_source_key);
@@ -150,25 +162,13 @@ void add_volume_keys(const state_view& state, const instance& row, const device_
         c.config[initial_copy_key(name)] = has_initial_copy(*v, row) ? "done" : "due";
 }
 
-/// With `nat`, 0.0.0.0 stands for the address that the instance has.
-std::string connect_of(const device_map& devices, const string_map& proxy) {
-  constexpr std::string_view any = ":0.0.0.0:";
-  auto connect = value_in(proxy, "connect");
-  const auto at = units::is_true(value_in(proxy, "nat")) ? connect.find(any) : std::string::npos;
-  for (const auto& [name, device] : devices)
-    if (const auto own = net::nic_address(device, "ipv4.address");
-        at != std::string::npos && !own.empty())
-      return connect.replace(at, any.size(), ":" + own + ":");
-  return connect;
-}
-
 std::vector<proxy> proxies_of(const device_map& devices) {
   std::vector<proxy> all;
   for (const auto& [name, device] : devices) {
     if (value_in(device, "type") != "proxy") continue;
     const auto set = [&device = device](const char* key) { return value_in(device, key); };
-    all.push_back({name, set("listen"), connect_of(devices, device), set("bind"), set("uid"),
-                   set("gid"), set("mode"), set("security.uid"), set("security.gid"),
+    all.push_back({name, set("listen"), set("connect"), set("bind"), set("uid"), set("gid"),
+                   set("mode"), set("security.uid"), set("security.gid"),
                    units::is_true(set("proxy_protocol")) ? "true" : "",
                    units::is_true(set("nat")) ? "true" : ""});
   }
@@ -190,10 +190,17 @@ std::vector<disk_bound> bounds_of(const device_map& devices, const container& c)
       const auto own = value_in(device, key);
       return own.empty() ? value_in(device, "limits.max") : own;
     };
-    auto path = value_in(device, "path") == "/" ? container_directory(c.data_dir, c.id) : "";
+
+    // In a pool of block volumes, the root disk is a mount below the container's directory.
+    if (value_in(device, "path") == "/")
+      for (const auto& tree :
+           c.tree.empty() ? std::vector<std::string>{"upper", "rootfs"} : std::vector{c.tree})
+        all.push_back({container_directory(c.data_dir, c.id) + "/" + tree, rate("limits.read"),
+                       rate("limits.write")});
     for (const auto& d : c.disks)
-      if (d.device == name) path = d.host_path.empty() ? d.directory : d.host_path;
-    all.push_back({path, rate("limits.read"), rate("limits.write")});
+      if (d.device == name)
+        all.push_back({d.directory.empty() ? d.host_path : d.directory, rate("limits.read"),
+                       rate("limits.write")});
   }
   return all;
 }
@@ -325,6 +332,7 @@ container container_of(const state_view& state, const instance& row, const std::
   for (auto& d : c.disks)
     if (!d.host_path.empty() && !d.is_shifted && d.node.empty())
       d.owners = value_in(c.config, "raw.idmap");
+  if (!is_machine(row)) add_credentials_disk(c);
   c.proxies = proxies_of(devices);
   c.bounds = bounds_of(devices, c);
   if (is_machine(row)) make_machine(state, row, devices, c);

@@ -185,7 +185,7 @@ status check_nic_acls(const state_view& s, const instance_change& i, const std::
 /// separate NICs.
 status check_vlan_of(const state_view& s, const instance_change& i, const std::string& name,
                      const string_map& device) {
-  if (value_in(device, "vlan").empty() ||
+  if (value_in(device, "vlan").empty() || !value_in(device, "nested").empty() ||
       s.only<cluster>().value_or(cluster{}).level < levels::fourth)
     return ok();
   const auto on = find_network(s, i.row.head.project, value_in(device, "network"));
@@ -205,6 +205,8 @@ std::string nic_types_for(const std::string& key, const std::string& value) {
     return "bridged";
   if (key == "connected" || (key.starts_with("limits.") && key.ends_with(".bucket")))
     return "bridged, ovn, p2p or routed";
+  if (key == "nested") return "ovn";
+  if (key == "vrf") return "routed";
   if (key == "gvrp") return "ipvlan, macvlan, physical or routed";
   if (key.starts_with("queue.discipline")) return "bridged, p2p or routed";
   if (!key.starts_with("ipv")) return {};
@@ -252,6 +254,12 @@ status check_nic_type_keys(const state_view& s, const instance& i, const std::st
       on ? std::string(kind_of_network(on->type).nictype) : value_in(device, "nictype");
   for (const auto& [key, value] : device) {
     if (value.empty()) continue;
+    if (type == "macvlan" && is_machine(i)) {
+      if (key == "connected") continue;
+      if (key.starts_with("limits.") || key.starts_with("security.") || key.starts_with("ipv") ||
+          key == "host_name")
+        return bad_device(name, in_quotes(key) + " has no effect on a macvlan NIC: remove the key");
+    }
     if (const auto needed = nic_types_for(key, value);
         !needed.empty() && needed.find(type) == needed.npos)
       return bad_device(name, in_quotes(key) + " needs a NIC of type " + needed);
@@ -276,9 +284,8 @@ std::string share_obstacle(const state_view& s, const instance& i, const string_
       cache == "writeback" ||
       (value_in(device, "io.bus") == "9p" && !cache.empty() && cache != "none"))
     return "The \"io.cache\" of a directory must be none or, with virtiofs, metadata or unsafe";
-  for (const char* key :
-       {"limits.read", "limits.write", "limits.max", "propagation", "raw.mount.options",
-        "boot.priority", "initial.uid", "initial.gid", "initial.mode"})
+  for (const char* key : {"limits.read", "limits.write", "limits.max", "propagation",
+                          "raw.mount.options", "boot.priority"})
     if (!value_in(device, key).empty())
       return "Directories of virtual machines do not support " + in_quotes(key);
   if (units::is_true(value_in(device, "initial.copy")) &&
@@ -303,7 +310,8 @@ std::string vm_device_obstacle(const state_view& s, const instance& i, const str
     const auto on = find_network(s, i.head.project, value_in(device, "network"));
     const auto how =
         on ? std::string(kind_of_network(on->type).nictype) : value_in(device, "nictype");
-    if (how == "macvlan" || how == "ipvlan" || how == "physical")
+    if ((how == "macvlan" && s.only<cluster>().value_or(cluster{}).level < levels::sixth) ||
+        how == "ipvlan" || how == "physical")
       return "Virtual machines do not support NICs of type " + how + " yet: use a bridge";
   }
   const auto source = value_in(device, "source");
@@ -361,7 +369,33 @@ status check_kept_volumes(const state_view& s, const instance_change& i, const s
   return ok();
 }
 
+status check_nested_nics(const state_view& s, const instance_change& i) {
+  std::set<std::pair<std::string, std::string>> tags;
+  for (const auto& [name, device] : i.now.devices) {
+    const auto outer = value_in(device, "nested");
+    if (outer.empty()) continue;
+    const auto parent = i.now.devices.contains(outer) ? i.now.devices.at(outer) : string_map{};
+    const auto on = find_network(s, i.row.head.project, value_in(parent, "network"));
+    if (!on || !kind_of_network(on->type).is_cluster_wide || !value_in(parent, "nested").empty())
+      return bad_device(
+          name, "\"nested\" must name an ovn NIC of the instance that is not nested itself");
+    if (const auto vlan = value_in(device, "vlan");
+        vlan.empty() || !tags.emplace(outer, vlan).second)
+      return bad_device(
+          name, "a nested NIC needs a \"vlan\" that no other NIC has on " + in_quotes(outer));
+    for (const auto& [key, value] : device)
+      if (!value.empty() &&
+          (key.starts_with("limits.") || key.ends_with(".gateway") ||
+           values::is_one_of(key, {"attached", "boot.priority", "connected", "host_name", "io.bus",
+                                   "mtu", "name", "queue.tx.length"})))
+        return bad_device(
+            name, in_quotes(key) + " has no effect on a nested NIC: set it on " + in_quotes(outer));
+  }
+  return ok();
+}
+
 status check_devices(const state_view& s, const instance_change& i) {
+  if (auto good = check_nested_nics(s, i); !good) return good;
   for (const auto& v : i.under ? kept_volumes_of(s, i.row) : std::vector<attached_volume>{})
     if (!uses_volume(i.now.devices, v.pool, v.row.name))
       return promotion_required("Cannot detach storage volume " + in_quotes(v.row.name), i.row);

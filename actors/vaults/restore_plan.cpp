@@ -13,6 +13,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/disk_sources.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
@@ -327,7 +328,8 @@ private:
                               row.name);
   }
 
-  status add_volume(const saved_volume& v, const volume& row) {
+  status add_volume(const saved_volume& v, volume row) {
+    if (saved_.it && plan_.next) replace_kept_map(row.config, saved_.it->uuid, plan_.next->uuid);
     const auto pool = state::pool_name(trial_, row);
     plan_.volumes.push_back({v, row, pool});
     plan_.actions.push_back("restore volume " + pool + "/" + row.name);

@@ -65,6 +65,8 @@ void remove_abandoned_staging(const std::string& data_dir) {
       guard.unlock();
       if (held) remove_staging(data_dir, entry.path());
     }
+    const storage::resource_lock guard(staging_directories);
+    ::rmdir(staging_root_of(data_dir, pool).c_str());  // fails unless it is empty
   }
 }
 

@@ -77,15 +77,36 @@ status check_forward(const string_map& device) {
   const auto bind = value_in(device, "bind");
   if (!bind.empty() && bind != "host")
     return fail(errc::bad_request, "Only host-bound proxies can use NAT");
-  if (!from || !to || from->how == unix || from->how != to->how || from->is_v6() || to->is_v6())
+  if (!from || !to || from->how == unix || from->how != to->how || from->is_v6() != to->is_v6())
     return fail(errc::bad_request,
-                "With \"nat\" both addresses must be IPv4, and use the same protocol");
-  if (from->address == net::address{} || net::range::parse("127.0.0.0/8")->contains(*from->address))
+                "With \"nat\" both addresses must have the same IP version and protocol");
+  if (from->address == net::address::parse("::1") ||
+      net::range::parse("127.0.0.0/8")->contains(*from->address))
     return fail(errc::bad_request, "Cannot listen on address \"" + from->host +
-                                       "\" in nat mode: use a specific address of the server");
+                                       "\" in nat mode: use another address of the server");
   if (units::is_true(value_in(device, "proxy_protocol")))
     return fail(errc::bad_request, "The PROXY header can't be sent when the NAT mode is enabled");
   return ok();
+}
+
+/// Returns why a disk cannot have its `raw.mount.options`; empty if it can.
+std::string mount_options_obstacle(const string_map& device) {
+  const auto options = units::list(value_in(device, "raw.mount.options"));
+  const auto source = value_in(device, "source");
+  const bool is_volume = !value_in(device, "pool").empty();
+  if (options.empty() || (!is_volume && source.starts_with("/dev/"))) return {};
+  const bool is_bind_mount =
+      is_volume ? !source.empty() && source.find('/') == source.npos : source.starts_with('/');
+  if (!is_bind_mount || value_in(device, "path").empty())
+    return "raw.mount.options needs a path, and as the source a path of the server or a whole "
+           "custom volume";
+  for (const auto& option : options)
+    if (!values::is_one_of(option,
+                           {"ro", "rw", "noexec", "nosuid", "nodev", "noatime", "nodiratime"}))
+      return "the mount option " + in_quotes(option) +
+             " needs a block device as the source. A directory accepts ro, rw, noexec, nosuid, "
+             "nodev, noatime and nodiratime";
+  return {};
 }
 
 std::string disk_source_obstacle(const string_map& device) {
@@ -154,9 +175,7 @@ status check_device(const std::string& name, const string_map& device) {
   if (type.starts_with("unix-") && !is_passthrough(device) && path.empty() && source.empty())
     return bad("Unix device entry is missing the required \"source\" or \"path\" property");
   const bool is_of_host = value_in(device, "pool").empty() && source.starts_with('/');
-  if (!value_in(device, "raw.mount.options").empty() &&
-      !(is_of_host && source.starts_with("/dev/")))
-    return bad("\"raw.mount.options\" are for file systems on block devices of the server");
+  if (const auto why = mount_options_obstacle(device); !why.empty()) return bad(why);
   if (const auto why = disk_source_obstacle(device); !why.empty()) return bad(why);
   const bool is_memory =
       value_in(device, "pool").empty() && (source == "tmpfs:" || source == "tmpfs-overlay:");
@@ -216,8 +235,8 @@ constexpr config_key disk_table[] = {
     {"initial.mode", values::mode, acts, harmless, allowed,
      "Mode of directories that are created for the disk", "0711"},
     {"initial.uid", values::count, acts, harmless, allowed,
-     "Owner of directories that are created for the disk: with one of these three keys, a missing "
-     "source VOLUME/DIRECTORY is created",
+     "Owner of directories that are created for the disk, such as a missing source "
+     "VOLUME/DIRECTORY",
      "0"},
     {"initial.user.", values::any, acts, secret, allowed,
      "User keys that are set on the root volume of a new instance"},
@@ -281,7 +300,8 @@ constexpr config_key disk_table[] = {
      allowed,
      "Mount propagation between host and instance, as in mount(8): rslave"},
     {"raw.mount.options", values::any, acts, secret, guarded,
-     "Options of mount(8) for the file system on a block device: noatime,discard"},
+     "Options of mount(8) for the file system on a block device, or flags for a directory: "
+     "noatime,noexec"},
     {"readonly", values::flag, acts, harmless, allowed, "Whether the disk is read-only", "false"},
     {"recursive", values::flag, acts, harmless, allowed,
      "Whether mounts below the source are included", "false"},
@@ -321,7 +341,7 @@ std::vector<config_key> node_keys() {
       {"minor", {"integer", is_minor}, acts, harmless, guarded, "Minor number"},
       {"mode", values::mode, acts, harmless, guarded, "Mode of the file", "0660"},
       {"path",
-       {"string", is_container_path},
+       {"string", is_mount_point},
        acts,
        harmless,
        guarded,

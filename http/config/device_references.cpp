@@ -22,7 +22,7 @@ namespace muster::http {
 namespace {
 
 bool is_recent_nic_setting(const std::string& key, const std::string& value) {
-  return values::is_one_of(key, {"connected", "gvrp", "vlan.tagged"}) ||
+  return values::is_one_of(key, {"connected", "gvrp", "vlan.tagged", "vrf", "nested"}) ||
          key.starts_with("queue.discipline") || key.ends_with(".logged") ||
          key.ends_with(".bucket") || key.ends_with(".neighbor_probe") ||
          key.ends_with(".address.external") || (key == "nictype" && value == "ipvlan") ||
@@ -31,15 +31,22 @@ bool is_recent_nic_setting(const std::string& key, const std::string& value) {
 }
 
 bool is_unknown_to_earlier_releases(const string_map& device) {
+  if (const auto listen = value_in(device, "listen");
+      units::is_true(value_in(device, "nat")) &&
+      (listen.find('[') != listen.npos || listen.find(":0.0.0.0:") != listen.npos))
+    return true;
   for (const auto& [key, value] : device) {
-    const bool is_new = is_recent_nic_setting(key, value) || key == "attached" || key == "wwn" ||
-                        key.find(".burst") != key.npos ||
-                        (key == "source" && value == "tmpfs-overlay:") ||
-                        (key.starts_with("limits.") && value_in(device, "type") == "unix-block") ||
-                        key == "security.port_isolation" || key.ends_with(".gateway") ||
-                        key.find(".host_") != std::string::npos ||
-                        (key == "mode" && value_in(device, "type") == "nic") ||
-                        (key.starts_with("limits.") && value.find(',') != std::string::npos);
+    const bool is_new =
+        is_recent_nic_setting(key, value) || key == "attached" || key == "wwn" ||
+        (key == "raw.mount.options" && !value_in(device, "source").starts_with("/dev/")) ||
+        (key == "path" && value_in(device, "type").starts_with("unix-") &&
+         !value.starts_with('/')) ||
+        key.find(".burst") != key.npos || (key == "source" && value == "tmpfs-overlay:") ||
+        (key.starts_with("limits.") && value_in(device, "type") == "unix-block") ||
+        key == "security.port_isolation" || key.ends_with(".gateway") ||
+        key.find(".host_") != std::string::npos ||
+        (key == "mode" && value_in(device, "type") == "nic") ||
+        (key.starts_with("limits.") && value.find(',') != std::string::npos);
     if (is_new && !value.empty() && key.find("user.") == std::string::npos) return true;
   }
   return is_passthrough(device) || is_ceph_disk(device) ||
@@ -129,18 +136,31 @@ status check_pools_and_networks(const state_view& s, project_id of, const device
   return ok();
 }
 
-status check_forwards(const device_map& devices) {
+status check_forwards(const state_view& s, project_id of, const device_map& devices) {
   for (const auto& [name, device] : devices) {
     if (value_in(device, "type") != "proxy" || !units::is_true(value_in(device, "nat"))) continue;
     const auto to = instances::parse_proxy_address(value_in(device, "connect"));
+    if (!to) return to.error();
+    const std::string key = to->is_v6() ? "ipv6.address" : "ipv4.address";
+    const bool is_wildcard = to->host == "0.0.0.0" || to->host == "::";
     const auto leads_there = [&](const auto& nic) {
-      const auto address = net::nic_address(nic.second, "ipv4.address");
-      return to && !address.empty() && (to->host == "0.0.0.0" || to->host == address);
+      const auto fixed = units::words(net::nic_address(nic.second, key));
+      for (const auto& text : fixed)
+        if (const auto address = net::address::parse(text);
+            address && (is_wildcard || address == to->address))
+          return true;
+      const auto on = find_network(s, of, state::link_of(nic.second));
+      return is_wildcard && fixed.empty() && on && on->type == "bridge" &&
+             net::prefix::parse(value_in(on->config, key)) &&
+             (to->is_v6() || net::parse_network_config(on->config).ipv4.has_dhcp) &&
+             s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
     };
     if (std::none_of(devices.begin(), devices.end(), leads_there))
       return fail(errc::bad_request, "Invalid devices: Device validation failed for \"" + name +
-                                         "\": with \"nat\" the proxy must connect to the "
-                                         "\"ipv4.address\" of a NIC of the instance");
+                                         "\": with \"nat\" the proxy must connect to the " +
+                                         in_quotes(key) +
+                                         " of a NIC of the instance, or to the wildcard address "
+                                         "with a NIC on a managed bridge");
   }
   return ok();
 }

@@ -112,10 +112,10 @@ status check_known_to_earlier_releases(const string_map& config) {
     const bool is_filter = key.starts_with("security.syscalls.") &&
                            !key.ends_with(".deny_default") && units::flag(value) != false;
     const bool is_topology = key == "limits.cpu" && !instances::vms::topology_of(config).empty();
-    if (!value.empty() && (is_filter || is_topology ||
-                           std::ranges::any_of(unknown, [&name = key](const char* prefix) {
-                             return name.starts_with(prefix);
-                           })))
+    if (!value.empty() &&
+        (is_filter || is_topology || (key == "boot.stop.priority" && value.starts_with('-')) ||
+         std::ranges::any_of(
+             unknown, [&name = key](const char* prefix) { return name.starts_with(prefix); })))
       return fail(errc::unavailable,
                   "Members of an earlier version would ignore " + key + ": upgrade them first");
   }

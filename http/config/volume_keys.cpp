@@ -63,7 +63,7 @@ const key_table& volume_keys() {
          harmless,
          allowed,
          "When snapshots are taken: as in crontab(5), @daily and the like"},
-        {"security.shifted", values::flag, none, harmless, allowed,
+        {"security.shifted", values::flag, acts, harmless, allowed,
          "Whether instances with different ID maps can use the volume: they always can", "true"},
         {"security.shared", values::flag, start, harmless, allowed,
          "Whether several virtual machines may write to the block volume at the same time",

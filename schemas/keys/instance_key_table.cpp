@@ -34,6 +34,7 @@ bool is_cpus(std::string_view v) {
 bool is_oom_priority(std::string_view v) {
   return units::number(v.substr(v.starts_with('-') ? 1 : 0), 1000).has_value();
 }
+bool is_signed(std::string_view v) { return values::is_count(v.substr(v.starts_with('-'))); }
 bool is_nodes(std::string_view v) {
   return v == "balanced" || units::cpu_set(v) || units::number(v, cpus_max);
 }
@@ -120,6 +121,7 @@ bool is_drill_timeout(std::string_view v) { return units::number(v, 900).value_o
 /// `http::instance_keys` replaces it with the real parser.
 constexpr value_kind parsed_by_api{"string", [](std::string_view) { return false; }};
 
+constexpr value_kind signed_count{"integer", is_signed};
 constexpr value_kind oom_priority{"integer", is_oom_priority};
 constexpr value_kind flag_or_size{"string", is_swap};
 
@@ -200,8 +202,7 @@ constexpr config_key instance_table[] = {
      "stop"},
     {"boot.host_shutdown_timeout", values::seconds, acts, harmless, allowed,
      "Seconds to wait for the instance to stop cleanly when the server shuts down", "30"},
-    {"boot.stop.priority", values::count, acts, harmless, allowed, "Stop order, highest first",
-     "0"},
+    {"boot.stop.priority", signed_count, acts, harmless, allowed, "Stop order, highest first", "0"},
     {"cloud-init.", values::any, acts, secret, allowed,
      "Data for cloud-init, if the templates of the image pass it on"},
     {"cluster.drill.check",
@@ -476,7 +477,7 @@ constexpr config_key instance_table[] = {
      "Whether the guest API serves the public and cached images of the container's project",
      "false"},
     {"security.idmap.base", values::count, start, harmless, guarded,
-     "First host ID of the container's isolated ID map; unset: chosen automatically"},
+     "First host ID of the ID map; containers with the same base share their IDs"},
     {"security.idmap.isolated", values::flag, start, harmless, guarded,
      "Whether the container has an ID map that no other container shares", "false"},
     {"security.idmap.size",
@@ -554,10 +555,10 @@ constexpr config_key instance_table[] = {
      "When snapshots are taken: as in crontab(5), @daily and the like, or @startup"},
     {"snapshots.schedule.stopped", values::flag, acts, harmless, allowed,
      "Whether scheduled snapshots are also taken while the instance is stopped", "false"},
-    {"systemd.credential-binary.", values::any, start, secret, allowed,
+    {"systemd.credential-binary.", values::any, acts, secret, allowed,
      "Credentials for systemd in the instance, in Base64"},
-    {"systemd.credential.", values::any, start, secret, allowed,
-     "Credentials for systemd in the instance"},
+    {"systemd.credential.", values::any, acts, secret, allowed,
+     "Credentials for systemd in the instance; a virtual machine gets them at its next start"},
     {"user.placement.group", values::any, acts, secret, allowed,
      "Name of a group: instances of a project in the same group are spread or kept together"},
     {"user.placement.over",

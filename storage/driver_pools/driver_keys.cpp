@@ -28,6 +28,7 @@ void add_driver_defaults(const storage_pool& pool, string_map& config) {
       if (key.starts_with(prefix)) config.try_emplace(key.substr(key.find('.') + 1), value);
   };
   add("volume.zfs.");
+  add("volume.btrfs.");
   if (pool.driver == "zfs" && !units::is_true(value_in(config, "zfs.block_mode"))) return;
   add("volume.block.filesystem");
   // The pool's options are meant for the pool's file system.

@@ -64,7 +64,7 @@ string_map inherited_keys(const volume_pool& pool, const std::filesystem::path& 
   return {};
 }
 
-/// Sets the property that new files of a custom volume inherit. The volume's outer directory gets
+/// Sets the property that new files of a volume inherit. The volume's outer directory gets
 /// it last, and so records what was applied: without the key, a user's own setting stays.
 status apply_btrfs_compression(const std::string& path, const string_map& config) {
   constexpr const char* key = "btrfs.compression";
@@ -72,6 +72,9 @@ status apply_btrfs_compression(const std::string& path, const string_map& config
   char applied[16] = "";
   if (::lgetxattr(path.c_str(), key, applied, sizeof applied - 1) < 0) applied[0] = '\0';
   if (wanted == applied) return ok();
+  // An overlay creates its copies of the image's directories in its work directory, if it has one.
+  for (const char* work : {"/work", "/work/work"})
+    ::lsetxattr((path + work).c_str(), key, wanted.data(), wanted.size(), 0);
   for (const auto& directory : {path + "/files", path})
     if (::lsetxattr(directory.c_str(), key, wanted.data(), wanted.size(), 0) != 0)
       return fail(errc::refused,

@@ -15,8 +15,9 @@ constexpr std::string_view number_mark = "%d";
 
 /// Go's example time, part by part, and what strftime calls it. Longer ones first.
 constexpr std::pair<std::string_view, const char*> parts[] = {
-    {"2006", "%Y"}, {"Jan", "%b"}, {"Mon", "%a"}, {"01", "%m"}, {"02", "%d"},
-    {"15", "%H"},   {"04", "%M"},  {"05", "%S"},  {"06", "%y"}};
+    {"January", "%B"}, {"Monday", "%A"}, {"MST", "%Z"}, {"PM", "%p"},  {"002", "%j"},
+    {"03", "%I"},      {"2006", "%Y"},   {"Jan", "%b"}, {"Mon", "%a"}, {"01", "%m"},
+    {"02", "%d"},      {"15", "%H"},     {"04", "%M"},  {"05", "%S"},  {"06", "%y"}};
 
 std::string time_like(std::string_view layout, std::uint64_t now_ms) {
   std::string format;
@@ -55,6 +56,13 @@ std::string_view trimmed(std::string_view text) {
 result<std::string> value_of(std::string_view field, std::uint64_t now_ms) {
   const auto bar = std::min(field.find('|'), field.size());
   const auto filter = trimmed(field.substr(std::min(bar + 1, field.size())));
+  const auto call = trimmed(field);
+  if (call == "creation_date.Unix" || call == "creation_date.Unix()")
+    return std::to_string(now_ms / 1000);
+  if (constexpr std::string_view format = "creation_date.Format(";
+      call.starts_with(format) && call.ends_with(')'))
+    if (const auto layout = unquoted(call.substr(format.size(), call.size() - format.size() - 1)))
+      return time_like(*layout, now_ms);
   if (trimmed(field.substr(0, bar)) == "creation_date") {
     if (bar == field.size()) return time_like("2006-01-02_15-04-05", now_ms);
     constexpr std::string_view as_date = "date:";

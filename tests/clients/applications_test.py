@@ -207,7 +207,7 @@ class Applications(unittest.TestCase):
                 with open(f"{bait}/secret") as f:
                     self.assertEqual((os.listdir(bait), f.read()[:8], os.stat(f.name).st_nlink), (["secret"], "secret:x", 1))
         self.assertEqual([m.process.pid for m in self.c.members if m.is_running()], pids)
-        self.assertEqual(glob.glob(f"{self.c.folder}/n?/stages"), [])
+        wait_for(lambda: not glob.glob(f"{self.c.folder}/n?/stages"))  # a background job may still have one
 
     def test_hostile_manifests_are_refused(self) -> None:
         self.registry.make("honest", [[file("honest", os.urandom(100_000))]], *command("true"))

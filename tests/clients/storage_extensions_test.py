@@ -2,6 +2,7 @@
 import json
 import os
 import tarfile
+import time
 import unittest
 from pathlib import Path
 
@@ -216,6 +217,80 @@ class StorageExtensions(unittest.TestCase):
         self.assertEqual(self.shell("c2", "stat -c %u /mnt/f; cat /mnt/f; touch /mnt/g 2>/dev/null || echo denied"), ["65534", "a", "denied"])
         self.incus("storage volume unset default v1 security.unmapped", "restart -f c2")
         self.shell("c2", "touch /mnt/g")
+
+    def test_unmapped_dependent_volume_belongs_to_the_copy_of_its_container(self):
+        self.incus("storage volume create default v1 --target n1", "init tiny c1 --target n1 -c security.idmap.isolated=true",
+                   f"config device add c1 data {DEPENDENT}", "storage volume set default v1 security.unmapped=true", "copy c1 c2 -d data,source=v2",
+                   f"export c1 {self.directory}/unmapped", f"import {self.directory}/unmapped c3 -d data,source=v3", "start c2 c3")
+        for name in ("c2", "c3"):
+            self.shell(name, "touch /mnt/f")
+
+    def test_unmapped_volume_ignores_the_pools_default_for_shifting(self):
+        self.incus("storage set default volume.security.shifted=true")
+        self.addCleanup(self.incus, "storage unset default volume.security.shifted")
+        self.assertEqual(self.incus("storage volume create default v1 security.unmapped=true", "storage volume get default v1 security.shifted"), "false")
+
+    def test_state_has_the_sizes_of_disks_in_a_pool_without_quotas(self):
+        self.incus("storage volume create default v1 size=9MiB --target n2", "storage volume create default v2 size=8MiB --type block",
+                   "init tiny c1 --target n2 -d root,size=70MiB", "storage volume attach default v1 c1 data /mnt")
+        self.assertEqual({name: disk["total"] >> 20 for name, disk in self.get("/1.0/instances/c1/state")["disk"].items()}, {"root": 70, "data": 9})
+        self.assertEqual([self.get(f"{VOLUMES}/{name}/state")["usage"]["total"] >> 20 for name in ("container/c1", "custom/v1", "custom/v2")], [70, 9, 8])
+
+    def test_root_disk_keys_survive_a_move_and_an_import_into_another_pool(self):
+        self.incus(*(f"storage create roots dir {target}" for target in ("--target n1", "--target n2", "")))
+        self.addCleanup(self.incus, "storage delete roots")
+        self.incus("init tiny c1", "move c1 -s roots -d root,size=70MiB", f"export c1 {self.directory}/sized", f"import {self.directory}/sized c2 -s default")
+        self.assertEqual(self.get("/1.0/instances/c2")["devices"]["root"], {"type": "disk", "path": "/", "pool": "default", "size": "70MiB"})
+
+    def test_import_keeps_the_templates_and_a_rebuild_drops_them(self):
+        self.incus("init tiny c1")
+        self.api.done("POST", "/1.0/instances/c1/metadata/templates?path=name.tpl", "{{ instance.name }}\n")
+        self.api.done("PATCH", "/1.0/instances/c1/metadata", {"templates": {"/name": {"when": ["copy"], "template": "name.tpl"}}})
+        self.incus("snapshot create c1 s", f"export c1 {self.directory}/templated", f"import {self.directory}/templated c2", "copy c2/s c3", "start c3")
+        self.assertEqual(self.shell("c3", "cat /name"), ["c3"])
+        self.incus("rebuild -f tiny c3")
+        self.assertEqual(["name.tpl" in self.get(f"/1.0/instances/{name}/metadata/templates") for name in ("c2", "c3")], [True, False])
+
+    def test_volume_is_imported_and_refreshed_on_another_member(self):
+        (iso := self.directory / "targeted.iso").write_bytes(os.urandom(3 << 20))
+        self.incus("storage volume create default v1 --target n1", f"storage volume export default v1 {self.directory}/targeted",
+                   f"storage volume import default {self.directory}/targeted v2 --target n2", f"storage volume import default {iso} v3 --target n2")
+        self.refused(f"storage volume import default {iso} v3 --target n2", "already exists")
+        self.write("v1", "new")
+        self.incus("storage volume copy default/v1 default/v2 --refresh")
+        self.assertEqual((self.read("v2"), *(self.get(f"{VOLUMES}/custom/{name}")["location"] for name in ("v2", "v3"))), ("new", "n2", "n2"))
+
+    def test_image_is_selected_by_its_properties(self):
+        self.incus("image set-property tiny flavour mint")
+        self.api.done("POST", "/1.0/instances", {"name": "c1", "source": {"type": "image", "properties": {"flavour": "mint"}}})
+        self.refused('query -X POST /1.0/instances -d {"source":{"type":"image","properties":{"flavour":"lime"}}}', "matches source.properties")
+
+    def test_copy_to_another_server_keeps_to_the_bandwidth_limit(self):
+        self.incus("storage volume create default v1", "storage set default rsync.bwlimit=300")
+        self.addCleanup(self.incus, "storage unset default rsync.bwlimit")
+        self.write("v1", os.urandom(900 << 10))
+        began = time.monotonic()
+        self.incus("storage volume copy default/v1 far:default/v1")
+        self.assertGreater(time.monotonic() - began, 3)
+
+    def test_missing_subpath_is_created_and_directories_get_mount_flags(self):
+        self.incus("storage volume create default v1 --target n2", "launch tiny c1 --target n2", "config device add c1 a disk pool=default source=v1/a path=/a",
+                   "config device add c1 b disk pool=default source=v1 path=/b raw.mount.options=ro,noexec,noatime",
+                   "config device add c1 c disk source=/usr/share path=/c raw.mount.options=ro,noexec,noatime",
+                   "config device add c1 null unix-char source=/dev/zero minor=3 path=dev/other")
+        for _ in ("hot-plugged", "at the start"):
+            self.assertEqual(self.shell("c1", "stat -c %u:%a /b/a; stat -c %t:%T /dev/other; grep -c ' /[bc] .* ro,.*noexec,noatime' /proc/mounts"),
+                             ["0:711", "1:3", "2"])
+            self.incus("restart -f c1")
+        self.refused("config device set c1 c raw.mount.options=discard", "needs a block device")
+
+    def test_snapshot_pattern_formats_the_date_and_an_empty_expiry_disables_expiry(self):
+        self.incus("init tiny c1 -c snapshots.expiry=1d", "config set c1 snapshots.pattern={{creation_date.Unix}}-{{creation_date.Format('Monday')}}",
+                   "snapshot create c1")
+        url, = self.get("/1.0/instances/c1/snapshots")
+        self.assertRegex(url, r"/\d{10}-(Sun|Mon|Tues|Wednes|Thurs|Fri|Satur)day$")
+        self.api.done("PUT", url, {"expires_at": ""})
+        self.assertEqual(self.get(url)["expires_at"], "0001-01-01T00:00:00Z")
 
     def test_image_is_copied_in_push_and_relay_mode(self):
         self.incus("init tiny c1", "publish c1 --alias split --format split --compression none")

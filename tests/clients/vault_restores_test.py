@@ -75,6 +75,18 @@ class Essentials(OnVaultCluster):
         self.incus("start", "db")
         self.assertEqual(c.get("db/v/state"), "monday")
 
+    def test_restored_copy_follows_the_mac_pattern_and_owns_its_unmapped_volume(self) -> None:
+        self.with_volume("apart")
+        for command in ("config set apart security.idmap.isolated=true", "config device add apart eth7 nic nictype=p2p", "restart -f apart",
+                        "storage volume set default apart-v security.unmapped=true", "project set default network.hwaddr_pattern=02:aa:bb:xx:xx:xx"):
+            self.incus(*command.split())
+        self.addCleanup(self.incus, "project", "unset", "default", "network.hwaddr_pattern")
+        self.create("twins", "apart")
+        self.c.vault("run", "twins")
+        self.c.vault("restore", "twins", "apart", "--as", "twin")
+        self.incus("start", "twin")
+        self.assertIn("02:aa:bb:", self.c.inside("twin", "touch /v/f && cat /sys/class/net/*/address"))
+
     def test_sparse_files_are_checked_and_restored_in_a_pool_smaller_than_their_size(self) -> None:
         c, disk = self.c, self.tmpfs("thin", "96M")
         self.incus("storage", "create", "thin", "dir", f"source={disk}")

@@ -34,6 +34,13 @@ class EvacuationPlans(ProtectedCluster):
         self.launch(name, target, {**QUICK, **(config or {})}, **more)
         self.addCleanup(self.remove, name)
 
+    def test_ceph_disk_needs_the_configuration_of_its_cluster_on_the_target(self):
+        self.api.done("POST", "/1.0/profiles", {"name": "ceph"})
+        self.begin("shared", "n3", {"cluster.evacuate": "migrate"}, profiles=["default", "ceph"])
+        disk = {"type": "disk", "source": "cephfs:data/", "path": "/mnt", "ceph.cluster_name": "absent"}
+        self.api.ask("PUT", "/1.0/profiles/ceph", {"devices": {"data": disk}})  # the container keeps running without the disk
+        self.assertIn('it lacks /etc/ceph/absent.conf for the device "data"', self.muster("what-if", "--evacuate", "n3", code=1))
+
     def test_instances_are_moved_and_evacuated_only_to_members_where_they_can_start(self):
         for name in ("n2", "n3"):
             self.member(name).run("ip", "link", "add", "dmz0", "type", "bridge")
@@ -71,8 +78,8 @@ class EvacuationPlans(ProtectedCluster):
         self.assertEqual((self.change_member("n3", "restore"), self.where("odd")), ("", ("n3", "Running")))
 
     def test_stops_and_starts_during_an_evacuation_follow_the_boot_priorities(self):
-        for name, seconds, config in (("app", 3, {"boot.stop.priority": "10", "boot.autostart.priority": "1"}),
-                                      ("db", 0, {"boot.stop.priority": "1", "boot.autostart.priority": "10", "boot.autostart.delay": "3"})):
+        for name, seconds, config in (("app", 3, {"boot.stop.priority": "0", "boot.autostart.priority": "1"}),
+                                      ("db", 0, {"boot.stop.priority": "-1", "boot.autostart.priority": "10", "boot.autostart.delay": "3"})):
             self.begin(name, "n2", {**config, "boot.host_shutdown_timeout": "30"}, start=False)
             self.api.done("POST", f"/1.0/instances/{name}/files?path=/etc/inittab", TIMED % seconds, headers={"X-Incus-type": "file"})
             self.act(name, "start")

@@ -1,6 +1,7 @@
 """Checks the effects of API extensions for containers, projects, the guest API and authentication."""
 import base64
 import hashlib
+import http.client
 import json
 import os
 import platform
@@ -130,6 +131,24 @@ class InstanceExtensions(HostsTest):
         for key, why in (("credential.../x", "Invalid credential name"), ("credential-binary.x", "Base64"), ("credential.raw", "Set either")):
             self.assert_refused(why, self.configure, {f"systemd.{key}": "?"})
 
+    def test_credentials_change_while_the_container_runs(self):
+        self.start()
+        for value, restart in (("added", False), ("started", True), ("changed", False), ("", False)):
+            self.configure({"systemd.credential.a": value}, restart)
+            self.assertEqual(self.shell("cat /dev/.incus-systemd-credentials/a 2>/dev/null"), value)
+
+    def test_the_guest_api_lists_mac_addresses_and_a_restore_ends_the_ready_state(self):
+        container = self.start(eth0={"type": "nic", "nictype": "p2p"})
+        guest = http.client.HTTPConnection("guest")
+        guest.sock = self.guest_socket()
+        guest.request("GET", "/1.0/devices")
+        self.assertEqual(json.load(guest.getresponse())["eth0"]["hwaddr"], self.shell("cat /sys/class/net/eth0/address"))
+        guest.request("PATCH", "/1.0", b'{"state": "Ready"}')
+        self.assertEqual(guest.getresponse().status, 200)
+        self.api.done("POST", container.url("/snapshots"), {"name": "ready"})
+        self.api.done("PUT", "/1.0/instances/c1", {"restore": "ready"})
+        self.assertEqual(self.api.done("GET", container.url("/state"))["status"], "Running")
+
     def test_the_oom_priority_changes_while_the_container_runs(self):
         self.start({"limits.memory.oom_priority": "0100"})
         for now, then in (("100", "500"), ("500", ""), ("0", "")):
@@ -203,6 +222,9 @@ class InstanceExtensions(HostsTest):
         wait_for(lambda: "33" in limits())
         self.assertRegex(limits(), f"(?s)7:{os.minor(os.stat(loop).st_rdev)} .*7000000.*33")
         container.set_devices(data=device)
+        self.assertNotIn("7000000", limits())
+        container.set_devices(data={**device, "limits.read": "7MB"})
+        container.set_devices(data={"type": "none"})
         self.assertNotIn("7000000", limits())
 
     def test_a_port_is_forwarded_from_any_member(self):

@@ -133,6 +133,7 @@ ADDS = {
     "cluster/groups used_by": "cluster_group_usedby",
     "images locations": "image_locations",
     "instances description": "entity_description",
+    "instances disk.root": "instances_state_total",
     "resources serial": "resources_serial",
     "resources serial.devices": "resources_serial",
     "resources serial.total": "resources_serial",

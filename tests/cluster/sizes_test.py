@@ -120,7 +120,7 @@ class Sizes(unittest.TestCase):
             told = [w["type"] for w in self.unix.get("/1.0/warnings?recursion=1").metadata]
             return "Storage pool does not hold sizes" in told
 
-        if self.disk("e1"):
+        if self.disk("e1")["usage"] >= 0:
             self.assertFalse(self.write("e1", 30))
         else:
             wait_for(is_told)

@@ -13,7 +13,7 @@ from loopback import Cluster, upload_image
 
 # Keys that do not change a running container and only affect later operations on it.
 NOT_APPLIED_LIVE = ("application.", "backups.", "boot.", "cloud-init.", "cluster.", "image.", "initial.", "oci.", "security.protection.",
-                    "security.agent.metrics", "security.guestapi.images", "snapshots.", "user.", "volatile.")
+                    "security.agent.metrics", "security.guestapi.images", "snapshots.", "systemd.", "user.", "volatile.")
 INSTANCE = {
     "limits.cpu": ("1", "0-0"), "limits.cpu.allowance": ("50%", "20ms/50ms"), "limits.cpu.nodes": ("0", "balanced"),
     "limits.cpu.priority": ("0", "5"), "limits.disk.priority": ("0", "9"), "limits.hugepages.1GB": ("1GiB",),
@@ -33,7 +33,7 @@ TESTED_ELSEWHERE = {"disk": ("ceph.cluster_name", "ceph.user_name", "dependent",
     "security.ipv4_filtering", "security.ipv6_filtering", "security.acls", "security.acls.default.egress.action",
     "security.acls.default.ingress.action", "ipv4.routes", "ipv4.routes.external", "ipv6.routes", "ipv6.routes.external", "vlan",
     "connected", "gvrp", "vlan.tagged", "queue.discipline.attach", "security.acls.default.egress.logged", "security.acls.default.ingress.logged",
-    "ipv4.address.external", "ipv6.address.external", "ipv4.neighbor_probe", "ipv6.neighbor_probe",
+    "ipv4.address.external", "ipv6.address.external", "ipv4.neighbor_probe", "ipv6.neighbor_probe", "nested", "vrf",
     *(f"limits.{direction}.{what}" for direction in ("egress", "ingress", "max") for what in ("bucket", "burst")),
     "mode", "security.port_isolation", *(f"ipv{family}.{what}" for family in (4, 6) for what in ("gateway", "host_address", "host_table", "host_tables")))}
 BRIDGE = {
@@ -48,7 +48,7 @@ BRIDGE_KEYS_TESTED_ELSEWHERE = {
     "ipv4.ovn.ranges", "ipv6.ovn.ranges", *(f"bgp.ipv{family}.{what}" for family in (4, 6) for what in ("instances", "nexthop")),
     *(f"bgp.peers.NAME.{what}" for what in ("address", "asn", "holdtime", "interface", "password")),
     *(f"tunnel.NAME.{what}" for what in ("group", "id", "interface", "local", "port", "protocol", "remote", "ttl")),
-    "ipv4.firewall", "ipv6.firewall", "ipv4.nat.order", "ipv6.nat.order", "ipv6.dhcp.expiry",
+    "ipv4.firewall", "ipv6.firewall", "ipv4.nat.order", "ipv6.nat.order", "ipv6.dhcp.expiry", "ipv6.dhcp.ranges",
     *(f"security.acls.default.{direction}.{what}" for direction in ("egress", "ingress") for what in ("action", "logged"))}
 NO_LIMIT = re.compile("stat|usage|procs|tasks|current|events|pressure|peak|failcnt|io_|sectors|time|numa|control|force_empty|kill|reclaim|clone|"
                       "cache|sched_load|notify|release|threads")

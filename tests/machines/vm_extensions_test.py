@@ -61,9 +61,22 @@ class VmExtensions(unittest.TestCase):
 
     def test_the_agent_is_not_asked_for_the_state_if_its_metrics_are_off(self):
         wait_for(lambda: self.cluster.shown("v1", "/state")["processes"] > 0, 60)
+        metrics = lambda: self.cluster.owner("v1").unix().get("/1.0/metrics").body.decode()
+        wait_for(lambda: 'mountpoint="/",name="v1"' in metrics(), 60)
         self.incus("config", "set", "v1", "security.agent.metrics=false")
+        self.assertNotIn('mountpoint="/",name="v1"', metrics())
         state = self.cluster.shown("v1", "/state")
         self.assertEqual((state["processes"], state["memory"]["total"], state["memory"]["usage"] > 0), (-1, 192 << 20, True))
+
+    def test_a_macvlan_nic_carries_traffic_and_leaves_no_interface(self):
+        ip = lambda commands: self.cluster.owner("v1").run("ip", "-batch", "-", text=commands)
+        ip("link add mvparent up type veth peer name mvlan\nlink set mvlan up\naddr add 10.93.0.1/24 dev mvlan\n")
+        self.addCleanup(ip, "link del mvparent\n")
+        self.incus("config", "device", "add", "v1", "mv", "nic", "nictype=macvlan", "parent=mvparent", "hwaddr=02:00:00:00:00:93")
+        name = wait_for(lambda: self.inside("grep -l 02:00:00:00:00:93 /sys/class/net/*/address | cut -d/ -f5"), 60)
+        self.assertIn("bytes from", self.inside(f"ip link set {name} up; ip addr add 10.93.0.2/24 dev {name}; ping -c3 -w30 10.93.0.1"))
+        self.incus("config", "device", "remove", "v1", "mv")
+        wait_for(lambda: not ip("link show type macvtap\n"), 60)
 
     def test_a_dump_has_the_memory_and_the_guest_continues(self):
         self.inside("echo marker-$((6 * 7)) >/run/note")
@@ -112,6 +125,21 @@ class VmExtensions(unittest.TestCase):
     def test_the_agent_drive_can_be_mounted(self):
         self.incus("config", "device", "add", "v1", "agent", "disk", "source=agent:config")
         self.assertIn("incus-agent", self.inside("mount -r -t iso9660 LABEL=incus-agent /mnt; ls /mnt; umount /mnt").split())
+
+    def test_agent_bus_subpath_console_type_and_root_volume_of_a_vm(self):
+        self.create_empty({})
+        api, volumes = self.cluster.api, "/1.0/storage-pools/default/volumes"
+        for command in (f"storage volume create default parts --target {api.done('GET', '/1.0/instances/v2')['location']}", "snapshot create v2 s",
+                        "config device add v2 part disk pool=default source=parts/a path=/a initial.uid=3",
+                        "config device add v2 agent disk source=agent:config io.bus=usb"):
+            self.incus(*command.split(), given="")
+        api.done("POST", "/1.0/images", {"source": {"type": "virtual-machine", "name": "v2"}})
+        self.incus("start", "v2")
+        self.assertIn("MSD", self.cluster.qemu("v2", "x-query-usb")["human-readable-text"])
+        self.assertEqual(api.done("GET", f"{volumes}/custom/parts/files?path=/"), ["a"])
+        self.assertEqual(api.ask("POST", "/1.0/instances/v2/console?type=vga", {}).metadata["description"], "Showing screen")
+        self.assertEqual(api.done("GET", f"{volumes}/virtual-machine/v2/state")["usage"]["total"], 16 << 20)
+        self.assertEqual(api.done("GET", f"{volumes}/virtual-machine/v2/snapshots"), [f"{volumes}/virtual-machine/v2/snapshots/s"])
 
     def test_nics_can_be_usb_devices(self):
         self.create_empty({})

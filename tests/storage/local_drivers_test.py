@@ -110,6 +110,22 @@ class Btrfs(conformance.Files, conformance.Moves, conformance.Replicas, conforma
         for value, shown in (("lzo", "compression=lzo"), ("", "")):
             self.done("PATCH", self.v1, {"config": {"btrfs.compression": value}})
             self.assertEqual(compression_of_new(f"with-{value}"), shown)
+        pools = f"{self.rig.directory}/n2/storage-pools"
+        os.setxattr(self.rig.run(f"ls {pools}/{self.pool}/custom/*/files/first"), "user.note", b"kept")
+        self.done("POST", "/1.0/storage-pools/default/volumes/custom", {"name": "plain", "source": {"type": "copy", "pool": self.pool, "name": "v1"}})
+        self.addCleanup(self.done, "DELETE", "/1.0/storage-pools/default/volumes/custom/plain")
+        self.assertEqual(os.getxattr(self.rig.run(f"ls {pools}/default/custom/*/files/first"), "user.note"), b"kept")
+
+    def test_root_disk_gets_the_pools_compression_and_its_rate_limit(self):
+        self.cluster_config = {"volume.btrfs.compression": "zstd:3"}
+        self.create_pool()
+        self.launch()
+        self.shell("echo data >/etc/packed")
+        find = f"find {self.rig.directory}/n?/storage-pools/{self.pool}/ -path '*/files/etc/packed'"
+        self.assertIn("compression=zstd", self.rig.run(f"btrfs property get $({find}) compression"))
+        self.done("PATCH", C1, {"devices": self.root_disk(**{"limits.read": "7MB,77iops"})})
+        group = re.search(r"muster/\S+/container", self.rig.run(f"cat /proc/{self.done('GET', f'{C1}/state')['pid']}/cgroup"))[0]
+        self.assertIn("7000000", self.rig.run(f"cd /sys/fs/cgroup; cat {group}/io.max blkio/{group}/*.read_bps_device 2>&1 || true"))
 
     def test_checksum_error_raises_a_warning_until_the_counters_are_reset(self):
         self.create_pool()

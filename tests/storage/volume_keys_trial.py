@@ -276,7 +276,7 @@ class Ceph(KeyCase):
 
     def test_usage_of_a_stopped_instance_is_reported_only_with_du(self):
         def has_usage():
-            return self.done("GET", f"{self.url}/volumes/container/c1/state")["usage"] is not None
+            return self.done("GET", f"{self.url}/volumes/container/c1/state")["usage"]["used"] > 0
         self.cluster_config = {**POOL_CONFIG, "ceph.rbd.du": "false"}
         self.create_pool()
         self.launch()

@@ -14,10 +14,14 @@
 #include <filesystem>
 #include <fstream>
 #include <functional>
+#include <linux/btrfs.h>
+#include <linux/magic.h>
 #include <optional>
 #include <sstream>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <sys/vfs.h>
 #include <thread>
 #include <unistd.h>
 #include <utility>
@@ -158,6 +162,39 @@ std::string block_device_of(const std::string& path) {
   return whole;
 }
 
+/// Returns the disks behind a path. Files on btrfs have a device number that belongs to no disk.
+std::vector<std::string> block_devices_of(const std::string& path) {
+  if (const auto disk = block_device_of(path); !disk.empty()) return {disk};
+  const storage::descriptor directory(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  struct statfs about{};
+  btrfs_ioctl_fs_info_args info{};
+  if (::fstatfs(directory.fd, &about) != 0 || about.f_type != BTRFS_SUPER_MAGIC ||
+      ::ioctl(directory.fd, BTRFS_IOC_FS_INFO, &info) != 0)
+    return {};
+  std::vector<std::string> all;
+  for (std::uint64_t id = 1; id <= info.max_id && all.size() < info.num_devices; ++id) {
+    btrfs_ioctl_dev_info_args device{};
+    device.devid = id;
+    if (::ioctl(directory.fd, BTRFS_IOC_DEV_INFO, &device) == 0)
+      all.push_back(block_device_of(reinterpret_cast<const char*>(device.path)));
+  }
+  std::erase(all, "");
+  return all;
+}
+
+/// Returns the disks for which the container's cgroup has a rate limit.
+std::set<std::string> throttled_disks(const container& c) {
+  const container_cgroups groups(c.data_dir, c.id);
+  std::set<std::string> all;
+  for (const char* file :
+       {"io.max", "blkio.throttle.read_bps_device", "blkio.throttle.read_iops_device",
+        "blkio.throttle.write_bps_device", "blkio.throttle.write_iops_device"}) {
+    std::istringstream lines(groups.text(file));
+    for (std::string line; std::getline(lines, line);) all.insert(line.substr(0, line.find(' ')));
+  }
+  return all;
+}
+
 }  // namespace
 
 std::vector<group_limit> all_limits(const container& c) {
@@ -165,11 +202,16 @@ std::vector<group_limit> all_limits(const container& c) {
   if (const auto cpus = cpu_limit(c); !cpus.v1.value.empty()) all.push_back(cpus);
   // Disks that already have a limit; only the first limit for a disk is used.
   std::set<std::string> bound;
-  for (const bool is_specified : {true, false})
-    for (const auto& b : c.bounds)
-      if (const auto disk = block_device_of(b.path);
-          (b.read + b.write).empty() != is_specified && !disk.empty() && bound.insert(disk).second)
-        for (auto& limit : disk_limits(disk, b.read, b.write)) all.push_back(std::move(limit));
+  const auto add = [&](const std::string& disk, const disk_bound& b) {
+    if (!bound.insert(disk).second) return;
+    for (auto& limit : disk_limits(disk, b.read, b.write)) all.push_back(std::move(limit));
+  };
+  for (const auto& b : c.bounds)
+    if (!(b.read + b.write).empty())
+      for (const auto& disk : block_devices_of(b.path)) add(disk, b);
+  // Reset the limits that the configuration no longer has.
+  for (const auto& disk : throttled_disks(c))
+    if (value_in(c.config, "raw.lxc").find(disk + " ") == std::string::npos) add(disk, {});
   return all;
 }
 

@@ -155,7 +155,11 @@ vm_device make_nic_device(const container& c, const nic& n) {
   return one;
 }
 
-vm_device make_builtin_cdrom(const char* bus) {
+/// @param bus applies unless a disk with this source sets `io.bus`
+vm_device make_builtin_cdrom(const container& c, std::string_view source, std::string bus) {
+  for (const auto& [name, device] : c.drives)
+    if (value_in(device, "source") == source && !value_in(device, "io.bus").empty())
+      bus = bus_of_disk(c, device, true);
   return {{{"kind", "cdrom"}, {"bus", bus}, {"readonly", "true"}}, {}};
 }
 
@@ -361,9 +365,10 @@ result<hardware> plan_hardware(const container& c, const host_facts& on, bool ha
   if (!base) return base.error();
   hardware all{*std::move(base), {}};
   auto devices = vm_devices_of(c);
-  if (has_agent) devices[agent_part] = make_builtin_cdrom("virtio-scsi");
+  if (has_agent) devices[agent_part] = make_builtin_cdrom(c, "agent:config", "virtio-scsi");
   if (wants_cloud_init(c))
-    devices[cloud_init_part] = make_builtin_cdrom(lacks_virtio(c) ? "sata" : "virtio-scsi");
+    devices[cloud_init_part] =
+        make_builtin_cdrom(c, "cloud-init:config", lacks_virtio(c) ? "sata" : "virtio-scsi");
   assign_boot_order(c, devices);
   const auto on_ports =
       static_cast<std::uint64_t>(std::count_if(devices.begin(), devices.end(), [](const auto& p) {

@@ -231,7 +231,8 @@ result<node::operation> send_instance(const context& ctx, const caller& by, cons
   if (!at && with_snapshots) what.snapshots = s.all<instance_snapshot>(within(i));
   const auto tree = at ? instances::snapshot_tree(*at) : std::string{};
   return begin_sending(
-      ctx, instance_operation(ctx, s, i, "Migrating instance"), to, what,
+      ctx, instance_operation(ctx, s, i, "Migrating instance"), to,
+      root_pool_of(expand(s, i).devices), what,
       [&ctx, by, i, tree, what, was_stopped](const transfer_channel& way) {
         const auto ready =
             what.has_memory

@@ -1,11 +1,13 @@
 #include "actors/workflows/migration/negotiation.hpp"
 
+#include "actors/host/limits/rates.hpp"
 #include "actors/workflows/migration/rsync_relay.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/json/json_writer.hpp"
 
 #include <atomic>
+#include <thread>
 
 namespace muster::workflows {
 
@@ -187,9 +189,20 @@ result<node::operation> begin_receiving(const context& ctx, node::operation o,
 
 result<node::operation> begin_sending(const context& ctx, node::operation o,
                                       const std::optional<remote_operation>& to,
-                                      const wire::offer& what, const file_sender& give,
+                                      const std::string& pool, const wire::offer& what,
+                                      const file_sender& give,
                                       const std::function<status()>& roll_back) {
-  return begin(ctx, std::move(o), to, [what, give, roll_back](const migration_connections& by) {
+  const auto row =
+      ctx.server().local_view()->by_name<storage_pool>({}, pool).value_or(storage_pool{});
+  const auto rate = instances::copy_rate(value_in(row.config, "rsync.bwlimit")).value_or(0);
+  return begin(ctx, std::move(o), to, [what, give, roll_back, rate](migration_connections by) {
+    if (rate != 0)
+      by.count = [rate, count = by.count](std::size_t bytes) {
+        constexpr std::uint64_t second_us = 1'000'000;
+        std::this_thread::sleep_for(
+            std::chrono::microseconds(std::min(bytes * second_us / rate, 60 * second_us)));
+        count(bytes);
+      };
     return send_over(by, what, give, roll_back);
   });
 }

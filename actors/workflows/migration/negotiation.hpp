@@ -30,10 +30,12 @@ result<node::operation> begin_receiving(const context& ctx, node::operation o,
                                         const file_receiver& take);
 /// Starts an operation that sends an instance or volume to another server.
 /// @param to the operation to connect to; if absent, the other side connects to this server
+/// @param pool the source pool, whose `rsync.bwlimit` applies
 /// @param roll_back called if the migration has certainly failed
 result<node::operation> begin_sending(const context& ctx, node::operation o,
                                       const std::optional<remote_operation>& to,
-                                      const wire::offer& what, const file_sender& give,
+                                      const std::string& pool, const wire::offer& what,
+                                      const file_sender& give,
                                       const std::function<status()>& roll_back = {});
 
 }  // namespace muster::workflows

@@ -48,7 +48,7 @@ status relay_rsync(blocking_websocket& line, int to, int from,
       break;
     }
     const auto what = std::string_view(part).substr(0, static_cast<std::size_t>(n));
-    count(what.size());
+    if (given) count(what.size());
     if (given) given = line.send(n > 0 ? ws_op::binary : ws_op::text, what, deadline);
   }
   if (!given) line.close();  // otherwise the receiving side would wait forever

@@ -127,7 +127,7 @@ result<node::operation> send_volume(const context& ctx, const caller& by, const 
     }
   files.push_back({own.data_dir, own.pool, at ? at->uuid : v.uuid});
   return begin_sending(
-      ctx, operation_on(ctx, s, v, "Migrating storage volume"), to, what,
+      ctx, operation_on(ctx, s, v, "Migrating storage volume"), to, own.pool, what,
       [&ctx, by, v, is_at_rest = at.has_value(), files](const transfer_channel& way) {
         return send_volume_files(ctx, by, v, is_at_rest, files, way);
       });

@@ -102,7 +102,7 @@ response begin_console(api& a, const request& r, const state_view& s, const inst
 response open_console(api& a, const request& r) {
   const auto body = json_object::parse(r.body.empty() ? "{}" : r.body);
   if (!body) return error(body.error());
-  const auto type = body->text("type", "console");
+  const auto type = body->text("type").empty() ? r.parameter("type") : body->text("type");
   if (type != "console" && type != "vga" && !type.empty())
     return error(400, "Unknown console type \"" + type + "\"");
   return at_owner(a, r, console_instance_missing, [&](const state_view& s, const instance& i) {

@@ -5,6 +5,7 @@
 #include "actors/images/fetcher.hpp"
 #include "actors/instances/ready_state.hpp"
 #include "actors/node/node.hpp"
+#include "actors/reconcile/nic_spec.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "http/message/send_file.hpp"
 #include "schemas/basic/units.hpp"
@@ -103,7 +104,10 @@ response show_config(const string_map& config, const std::string& key) {
   return as_list(urls);
 }
 
-response show_devices(const device_map& devices) {
+/// Includes the generated MAC addresses, by which cloud-init identifies the NICs.
+response show_devices(const state_view& s, const instance& i, device_map devices) {
+  for (const auto& n : instances::nics_of(s, devices, i.uuid, i.owner, i.head.project))
+    if (!n.hwaddr.empty()) devices[n.device].try_emplace("hwaddr", n.hwaddr);
   json_writer w;
   w.begin_object();
   for (const auto& [name, device] : devices) w.field(name, device);
@@ -182,7 +186,7 @@ response answer_guest(const workflows::context& ctx, const request& r) {
   if (r.segments[0] != "1.0" || r.segments.size() > 3) return refused(404, "not found");
   if (what.empty()) return show_guest_instance(ctx, *s, *i);
   if (what == "config") return show_config(all.config, key);
-  if (what == "devices" && key.empty()) return show_devices(all.devices);
+  if (what == "devices" && key.empty()) return show_devices(*s, *i, all.devices);
   if (what == "meta-data" && key.empty()) return show_metadata(*i, all);
   return refused(404, "not found");
 }

@@ -52,7 +52,7 @@ result<std::vector<std::string>> values_of(const request& r, const std::string& 
   return all;
 }
 
-result<workflows::image_request> wish_in_headers(const request& r) {
+result<workflows::image_request> image_request_in_headers(const request& r) {
   workflows::image_request w;
   w.fingerprint = r.header("x-incus-fingerprint");
   w.filename = r.header("x-incus-filename");
@@ -142,14 +142,14 @@ response expect_pushed_image(api& a, const request& r, const json_object& body) 
 response upload_image(api& a, const request& r, std::optional<push_permit> permit = std::nullopt) {
   auto now = a.server().read(node::freshness::usual);
   if (!now) return error(now.error());
-  auto wish = wish_in_headers(r);
-  if (!wish) return error(wish.error());
+  auto wanted = image_request_in_headers(r);
+  if (!wanted) return error(wanted.error());
   if (permit) {
-    if (!wish->profiles.empty()) permit->image.profiles = wish->profiles;
-    if (permit->image.filename.empty()) permit->image.filename = wish->filename;
-    *wish = std::exchange(permit->image, {});
+    if (!wanted->profiles.empty()) permit->image.profiles = wanted->profiles;
+    if (permit->image.filename.empty()) permit->image.filename = wanted->filename;
+    *wanted = std::exchange(permit->image, {});
   }
-  if (auto good = check_image_wish(*now->state, r, *wish); !good) return error(good.error());
+  if (auto good = check_image_wish(*now->state, r, *wanted); !good) return error(good.error());
   now->state.reset();
   auto begun = storage::image_upload::begin(a.server().data_dir());
   if (!begun) return error(begun.error());
@@ -158,14 +158,14 @@ response upload_image(api& a, const request& r, std::optional<push_permit> permi
   if (auto read = r.read_body([&](std::string_view part) { return body.write(part); }); !read)
     return error(read.error());
   if (auto whole = body.finish(); !whole) return error(whole.error());
-  if (!body.file_name().empty()) wish->filename = body.file_name();
+  if (!body.file_name().empty()) wanted->filename = body.file_name();
   auto o = a.new_operation("Downloading image", api::project_asked(r));
   if (permit) {
     permit->path = "/1.0/operations/" + o.uuid + "/wait";
     if (auto issued = attach_push_secret(o, r, *permit); !issued) return error(issued.error());
   }
   return a.start_operation(std::move(o), [&a, by = permit ? permit->by : a.for_whom(r), file,
-                                          w = *std::move(wish)](node::operations::handle& h) {
+                                          w = *std::move(wanted)](node::operations::handle& h) {
     return workflows::add_image(a.work(), by, w, *file, h);
   });
 }
@@ -213,8 +213,8 @@ response publish_instance(api& a, const request& r, const json_object& body) {
   const auto source = body.object("source");
   const auto type = source.text("type");
   const auto name = source.text("name");
-  auto wish = read_image_wish(body);
-  if (!wish) return error(wish.error());
+  auto wanted = read_image_wish(body);
+  if (!wanted) return error(wanted.error());
   if (name.empty()) return error(400, "No source provided");
   const auto format = body.text("format");
   if (!format.empty() && format != "unified" && format != "split")
@@ -226,8 +226,8 @@ response publish_instance(api& a, const request& r, const json_object& body) {
   const auto i = s.by_name<instance>(api::project_of(s, r, ""), name.substr(0, slash));
   if (!i) return error(404, "Instance not found");
   if (auto there = a.passed_to_owner(r, s, *i)) return *std::move(there);
-  if (auto good = check_image_wish(s, r, *wish); !good) return error(good.error());
-  wish->properties.merge(properties_of_application(i->config));
+  if (auto good = check_image_wish(s, r, *wanted); !good) return error(good.error());
+  wanted->properties.merge(properties_of_application(i->config));
   auto how = std::make_shared<instances::publish_request>();
   if (type == "snapshot") {
     const auto at = s.by_name<instance_snapshot>({i->head.id.value},
@@ -239,7 +239,7 @@ response publish_instance(api& a, const request& r, const json_object& body) {
   if (!storage::is_compression(how->compression))
     return error(400, "Invalid compression algorithm \"" + how->compression + "\"");
   how->metadata = {i->architecture, wall_ms() / 1000, body.map("properties"),
-                   wish->expires_ms / 1000};
+                   wanted->expires_ms / 1000};
   auto begun = storage::image_upload::begin(a.server().data_dir());
   if (!begun) return error(begun.error());
   const auto coming = std::make_shared<publishing>();
@@ -255,7 +255,7 @@ response publish_instance(api& a, const request& r, const json_object& body) {
   o.may_cancel = true;
   return a.start_operation(
       std::move(o),
-      [&a, by = a.for_whom(r), of = key_of(*i), w = *std::move(wish), coming,
+      [&a, by = a.for_whom(r), of = key_of(*i), w = *std::move(wanted), coming,
        how](node::operations::handle& h) { return publish(a.work(), by, of, w, coming, how, h); },
       [coming] { coming->is_given_up = true; });
 }
@@ -278,30 +278,31 @@ response pull_of_registry(api& a, const request& r, const json_object& body,
 
 /// An image of another server.
 response pull_image(api& a, const request& r, const json_object& body) {
-  auto wish = read_image_wish(body);
-  if (!wish) return error(wish.error());
+  auto wanted = read_image_wish(body);
+  if (!wanted) return error(wanted.error());
   const auto quest = image_query_of(a, r, body.object("source"));
   if (!quest) return error(quest.error());
-  if (workflows::is_from_registry(quest->from)) return pull_of_registry(a, r, body, *quest, *wish);
+  if (workflows::is_from_registry(quest->from))
+    return pull_of_registry(a, r, body, *quest, *wanted);
   auto from = workflows::find_remote_image(*quest);
   if (!from) return error(from.error());
   auto now = a.server().read(node::freshness::usual);
   if (!now) return error(now.error());
   if (!body.has("profiles"))
-    wish->profiles = workflows::known_profiles(*now->state, api::project_of(*now->state, r, ""),
-                                               from->what.profiles);
-  if (auto good = check_image_wish(*now->state, r, *wish); !good) return error(good.error());
-  wish->fingerprint = from->what.fingerprint;
-  wish->filename = from->what.filename;
-  wish->origin = from->what.origin;
+    wanted->profiles = workflows::known_profiles(*now->state, api::project_of(*now->state, r, ""),
+                                                 from->what.profiles);
+  if (auto good = check_image_wish(*now->state, r, *wanted); !good) return error(good.error());
+  wanted->fingerprint = from->what.fingerprint;
+  wanted->filename = from->what.filename;
+  wanted->origin = from->what.origin;
   const auto by = a.for_whom(r);
-  wish->is_trusted = !by.is_restricted();
-  wish->properties = body.map("properties").value_or(string_map{});
-  for (const auto& [key, value] : from->what.properties) wish->properties.try_emplace(key, value);
+  wanted->is_trusted = !by.is_restricted();
+  wanted->properties = body.map("properties").value_or(string_map{});
+  for (const auto& [key, value] : from->what.properties) wanted->properties.try_emplace(key, value);
   auto o = a.new_operation("Downloading image", api::project_asked(r));
   o.may_cancel = true;
   return a.start_operation(std::move(o), [&a, by, from = *std::move(from),
-                                          w = *std::move(wish)](node::operations::handle& h) {
+                                          w = *std::move(wanted)](node::operations::handle& h) {
     return workflows::copy_image(a.work(), by, from, w, h);
   });
 }
@@ -336,7 +337,7 @@ response create_image(api& a, const request& asked) {
   const bool is_push = body->object("source").text("mode") == "push";  // and has no type
   if (is_push) return expect_pushed_image(a, r, *body);
   if (type == "image" || type == "url") return pull_image(a, r, *body);
-  if (type == "container" || type == "instance" || type == "snapshot")
+  if (type == "container" || type == "instance" || type == machine_type || type == "snapshot")
     return publish_instance(a, r, *body);
   return error(400,
                "Invalid images JSON: the source must be an upload, an instance or an image of "

@@ -35,6 +35,23 @@
 
 namespace muster::http {
 
+namespace {
+
+/// Returns the newest image of the instance type that has all the properties.
+result<image> image_with_properties(const state_view& s, project_id where,
+                                    const string_map& properties, bool of_vm) {
+  auto all = s.all<image>(where);
+  std::erase_if(all, [&](const image& one) {
+    return (one.type == machine_type) != of_vm ||
+           !std::ranges::includes(one.properties, properties);
+  });
+  if (all.empty())
+    return fail(errc::not_found, "No image of the instance's type matches source.properties");
+  return *std::ranges::max_element(all, {}, &image::made_ms);
+}
+
+}  // namespace
+
 result<image> resolve_image(api& a, const request& r, const state_view& s,
                             const json_object& source, bool of_vm,
                             const architecture_source& wanted_architectures) {
@@ -64,6 +81,9 @@ result<image> resolve_image(api& a, const request& r, const state_view& s,
   if (const auto alias = source.text("alias"); wanted.empty() && !alias.empty())
     if (const auto found = s.by_name<image_alias>(where, alias))
       if (auto i = s.row<image>(where, found->target)) return *std::move(i);
+  if (const auto properties = source.map("properties").value_or(string_map{});
+      wanted.empty() && source.text("alias").empty() && !properties.empty())
+    return image_with_properties(s, where, properties, of_vm);
   if (wanted.empty()) return fail(errc::refused, "No fingerprint prefix specified for the image");
   auto found = images_like(s, where, wanted);
   if (found.size() > 1) return fail(errc::bad_request, "More than one image matches");

@@ -52,6 +52,10 @@ guest_facts read_guest_facts(std::string text) {
       words >> one.is_up >> one.is_loopback >> one.mtu >> n.bytes_received >> n.bytes_sent >>
           n.packets_received >> n.packets_sent >> one.hwaddr;
     }
+    if (what == "errors" && words >> name) {
+      auto& n = all.interfaces[name].counts;
+      words >> n.errors_received >> n.errors_sent >> n.dropped_received >> n.dropped_sent;
+    }
     if (host::net_address a;
         what == "address" && words >> name >> a.family >> a.address >> a.netmask >> a.scope)
       all.interfaces[name].addresses.push_back(a);
@@ -154,14 +158,7 @@ void write_vm_state(json_writer& w, const instances::container& c,
     guest.memory_used = u.memory_bytes;
     guest.memory_total = machines::mib_of(c.config, instances::memory_total_bytes()) << 20;
   }
-  w.key("disk").begin_object();
-  for (const auto& [name, drive] : c.drives)
-    if (const auto root =
-            value_in(drive, "path") == "/" ? machines::root_disk_size(c) : std::nullopt) {
-      w.key(name).begin_object().field("usage", root->allocated);
-      w.field("total", root->total).end_object();
-    }
-  w.end_object().key("memory").begin_object().field("usage", guest.memory_used);
+  w.key("memory").begin_object().field("usage", guest.memory_used);
   w.field("usage_peak", 0).field("total", guest.memory_total);
   w.field("swap_usage", 0).field("swap_usage_peak", 0).end_object().key("network");
   if (use)
@@ -174,6 +171,8 @@ void write_vm_state(json_writer& w, const instances::container& c,
   write_hardware(w, c, u.pid, guest);
   w.field("pending_changes", machines::pending_changes_of(c));
   w.field("started_at", render::time_or_zero(u.started_ms)).key("os_info");
+  if (!guest.system.empty())
+    guest.system.try_emplace("fqdn");  // qemu-guest-agent does not report it
   if (guest.system.empty())
     w.null();
   else

@@ -6,6 +6,7 @@
 #include "actors/node/secrets.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/workflows/instances/creation.hpp"
+#include "actors/workflows/instances/remakes.hpp"
 #include "http/resources/instances/creation.hpp"
 #include "http/resources/instances/dependent_volumes.hpp"
 #include "http/resources/instances/instance_json.hpp"
@@ -14,12 +15,14 @@
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/basic/text_rules.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 #include "schemas/relations/mac_patterns.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/images/parts/backup_index.hpp"
+#include "storage/instances/image_texts.hpp"
 
 #include <sstream>
 
@@ -120,8 +123,10 @@ result<instance> read_instance(const state_view& s, const request& r, const json
   i.generation = 1;
   i.status = instance_status::creating;
   if (const auto pool = r.header("x-incus-pool"); !pool.empty()) {
-    std::erase_if(i.devices, [](const auto& d) { return value_in(d.second, "path") == "/"; });
-    i.devices["root"] = {{"type", "disk"}, {"path", "/"}, {"pool", pool}};
+    if (const auto root = workflows::root_disk_of(i.devices).first; !root.empty())
+      i.devices[root]["pool"] = pool;
+    else
+      i.devices["root"] = {{"type", "disk"}, {"path", "/"}, {"pool", pool}};
   } else {
     settle_pool(s, i);
   }
@@ -157,10 +162,39 @@ status add_snapshots(const json_object& config, const instance& i, std::vector<o
   return ok();  // a restore asks whether what they were may be in force
 }
 
+/// Stores the backup's metadata and templates in the configuration, because an imported container
+/// has no image. Those that a configuration cannot hold are left out, and do not prevent the
+/// import.
+void add_backup_templates(const std::string& file, instance& i, std::vector<object>& snapshots) {
+  constexpr std::size_t snapshot_bytes_max = 128U << 10;  // all records share one log entry
+  const auto texts = is_machine(i) ? string_map{} : storage::read_backup_templates(file);
+  if (!texts || !instances::metadata_as_json(value_in(*texts, "metadata.yaml"))) return;
+  string_map keys;
+  std::size_t bytes = 0;
+  for (const auto& [path, text] : *texts) {
+    bytes += text.size();
+    if (path == "metadata.yaml") {
+      keys[instances::own_metadata_key] = text;
+    } else if (const auto name = path.substr(path.find('/') + 1);
+               instances::is_template_name(name)) {
+      keys[instances::own_templates_key] = "own";
+      keys[instances::own_template_prefix + name] = text;
+    }
+  }
+  auto config = i.config;
+  config.insert(keys.begin(), keys.end());
+  if (!text_rules::check_config(config)) return;
+  i.config = std::move(config);
+  if (bytes * snapshots.size() > snapshot_bytes_max) return;
+  for (auto& one : snapshots)
+    std::get<instance_snapshot>(one).was.config.insert(keys.begin(), keys.end());
+}
+
 /// Another import of the same backup may have taken its uuid meanwhile.
 status create_imported(const workflows::context& ctx, const workflows::caller& by, instance i,
-                       const std::vector<object>& kept, instances::backup_request files,
+                       std::vector<object> kept, instances::backup_request files,
                        const member& to) {
+  add_backup_templates(files.file, i, kept);
   for (bool is_first = true;; is_first = false) {
     files.snapshots.back().second = i.tree;
     auto done = workflows::create_with_files(

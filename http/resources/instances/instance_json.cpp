@@ -2,7 +2,6 @@
 
 #include "actors/host/instance_devices/running_devices.hpp"
 #include "actors/host/limits/cgroups.hpp"
-#include "actors/host/limits/disk_size.hpp"
 #include "actors/host/limits/limits_core.hpp"
 #include "actors/host/net_interfaces.hpp"
 #include "actors/instances/instances_actor.hpp"
@@ -14,6 +13,7 @@
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "http/config/instance_keys.hpp"
+#include "http/resources/instances/disk_usage.hpp"
 #include "http/resources/instances/guest_state.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
@@ -195,11 +195,11 @@ std::string state(const state_view& s, const instance& row,
   json_writer w;
   w.begin_object().field("status", status.text).field("status_code", status.code);
   const auto box = instances::container_of(s, row, data_dir);
-  if (box.is_machine) return write_vm_state(w, box, use), w.end_object().take();
   w.key("disk").begin_object();
-  for (const auto& [name, held] : instances::disk_uses(box, expand(s, row).devices))
-    w.key(name).begin_object().field("usage", held.used).field("total", held.most).end_object();
+  for (const auto& [name, disk] : states_of_disks(s, row, box))
+    w.key(name).begin_object().field("usage", disk.used).field("total", disk.total).end_object();
   w.end_object();
+  if (box.is_machine) return write_vm_state(w, box, use), w.end_object().take();
   w.key("memory")
       .begin_object()
       .field("usage", u.memory_bytes)

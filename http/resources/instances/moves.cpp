@@ -55,7 +55,9 @@ result<instance> read_moved(api& a, const request& r, const state_view& s, const
   if (const auto pool = body.text("pool"); !pool.empty()) {
     if (pool == instances::pool_of(a.server().data_dir(), i.head.id))
       return fail(errc::bad_request, "Requested storage pool is the same as current pool");
-    auto [name, device] = workflows::root_disk_of(expand(s, i).devices);
+    const bool has_own_root = !workflows::root_disk_of(next.devices).first.empty();
+    auto [name, device] =
+        workflows::root_disk_of(has_own_root ? next.devices : expand(s, i).devices);
     device["pool"] = pool;
     next.devices[name] = device;
   } else {

@@ -14,6 +14,7 @@
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/projects.hpp"
+#include "storage/instances/image_texts.hpp"
 
 /// Instances that get other files, and stay what they are: those of an image, or of another one.
 namespace muster::http {
@@ -56,6 +57,11 @@ response rebuild_instance(api& a, const request& r) {
     for (const auto& [key, value] : from->properties) properties["image." + key] = value;
     auto next = i;
     remove_image_layer_copies(next.config);
+    std::erase_if(next.config, [](const auto& item) {
+      return item.first == instances::own_metadata_key ||
+             item.first == instances::own_templates_key ||
+             item.first.starts_with(instances::own_template_prefix);
+    });
     next = workflows::with_image(next, from->fingerprint, from->architecture, properties);
     if (auto runs = scheduler::check_architecture_of_owner(s, next); !runs)
       return error(runs.error());

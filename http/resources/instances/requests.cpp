@@ -9,6 +9,7 @@ namespace muster::http {
 
 result<std::uint64_t> expiry_in(const json_object& body, const std::string& span) {
   if (const auto sent = body.maybe_text("expires_at")) {
+    if (sent->empty()) return std::uint64_t{0};
     const auto ms = node::ms_of_rfc3339(*sent);
     if (!ms) return fail(errc::bad_request, "Invalid date \"" + *sent + "\" in expires_at");
     return *ms;

@@ -11,6 +11,7 @@
 #include "http/resources/volumes/volume_json.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/disk_sources.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 #include "schemas/row_scopes.hpp"
@@ -65,6 +66,7 @@ status new_dependent_volumes::plan_copies(api& a, const request& r, const state_
   for (const auto& [device, v] : dependent_volumes_of(s, source)) {
     if (!has_dependent_disk(i, device)) continue;
     planned next{v.row, {}, {}};
+    replace_kept_map(next.row.config, from.of.uuid, i.uuid);
     std::vector<std::string> uuids{v.row.uuid};
     if (from.at) {
       const auto at = s.by_name<volume_snapshot>(within(v.row), from.at->name);
@@ -106,9 +108,10 @@ status new_dependent_volumes::plan_imports(const state_view& s, const json_objec
                   "The backup lacks the volume of a dependent disk: to attach an existing volume, "
                   "use --device " +
                       disk.first + ",dependent=false");
-    const auto v = read_volume(entry->object("volume"), "custom");
+    auto v = read_volume(entry->object("volume"), "custom");
     auto snapshots = v ? read_backed_up_snapshots(*entry, *v) : v.error();
     if (!snapshots) return snapshots.error();
+    replace_kept_map(v->config, saved.object("config").text("volatile.uuid"), i.uuid);
     const auto fill = [file, names = names_in_backup("backup/" + disk.first, *snapshots),
                        is_block = !v->content.empty()](const volumes::places& to,
                                                        const std::string& cluster) {

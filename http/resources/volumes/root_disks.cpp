@@ -95,18 +95,19 @@ response show_root_disk(api& a, const request& r, const state_view& s) {
 response show_root_snapshots(const request& r, const state_view& s) {
   const auto i = find_root(s, r);
   if (!i) return error(404, "Storage volume not found");
+  const std::string content = is_machine(*i) ? "block" : "";
   std::vector<std::string> urls;
   std::vector<std::string> objects;
   for (const auto& one : s.all<instance_snapshot>(within(*i))) {
     const auto shown = volume_json::root_snapshot(one);
     if (r.found.contains("snapshot") && r.found.at("snapshot") == one.name) {
-      auto answer = sync(volume_json::snapshot(shown, one.name));
+      auto answer = sync(volume_json::snapshot(shown, one.name, content));
       answer.headers["ETag"] = etag_of(writable_notes(one.was.config));
       return answer;
     }
-    urls.push_back("/1.0/storage-pools/" + percent_encode(r.found.at("pool")) +
-                   "/volumes/container/" + i->name + "/snapshots/" + percent_encode(one.name));
-    objects.push_back(volume_json::snapshot(shown, i->name + "/" + one.name));
+    urls.push_back("/1.0/storage-pools/" + percent_encode(r.found.at("pool")) + "/volumes/" +
+                   i->type + "/" + i->name + "/snapshots/" + percent_encode(one.name));
+    objects.push_back(volume_json::snapshot(shown, i->name + "/" + one.name, content));
   }
   if (r.found.contains("snapshot")) return error(404, "Storage volume snapshot not found");
   return list_answer(r, urls, objects);

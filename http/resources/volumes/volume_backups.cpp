@@ -3,6 +3,7 @@
 #include "actors/node/join_token.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/rpc/forwarding.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules.hpp"
@@ -207,16 +208,44 @@ status settle_place(api& a, const request& r, const state_view& s, volume& v) {
   drop_foreign_keys(pool->driver, v.config);
   v.owner = a.server().self();
   v.uuid = node::make_uuid({0});
-  if (const auto to = r.parameter("target"); !to.empty() && to != a.server().name())
-    return fail(
-        errc::bad_request,
-        "A volume is imported on the member that receives the request: send the request to \"" +
-            to + "\" directly");
   if (state::find_volume(s, v.head.project, pool->name, v.owner, v.name))
     return fail(errc::conflict, "Volume by that name already exists");
   if (auto known = check_content(s, v); !known) return known;
   if (auto good = state::check_texts(v, true); !good) return good;
   return state::check_restrictions(s, nullptr, v);
+}
+
+/// Streams an upload to the member that the request targets.
+response forward_volume_upload(api& a, const request& r) {
+  constexpr std::chrono::minutes silence_max{10};
+  const auto to = a.server().local_view()->by_name<member>({}, r.parameter("target"));
+  if (!to) return error(404, "Cluster member not found");
+  if (a.is_of_member(r))
+    return error(503, "Members disagree about the name of the target: try again");
+  const auto stream =
+      a.server().dial_member(to->address, to->fingerprint, clock::now() + limits::dial_deadline);
+  if (!stream) return error(rpc::unreachable(to->name, stream.error()));
+  tls::http_request head;
+  head.method = r.method;
+  head.target = r.target;
+  head.headers = rpc::forwarded_headers(a.for_whom(r));
+  head.headers["Content-Type"] = "application/octet-stream";
+  for (const char* name : {"x-incus-name", "x-incus-type"})
+    if (const auto value = r.header(name); !value.empty()) head.headers[name] = value;
+  auto upload = tls::upload::begin(**stream, head, silence_max);
+  if (!upload) return error(upload.error());
+  auto sent = ok();
+  const auto received = r.read_body(
+      [&](std::string_view part) { return sent = part.empty() ? ok() : upload->give(part); });
+  if (!received && (sent || !upload->is_answered()))
+    return error(received.error());  // a truncated upload must not be completed
+  auto answer = upload->end({clock::now() + silence_max, limits::answer_bytes_max, {}});
+  if (!answer) return error(answer.error());
+  response out;
+  out.status = answer->status;
+  out.body = std::move(answer->body);
+  if (answer->headers.contains("location")) out.headers["Location"] = answer->headers["location"];
+  return out;
 }
 
 /// The file is the volume.
@@ -292,6 +321,8 @@ result<std::vector<volume_snapshot>> read_backed_up_snapshots(const json_object&
 }
 
 response import_volume(api& a, const request& asked) {
+  if (const auto to = asked.parameter("target"); !to.empty() && to != a.server().name())
+    return forward_volume_upload(a, asked);
   auto begun = storage::image_upload::begin(a.server().data_dir());
   if (!begun) return error(begun.error());
   const std::shared_ptr<storage::image_upload> file = *std::move(begun);

@@ -142,7 +142,12 @@ result<workflows::volume_transfer> plan_copying(api& a, const request& r, const 
   j.to_pool = r.found.at("pool");
   j.from_pool = source.text("pool", j.to_pool);
   j.of = *from;
-  const auto to = member_asked(s, r.parameter("target"), from->owner);
+  // Without a target, a refresh goes to the only copy, on whichever member it is.
+  const auto copies =
+      state::volumes_named(s, api::project_of(s, r, "storage.volumes"), j.to_pool, next.name);
+  const auto to = member_asked(
+      s, r.parameter("target"),
+      source.flag("refresh") && copies.size() == 1 ? copies.front().owner : from->owner);
   if (!to) return to.error();
   j.to = *to;
   const auto pool = pool_asked(s, j.to_pool);

@@ -1,5 +1,6 @@
-#include "actors/host/limits/disk_size.hpp"
 #include "actors/node/node.hpp"
+#include "actors/workflows/instances/remakes.hpp"
+#include "http/resources/instances/disk_usage.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/volumes/volume_json.hpp"
 #include "schemas/expanded.hpp"
@@ -10,27 +11,20 @@ namespace muster::http {
 
 namespace {
 
-std::string as_state(const std::optional<storage::counted_bytes>& use) {
+/// As in Incus, `used` is 0 if the pool does not track it.
+std::string as_state(const disk_state& disk) {
   json_writer w;
-  w.begin_object().key("usage");
-  if (use)
-    w.begin_object().field("used", use->used).field("total", use->most).end_object();
-  else
-    w.null();
-  return w.end_object().take();
+  w.begin_object().key("usage").begin_object().field("used", std::max<std::int64_t>(disk.used, 0));
+  return w.field("total", disk.total).end_object().end_object().take();
 }
 
 std::string root_state(api& a, const state_view& s, const instance& i) {
-  auto devices = expand(s, i).devices;
-  std::erase_if(devices, [](const auto& d) { return value_in(d.second, "path") != "/"; });
-  auto box = instances::container_of(s, i, a.server().data_dir());
-  box.disks.clear();
-  const auto all = instances::disk_uses(box, devices);
-  return as_state(all.empty() ? std::nullopt : std::optional(all.begin()->second));
+  auto all = states_of_disks(s, i, instances::container_of(s, i, a.server().data_dir()));
+  return as_state(all[workflows::root_disk_of(expand(s, i).devices).first]);
 }
 
 std::string custom_state(api& a, const state_view& s, const volume& v) {
-  return as_state(storage::bytes_in(workflows::place_of(a.work(), s, v).directory()));
+  return as_state(state_of_volume(s, v, a.server().data_dir()));
 }
 
 /// Joins the fields of two JSON objects that are not empty.
@@ -80,7 +74,7 @@ std::string volume_json::with_details(api& a, const state_view& s, const instanc
   json_writer w;
   w.begin_object().key("snapshots").begin_array();
   for (const auto& one : s.all<instance_snapshot>(within(i)))
-    w.raw(snapshot(root_snapshot(one), one.name));
+    w.raw(snapshot(root_snapshot(one), one.name, is_machine(i) ? "block" : ""));
   w.end_array().key("backups").begin_array().end_array();
   w.key("state").raw(i.owner == a.server().self() ? root_state(a, s, i) : "null");
   return joined_objects(std::move(rendered), w.end_object().take());

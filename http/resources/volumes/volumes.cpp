@@ -63,6 +63,12 @@ namespace {
 /// What its pool says of new volumes, unless the request does.
 void take_defaults(const storage_pool& pool, volume& v) {
   constexpr std::string_view of_volumes = "volume.";
+  // These two keys exclude each other, and the volume's own key takes precedence.
+  for (const auto& [own, other] : {std::pair{"security.shifted", "security.unmapped"},
+                                   {"security.unmapped", "security.shifted"}})
+    if (units::is_true(value_in(v.config, own)) &&
+        pool.config.contains(std::string(of_volumes) + other))
+      v.config.try_emplace(other, "false");
   for (const auto& [key, value] : pool.config)
     if (key.starts_with(of_volumes) && !key.starts_with("volume.block.") &&
         !key.starts_with("volume.lvm."))  // the lvm keys describe the thin pool

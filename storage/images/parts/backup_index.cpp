@@ -12,6 +12,15 @@ namespace {
 
 constexpr std::size_t index_bytes_max = 4u << 20;
 
+result<tarball> open_backup(const std::string& path) {
+  unpack_budget only;
+  only.below = "backup/";
+  std::error_code failed;
+  const std::uint64_t bytes = std::filesystem::file_size(path, failed);
+  if (failed) return fail(errc::unavailable, path + ": " + failed.message());
+  return tarball::open({path, 0, bytes}, only);
+}
+
 std::string quoted(const std::string& text) {
   constexpr const char* digits = "0123456789abcdef";
   std::string all = "\"";
@@ -47,12 +56,7 @@ std::string json_of(const YAML::Node& node) {
 }  // namespace
 
 result<std::string> read_backup_index(const std::string& path) try {
-  unpack_budget only;
-  only.below = "backup/";
-  std::error_code failed;
-  const std::uint64_t bytes = std::filesystem::file_size(path, failed);
-  if (failed) return fail(errc::unavailable, path + ": " + failed.message());
-  auto t = tarball::open({path, 0, bytes}, only);
+  auto t = open_backup(path);
   if (!t) return t.error();
   std::optional<YAML::Node> index;
   for (;;) {
@@ -73,6 +77,31 @@ result<std::string> read_backup_index(const std::string& path) try {
   }
 } catch (const YAML::Exception& e) {
   return fail(errc::bad_request, "Could not parse backup/index.yaml: " + yaml_fault(e));
+}
+
+result<std::map<std::string, std::string>> read_backup_templates(const std::string& path) {
+  constexpr std::size_t bytes_max = 64U << 10;
+  auto t = open_backup(path);
+  if (!t) return t.error();
+  std::map<std::string, std::string> all;
+  for (std::size_t bytes = 0; bytes <= bytes_max;) {
+    const auto e = t->next();
+    if (!e) return e.error();
+    if (!*e) return all;
+    const std::string name = archive_entry_pathname(*e);
+    // muster stores the templates before the root file system, and Incus stores them after it.
+    if (name.starts_with("container/rootfs") &&
+        (all.size() != 1 || all.begin()->second.find("when") == std::string::npos))
+      return all;
+    if (archive_entry_filetype(*e) != AE_IFREG ||
+        (name != "container/metadata.yaml" && !name.starts_with("container/templates/")))
+      continue;
+    auto content = t->content(*e, bytes_max);
+    if (!content) return content.error();
+    bytes += name.size() + content->size();
+    all[name.substr(name.find('/') + 1)] = *std::move(content);
+  }
+  return fail(errc::too_large, "the templates of the backup exceed 64 KiB");
 }
 
 }  // namespace muster::storage

@@ -1,7 +1,9 @@
 #include "tools/box/devices/disks.hpp"
 
 #include "actors/host/limits/cgroups.hpp"
+#include "actors/host/limits/credentials.hpp"
 #include "actors/host/process/process.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/disk_sources.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
@@ -112,9 +114,9 @@ int open_beneath(const std::string& folder, const std::string& path) {
   return static_cast<int>(::syscall(SYS_openat2, above.fd, rest.c_str(), &how, sizeof how));
 }
 
-/// The folders that a part of a volume lacks, if its options name their owner, group and mode.
+/// Creates the missing directories of a volume's subpath. The options are owner, group and mode.
 status make_part(const disk& d) {
-  std::istringstream fields(d.options);
+  std::istringstream fields(d.options.empty() ? "0 0 0711" : d.options);
   uid_t uid = 0;
   gid_t gid = 0;
   mode_t mode = 0;
@@ -200,6 +202,33 @@ result<std::string> mount_memory_overlay(const container& c, const disk& d, cons
     return place;
   return fail(errc::refused, "Failed to start device \"" + d.device +
                                  "\": cannot mount the overlay: " + std::strerror(errno));
+}
+
+/// Writes the systemd credentials to a new tmpfs.
+result<std::string> mount_credentials(const container& c, const disk& d, const id_range& ids) {
+  const auto all = credentials_of(c.config);
+  if (!all) return all.error();
+  auto place = mounted_in(c) + "/" + d.device;
+  const auto failed = [&] {
+    return fail(errc::refused,
+                "Failed to write the credentials to " + place + ": " + std::strerror(errno));
+  };
+  make_place(place, true);
+  if (::mount("tmpfs", place.c_str(), "tmpfs", MS_NODEV | MS_NOSUID, "mode=500") != 0)
+    return failed();
+  for (const auto& [name, content] : *all) {
+    const storage::descriptor file(
+        ::open((place + "/" + name).c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0400));
+    if (file.fd < 0 || !storage::write_all(file.fd, content) ||
+        ::fchown(file.fd, ids.base, ids.base) != 0)
+      return failed();
+  }
+  // A read-only bind mount alone could be made writable inside the container.
+  if (::chown(place.c_str(), ids.base, ids.base) != 0 ||
+      ::mount(nullptr, place.c_str(), nullptr, MS_REMOUNT | MS_RDONLY | MS_NODEV | MS_NOSUID,
+              nullptr) != 0)
+    return failed();
+  return place;
 }
 
 struct node_wish {
@@ -305,6 +334,7 @@ result<std::string> leave_out_mounts(const container& c, const disk& d, const st
 /// Empty: it is not there, and need not be.
 result<std::string> find_source(const container& c, const disk& d, const id_range& ids) {
   if (!d.directory.empty()) storage::close_container(d.directory, ids.base);
+  if (d.host_path == credentials_source) return mount_credentials(c, d, ids);
   if (d.host_path == "tmpfs:") return mount_memory(c, d, ids);
   if (d.host_path == "tmpfs-overlay:") return mount_memory_overlay(c, d, ids);
   if (!d.below.empty()) return hold_beneath(c, d);
@@ -326,17 +356,51 @@ result<std::string> find_source(const container& c, const disk& d, const id_rang
                                                              : source;
 }
 
+/// Applies the flags in `raw.mount.options` to a copy of the mount, and returns the copy's path.
+result<std::string> apply_mount_flags(const container& c, const disk& d,
+                                      const std::string& source) {
+  constexpr std::pair<std::string_view, std::uint64_t> flags[]{
+      {"ro", MOUNT_ATTR_RDONLY},       {"noexec", MOUNT_ATTR_NOEXEC},
+      {"nosuid", MOUNT_ATTR_NOSUID},   {"nodev", MOUNT_ATTR_NODEV},
+      {"noatime", MOUNT_ATTR_NOATIME}, {"nodiratime", MOUNT_ATTR_NODIRATIME}};
+  mount_attr attributes{};
+  for (const auto& option : units::list(d.options))
+    for (const auto& [name, flag] : flags)
+      if (option == name) attributes.attr_set |= flag;
+  if (attributes.attr_set == 0) return source;
+  if ((attributes.attr_set & MOUNT_ATTR_NOATIME) != 0) attributes.attr_clr = MOUNT_ATTR__ATIME;
+  auto place = mounted_in(c) + "/" + d.device;
+  if (source != place) {
+    make_place(place, is_folder(source));
+    const auto tree =
+        copy_mount(source, {d.is_recursive, false, -1,
+                            d.propagation.ends_with("unbindable") ? "private" : d.propagation});
+    const auto placed = tree ? place_mount(storage::descriptor(*tree).fd, place) : tree.error();
+    if (!placed) return placed.error();
+  }
+  if (::syscall(SYS_mount_setattr, AT_FDCWD, place.c_str(), AT_RECURSIVE, &attributes,
+                sizeof attributes) == 0)
+    return place;
+  return fail(errc::refused, "Failed to apply raw.mount.options of device \"" + d.device +
+                                 "\": " + std::strerror(errno));
+}
+
 /// What is shown in the container. Empty: it is not there, and need not be.
 result<std::string> source_of(const container& c, const disk& d, const id_range& ids) {
   auto source = find_source(c, d, ids);
+  if (source && !source->empty() && !is_ceph_source(d.host_path) &&
+      !d.host_path.starts_with("/dev/"))
+    source = apply_mount_flags(c, d, *source);
   if (!source || source->empty() || d.owners.empty() || ids.count == 0) return source;
   return share_owners(c, d, *source, ids);
 }
 
 }  // namespace
 
+status create_subpath(const disk& d) { return d.host_path.empty() ? ok() : make_part(d); }
+
 result<int> open_volume_directory(const disk& d) {
-  if (auto made = d.host_path.empty() ? ok() : make_part(d); !made) return made.error();
+  if (auto made = create_subpath(d); !made) return made.error();
   const auto files = d.directory + "/files";
   const int found = open_beneath(files, d.host_path.empty() ? files : d.host_path);
   return found < 0 ? result<int>(not_here(d)) : found;
@@ -352,6 +416,8 @@ result<lxc_lines> disk_lines(const container& c, const id_range& ids) {
     const auto source = source_of(c, d, ids);
     if (!source) return source.error();
     if (source->empty() || is_covered(d, c.disks)) continue;
+    if (d.host_path == credentials_source)
+      all.emplace_back("lxc.environment", "CREDENTIALS_DIRECTORY=" + d.path);
     const bool is_shifted = d.is_shifted && ids.count != 0;
     if (auto can = is_shifted ? check_shiftable(*source, d.is_recursive, ids) : ok(); !can)
       return fail(errc::refused,

@@ -28,6 +28,8 @@ status unplug(const disk& d, pid_t init, const id_range& ids);
 /// A privileged container has lost `gone`: it keeps the right to devices that it still has, and to
 /// those that all have.
 void take_right(const container& c, const disk& gone);
+/// Creates the missing directories of a source VOLUME/DIRECTORY. Does nothing for other disks.
+status create_subpath(const disk& d);
 /// Opens the directory of a custom volume that the disk shows, with O_PATH.
 result<int> open_volume_directory(const disk& d);
 

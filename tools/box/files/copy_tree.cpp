@@ -10,11 +10,15 @@
 #include <cstring>
 #include <fcntl.h>
 #include <filesystem>
+#include <linux/limits.h>
+#include <linux/magic.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/vfs.h>
 #include <sys/wait.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 namespace muster::instances {
@@ -24,13 +28,54 @@ namespace {
 constexpr int look_every_ms = 200;
 
 /// `cp` keeps everything, and fails where it cannot.
-pid_t begin_copy(const std::string& from, const std::string& to) {
+pid_t begin_copy(const std::string& from, const std::string& to, bool with_attributes) {
   const pid_t child = ::fork();
   if (child != 0) return child;
   ::execlp("cp", "cp", "--recursive", "--no-dereference", "--no-target-directory",
-           "--preserve=mode,ownership,timestamps,links,xattr", "--reflink=auto", "--", from.c_str(),
-           to.c_str(), nullptr);
+           with_attributes ? "--preserve=mode,ownership,timestamps,links,xattr"
+                           : "--preserve=mode,ownership,timestamps,links",
+           "--reflink=auto", "--", from.c_str(), to.c_str(), nullptr);
   ::_exit(127);
+}
+
+bool is_stored_on_btrfs(const std::string& path) {
+  struct statfs about{};
+  return ::statfs(path.c_str(), &about) == 0 && about.f_type == BTRFS_SUPER_MAGIC;
+}
+
+/// Copies a file's extended attributes, except the btrfs properties.
+status copy_portable_attributes(const std::string& from, const std::string& to) {
+  char names[XATTR_LIST_MAX];
+  char value[XATTR_SIZE_MAX];
+  const auto failed = [&] {
+    return fail(errc::refused,
+                "Failed to copy the extended attributes of " + from + ": " + std::strerror(errno));
+  };
+  const auto end = ::llistxattr(from.c_str(), names, sizeof names);
+  if (end < 0) return errno == ENOENT ? ok() : failed();
+  for (const char* name = names; name < names + end; name += std::strlen(name) + 1) {
+    if (std::string_view(name).starts_with("btrfs.")) continue;
+    const auto size = ::lgetxattr(from.c_str(), name, value, sizeof value);
+    if (size < 0 || ::lsetxattr(to.c_str(), name, value, static_cast<std::size_t>(size), 0) != 0)
+      return failed();
+  }
+  return ok();
+}
+
+/// Walks the copy instead of the source, because no instance can swap a link into the copy.
+status copy_attributes_of_tree(const std::string& from, const std::string& to,
+                               const std::function<void()>& report) {
+  namespace fs = std::filesystem;
+  auto done = copy_portable_attributes(from, to);
+  std::error_code failed;
+  if (!fs::is_directory(fs::symlink_status(to, failed))) return done;
+  std::size_t files = 0;
+  for (fs::recursive_directory_iterator at(to, failed), end; done && !failed && at != end;
+       at.increment(failed)) {
+    done = copy_portable_attributes(from / at->path().lexically_relative(to), at->path());
+    if (++files % 1024 == 0) report();
+  }
+  return failed ? fail(errc::refused, "Failed to list " + to + ": " + failed.message()) : done;
 }
 
 /// What it has read and written, and the calls it has made.
@@ -79,7 +124,12 @@ status copy_tree(const std::string& from, const std::string& to,
   const auto above = std::filesystem::path(to).parent_path().string();
   if (auto room = storage::check_room(above, 0); !room) return room;
   const storage::write_error_watch disk(above);
-  return follow_writer(disk, begin_copy(from, to), above, tell);
+  // Other file systems refuse the attribute btrfs.compression, and `cp` cannot leave out one name.
+  const bool leaves_btrfs = is_stored_on_btrfs(from) && !is_stored_on_btrfs(above);
+  auto done = follow_writer(disk, begin_copy(from, to, !leaves_btrfs), above, tell);
+  if (!done || !leaves_btrfs) return done;
+  done = copy_attributes_of_tree(from, to, tell);
+  return done ? disk.sync() : done;
 }
 
 /// The current btrfs transaction is committed before the copy is made, because `btrfs send` treats

@@ -1,7 +1,6 @@
 #include "tools/box/lxc/lxc_config.hpp"
 
 #include "actors/host/limits/cgroups.hpp"
-#include "actors/host/limits/credentials.hpp"
 #include "actors/host/limits/disk_size.hpp"
 #include "actors/host/limits/lxcfs.hpp"
 #include "actors/host/limits/mount_policy.hpp"
@@ -168,37 +167,6 @@ status set_syscall_policy(items& to, const container& c) {
   return storage::write_passing_file(path, *policy);
 }
 
-/// Writes the credentials to a tmpfs, which is unmounted together with the container's disks.
-status set_credentials(items& to, const container& c, const id_range& ids) {
-  const auto all = credentials_of(c.config);
-  if (!all || all->empty()) return all ? ok() : status(all.error());
-  const auto place = container_directory(c.data_dir, c.id) + "/disks/.systemd credentials";
-  const auto failed = [&] {
-    return fail(errc::refused,
-                "Failed to write the credentials to " + place + ": " + std::strerror(errno));
-  };
-  std::error_code reported_by_mount;
-  std::filesystem::create_directories(place, reported_by_mount);
-  if (::mount("tmpfs", place.c_str(), "tmpfs", MS_NODEV | MS_NOSUID, "mode=500") != 0)
-    return failed();
-  for (const auto& [name, content] : *all) {
-    const storage::descriptor file(
-        ::open((place + "/" + name).c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0400));
-    if (file.fd < 0 || !storage::write_all(file.fd, content) ||
-        ::fchown(file.fd, ids.base, ids.base) != 0)
-      return failed();
-  }
-  // A read-only bind mount alone could be made writable inside the container.
-  if (::chown(place.c_str(), ids.base, ids.base) != 0 ||
-      ::mount(nullptr, place.c_str(), nullptr, MS_REMOUNT | MS_RDONLY | MS_NODEV | MS_NOSUID,
-              nullptr) != 0)
-    return failed();
-  const std::string inside = "dev/.incus-systemd-credentials";
-  to.set("lxc.mount.entry", as_fstab_field(place) + " " + inside + " none bind,ro,create=dir 0 0");
-  to.set("lxc.environment", "CREDENTIALS_DIRECTORY=/" + inside);
-  return ok();
-}
-
 void set_limits(items& to, const container& c) {
   for (const auto& limit : all_limits(c)) {
     if (!limit.is_set || !limit.is_sure) continue;
@@ -316,7 +284,6 @@ status configure(lxc_container* lxc, const container& c, layout how) {
   to.set("lxc.uts.name", c.host_name);
   set_views(to, ::geteuid() == 0 && ids->count == 0);
   set_guest_api(to, c);
-  if (auto set = set_credentials(to, c, *ids); !set) return set;
   if (auto set = set_nvidia(to, c); !set) return set;
   if (auto set = set_devices(to, c, *ids); !set) return set;
   to.set("lxc.log.file", directory + "/lxc.log");

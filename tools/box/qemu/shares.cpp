@@ -4,6 +4,7 @@
 #include "actors/host/qemu/running_vm.hpp"
 #include "storage/disk/write_all.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "tools/box/devices/disks.hpp"
 #include "tools/box/files/external_program.hpp"
 #include "tools/box/files/mounts.hpp"
 #include "tools/box/qemu/monitor.hpp"
@@ -36,6 +37,7 @@ result<int> mount_of_share(const disk& d, int user_namespace = -1) {
     return fail(
         errc::refused,
         "a restricted project cannot share a directory of the server with a VM: use a volume");
+  if (auto made = create_subpath(d); !made && d.is_required) return made.error();
   const auto path = d.host_path.empty() ? d.directory + "/files" : d.host_path;
   const storage::descriptor directory(d.host_path.empty() ? ::open(path.c_str(), flags | O_NOFOLLOW)
                                                           : open_host_disk(d, flags));

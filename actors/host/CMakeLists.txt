@@ -1,5 +1,5 @@
 muster_library(muster_sysfs SOURCES tree.cpp device_survey.cpp LINKS muster_files)
-muster_library(muster_host SOURCES net_interfaces.cpp background.cpp bridge_state.cpp machine.cpp personalities.cpp devices.cpp LINKS muster_storage muster_sysfs)
+muster_library(muster_host SOURCES net_interfaces.cpp background.cpp bridge_state.cpp machine.cpp personalities.cpp link_settings.cpp devices.cpp LINKS muster_storage muster_sysfs)
 
 muster_sources(sources process)
 muster_library(muster_process SOURCES ${sources} LINKS muster_box_requests muster_files)

@@ -24,24 +24,40 @@ std::string kernel_release() {
   return ::uname(&about) == 0 ? about.release : "";
 }
 
-/// Names of vendors ("8086") and their products ("8086:0d57").
-std::map<std::string, std::string> names_of_ids(const std::string& root) {
+std::string driver_version_of(const std::string& device) {
+  if (name_behind(device + "/driver").empty()) return {};
+  const auto own = text_in(device + "/driver/module/version");
+  return own.empty() ? kernel_release() : own;
+}
+
+/// Reads pci.ids or usb.ids. The keys are vendors ("8086"), products ("8086:0d57"), classes ("C
+/// 08") and subclasses ("C 08:06").
+std::map<std::string, std::string> names_of_ids(const std::string& path) {
   constexpr std::size_t bytes_max = 8u << 20;
   std::map<std::string, std::string> all;
-  const auto text = storage::read_file(root + "/usr/share/misc/pci.ids", bytes_max);
+  const auto text = storage::read_file(path, bytes_max);
   if (!text) return all;
   std::istringstream lines(*text);
-  std::string vendor;
+  std::string parent;
   for (std::string line; std::getline(lines, line);) {
-    if (line.starts_with("C ")) break;  // classes follow
-    const bool is_product = line.starts_with("\t") && !line.starts_with("\t\t");
-    const std::size_t from = is_product ? 1 : 0;
-    if (line.size() < from + 7 || line[0] == '#' || line.starts_with("\t\t")) continue;
-    const auto id = line.substr(from, 4);
-    if (!is_product) vendor = id;
-    all[is_product ? vendor + ":" + id : id] = line.substr(from + 6);
+    const auto gap = line.find("  ");
+    if (gap == line.npos || line[0] == '#' || line.starts_with("\t\t")) continue;
+    const bool is_child = line[0] == '\t';
+    if (!is_child) parent = line.substr(0, gap);
+    all[is_child ? parent + ":" + line.substr(1, gap - 1) : parent] = line.substr(gap + 2);
   }
   return all;
+}
+
+nvidia_card nvidia_card_at(const std::string& root, const std::string& address) {
+  std::ifstream lines(root + "/proc/driver/nvidia/gpus/" + address + "/information");
+  std::map<std::string, std::string> properties;
+  for (std::string line; std::getline(lines, line);) {
+    std::istringstream parts(line);
+    if (std::string name; std::getline(parts, name, ':'))
+      std::getline(parts >> std::ws, properties[name]);
+  }
+  return {properties["Model"], properties["GPU UUID"], properties["Device Minor"]};
 }
 
 /// Reads the Vital Product Data. Each resource has a tag and a 16-bit length; its fields have a
@@ -101,8 +117,7 @@ void add_udev_properties(const std::string& root, disk& to) {
 
 std::vector<pci_device> pci_in(const std::string& root) {
   const auto folder = root + "/sys/bus/pci/devices";
-  const auto release = kernel_release();
-  const auto known = names_of_ids(root);
+  const auto known = names_of_ids(root + "/usr/share/misc/pci.ids");
   const auto name_of = [&](const std::string& id) {
     const auto at = known.find(id);
     return at == known.end() ? std::string{} : at->second;
@@ -113,10 +128,11 @@ std::vector<pci_device> pci_in(const std::string& root) {
     pci_device d;
     d.address = address;
     d.driver = name_behind(at + "/driver");
-    if (!d.driver.empty()) {
-      const auto own = text_in(at + "/driver/module/version");
-      d.driver_version = own.empty() ? release : own;
-    }
+    d.driver_version = driver_version_of(at);
+    d.virtual_functions = number_in(at + "/sriov_numvfs");
+    d.virtual_functions_max = number_in(at + "/sriov_totalvfs");
+    d.physical_function = name_behind(at + "/physfn");
+    d.nvidia = nvidia_card_at(root, address);
     d.vendor_id = id_in(at + "/vendor");
     d.product_id = id_in(at + "/device");
     d.vendor = name_of(d.vendor_id);
@@ -249,14 +265,34 @@ std::vector<serial_device> serial_in(const std::string& root) {
   return all;
 }
 
+usb_interface usb_interface_at(const std::string& at, std::map<std::string, std::string>& names) {
+  const auto number = [&](const char* file) {
+    return std::strtoull(text_in(at + file).c_str(), nullptr, 16);
+  };
+  const auto class_key = "C " + text_in(at + "/bInterfaceClass");
+  return {number("/bInterfaceNumber"),
+          number("/bInterfaceClass"),
+          number("/bInterfaceSubClass"),
+          names[class_key],
+          names[class_key + ":" + text_in(at + "/bInterfaceSubClass")],
+          name_behind(at + "/driver"),
+          driver_version_of(at)};
+}
+
 std::vector<usb_device> usb_in(const std::string& root) {
+  auto names = names_of_ids(root + "/usr/share/misc/usb.ids");
   const auto folder = root + "/sys/bus/usb/devices";
   std::vector<usb_device> all;
   for (const auto& name : names_in(folder)) {
     const auto at = folder + "/" + name;
     const auto vendor = text_in(at + "/idVendor");
     if (vendor.empty() || text_in(at + "/bDeviceClass") == "09") continue;  // an interface, a hub
-    all.push_back(usb_at(at));
+    auto& device = all.emplace_back(usb_at(at));
+    if (device.vendor.empty()) device.vendor = names[vendor];
+    if (device.product.empty()) device.product = names[vendor + ":" + device.product_id];
+    for (const auto& entry : names_in(at))
+      if (entry.starts_with(name + ":"))
+        device.interfaces.push_back(usb_interface_at(at + "/" + entry, names));
   }
   return all;
 }

@@ -71,6 +71,13 @@ struct machine {
 /// @param root of another tree, for tests; ends without a slash
 machine look_at_machine(const std::string& root = {});
 
+/// What NVIDIA's kernel module reports about a card. The `model` is empty for other cards.
+struct nvidia_card {
+  std::string model;
+  std::string uuid;
+  std::string minor;  ///< the number in /dev/nvidiaNUMBER
+};
+
 struct pci_device {
   std::string address;
   std::string driver;
@@ -85,6 +92,10 @@ struct pci_device {
   std::string usb_address;  ///< "BUS:DEVICE" of a card that is on USB instead
   std::string vpd_name;     ///< from the Vital Product Data
   std::map<std::string, std::string> vpd_entries;
+  std::uint64_t virtual_functions = 0;
+  std::uint64_t virtual_functions_max = 0;
+  std::string physical_function;  ///< of an SR-IOV virtual function: the address of its card
+  nvidia_card nvidia;
 };
 struct network_port {
   std::string name;
@@ -126,6 +137,16 @@ struct disk {
   std::string usb_address;
   std::uint64_t rpm = 0;  ///< 0 if unknown
 };
+struct usb_interface {
+  std::uint64_t number = 0;
+  std::uint64_t class_id = 0;
+  std::uint64_t subclass_id = 0;
+  std::string class_name;  ///< from usb.ids, if that file is installed
+  std::string subclass_name;
+  std::string driver;
+  std::string driver_version;
+};
+
 struct usb_device {
   std::uint64_t bus = 0;
   std::uint64_t device = 0;
@@ -135,6 +156,7 @@ struct usb_device {
   std::string product;
   std::string product_id;
   std::string serial;
+  std::vector<usb_interface> interfaces;
 };
 
 /// A serial port on USB.

@@ -117,7 +117,7 @@ set(CPACK_DEBIAN_MUSTER_PACKAGE_RECOMMENDS "btrfs-progs, apparmor, lxcfs, fuse3,
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")  # virtual machines run only there
   string(APPEND CPACK_DEBIAN_MUSTER_PACKAGE_RECOMMENDS ", qemu-system-x86, qemu-utils, ovmf, swtpm, virtiofsd | qemu-system-common (<< 1:8), lzop")
 endif()
-set(CPACK_DEBIAN_MUSTER_PACKAGE_SUGGESTS "incus-client, muster-incusd, lego, nsd, openssh-client, wireguard-go, lvm2, thin-provisioning-tools, ceph-common")
+set(CPACK_DEBIAN_MUSTER_PACKAGE_SUGGESTS "incus-client, muster-incusd, lego, nsd, openssh-client, wireguard-go, lvm2, thin-provisioning-tools, ceph-common, pci.ids, usb.ids")
 set(CPACK_COMPONENT_MUSTER_DESCRIPTION "control plane for containers on a cluster of servers
 muster joins servers into one cluster and runs system containers on them. It
 speaks the REST API of Incus, so that the incus client drives it unchanged.")

@@ -135,6 +135,9 @@ class Passthrough(unittest.TestCase):
     def test_resources_report_the_firmware_of_a_network_card(self):
         cards = self.done("GET", "/1.0/resources?target=n2")["network"]["cards"]
         self.assertEqual([card["firmware_version"] for card in cards if card["driver"] == "e1000e"], ["2.1-0"])
+        port = next(card["ports"][0] for card in cards if card["driver"] == "e1000e")
+        self.assertEqual((port["auto_negotiation"], port["supported_ports"]), (True, ["twisted pair"]))
+        self.assertIn("1000baseT/Full", port["supported_modes"])
 
     def test_vm_returns_a_pci_device_when_it_stops_or_crashes(self):
         driver = lambda: self.n2.driver_of(f"pci/devices/{CARD}")

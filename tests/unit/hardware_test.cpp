@@ -191,3 +191,34 @@ BOOST_AUTO_TEST_CASE(pci_device_has_its_product_data_and_iommu_group) {
   BOOST_TEST((found.vpd_entries == std::map<std::string, std::string>{{"PN", "X7"}}));
   BOOST_TEST(found.iommu_group == 12U);
 }
+
+BOOST_AUTO_TEST_CASE(gpu_has_its_virtual_functions_and_nvidia_details) {
+  const made_tree t;
+  const std::string card = "/sys/bus/pci/devices/0000:01:00.";
+  t.file(card + "0/sriov_totalvfs", "7");
+  t.file(card + "0/sriov_numvfs", "1");
+  t.file(card + "1/class", "0x030000");
+  std::filesystem::create_symlink("../0000:01:00.0", t.root + card + "1/physfn");
+  t.file("/proc/driver/nvidia/gpus/0000:01:00.0/information",
+         "Model: \t\t Tesla T4\nGPU UUID: \t GPU-1\nDevice Minor: \t 2\n");
+  const auto all = look_at_devices(t.root).pci;
+  BOOST_TEST((all.at(0).virtual_functions == 1 && all.at(0).virtual_functions_max == 7));
+  BOOST_TEST(all.at(1).physical_function == "0000:01:00.0");
+  const auto& nvidia = all.at(0).nvidia;
+  BOOST_TEST(nvidia.model + "," + nvidia.uuid + "," + nvidia.minor == "Tesla T4,GPU-1,2");
+}
+
+BOOST_AUTO_TEST_CASE(usb_device_has_its_interfaces) {
+  const made_tree t;
+  t.file("/usr/share/misc/usb.ids", "046d  Logitech\nC 0e  Video\n\t02  Video Streaming\n");
+  const std::string device = "/sys/bus/usb/devices/2-1";
+  t.file(device + "/idVendor", "046d");
+  t.file(device + "/2-1:1.1/bInterfaceNumber", "01");
+  t.file(device + "/2-1:1.1/bInterfaceClass", "0e");
+  t.file(device + "/2-1:1.1/bInterfaceSubClass", "02");
+  const auto found = look_at_devices(t.root).usb.at(0);
+  BOOST_TEST(found.vendor == "Logitech");
+  const auto& video = found.interfaces.at(0);
+  BOOST_TEST((video.number == 1 && video.class_id == 14 && video.subclass_id == 2));
+  BOOST_TEST(video.class_name + "," + video.subclass_name == "Video,Video Streaming");
+}

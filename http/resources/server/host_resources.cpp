@@ -1,6 +1,7 @@
 #include "actors/host/device_survey.hpp"
 #include "actors/host/hardware.hpp"
 #include "actors/host/limits/host_features.hpp"
+#include "actors/host/link_settings.hpp"
 #include "actors/host/tree.hpp"
 #include "actors/node/node.hpp"
 #include "http/reports/calls.hpp"
@@ -99,7 +100,14 @@ void write_pci(json_writer& w, const pci_device& d) {
 void write_port(json_writer& w, const network_port& p) {
   w.field("id", p.name);
   write_known(w, "address", p.address);
-  w.field("port", p.port).field("protocol", "ethernet").field("auto_negotiation", false);
+  const auto link = link_settings_of(p.name);
+  w.field("port", p.port)
+      .field("protocol", "ethernet")
+      .field("auto_negotiation", link.has_auto_negotiation);
+  write_known(w, "port_type", link.port_type);
+  write_known(w, "transceiver_type", link.transceiver_type);
+  write_known(w, "supported_modes", link.supported_modes);
+  write_known(w, "supported_ports", link.supported_ports);
   w.field("link_detected", p.has_link);
   write_known(w, "link_speed", p.mbit_per_s);
   write_known(w, "link_duplex", p.duplex);
@@ -127,10 +135,14 @@ void write_disk(json_writer& w, const disk& d) {
 
 void write_usb(json_writer& w, const usb_device& d) {
   w.field("bus_address", d.bus).field("device_address", d.device);
-  w.key("interfaces").begin_array().end_array();
+  write_list(w, "interfaces", d.interfaces, [&](const usb_interface& i) {
+    w.field("number", i.number).field("driver", i.driver).field("driver_version", i.driver_version);
+    w.field("class", i.class_name).field("class_id", i.class_id);
+    w.field("subclass", i.subclass_name).field("subclass_id", i.subclass_id);
+  });
   w.field("vendor", d.vendor).field("vendor_id", d.vendor_id);
   w.field("product", d.product).field("product_id", d.product_id);
-  write_known(w, "serial", d.serial);
+  w.field("serial", d.serial);
   write_decimal(w, "speed", d.mbit_per_s);
 }
 
@@ -182,6 +194,28 @@ private:
   std::set<std::string> claimed_;
 };
 
+/// Writes the SR-IOV virtual functions of a card. Incus lists them only there, but earlier releases
+/// of muster list them as cards too.
+void write_sriov(json_writer& w, const pci_device& card, std::vector<pci_device> functions) {
+  if (card.virtual_functions_max == 0) return;
+  std::erase_if(functions,
+                [&](const pci_device& d) { return d.physical_function != card.address; });
+  w.key("sriov")
+      .begin_object()
+      .field("current_vfs", card.virtual_functions)
+      .field("maximum_vfs", card.virtual_functions_max);
+  write_list(w, "vfs", functions, [&](const pci_device& d) { write_pci(w, d); });
+  w.end_object();
+}
+
+void write_nvidia(json_writer& w, const pci_device& card) {
+  const auto& [model, uuid, minor] = card.nvidia;
+  if (model.empty()) return;
+  w.key("nvidia").begin_object().field("nvrm_version", card.driver_version).field("uuid", uuid);
+  w.field("brand", model.substr(0, model.find(' '))).field("model", model);
+  w.field("card_name", "nvidia" + minor).field("card_device", "195:" + minor).end_object();
+}
+
 void write_devices(json_writer& w, const devices& all, const availability_writer& availability) {
   std::vector<pci_device> gpus;
   for (const auto& d : all.pci)
@@ -189,10 +223,13 @@ void write_devices(json_writer& w, const devices& all, const availability_writer
   gpus.insert(gpus.end(), all.usb_displays.begin(), all.usb_displays.end());
   write_counted(w, "gpu", "cards", gpus, [&](json_writer& to, const pci_device& d) {
     write_pci(to, d);
+    write_sriov(to, d, all.pci);
+    write_nvidia(to, d);
     if (!d.address.empty()) availability.write(to, {{"type", "gpu"}, {"pci", d.address}});
   });
-  write_counted(w, "network", "cards", all.network, [](json_writer& to, const network_card& c) {
+  write_counted(w, "network", "cards", all.network, [&](json_writer& to, const network_card& c) {
     write_pci(to, c.device);
+    write_sriov(to, c.device, all.pci);
     if (!c.ports.empty())
       write_known(to, "firmware_version", instances::firmware_version_of(c.ports.front().name));
     if (!c.ports.empty())

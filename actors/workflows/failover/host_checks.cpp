@@ -2,12 +2,14 @@
 
 #include "actors/host/instance_devices/proxy_address.hpp"
 #include "actors/host/personalities.hpp"
+#include "actors/host/process/process.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/running_vm.hpp"
 #include "actors/reconcile/key_combinations.hpp"
 #include "actors/reconcile/vm_spec.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/disk_sources.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -73,7 +75,16 @@ std::string nic_obstacle(const state_view& s, const instance& i, const instances
          in_quotes(device.device);
 }
 
+std::string ceph_obstacle(const instances::disk& device) {
+  const auto cluster = device.options.substr(0, device.options.find(','));
+  const auto file = "/etc/ceph/" + (cluster.empty() ? "ceph" : cluster) + ".conf";
+  const auto purpose = " for the device " + in_quotes(device.device);
+  if (::access(file.c_str(), R_OK) != 0) return "it lacks " + file + purpose;
+  return host::has_program("rbd") ? "" : "it lacks the package ceph-common" + purpose;
+}
+
 std::string disk_obstacle(const instances::disk& device) {
+  if (device.is_required && is_ceph_source(device.host_path)) return ceph_obstacle(device);
   const bool has_numbers = !device.node.empty() && device.node.find(" -1 ") == std::string::npos;
   if (!device.is_required || has_numbers || !device.directory.empty() ||
       !device.host_path.starts_with('/') || ::access(device.host_path.c_str(), F_OK) == 0)

@@ -7,6 +7,7 @@
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/disk_sources.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
@@ -200,7 +201,7 @@ bool has_host_needs(const state_view& s, const instance& i) {
   return std::ranges::any_of(all.devices, [&](const auto& item) {
     const auto& device = item.second;
     const auto type = value_in(device, "type");
-    if (type == "disk") return value_in(device, "source").starts_with('/');
+    if (type == "disk") return value_in(device, "source").starts_with('/') || is_ceph_disk(device);
     if (type != "nic") return type == "proxy" || type.starts_with("unix-");
     const auto found = find_network(s, i.head.project, value_in(device, "network"));
     return found ? kind_of_network(found->type).has_parent : !value_in(device, "parent").empty();

@@ -2,6 +2,7 @@
 
 #include "actors/host/qemu/nbd_writers.hpp"
 #include "actors/instances/instances_actor.hpp"
+#include "actors/pools/volumes/volume_files.hpp"
 #include "actors/replicas/base_images.hpp"
 #include "actors/replicas/replica_tracker.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
@@ -32,6 +33,8 @@
 #include "schemas/witnesses.hpp"
 #include "storage/data_layout.hpp"
 
+#include <set>
+#include <thread>
 #include <unistd.h>
 
 namespace muster::workflows {
@@ -247,12 +250,33 @@ status send_files(const context& ctx, const caller& by, const instance& i, const
   return sent;
 }
 
+/// Waits briefly until the instances actor has removed the former files of the instance's volumes.
+/// If a user deleted a volume before that, the volume would count as lost, and its files would
+/// stay.
+void await_volume_release(const context& ctx, const instance& moved) {
+  using namespace std::chrono_literals;
+  const auto s = ctx.server().local_view();
+  std::set<std::string> uuids;
+  for (const auto& v : volumes_of(*s, moved)) {
+    uuids.insert(v.row.uuid);
+    for (const auto& one : s->all<volume_snapshot>(project_id{v.row.head.id.value}))
+      uuids.insert(one.uuid);
+  }
+  const auto is_own = [&](const volumes::moved& one) { return uuids.contains(one.uuid); };
+  const auto deadline = std::chrono::steady_clock::now() + 3s;
+  while (!uuids.empty() &&
+         std::ranges::any_of(volumes::moved_away(ctx.server().data_dir()), is_own) &&
+         std::chrono::steady_clock::now() < deadline)
+    std::this_thread::sleep_for(10ms);
+}
+
 /// Removes the local files of an instance that has moved. If the removal fails, a later
 /// reconciliation retries it.
 void remove_moved_files(const context& ctx, const caller& by, const instance& i) {
   auto row = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   if (!row || row->owner == i.owner) return;
-  (void)ctx.order(by, key_of(i), instances::orders::leave{*std::move(row)}).ok();
+  (void)ctx.order(by, key_of(i), instances::orders::leave{*row}).ok();
+  await_volume_release(ctx, *row);
 }
 
 }  // namespace

@@ -66,6 +66,7 @@ def restore_deleted(user):
     instance = user.instance()
     vault, records = back_up(user, instance)
     definition = {field: user.inventory[instance][field] for field in ("devices", "profiles")}
+    definition["config"] = {name: value for name, value in user.inventory[instance]["config"].items() if not name.startswith("volatile.")}
     user.do(user.delete(user.in_state(instance, "Stopped")))
     return user.command(["vault", "restore", vault.name, instance.name, "--project", instance.project],
                         model.creates(instance, definition, records), side_effects=RESTORED_WITH_INSTANCE)

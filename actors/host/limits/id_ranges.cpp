@@ -28,7 +28,9 @@ unsigned count_of(const id_range& on_disk, const id_range& shown) {
 }  // namespace
 
 std::optional<range_wish> own_range_in(const string_map& config) {
-  if (!units::is_true(value_in(config, "security.idmap.isolated"))) return std::nullopt;
+  if (!units::is_true(value_in(config, "security.idmap.isolated")) &&
+      value_in(config, "security.idmap.base").empty())
+    return std::nullopt;
   const auto number = [&](const char* key) { return units::number(value_in(config, key), id_max); };
   range_wish wish;
   if (const auto size = number("security.idmap.size"); size && *size != 0)

@@ -95,6 +95,10 @@ public:
         info.totalram -
         std::min(info.totalram, groups.number({"memory.current", "memory.usage_in_bytes"}));
     info.sharedram = info.bufferram = 0;
+    if (groups.text("memory.swap.max").find_first_of("0123456789") == 0)
+      info.totalswap = std::min(info.totalswap, groups.number({"memory.swap.max"}));
+    info.freeswap =
+        info.totalswap - std::min(info.totalswap, groups.number({"memory.swap.current"}));
     info.procs = static_cast<std::uint16_t>(groups.number({"pids.current"}));
     info.uptime -=
         static_cast<long>(units::number(init->since).value_or(0)) / ::sysconf(_SC_CLK_TCK);

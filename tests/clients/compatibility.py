@@ -20,14 +20,13 @@ WHY = {
         "filtering": "asks for network integrations, which need OVN itself",
         "idmap": "wants `raw.idmap` to give processes ids of the server, and to refuse ids that the container has "
                  "already: it holds for disks only",
-        "projects_restrictions": "wants mount calls to be intercepted. Before that it wants a restricted project to see "
-                                 "each path of the server unless some are named, which muster refuses on purpose",
     },
     "on purpose": {
         "clustering_events": "wants events to be lost while no event hub is up: members go on telling each other",
         "clustering_network": "wants one fixed address and MAC address for two instances, on two members: they belong to "
                               "one, because instances move",
         "clustering_shutdown_nodes": "wants no answers without a quorum: reads are answered, and marked as stale",
+        "projects_restrictions": "expects a restricted project to see every host path unless some paths are named",
         "security_protection": "wants a start to be refused because files would be given other owners: none ever are",
     },
     "SQL only reads here": {

@@ -26,6 +26,7 @@ struct member_facts {
   bool owes = false;             ///< the member has not set up all pools and networks yet
   bool is_stalled = false;       ///< there is a warning that it does not accept log entries
   bool is_witness = false;
+  bool is_database_client = false;
   bool operator==(const member_facts&) const = default;
 };
 

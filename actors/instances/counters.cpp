@@ -6,6 +6,7 @@
 #include "schemas/expanded.hpp"
 #include "storage/identity.hpp"
 
+#include <filesystem>
 #include <sstream>
 
 namespace muster::instances {
@@ -107,6 +108,17 @@ counters read_counters(const state_view& s, const instance& i, const std::string
   now.root =
       storage::space_of("/proc/" + std::to_string(init) + "/root").value_or(storage::disk_space{});
   return now;
+}
+
+std::string block_device_name(const std::string& number) {
+  std::error_code unknown;
+  const auto path = std::filesystem::read_symlink("/sys/dev/block/" + number, unknown);
+  return unknown ? number : path.filename().string();
+}
+
+std::string read_mount_table(pid_t init) {
+  const auto text = storage::read_file("/proc/" + std::to_string(init) + "/mounts");
+  return text ? *text : "";
 }
 
 }  // namespace muster::instances

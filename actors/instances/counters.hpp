@@ -35,4 +35,9 @@ std::map<std::string, host::net_counts> read_network_counters(const state_view& 
 /// different names.
 std::uint64_t first_of(const cgroup_values& all, std::initializer_list<const char*> names);
 
+/// Returns "sda" for "8:0", or the number if the device is unknown.
+std::string block_device_name(const std::string& number);
+/// Returns the process's mounts in the format of /proc/mounts; empty if it has exited.
+std::string read_mount_table(pid_t init);
+
 }  // namespace muster::instances

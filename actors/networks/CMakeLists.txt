@@ -12,6 +12,7 @@ muster_library(muster_networks
           drivers/network_drivers.cpp drivers/parent.cpp drivers/bridge.cpp drivers/bridge_link.cpp drivers/overlay.cpp drivers/overlay_router.cpp
           drivers/overlay_uplink.cpp drivers/overlay_tunnel.cpp drivers/dhcp.cpp drivers/dns_relay.cpp drivers/host_settings.cpp drivers/stale_connections.cpp
           host/host_job.cpp host/host_survey.cpp host/overlay_host.cpp host/other_firewalls.cpp host/shared_addresses.cpp host/instance_reservations.cpp host/tunnel_watch.cpp
+          host/server_warnings.cpp rules/port_acls.cpp drivers/nested_ports.cpp
           encryption/key_pair.cpp encryption/wireguard.cpp health/health_watch.cpp logs/acl_log.cpp
           zones/zone_hosts.cpp zones/zone_server.cpp zones/nsd_process.cpp instance_rules.cpp
           drivers/overlay_edge.cpp drivers/overlay_peers.cpp uplinks/edge.cpp uplinks/uplink_port.cpp uplinks/gateway_lease.cpp uplinks/gateway_selector.cpp

@@ -21,6 +21,7 @@
 #include "schemas/network_kinds.hpp"
 #include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/relations/mac_patterns.hpp"
 
 #include <algorithm>
 
@@ -55,6 +56,7 @@ public:
       : s_(s), is_overlay_(kind_of_network(row.type).is_cluster_wide) {
     model_.row = row;
     model_.self = self;
+    model_.mac_pattern = mac_pattern_for(s, {});
     auto config = row.config;
     if (const auto own = row.across.parts.find(self); own != row.across.parts.end())
       for (const auto& [key, value] : own->second.config) config[key] = value;
@@ -221,6 +223,13 @@ private:
       }
     port.priority = net::parse_number(nic.priority, UINT32_MAX).value_or(0);
     add_external_addresses(user, device, port);
+    if (const auto outer = value_in(device, "nested"); !outer.empty() && hwaddr)
+      for (const auto& parent : instances::nics_of(s_, expand(s_, user).devices, user.uuid,
+                                                   user.owner, user.head.project))
+        if (parent.device == outer && parent.type == instances::wire_type)
+          port.nested = network_port::nesting{
+              parent.link, parent.host_name,
+              net::parse_number(value_in(device, "vlan"), UINT16_MAX).value_or(0), *hwaddr};
     port.policy = policy_of(device, model_.policy);
     if (port.policy.acls.empty()) port.policy = model_.policy;
     return port;

@@ -2,6 +2,7 @@
 
 #include "actors/host/instance_devices/host_interface.hpp"
 #include "actors/host/instance_devices/nic_filter.hpp"
+#include "actors/host/instance_devices/proxy_address.hpp"
 #include "actors/host/instance_devices/vlans.hpp"
 #include "actors/host/limits/rates.hpp"
 #include "actors/host/qemu/running_vm.hpp"
@@ -9,6 +10,7 @@
 #include "actors/reconcile/vm_spec.hpp"
 #include "actors/state/network_users.hpp"
 #include "actors/state/networks/leases.hpp"
+#include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
@@ -136,7 +138,7 @@ std::vector<nic> nics_of(const state_view& state, const device_map& devices,
               ipv6_address_of(device, n, find_network(state, of, value_in(device, "network"))))
         n.ipv6 = address->text();
     n.mtu = decimal_in(device, "mtu");
-    if (n.mtu.empty() && n.type == "phys")
+    if (n.mtu.empty() && (n.type == "phys" || n.type == "macvlan"))
       n.mtu = decimal_in(
           find_network(state, of, value_in(device, "network")).value_or(network{}).config, "mtu");
     n.queue = decimal_in(device, "queue.tx.length");
@@ -164,7 +166,6 @@ std::vector<std::string> ranges_behind(const string_map& device, const std::stri
   return all;
 }
 
-/// ACLs on a bridge match by address, so a NIC that has its own must keep to its addresses.
 bool has_own_acls(const state_view& state, const string_map& device) {
   return std::any_of(device.begin(), device.end(),
                      [](const auto& item) {
@@ -194,7 +195,10 @@ void add_filter(const state_view& state, const instance& row, const string_map& 
     // A tap does not know its former value, so it could not tell that the key was unset.
     if (n.bridge_mtu.empty() && is_machine(row)) n.bridge_mtu = "1500";
   }
-  const bool has_acls = on && has_own_acls(state, device);
+  // Other NICs' ACLs may trust an address, so a tenant's NIC with ACLs must keep to its own.
+  const bool has_acls =
+      on && has_own_acls(state, device) &&
+      state::is_restricted(state.row<project>({}, {row.head.project.value}).value_or(project{}));
   const auto is_on = [&](const char* key) {
     return has_acls || units::is_true(value_in(device, key));
   };
@@ -237,6 +241,8 @@ void add_host_routing(const string_map& device, nic& n) {
     *tables = value_in(device, prefix + ".host_tables");
     if (const auto extra = value_in(device, prefix + ".host_table"); !extra.empty())
       *tables = "254," + extra;  // 254 is the main table
+    if (const auto vrf = value_in(device, "vrf"); !vrf.empty())
+      append_item(*tables, vrf_table_prefix + vrf);
   }
 }
 
@@ -303,12 +309,44 @@ std::vector<reservation> reservations_of(const state_view& state, const device_m
         !net::nic_address(device, "ipv6.address").empty() ||
         (units::is_true(value_in(on->config, "ipv6.dhcp.stateful")) &&
          (is_wire || units::is_true(value_in(device, "security.ipv6_filtering")) ||
-          has_own_acls(state, device)));
+          has_own_acls(state, device) || state::has_nat_proxy_to(devices, "[::]")));
     const auto address6 = is_reserved ? ipv6_address_of(device, n, on) : std::nullopt;
     all.push_back({n.link, n.device, n.hwaddr, address, mode == "dynamic" ? "" : name,
                    address6 ? address6->text() : ""});
   }
   return all;
+}
+
+/// Returns the address for a NAT proxy device that connects to the wildcard: the first static
+/// address of the instance, or else the first assigned one on a bridge.
+std::optional<net::address> proxy_target(const state_view& state, const instance& row,
+                                         const device_map& devices, const std::vector<nic>& nics,
+                                         bool is_v6) {
+  for (const auto& n : nics)
+    for (const auto& text : units::words(
+             net::nic_address(devices.at(n.device), is_v6 ? "ipv6.address" : "ipv4.address")))
+      if (const auto fixed = net::address::parse(text)) return fixed;
+  for (const auto& n : nics) {
+    if (n.type != "veth") continue;
+    const auto assigned =
+        is_v6 ? ipv6_address_of(devices.at(n.device), n,
+                                find_network(state, row.head.project, n.link))
+              : net::address::parse(value_in(state::leases_of(state, row), n.device));
+    if (assigned) return assigned;
+  }
+  return std::nullopt;
+}
+
+void resolve_proxy_targets(const state_view& state, const instance& row, device_map& devices,
+                           const std::vector<nic>& nics) {
+  for (auto& [name, device] : devices) {
+    if (value_in(device, "type") != "proxy" || !units::is_true(value_in(device, "nat"))) continue;
+    auto& connect = device["connect"];
+    const auto to = parse_proxy_address(connect);
+    if (!to || (to->host != "0.0.0.0" && to->host != "::")) continue;
+    if (const auto target = proxy_target(state, row, devices, nics, to->is_v6()))
+      connect.replace(connect.find(to->host), to->host.size(), target->text());
+  }
 }
 
 /// A running guest keeps its MAC addresses, so filters, routes and DHCP must keep them too.
@@ -339,11 +377,17 @@ void add_nics(const state_view& state, const instance& row, device_map& devices,
     for (const char* family : {"ipv4", "ipv6"})
       for (const auto& one : ranges_behind(devices.at(n.device), family))
         n.routes += (n.routes.empty() ? "" : ",") + one;
+    if (n.type == "macvlan" && is_machine(row))
+      n.host_name = "mac" + sha256_hex(row.uuid + "/" + n.device).substr(0, 12);
     add_filter(state, row, devices.at(n.device), leases, n);
     complete_filter(state, row, n);
     add_way(state, row, devices.at(n.device), leases, n);
   }
   c.reservations = reservations_of(state, devices, row, c.nics, leases);
+  // A nested NIC has no interface of its own; the router of its network connects it.
+  std::erase_if(c.nics,
+                [&](const nic& n) { return !value_in(devices.at(n.device), "nested").empty(); });
+  resolve_proxy_targets(state, row, devices, c.nics);
   if (is_application(c.config)) configure_addresses(state, row, devices, c);
 }
 

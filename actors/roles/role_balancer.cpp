@@ -56,6 +56,7 @@ std::vector<candidate> balancer::candidates(const raft::board_view& board,
     c.name = m.name;
     c.failure_domain = m.failure_domain;
     c.is_witness = m.is_witness;
+    c.is_client = m.is_database_client;
     c.is_online = m.id == with_.self || (is_up(board, m.id) && !m.is_stalled);
     c.is_caught_up = m.id == with_.self;
     for (const auto& p : board.raft.progress)
@@ -77,11 +78,13 @@ void balancer::look() {
   if (left_) return go_on_leaving(board);
   const auto facts = with_.facts();  // keeps `me` valid while the applier replaces the facts
   const auto* me = raft.now == raft::role::leader ? facts->find(with_.self) : nullptr;
-  if (!me || !(me->is_drained || me->is_witness)) return;
+  if (!me || !(me->is_drained || me->is_witness || me->is_database_client)) return;
   // A witness leads only while no server can, and a member that is out of service only while no
   // other member can.
   const auto* next = facts->find(heir(board));
-  if (next && (me->is_drained || !next->is_witness)) with_.let_lead({next->id});
+  if (next &&
+      (me->is_drained || (!next->is_witness && (me->is_witness || !next->is_database_client))))
+    with_.let_lead({next->id});
 }
 
 /// Under load a follower has caught up for an instant only: the raft actor keeps the wish and
@@ -167,10 +170,10 @@ member_id balancer::heir(const raft::board_view& board) const {
   const auto facts = with_.facts();
   const auto leaving = keeper_.leaving(steady_ms());
   member_id best;
-  std::pair<bool, log_index> best_rank;
+  std::tuple<bool, bool, log_index> best_rank;
   for (const auto& p : board.raft.progress) {
     const auto* m = facts->find(p.peer);
-    const std::pair rank(!m || !m->is_witness, p.match);
+    const std::tuple rank(!m || !m->is_witness, !m || !m->is_database_client, p.match);
     if (!raft::is_voter(board.raft.members, p.peer) || !is_up(board, p.peer) || p.condemned ||
         (m && m->is_drained) ||
         std::find(leaving.begin(), leaving.end(), p.peer) != leaving.end() ||

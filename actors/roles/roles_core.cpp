@@ -15,7 +15,7 @@ bool contains(const std::vector<member_id>& ids, member_id id) {
 bool contains(const chosen& all, const candidate& c) {
   return std::find(all.begin(), all.end(), &c) != all.end();
 }
-bool works(const candidate& c) { return c.is_online && !c.is_leaving; }
+bool works(const candidate& c) { return c.is_online && !c.is_leaving && !c.is_client; }
 
 std::size_t voters_for(std::size_t members, std::size_t voters_max) {
   if (members < 3) return 1;
@@ -31,6 +31,7 @@ std::ptrdiff_t count_in(const chosen& all, const std::string& domain) {
 /// Why somebody has lost its place.
 std::string state_of(const candidate* lost) {
   if (!lost) return "which is no longer a member";
+  if (lost->is_client) return "which has the role database-client";
   return lost->is_leaving ? "which is stopping or evacuated" : "which is offline";
 }
 
@@ -90,7 +91,7 @@ private:
 
   /// The only voter, which stops, gives its vote to somebody who can go on alone.
   [[nodiscard]] bool hands_vote_over(const candidate& c) const {
-    return (c.is_leaving || c.is_witness) && now_.voters.size() == 1 &&
+    return (c.is_leaving || c.is_witness || c.is_client) && now_.voters.size() == 1 &&
            std::any_of(members_.begin(), members_.end(), [&](const candidate& other) {
              return other.id != c.id && may_begin_to_vote(other);
            });
@@ -113,6 +114,9 @@ private:
       const auto* next = best(voters_, [&](const candidate& c) {
         return !votes(c) && may_begin_to_vote(c) && (c.losses < 2 || is_at_stake);
       });
+      if (!next)
+        next = best(voters_,
+                    [&](const candidate& c) { return votes(c) && c.is_client && c.is_online; });
       if (!next) next = best(voters_, [&](const candidate& c) { return votes(c); });
       if (!next) break;
       voters_.push_back(next);
@@ -187,7 +191,9 @@ private:
       }
     };
     fill([](const candidate& c) { return works(c); });
-    fill([&](const candidate& c) { return contains(now_.standbys, c.id); });  // it may come back
+    fill([&](const candidate& c) {
+      return contains(now_.standbys, c.id) && !c.is_client;
+    });  // it may come back
   }
 
   /// Newcomers of a set are told in whose place they come, in order; else what is wanted.
@@ -197,7 +203,9 @@ private:
     for (const auto& m : members_) {
       if (std::string_view(role_name(now_, m.id)) == role_name(c.next, m.id)) continue;
       auto& why = reasons_[m.id];
-      if (why.empty() && m.is_leaving)
+      if (why.empty() && m.is_client)
+        why = "it has the role database-client";
+      else if (why.empty() && m.is_leaving)
         why = "it is stopping or evacuated";
       else if (why.empty() && !m.is_online)
         why = "it is offline";

@@ -24,6 +24,8 @@ struct candidate {
   unsigned losses = 0;
   /// A witness is preferred as a voter, but is never the only voter.
   bool is_witness = false;
+  /// The member has the role database-client: it only keeps a vote that nobody else can take.
+  bool is_client = false;
   bool operator==(const candidate&) const = default;
 };
 

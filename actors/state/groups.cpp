@@ -112,7 +112,7 @@ std::vector<cluster_group> all_groups(const state_view& state) {
 bool is_in_group(const member& m, std::string_view group) { return contains(m.groups, group); }
 
 bool is_settable_role(std::string_view role) {
-  return role == "event-hub" || role == "ovn-chassis";
+  return role == "event-hub" || role == "ovn-chassis" || role == "database-client";
 }
 
 status may_erase_group(const state_view& state, const object& row) {
@@ -153,7 +153,8 @@ status may_replace_member(const state_view& state, const object& old, const obje
     if (!is_in_group(after, g))
       if (auto may = check_may_leave(state, before, g); !may) return may;
   for (const auto& r : after.roles)
-    if (!is_settable_role(r))
+    if (!is_settable_role(r) ||
+        (r == "database-client" && state.only<cluster>().value_or(cluster{}).level < levels::sixth))
       return fail(errc::bad_request, "Update roles: Invalid cluster role \"" + r + "\"");
   return ok();
 }

@@ -76,7 +76,9 @@ status check_nic_policy(const state_view& s, const instance& of, const string_ma
   if (!has_own_policy(nic)) return ok();
   if (!is_managed)
     return invalid_nic("\"security.acls\" needs a managed network of type bridge or ovn");
-  if (!kind_of_network(on->type).is_cluster_wide && net::nic_address(nic, "ipv4.address").empty() &&
+  if (!kind_of_network(on->type).is_cluster_wide &&
+      is_restricted(s.row<project>({}, {of.head.project.value}).value_or(project{})) &&
+      net::nic_address(nic, "ipv4.address").empty() &&
       !net::parse_network_config(on->config).ipv4.gateway)
     return invalid_nic(
         "ACLs of a NIC on a bridge without \"ipv4.address\" need the NIC's own "

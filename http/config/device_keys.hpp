@@ -22,6 +22,6 @@ status check_pools_and_networks(const state_view& s, project_id of, const device
 status check_disk_paths(const device_map& devices);
 /// Checks that each proxy device with `nat=true` connects to the static address of a NIC.
 /// @param devices the instance's devices, including those of its profiles
-status check_forwards(const device_map& devices);
+status check_forwards(const state_view& s, project_id of, const device_map& devices);
 
 }  // namespace muster::http

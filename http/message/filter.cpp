@@ -1,8 +1,10 @@
 #include "http/message/filter.hpp"
 
+#include "schemas/basic/units.hpp"
 #include "schemas/json/json_reader.hpp"
 
 #include <algorithm>
+#include <cctype>
 #include <optional>
 #include <re2/re2.h>
 
@@ -15,6 +17,44 @@ constexpr int brackets_max = 32;
 constexpr std::int64_t pattern_memory_max = 1 << 20;
 
 failure wrong(const std::string& why) { return fail(errc::bad_request, "Invalid filter: " + why); }
+
+/// Returns the pattern for a value without anchors, which also matches literally, and may list
+/// alternatives with commas.
+std::string whole_value_pattern(const std::string& value) {
+  auto pattern = "^(?:" + value + "|" + re2::RE2::QuoteMeta(value);
+  if (value.find(',') != value.npos)
+    for (const auto& one : units::words(value)) pattern += "|" + re2::RE2::QuoteMeta(one);
+  return pattern + ")$";
+}
+
+/// Converts "UpdateSource.Protocol" to "update_source.protocol".
+std::string snake_case(const std::string& field) {
+  std::string text;
+  for (const char c : field) {
+    const auto lower = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    if (lower != c && !text.empty() && text.back() != '.') text += '_';
+    text += lower;
+  }
+  return text;
+}
+
+/// Returns the value of a field. The namespace of a key may be abbreviated: "config.u.blah" also
+/// finds "config.user.blah".
+std::string filtered_value(std::string_view json, const std::string& field) {
+  if (auto exact = json_at(json, field)) return *std::move(exact);
+  if (std::isupper(static_cast<unsigned char>(field.front())) != 0)
+    return json_at(json, snake_case(field)).value_or("");
+  const auto first = field.find('.');
+  const auto second = field.find('.', first + 1);
+  if (second == field.npos) return {};
+  const auto object = json_object::parse(std::string(json), json.size());
+  if (!object) return {};
+  for (const auto& [key, value] : object->map(field.substr(0, first)).value_or(string_map{}))
+    if (key.starts_with(field.substr(first + 1, second - first - 1)) &&
+        key.substr(std::min(key.find('.'), key.size())) == field.substr(second))
+      return value;
+  return {};
+}
 
 }  // namespace
 
@@ -114,7 +154,7 @@ struct filter::parser {
     how.set_log_errors(false);
     how.set_case_sensitive(false);
     how.set_max_mem(pattern_memory_max);
-    p->value = std::make_unique<re2::RE2>(says_where ? *value : "^(?:" + *value + ")$", how);
+    p->value = std::make_unique<re2::RE2>(says_where ? *value : whole_value_pattern(*value), how);
     if (!p->value->ok()) return wrong(p->value->error());
     return p;
   }
@@ -146,8 +186,7 @@ bool filter::holds(const std::vector<std::shared_ptr<const part>>& parts, std::s
     if (!p->group.empty())
       is_so = holds(p->group, json);
     else
-      is_so =
-          re2::RE2::PartialMatch(json_at(json, p->field).value_or(""), *p->value) == p->is_equal;
+      is_so = re2::RE2::PartialMatch(filtered_value(json, p->field), *p->value) == p->is_equal;
     is_so = is_so != p->is_not;
     all = p->is_or ? all || is_so : all && is_so;
   }

@@ -48,6 +48,16 @@ bool is_of_own_door(const std::string& origin, const std::string& host, const st
          origin == "http://" + host;
 }
 
+/// An entry of the list is "*", a whole origin, HOST:PORT or HOST.
+bool lists_origin(const std::string& list, const std::string& origin) {
+  const auto authority = origin.substr(origin.rfind('/') + 1);
+  const auto host =
+      authority.substr(0, authority.ends_with(']') ? authority.npos : authority.rfind(':'));
+  return std::ranges::any_of(units::words(text_rules::lower(list)), [&](const std::string& one) {
+    return one == "*" || one == origin || one == authority || one == host;
+  });
+}
+
 /// A link from elsewhere opens the page in a window of its own, which tells that site nothing.
 bool is_link_to_page(const request& r) {
   return r.method == "GET" &&
@@ -384,10 +394,10 @@ bool api::is_foreign(const request& r, bool is_upgrade) const {
   }
   if (origin.empty()) return true;
   const auto config = server_config_now();
-  auto allowed = value_in(config, "core.https_allowed_origin");
+  const auto allowed = value_in(config, "core.https_allowed_origin");
   if (const auto more = value_in(config, "core.https_allowed_websocket_origin");
       is_upgrade && !more.empty())
-    allowed = more;
+    return !lists_origin(more, origin);
   return allowed != "*" && (allowed.empty() || text_rules::lower(allowed) != origin);
 }
 

@@ -3,6 +3,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/net/ports.hpp"
+#include "schemas/net/uplink_config.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/tunnel_keys.hpp"
 
@@ -120,6 +121,17 @@ std::optional<lease_time> lease_time::parse(std::string_view text) {
   if (text == "infinite") return lease_time{0, 's'};
   constexpr std::string_view units = "smhdwSMHDW";
   constexpr unsigned count_max = 1U << 30;
+  // "1h30m" becomes seconds.
+  if (const auto end = text.find_first_of("hm");
+      end != text.npos && end + 1 < text.size() && text.size() <= 32) {
+    const auto first = parse_number(text.substr(0, end), 100'000, number_syntax::lenient);
+    const auto rest = parse(text.substr(end + 1));
+    if (!first || !rest || rest->count == 0 || rest->count > 100'000 ||
+        !(text.ends_with('m') || text.ends_with('s')))
+      return std::nullopt;
+    return lease_time{
+        *first * (text[end] == 'h' ? 3600 : 60) + rest->count * (rest->unit == 'm' ? 60 : 1), 's'};
+  }
   const auto unit = text.empty() ? units.npos : units.find(text.back());
   if (unit != units.npos) text.remove_suffix(1);
   const auto count = parse_number(text, count_max, number_syntax::lenient).value_or(0);
@@ -144,6 +156,7 @@ network_config parse_network_config(const string_map& config) {
   parsed.ipv4 = read.family("ipv4");
   parsed.ipv6 = read.family("ipv6");
   parsed.dhcp_ranges = read.list("ipv4.dhcp.ranges", parse_dhcp_ranges);
+  parsed.dhcp6_ranges = read.list("ipv6.dhcp.ranges", parse_ranges6);
   parsed.dhcp_gateway = read.value("ipv4.dhcp.gateway", parse_address4);
   parsed.announces_gateway = value_in(config, "ipv4.dhcp.gateway") != "none";
   parsed.dhcp_routes = read.list("ipv4.dhcp.routes", parse_dhcp_routes);

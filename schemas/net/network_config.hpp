@@ -81,6 +81,7 @@ struct network_config {
   family_config ipv4;
   family_config ipv6;
   std::vector<range> dhcp_ranges;
+  std::vector<range> dhcp6_ranges;
   std::optional<address> dhcp_gateway;
   bool announces_gateway = true;
   std::vector<dhcp_route> dhcp_routes;

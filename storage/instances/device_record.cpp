@@ -69,7 +69,11 @@ constexpr std::string nic::* later_nic_texts[]{&nic::filter,
                                                &nic::qdisc_attachment,
                                                &nic::own6,
                                                &nic::gateway6,
-                                               &nic::ipvlan_addresses};
+                                               &nic::ipvlan_addresses,
+                                               &nic::ingress_bucket,
+                                               &nic::ingress_burst,
+                                               &nic::egress_bucket,
+                                               &nic::egress_burst};
 constexpr std::string disk::* disk_texts[]{&disk::device,    &disk::directory, &disk::path,
                                            &disk::host_path, &disk::below,     &disk::node};
 constexpr bool disk::* disk_flags[]{&disk::is_read_only, &disk::is_recursive, &disk::is_shifted,

@@ -59,3 +59,4 @@ endforeach()
 
 muster_server_test(trial_crowd_latency crowd_latency TIER long PROPERTIES RUN_SERIAL TRUE)
 muster_server_test(trial_uplink_timing uplink_timing TIER long PROPERTIES RUN_SERIAL TRUE)
+muster_server_test(trial_network_details network_details_trial TIER long PROPERTIES FIXTURES_REQUIRED incus_client)

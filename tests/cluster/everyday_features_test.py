@@ -212,9 +212,10 @@ class EverydayFeatures(WithImage):
         events = WebSocket.unix(self.cluster[0].socket, "/1.0/events?type=network-acl")
         self.addCleanup(events.close)
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as lines:
-            for line in (b"", b"<29> ovs|ovn-controller|00017|acl_log|INFO|dropped"):
+            for line in (b"", b"<29> ovs|ovn-controller|00017|acl_log|WARN|dropped"):
                 lines.sendto(line, path)
-        self.assertEqual(wait_for(lambda: next_event(events).get("message")), "dropped")
+        self.assertEqual(wait_for(lambda: next_event(events)),
+                         {"message": "dropped", "level": "warning", "context": {"application": "ovn-controller", "sequence": "00017"}})
 
     def test_proxy_protocol_from_a_trusted_proxy_sets_the_requestor_address(self) -> None:
         key = "core.https_trusted_proxy"

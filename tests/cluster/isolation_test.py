@@ -29,7 +29,7 @@ class Isolation(HostsTest):
             (f"{LINK}.1", 53), (f"{LINK}.1", 22), (f"{LINK}.2", 22), (private.address, 80), (OUTSIDE, 7000), (f"{LINK}.1", 8080))]
 
     def test_a_tenant_reaches_no_member_or_private_network_until_isolation_is_disabled(self):
-        private_bridge = {"name": "private", "config": {"ipv4.address": "10.30.0.1/24", "ipv4.nat": "true", "dns.mode": "none"}}
+        private_bridge = {"name": "private", "config": {"ipv4.address": "10.30.0.1/24", "ipv4.nat": "true", "raw.dnsmasq": "port=0"}}
         self.create("/1.0/networks", private_bridge)
         private = self.launch("private", self.n1, "private", ports=[8080, 80])
         self.forward("private", f"{LINK}.1", [8080], private.address)
@@ -37,7 +37,7 @@ class Isolation(HostsTest):
         self.serve(self.n2, 22)
         self.serve(self.outside, 7000)
         networks = {"own": self.create("/1.0/networks", {"name": "own", "config": OWN}, "shop"), "lan": self.overlay(),
-                    "br0": self.bridge({"dns.mode": "none"})}
+                    "br0": self.bridge({"raw.dnsmasq": "port=0"})}
         for name, url in networks.items():
             with self.subTest(network=name):
                 container = self.launch("on-" + name, self.n1, name, project="shop")

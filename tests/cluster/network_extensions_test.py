@@ -28,6 +28,14 @@ def solicit(container):
     return (socket.inet_ntop(socket.AF_INET6, option[:16]), int.from_bytes(option[20:24], "big")) if option else None
 
 
+def dhcp_values(container, variables):
+    script = f"{container.cluster.folder}/print-lease"
+    with open(script, "w", encoding="ascii") as file:
+        file.write(f'#!/bin/sh\n[ "$1" != bound ] || echo {variables}\n')
+    container.run("chmod", "+x", script)
+    return container.run("busybox", "udhcpc", "-i", "eth0", "-nq", "-t", "30", "-T", "1", "-s", script).strip()
+
+
 def prefixes(container):
     return {f"{one['local']}/{one['prefixlen']}" for link in container.ip("addr", "show", "scope", "global") for one in link["addr_info"] if one}
 
@@ -41,13 +49,6 @@ class NetworkExtensions(UplinkTest):
         container.change_state("start")
         return container.find()
 
-    def dhcp_values(self, container, variables):
-        script = f"{self.cluster.folder}/print-lease"
-        with open(script, "w", encoding="ascii") as file:
-            file.write(f'#!/bin/sh\n[ "$1" != bound ] || echo {variables}\n')
-        container.run("chmod", "+x", script)
-        return container.run("busybox", "udhcpc", "-i", "eth0", "-nq", "-t", "30", "-T", "1", "-s", script).strip()
-
     def add_chain(self, namespace, chain):
         namespace.run("nft", f"add table inet test; delete table inet test; table inet test {{ chain test {{ {chain}; }}; }}")
         self.addCleanup(namespace.run, "nft", "add table inet test; delete table inet test")
@@ -55,7 +56,7 @@ class NetworkExtensions(UplinkTest):
     def test_leases_have_the_configured_expiry(self):
         self.bridge({"ipv4.dhcp.expiry": "5m", "ipv6.address": "fd42:1::1/64", "ipv6.dhcp.stateful": "true", "ipv6.dhcp.expiry": "7m"})
         container = self.start({"network": "br0"})
-        self.assertEqual(self.dhcp_values(container, "$lease"), "300")
+        self.assertEqual(dhcp_values(container, "$lease"), "300")
         self.assertEqual(wait_for(lambda: solicit(container), 30, 0.1)[1], 420)
 
     def test_a_bridge_without_firewall_keeps_nat_in_the_configured_order(self):
@@ -144,7 +145,7 @@ class NetworkExtensions(UplinkTest):
     def test_overlay_dhcp_gives_single_addresses_and_can_be_turned_off(self):
         url = self.overlay({"ipv6.address": "fd42:2::1/64", "ipv4.l3only": "true", "ipv6.l3only": "true", "ipv6.dhcp.stateful": "true"})
         container, other = self.start({"network": "lan"}), self.start({"network": "lan"}, "c2")
-        self.assertEqual(self.dhcp_values(container, "$mask $staticroutes"), "32 10.7.0.1/32 0.0.0.0 0.0.0.0/0 10.7.0.1")
+        self.assertEqual(dhcp_values(container, "$mask $staticroutes"), "32 10.7.0.1/32 0.0.0.0 0.0.0.0/0 10.7.0.1")
         self.assertEqual(prefixes(container), {wait_for(lambda: solicit(container), 30, 0.1)[0] + "/128"})
         other.serve(80)
         self.eventually(lambda: container.reaches(address6(other), 80), "c2")
@@ -250,6 +251,8 @@ class NetworkExtensions(UplinkTest):
             container = self.start(nic, name, config)
             self.assertEqual(prefixes(container), {nic["ipv4.address"], nic["ipv6.address"]})
             self.assertEqual(gateways(container), [nic["ipv4.gateway"], nic["ipv6.gateway"]])
+            if "network" in way:
+                self.assertIn(f"192.0.2.53\nnameserver 10.{number}.0.1", self.api.get(container.url("/files") + "&path=/etc/resolv.conf").body.decode())
             for gateway in gateways(container) if "network" in way else ():
                 self.eventually(lambda container=container, gateway=gateway: container.resolve(gateway, f"{container.name}.incus"), f"10.{number}.0.50")
             with self.assertRaisesRegex(AssertionError, "already defined on another NIC"):

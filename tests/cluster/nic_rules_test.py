@@ -110,10 +110,11 @@ class NicRules(HostsTest):
         a.set_nic({"security.ipv4_filtering": "true", "security.ipv6_filtering": "true", "ipv6.routes": "2001:db8:0:10::/60"})
         self.assertFalse(self.frame_arrives(a, b, EXPERIMENTAL_ETHER_TYPE, bytes(50)))
 
-    def test_a_nic_with_acls_cannot_send_or_receive_with_a_spoofed_address(self):
+    def test_a_restricted_nic_with_acls_cannot_send_or_receive_with_a_spoofed_address(self):
+        self.cluster.tenant("shop", {"features.networks": "false"})
         self.bridge({"ipv6.address": "fd42:20::1/64"})
         a = self.launch("a", self.n1, "br0", {"ipv4.address": "10.20.0.10", "ipv6.address": "fd42:20::10", **{
-            f"security.acls.default.{direction}.action": "allow" for direction in ("ingress", "egress")}}, ports=[80])
+            f"security.acls.default.{direction}.action": "allow" for direction in ("ingress", "egress")}}, ports=[80], project="shop")
         b = self.launch("b", self.n1, "br0", PEER, ports=[80])
         for container, address in ((a, "fd42:20::10"), (b, "fd42:20::11")):
             container.run("ip", "addr", "add", f"{address}/64", "dev", "eth0", "nodad")

@@ -79,7 +79,7 @@ class Lan(unittest.TestCase):
         self.assertFalse(self.reaches("a", "10.7.0.99"))
         self.assertTrue(self.reaches("a", f"{LINK}.2"))  # outbound traffic leaves through the container's own member
         leases = self.unix.get("/1.0/networks/lan/leases").metadata
-        self.assertEqual({(x["hostname"], x["address"]) for x in leases if x["type"] != "gateway"},
+        self.assertEqual({(x["hostname"], x["address"]) for x in leases if x["type"] != "gateway" and "." in x["address"]},
                          set(self.addresses.items()))
 
     def test_rules_of_acls_apply_on_all_members(self) -> None:

@@ -5,7 +5,7 @@ import os
 import unittest
 
 from clients import (answer_of, make_certificate, make_certificate_between, raw_tls, raw_unix, trust, web_socket)
-from loopback import Cluster, WebSocket, upload_image, wait_for
+from loopback import Cluster, upload_image, wait_for
 
 ORIGIN = "Origin: https://evil.example\r\n"
 
@@ -217,7 +217,7 @@ class Rights(unittest.TestCase):
             answer = ask()
             told = [value or None for value in values] if status == 200 else [None] * 4
             self.assertEqual((answer.status, seen(answer)), (status, told))
-        for value, is_let in ((site, True), ("", False)):
+        for value, is_let in ((site, True), (f"https://a.example, {site}", True), ("site.example", True), ("example", False), ("", False)):
             self.node.unix().done("PATCH", "/1.0", {"config": {"core.https_allowed_websocket_origin": value}})
             opened = web_socket(raw_tls(self.node, *self.pairs["full"]), "/1.0/events", f"Origin: {site}\r\n")
             self.assertEqual(opened != 403, is_let, value)

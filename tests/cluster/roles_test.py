@@ -61,6 +61,12 @@ class Roles(unittest.TestCase):
             wait_for(lambda: counts(c[0]) == (5, 0, 0))
             client.done("PATCH", "/1.0", {"config": {"cluster.max_voters": "3", "cluster.max_standby": "1"}})
             wait_for(lambda: counts(c[0]) == (3, 1, 1))
+            roles = lambda: {one["server_name"]: one["roles"] for one in client.done("GET", "/1.0/cluster/members?recursion=1")}
+            for role in ("database-standby", "database-leader"):
+                name, had = wait_for(lambda: next((item for item in roles().items() if role in item[1]), None))
+                client.done("PATCH", f"/1.0/cluster/members/{name}", {"roles": [one for one in had if one == "database"] + ["database-client"]})
+                wait_for(lambda: roles()[name] == ["database-client"])
+            wait_for(lambda: counts(c[0]) == (3, 0, 0))
 
     def test_voters_stand_in_different_failure_domains(self):
         with Cluster(6) as c:

@@ -67,6 +67,27 @@ class KernelNetworks(unittest.TestCase):
         self.check_before_and_after_restart(f"for n in 10 11 12 13; do ip addr add 10.0.$n.2/24 dev v$n; {PING} 10.0.$n.1; done")
         self.plug()
         self.assertEqual(self.done("GET", "/1.0/networks/thirteen/state")["vlan"], {"lower_device": "up0", "vid": 13})
+        self.assertNotIn("up0.12", self.guest.run("ip link"))
+
+    def test_a_routed_nic_joins_its_vrf(self):
+        self.guest.run("ip link add blue up type vrf table 77")
+        self.plug(eth0={"nictype": "routed", "vrf": "blue", "ipv4.address": "192.0.2.1", "ipv6.address": "fd42::1", "ipv4.routes": "198.51.100.0/24",
+                        "ipv6.routes": "fd43::/64"})
+        self.check_before_and_after_restart(f"{PING} 169.254.0.1")
+        self.assertIn("198.51.100.0/24 via 192.0.2.1", self.guest.run("ip route show vrf blue"))
+        self.assertNotIn("192.0.2.1", self.guest.run("ip route"))
+
+    def test_a_nested_nic_reaches_its_network_through_a_vlan_of_its_parent(self):
+        for name, subnet in (("outer", 7), ("inner", 8)):
+            self.network(name, "ovn", {"ipv4.address": f"10.{subnet}.0.1/24", "ipv4.nat": "true"})
+        nested = lambda network, vlan: {"network": network, "name": "", "nested": "eth0", "vlan": str(vlan), "hwaddr": f"02:00:00:00:00:0{vlan}"}
+        self.plug(eth0={"network": "outer"}, a={**nested("outer", 7), "ipv4.address": "10.7.0.9"}, b={**nested("inner", 8), "ipv4.address": "10.8.0.9"})
+        self.check_before_and_after_restart(
+            "for n in 7 8; do ip link add v$n up address 02:00:00:00:00:0$n link eth0 type vlan id $n; "
+            "busybox udhcpc -i v$n -nq -t30 -s /bin/true 2>&1 | grep 10.$n.0.9; ip addr add 10.$n.0.9/24 dev v$n; "
+            "busybox ping -c5 -w60 10.$n.0.1; done")
+        self.plug(eth0={"network": "outer"})
+        self.inside("for n in $(seq 30); do busybox ping -c1 -w2 10.8.0.1 || exit 0; sleep 1; done; false")
 
     def test_gvrp_registers_the_vlans_of_nics_and_networks(self):
         self.network("mv", "macvlan", {"vlan": "21", "gvrp": "true"}, {"parent": "up0"})

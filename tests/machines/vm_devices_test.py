@@ -28,7 +28,7 @@ DISK_KEYS = {
     "size.state": ("1GiB", APPLIED), "source": ("spare", PENDING), "wwn": ("0x5000c50015ea71ac", PENDING), "dependent": ("false", APPLIED)}
 NIC_KEYS = {
     "boot.priority": ("3", PENDING), "host_name": ("renamed0", APPLIED), "hwaddr": ("02:00:00:00:00:42", PENDING),
-    "io.bus": ("e1000", PENDING),
+    "io.bus": ("e1000", PENDING), "nested": ("eth9", REFUSED), "vrf": ("blue", REFUSED),
     "ipv4.address": ("10.91.0.77", APPLIED), "ipv4.routes": ("198.51.100.0/24", APPLIED), "ipv4.routes.external": ("203.0.113.0/24", APPLIED),
     "ipv6.address": ("fd42:91::77", APPLIED), "ipv6.routes": ("2001:db8:1::/64", APPLIED), "ipv6.routes.external": ("2001:db8:2::/64", APPLIED),
     "limits.egress": ("90Mbit", APPLIED), "limits.ingress": ("80Mbit", APPLIED), "limits.max": ("70Mbit", APPLIED), "limits.priority": ("1", APPLIED),

@@ -62,9 +62,9 @@ class VmExtensions(unittest.TestCase):
     def test_the_agent_is_not_asked_for_the_state_if_its_metrics_are_off(self):
         wait_for(lambda: self.cluster.shown("v1", "/state")["processes"] > 0, 60)
         metrics = lambda: self.cluster.owner("v1").unix().get("/1.0/metrics").body.decode()
-        wait_for(lambda: 'mountpoint="/",name="v1"' in metrics(), 60)
+        wait_for(lambda: 'fstype="ext4",mountpoint="/",name="v1"' in metrics(), 60)
         self.incus("config", "set", "v1", "security.agent.metrics=false")
-        self.assertNotIn('mountpoint="/",name="v1"', metrics())
+        self.assertNotIn('fstype="ext4",mountpoint="/",name="v1"', metrics())
         state = self.cluster.shown("v1", "/state")
         self.assertEqual((state["processes"], state["memory"]["total"], state["memory"]["usage"] > 0), (-1, 192 << 20, True))
 

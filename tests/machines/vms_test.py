@@ -250,7 +250,7 @@ class VirtualMachines(unittest.TestCase):
                                 ("is shared by virtiofs", *add, "disk", "source=/tmp", "path=/x", "io.bus=nvme"),
                                 ("Is a directory", *add, "disk", "source=/tmp"),
                                 ("do not support devices of type unix-char", *add, "unix-char", "path=/dev/null"),
-                                ("type macvlan", *add, "nic", "nictype=macvlan", "parent=eth0"),
+                                ("type physical", *add, "nic", "nictype=physical", "parent=eth0"),
                                 ("containers only support file system", "config", "device", "add", "c1", "x", "disk", "source=cloud-init:config")]:
             self.refused(why, *arguments)
         self.incus("project", "create", "few", "-c", "limits.virtual-machines=0", "-c", "features.images=false", "-c", "features.profiles=false")

@@ -165,7 +165,8 @@ BOOST_AUTO_TEST_CASE(a_bridge_says_what_its_configuration_wants) {
                    {"ipv4.dhcp.routes", "10.9.0.0/16, 10.1.2.3"},
                    {"dns.mode", "none"}}) ==
              "--dhcp-range=10.1.2.5,10.1.2.9,5m --dhcp-range=10.1.2.20,10.1.2.29,5m "
-             "--dhcp-option-force=121,10.9.0.0/16,10.1.2.3 --interface=br0 --port=0 ");
+             "--dhcp-option-force=121,10.9.0.0/16,10.1.2.3 --interface=br0 "
+             "--dhcp-fqdn --domain=invalid --dhcp-option=15 ");
   BOOST_TEST(said({{"ipv4.address", "10.1.2.1/24"},
                    {"ipv4.dhcp", "false"},
                    {"ipv6.address", "fd42::1/64"}}) ==

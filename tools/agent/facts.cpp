@@ -8,8 +8,10 @@
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <set>
+#include <sys/statvfs.h>
 #include <sys/utsname.h>
 #include <unistd.h>
+#include <vector>
 
 namespace muster::agent {
 
@@ -43,6 +45,45 @@ std::string memory_line() {
          std::to_string(total) + "\n";
 }
 
+/// Returns the words of each line of a file.
+std::vector<std::vector<std::string>> rows_in(const std::string& path) {
+  std::vector<std::vector<std::string>> rows(1);
+  std::string word;
+  for (const char c : text_of(path)) {
+    if (c != ' ' && c != '\n') {
+      word += c;
+      continue;
+    }
+    if (!word.empty()) rows.back().push_back(word);
+    word.clear();
+    if (c == '\n') rows.emplace_back();
+  }
+  return rows;
+}
+
+/// Only local file systems are measured, because others could block.
+std::string metric_lines() {
+  auto all = "oom_kills " + value_after(text_of("/proc/vmstat"), "oom_kill ") + "\n";
+  for (const auto& row : rows_in("/proc/meminfo"))
+    if (row.size() >= 2)
+      all += "meminfo " + row[0].substr(0, row[0].find(':')) + " " +
+             std::to_string(std::strtoull(row[1].c_str(), nullptr, 10)
+                            << (row.back() == "kB" ? 10 : 0)) +
+             "\n";
+  int left = 32;
+  for (const auto& row : rows_in("/proc/mounts")) {
+    struct statvfs space{};
+    if (row.size() < 3 || (row[1] != "/" && !row[0].starts_with("/dev/")) || row[2] == "squashfs" ||
+        --left < 0 || ::statvfs(row[1].c_str(), &space) != 0)
+      continue;
+    all += "filesystem " + row[0] + " " + row[2] + " " + row[1];
+    for (const auto blocks : {space.f_blocks, space.f_bfree, space.f_bavail})
+      all += " " + std::to_string(blocks * space.f_frsize);
+    all += "\n";
+  }
+  return all;
+}
+
 std::string interface_line(const ifaddrs& one) {
   const std::string name = one.ifa_name;
   auto line = "interface " + name + ((one.ifa_flags & IFF_UP) != 0 ? " 1" : " 0") +
@@ -50,6 +91,9 @@ std::string interface_line(const ifaddrs& one) {
   for (const char* file : {"mtu", "statistics/rx_bytes", "statistics/tx_bytes",
                            "statistics/rx_packets", "statistics/tx_packets", "address"})
     line += " " + value_after(text_of("/sys/class/net/" + name + "/" + file), "");
+  line += "\nerrors " + name;
+  for (const char* file : {"rx_errors", "tx_errors", "rx_dropped", "tx_dropped"})
+    line += " " + value_after(text_of("/sys/class/net/" + name + "/statistics/" + file), "");
   return line + "\n";
 }
 
@@ -109,7 +153,7 @@ std::string facts() {
          "system os " + value_after(release, "NAME=") + "\nsystem os_version " +
          value_after(release, "VERSION_ID=") + "\nsystem kernel_version " + system.release +
          "\nsystem hostname " + system.nodename + "\nsystem fqdn " +
-         canonical_name(system.nodename) + "\n";
+         canonical_name(system.nodename) + "\n" + metric_lines();
 }
 
 }  // namespace muster::agent

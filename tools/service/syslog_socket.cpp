@@ -14,19 +14,11 @@ namespace {
 
 constexpr std::size_t line_bytes_max = 8192;
 
-/// Returns the message of a syslog line: `text` for `<29> switch|program|00017|acl_log|INFO|text`.
-/// A line in another format loses only its priority prefix.
+/// Returns a syslog line without its priority prefix and line end.
 std::string text_of(std::string_view line) {
   while (!line.empty() && (line.back() == '\n' || line.back() == '\0')) line.remove_suffix(1);
   if (line.starts_with('<')) line.remove_prefix(std::min(line.find('>') + 1, line.size()));
-  constexpr int fields_before = 5;
-  auto rest = line;
-  for (int i = 0; i < fields_before; ++i) {
-    const auto bar = rest.find('|');
-    if (bar == std::string_view::npos) return std::string(line);
-    rest.remove_prefix(bar + 1);
-  }
-  return std::string(rest);
+  return std::string(line);
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <cstring>
 #include <filesystem>
+#include <set>
 #include <sys/file.h>
 
 namespace muster::instances {
@@ -89,13 +90,25 @@ result<translation> parse_translation(const std::string& listen, const std::stri
   if (auto valid = check_proxy(listen, connect); !valid) return valid.error();
   const auto from = *parse_proxy_address(listen);
   const auto to = *parse_proxy_address(connect);
-  if (!from.address || !to.address || from.is_v6() || to.is_v6())
-    return fail(errc::bad_request, R"(With "nat" both ends are IPv4, and of the same protocol)");
+  if (!from.address || !to.address || from.is_v6() != to.is_v6())
+    return fail(errc::bad_request,
+                R"(With "nat" both addresses must have the same IP version and protocol)");
   const bool is_udp = from.how == proxy_address::kind::udp;
   translation t{is_udp ? net::transport::udp : net::transport::tcp, *from.address, *to.address};
   for (std::size_t i = 0; i < from.ports.size(); ++i)
     t.ports.try_emplace(from.ports[i], to.ports[to.ports.size() == 1 ? 0 : i]);
   return t;
+}
+
+bool is_wildcard(const net::address& address) { return address == net::address{address.family}; }
+
+std::string nft_family_of(const net::address& address) { return address.is_v4() ? "ip" : "ip6"; }
+
+/// Returns the nft match for the packets to a listen address. Loopback traffic cannot be forwarded.
+std::string listen_match(const net::address& listen) {
+  const auto field = nft_family_of(listen) + " daddr ";
+  if (!is_wildcard(listen)) return field + listen.text();
+  return field + (listen.is_v4() ? "!= 127.0.0.0/8" : "!= ::1") + " fib daddr type local";
 }
 
 /// Deletes the tracked UDP flows to a proxy device's listen address. A flow would otherwise keep
@@ -106,9 +119,16 @@ status delete_flows(const device_rules& rules, bool keeps_correct_flows) {
   const auto t = parse_translation(rules.subject.substr(0, space), rules.subject.substr(space + 1));
   if (!t) return t.error();
   if (t->protocol != net::transport::udp) return ok();
+  std::set listened{t->listen};
+  if (is_wildcard(t->listen)) {
+    const auto own = host_net::addresses({});
+    if (!own) return own.error();
+    for (const auto& one : *own)
+      if (one.value.host.family == t->listen.family) listened.insert(one.value.host);
+  }
   return host_net::delete_tracked_connections({}, [&](const host_net::tracked_connection& flow) {
     const auto port = t->ports.find(flow.destination.port);
-    return flow.protocol == t->protocol && flow.destination.address == t->listen &&
+    return flow.protocol == t->protocol && listened.contains(flow.destination.address) &&
            port != t->ports.end() &&
            !(keeps_correct_flows && flow.target == host_net::endpoint{t->target, port->second});
   });
@@ -118,8 +138,9 @@ status delete_flows(const device_rules& rules, bool keeps_correct_flows) {
 /// replies through the host, or the replies would not come from the address that the client
 /// connected to.
 std::string hairpin_rules(const container& c, const net::address& target) {
-  const auto rest = "ip daddr " + target.text() + " ct status dnat masquerade\n";
-  auto rules = "ip saddr " + target.text() + " " + rest;
+  const auto rest =
+      nft_family_of(target) + " daddr " + target.text() + " ct status dnat masquerade\n";
+  auto rules = nft_family_of(target) + " saddr " + target.text() + " " + rest;
   for (const auto& n : c.nics)
     if (const auto bridge = net::interface_name::parse(n.link); bridge && n.type == "veth")
       rules += "iifname " + in_quotes(bridge->text()) + " oifname " + in_quotes(bridge->text()) +
@@ -211,7 +232,8 @@ status stored_rules::remove(rules_kind of, const std::string& device) const {
 
 host_net::table_name table_of(const std::string& directory, const device_rules& rules) {
   if (rules.of == rules_kind::filter) return {"bridge", "incus"};
-  return {"ip", "muster_" + sha256_hex(directory + "/" + rules.device).substr(0, 12)};
+  return {rules.subject.find('[') == std::string::npos ? "ip" : "ip6",
+          "muster_" + sha256_hex(directory + "/" + rules.device).substr(0, 12)};
 }
 
 status delete_misdirected_flows(const device_rules& rules) { return delete_flows(rules, true); }
@@ -237,6 +259,10 @@ result<device_rules> filter_of(const container& c, const nic& n, const std::stri
 result<device_rules> forward_of(const container& c, const proxy& p) {
   const auto t = parse_translation(p.listen, p.connect);
   if (!t) return t.error();
+  if (is_wildcard(t->target))
+    return fail(errc::refused, "The proxy device " + in_quotes(p.device) +
+                                   " has no target: give a NIC of the instance a static address");
+  const auto target = t->target.is_v4() ? t->target.text() : "[" + t->target.text() + "]";
   auto ends = p.listen + "\t" + p.connect;
   std::erase(ends, ' ');
   std::ranges::replace(ends, '\t', ' ');
@@ -244,11 +270,10 @@ result<device_rules> forward_of(const container& c, const proxy& p) {
   const auto table = table_of(container_directory(c.data_dir, c.id), rules);
   std::string translations;
   for (const auto& [from, to] : t->ports)
-    translations += "ip daddr " + t->listen.text() + " " + net::text_of(t->protocol) + " dport " +
-                    std::to_string(from) + " dnat to " + t->target.text() + ":" +
-                    std::to_string(to) + "\n";
-  rules.commands = table_deletion(table) + "table ip " + table.name + " {\nchain passed_on {\n" +
-                   translations +
+    translations += listen_match(t->listen) + " " + net::text_of(t->protocol) + " dport " +
+                    std::to_string(from) + " dnat to " + target + ":" + std::to_string(to) + "\n";
+  rules.commands = table_deletion(table) + "table " + table.family + " " + table.name +
+                   " {\nchain passed_on {\n" + translations +
                    "}\nchain coming { type nat hook prerouting priority dstnat; jump passed_on; }\n"
                    "chain own { type nat hook output priority -100; jump passed_on; }\n"
                    "chain leaving { type nat hook postrouting priority srcnat;\n" +

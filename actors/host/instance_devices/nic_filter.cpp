@@ -50,13 +50,18 @@ std::string v4_source_rules(const std::vector<net::prefix>& all) {
          sent("ip saddr != " + prefix_or_set(all) + " drop");
 }
 
-std::string v6_source_rules(const std::vector<net::prefix>& all) {
+std::string v6_source_rules(const std::vector<net::prefix>& all, const net::mac_address& hwaddr) {
   if (all.empty()) return sent("ether type ip6 drop");
+  const auto link_local = net::eui64(*net::prefix::parse("fe80::/64"), hwaddr);
   std::string foreign_target;
   for (const auto& one : all) foreign_target += target_outside(one);
   return sent("ip6 saddr fe80::/10 ip6 daddr ff02::1:2 udp dport 547 accept") +
          sent("ip6 saddr { ::, fe80::/10 } icmpv6 type { 133, 135, 143 } accept") +
-         sent("icmpv6 type 134 drop") + sent("icmpv6 type 136" + foreign_target + " drop") +
+         sent("icmpv6 type 134 drop") +
+         sent("ip6 saddr " + link_local.text() + " icmpv6 type 136 @nh,384,128 " +
+              hex_number(link_local.bytes.data(), link_local.bytes.size()) + " accept") +
+         sent("icmpv6 type 136" + foreign_target + " drop") +
+         sent("ip6 saddr " + link_local.text() + " accept") +
          sent("ip6 saddr != " + prefix_or_set(all) + " drop");
 }
 
@@ -106,7 +111,7 @@ std::string filter_rules(const nic_filter& filter) {
       sent("ether saddr != " + mac + " drop") + sent("arp saddr ether != " + mac + " drop") +
       sent("icmpv6 type 136 @nh,528,48 != " + hex_number(bytes.data(), bytes.size()) + " drop");
   if (filter.v4) text += v4_source_rules(*filter.v4);
-  if (filter.v6) text += v6_source_rules(*filter.v6);
+  if (filter.v6) text += v6_source_rules(*filter.v6, filter.hwaddr);
   if (filter.v4 || filter.v6) text += sent(other_ether_types(filter));
   return filter.checks_destination ? text + destination_rules(filter) : text;
 }

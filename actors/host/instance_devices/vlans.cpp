@@ -11,6 +11,8 @@ namespace muster::instances {
 
 namespace {
 
+constexpr const char* exclusive_vlan_alias = "muster: VLAN of a physical NIC";
+
 std::string vlan_parent(const nic& n) { return n.vlan.substr(0, n.vlan.rfind('.')); }
 std::string vlan_number(const nic& n) { return n.vlan.substr(n.vlan.rfind('.') + 1); }
 
@@ -40,6 +42,9 @@ status ensure_vlan_link(nic n) {
                                  {"link", vlan_parent(n), "type", "vlan", "id", vlan_number(n)});
   if (made) {
     if (auto kept = keep_host_out_of_vlan(n); !kept) return kept;
+    if (n.type == "phys")
+      if (auto marked = host_net::set_link({}, n.link, {"alias", exclusive_vlan_alias}); !marked)
+        return marked;
   } else if (const auto there = read_interface({}, n.link);
              !there || std::to_string(there->tag) != vlan_number(n)) {
     return made;
@@ -112,6 +117,13 @@ status configure_bridge_port(const nic& n) {
         !set)
       return set;
   return join_vlan(n);
+}
+
+status delete_exclusive_vlan(const std::string& name) {
+  const auto link = read_interface({}, name);
+  return link && link->kind == "vlan" && link->alias == exclusive_vlan_alias
+             ? delete_interface({}, name)
+             : ok();
 }
 
 }  // namespace muster::instances

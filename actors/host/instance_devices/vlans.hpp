@@ -3,7 +3,7 @@
 #include "schemas/box/container.hpp"
 
 /// Sets up the VLANs of NICs. A bridged NIC's port joins the VLAN. Other NICs use the parent's VLAN
-/// interface, which is shared and never removed.
+/// interface, which is removed only if it was created for a physical NIC.
 namespace muster::instances {
 
 /// Assigns the NIC to the VLAN whose id is `text`; empty means no VLAN. Does no I/O.
@@ -27,5 +27,8 @@ status join_vlan(const nic& n);
 /// Applies the isolation and the VLAN of a NIC whose host side has just become a port of its
 /// bridge.
 status configure_bridge_port(const nic& n);
+
+/// Deletes the host interface if it is a VLAN that was created for a physical NIC.
+status delete_exclusive_vlan(const std::string& name);
 
 }  // namespace muster::instances

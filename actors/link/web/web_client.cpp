@@ -75,8 +75,9 @@ result<reply> perform(CURL* handle, const char* protocols, const std::string& ad
   curl_easy_setopt(handle, CURLOPT_NOSIGNAL, 1L);
   curl_easy_setopt(handle, CURLOPT_QUICK_EXIT, 1L);  // the timeout also covers name resolution
   curl_easy_setopt(handle, CURLOPT_TIMEOUT, with.timeout.count());
+  const auto& proxy = where.scheme == "https" ? with.proxy : with.http_proxy;
   curl_easy_setopt(handle, CURLOPT_PROXY,
-                   where.scheme == "https" && !where.is_loopback() ? with.proxy.c_str() : "");
+                   where.is_http() && !where.is_loopback() ? proxy.c_str() : "");
   curl_easy_setopt(handle, CURLOPT_NOPROXY, with.unproxied_hosts.c_str());
   curl_easy_setopt(handle, CURLOPT_WRITEFUNCTION, append_reply);
   curl_easy_setopt(handle, CURLOPT_WRITEDATA, &received.body);
@@ -131,7 +132,9 @@ bool url::is_loopback() const {
 }
 
 client_options client_options::from(const string_map& config) {
-  return {value_in(config, "core.proxy_https"), value_in(config, "core.proxy_ignore_hosts")};
+  return {.proxy = value_in(config, "core.proxy_https"),
+          .unproxied_hosts = value_in(config, "core.proxy_ignore_hosts"),
+          .http_proxy = value_in(config, "core.proxy_http")};
 }
 
 result<reply> get(const std::string& address, const client_options& with) {

@@ -34,6 +34,7 @@ struct client_options {
   std::string ca_certificate{};  ///< PEM; if empty, the host's certificate authorities are trusted
   std::chrono::seconds timeout{10};
   std::stop_token stop{};
+  std::string http_proxy{};
 
   bool operator==(const client_options&) const = default;
   /// Returns the options that the `core.proxy_*` keys of the server ask for.

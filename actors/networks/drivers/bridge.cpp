@@ -111,12 +111,19 @@ private:
                std::string& missing) const {
     const auto& config = task.model.config;
     auto done = link.reconcile(task, missing);
-    const bool forwards = config.ipv4.has_nat || !task.model.services.empty();
+    const bool is_of_earlier_release =
+        task.model.row.predates_isolation || task.model.has_older_members;
+    const bool forwards = (config.ipv4.is_routed && !is_of_earlier_release) ||
+                          config.ipv4.has_nat || !task.model.services.empty();
     if (done && config.ipv4.gateway && forwards) done = enable_ipv4_forwarding();
     if (done && config.ipv6.gateway) done = enable_ipv6_forwarding();
     if (!done) return done;
     const dhcp_server dhcp(data_dir_, name.text());
-    const auto arguments = bridge_dnsmasq_arguments(name, config);
+    auto arguments = bridge_dnsmasq_arguments(name, config);
+    // Earlier releases served no DNS with these settings, so another server may need the port.
+    if (is_of_earlier_release && !config.ipv4.has_dhcp && !config.ipv6.gateway) arguments.clear();
+    if (is_of_earlier_release && config.names == net::dns_mode::none && !arguments.empty())
+      arguments.emplace_back("--port=0");
     if (missing.empty() && !arguments.empty() && !dhcp.is_running())
       missing = "its DHCP server had exited";
     return dhcp.reconcile({}, arguments, config.raw_dnsmasq);

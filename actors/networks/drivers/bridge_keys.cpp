@@ -1,5 +1,6 @@
 #include "actors/networks/drivers/network_keys.hpp"
 #include "actors/networks/drivers/uplink_keys.hpp"
+#include "schemas/net/uplink_config.hpp"
 
 namespace muster::networks {
 
@@ -21,8 +22,8 @@ constexpr config_key bridge_key_table[] = {
      "false"},
     {"ipv4.dhcp", values::flag, acts, harmless, denied, "Whether instances get addresses by DHCP",
      "true"},
-    {"ipv4.dhcp.gateway", network_values::address4, acts, harmless, denied,
-     "Gateway that DHCP announces instead of the bridge"},
+    {"ipv4.dhcp.gateway", network_values::dhcp_gateway, acts, harmless, denied,
+     "Gateway that DHCP announces instead of the bridge; none announces no gateway"},
     {"ipv4.dhcp.ranges", network_values::dhcp_ranges, acts, harmless, denied,
      "Comma-separated address ranges for DHCP, each as FIRST-LAST"},
     {"ipv4.dhcp.routes", network_values::dhcp_routes, acts, harmless, denied,
@@ -80,6 +81,12 @@ constexpr config_key bridge_key_table[] = {
      "Whether IPv6 traffic is routed into and out of the bridge", "true"},
     {"ipv6.dhcp.stateful", values::flag, acts, harmless, denied,
      "Whether DHCPv6 also assigns addresses", "false"},
+    {"ipv6.dhcp.ranges",
+     {"string", network_values::parses<net::parse_ranges6>},
+     acts,
+     harmless,
+     denied,
+     "Comma-separated address ranges for stateful DHCPv6, each as FIRST-LAST"},
     {"ipv6.dhcp.expiry", network_values::lease_time, acts, harmless, denied,
      "Lease time of stateful DHCPv6", "1h"},
     {"ipv4.firewall", values::flag, acts, harmless, denied,
@@ -174,6 +181,11 @@ status check_bridge(const string_map& before, const string_map& config) {
   if ((old.mtu != next.mtu || old.ipv6.gateway != next.ipv6.gateway) && next.ipv6.gateway &&
       next.mtu.value_or(ipv6_mtu_min) < ipv6_mtu_min)
     return fail(errc::bad_request, "The minimum MTU for an IPv6 network is 1280");
+  for (const auto& range : next.dhcp6_ranges)
+    if (!next.ipv6.gateway || !next.ipv6.gateway->addresses().contains(range))
+      return fail(errc::bad_request,
+                  "The range " + range.text() +
+                      " in ipv6.dhcp.ranges must be within the subnet of ipv6.address");
   for (const auto& tunnel : next.tunnels) {
     const auto stem = "tunnel." + tunnel.name;
     if (!net::interface_name::parse(tunnel.name))

@@ -8,6 +8,7 @@
 #include "actors/networks/rules/bridge_rules.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/relations/identities.hpp"
+#include "schemas/relations/mac_patterns.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/identity.hpp"
@@ -32,8 +33,7 @@ std::string default_hwaddr(const network_task& task) {
                                  [&](const auto& host) { return host.id == task.model.self; });
   const auto hash = sha256_hex(task.cluster + "/" + (self == hosts.end() ? "" : self->name) + "/" +
                                task.model.row.name);
-  return generated_mac_prefix + hash.substr(0, 2) + ":" + hash.substr(2, 2) + ":" +
-         hash.substr(4, 2);
+  return fill_mac_pattern(task.model.mac_pattern, hash);
 }
 
 std::string port_mark(const std::string& data_dir, const std::string& bridge) {

@@ -2,6 +2,7 @@
 #include "actors/host/process/process.hpp"
 #include "actors/networks/drivers/dhcp.hpp"
 #include "actors/networks/drivers/dns_relay.hpp"
+#include "actors/networks/drivers/nested_ports.hpp"
 #include "actors/networks/drivers/network_keys.hpp"
 #include "actors/networks/drivers/overlay_router.hpp"
 #include "actors/networks/drivers/stale_connections.hpp"
@@ -65,6 +66,7 @@ public:
                        task.model.uplink ? reconcile_edge(router) : reconcile_uplink(router));
     if (has_current_rules) keep_first_failure(outcome.rules_status, reconcile_peers(router));
     keep_first_failure(outcome.rules_status, connect_members(task, router));
+    if (has_current_rules) keep_first_failure(outcome.rules_status, reconcile_nested(router));
     keep_first_failure(outcome.rules_status, reconcile_routes(router, routes_));
     keep_first_failure(outcome.rules_status, reconcile_host_routes(router));
     // The routes come first, because they decide whether a connection is translated.
@@ -114,6 +116,15 @@ private:
     return ok();
   }
 
+  /// Listing a router's interfaces takes time, so this is skipped once none of them is nested.
+  status reconcile_nested(const overlay_router& router) {
+    const bool has_nested = std::ranges::any_of(
+        router.model.ports, [](const network_port& port) { return port.nested.has_value(); });
+    auto done = has_nested || may_have_nested_ ? reconcile_nested_ports(router) : ok();
+    may_have_nested_ = has_nested || !done;
+    return done;
+  }
+
   /// Sets up the tunnel to the other members, through WireGuard if the network is encrypted. A
   /// member that cannot encrypt neither sends nor receives packets of an encrypted network.
   status connect_members(const network_task& task, const overlay_router& router) {
@@ -151,6 +162,7 @@ private:
   host_net::maintained_ruleset ruleset_;
   stale_connections connections_;
   std::set<host_net::route> routes_;
+  bool may_have_nested_ = true;
 };
 
 /// Returns the leases of an overlay network, limited to the addresses that the cluster assigned.

@@ -67,6 +67,12 @@ network_driver physical_driver() {
   };
   return d;
 }
-network_driver macvlan_driver() { return with_parent("macvlan"); }
+network_driver macvlan_driver() {
+  using namespace key_columns;
+  auto d = with_parent("macvlan");
+  d.keys.push_back(
+      {"mtu", values::mtu, acts, harmless, denied, "MTU of the NICs, at most the parent's MTU"});
+  return d;
+}
 
 }  // namespace muster::networks

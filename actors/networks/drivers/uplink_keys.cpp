@@ -118,6 +118,7 @@ status check_uplink_ranges(const string_map& config) {
   if (dhcp.empty() && bridge.ipv4.gateway)
     dhcp.push_back(net::default_dhcp_range(*bridge.ipv4.gateway));
   if (!bridge.ipv4.has_dhcp) dhcp.clear();
+  dhcp.insert(dhcp.end(), bridge.dhcp6_ranges.begin(), bridge.dhcp6_ranges.end());
   for (const int family : {4, 6}) {
     const auto& offer = uplink.family(family);
     const auto name = "ipv" + std::to_string(family);
@@ -131,8 +132,8 @@ status check_uplink_ranges(const string_map& config) {
         return fail(errc::bad_request,
                     subject + "must not contain " + std::string(use) + " addresses");
       if (std::ranges::any_of(dhcp, [&](const net::range& one) { return one.overlaps(range); }))
-        return fail(errc::bad_request,
-                    subject + "is also assigned by DHCP: set ipv4.dhcp.ranges to other addresses");
+        return fail(errc::bad_request, subject + "is also assigned by DHCP: set " + name +
+                                           ".dhcp.ranges to other addresses");
     }
   }
   return ok();
@@ -141,11 +142,13 @@ status check_uplink_ranges(const string_map& config) {
 bool is_recent_setting(std::string_view type, const std::string& key, const std::string& value) {
   if (value.empty()) return false;
   if (key.starts_with("tunnel.") ||
-      values::is_one_of(
-          key, {"dns.include_hosts", "gvrp", "ipv4.firewall", "ipv6.firewall", "ipv4.l3only",
-                "ipv6.l3only", "ipv4.nat.order", "ipv6.nat.order", "ipv6.dhcp.expiry"}))
+      values::is_one_of(key, {"dns.include_hosts", "gvrp", "ipv4.firewall", "ipv6.firewall",
+                              "ipv4.l3only", "ipv6.l3only", "ipv4.nat.order", "ipv6.nat.order",
+                              "ipv6.dhcp.expiry", "ipv6.dhcp.ranges", "mtu"}))
     return true;
   if (key == "bridge.external_interfaces") return value.find('/') != value.npos;
+  if (key == "ipv4.dhcp.expiry") return value.find_first_of("hm") < value.size() - 1;
+  if (type == "bridge" && key == "ipv4.dhcp.gateway") return value == "none";
   if (type == "ovn") return (key == "network" && value != "none") || key.starts_with("ipv6.dhcp");
   return find_key(type == "physical" ? physical_uplink_keys() : bridge_uplink_keys(), key) !=
          nullptr;

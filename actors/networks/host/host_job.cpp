@@ -4,6 +4,7 @@
 #include "actors/networks/encryption/wireguard_text.hpp"
 #include "actors/networks/host/instance_reservations.hpp"
 #include "actors/networks/host/overlay_host.hpp"
+#include "actors/networks/host/server_warnings.hpp"
 #include "actors/networks/host/tunnel_watch.hpp"
 #include "actors/networks/instance_rules.hpp"
 #include "actors/networks/logs/acl_log.hpp"
@@ -50,7 +51,8 @@ public:
         overlays_(access.data_dir),
         places_(access.data_dir),
         instance_rules_(access.data_dir),
-        log_(access.data_dir) {}
+        log_(access.data_dir),
+        server_warnings_(access.data_dir) {}
 
   job_result run(const job_request& request) override {
     const auto me = access_.acting();
@@ -68,6 +70,7 @@ public:
     }
     is_reported =
         is_reported && warnings_.report(access_, *me, request.may_write, is_host_warning, found);
+    if (request.is_periodic) server_warnings_.report(access_, *me, request.may_write);
     return {.has_run = true, .is_reported = is_reported};
   }
 
@@ -186,6 +189,7 @@ private:
   instance_reservations places_;
   instance_rules instance_rules_;
   acl_log log_;
+  server_warnings server_warnings_;
   tunnel_watch tunnels_;
   warning_reporter warnings_;
   std::chrono::steady_clock::time_point resolve_at_{};

@@ -2,6 +2,7 @@
 
 #include "actors/networks/rules/acl_compiler.hpp"
 #include "actors/networks/rules/nft_text.hpp"
+#include "actors/networks/rules/port_acls.hpp"
 #include "actors/networks/rules/service_rules.hpp"
 
 namespace muster::networks {
@@ -209,15 +210,15 @@ struct bridge_writer {
   /// Returns the bridge-family table, which marks the packets of isolated NICs and drops
   /// VLAN-tagged frames. Tagged frames would bypass the ACLs: the kernel does not pass them to the
   /// IP firewall, but a receiver accepts VLAN 0.
-  [[nodiscard]] std::string ports_table() const {
+  [[nodiscard]] std::string ports_table(std::string chains) const {
     std::string rules;
     if (const auto all = interfaces(false); !all.empty() && !model.policy.acls.empty())
       rules += "iifname " + all + " ether type { 0x8100, 0x88a8 } drop\n";
     if (const auto isolated = interfaces(true); !isolated.empty())
       rules += "iifname " + isolated + " meta mark set meta mark | " + isolated_bit + "\n";
-    if (rules.empty()) return {};
-    return nft::table("bridge muster_" + model.row.name,
-                      nft::chain("ports", "filter hook prerouting priority filter", rules));
+    if (!rules.empty())
+      chains += nft::chain("ports", "filter hook prerouting priority filter", rules);
+    return nft::table("bridge muster_" + model.row.name, chains);
   }
 };
 
@@ -225,13 +226,14 @@ struct bridge_writer {
 
 std::map<bridge_table, std::string> bridge_rules(const network_model& model) {
   const bridge_writer writer{model};
+  const auto of_ports = compile_port_acls(model);
   return {{bridge_table::filter,
            nft::table("inet incus", writer.acl_chains() + writer.isolation_chains() +
                                         writer.forward_chains() + writer.snat_chain() +
-                                        writer.routing_chain())},
+                                        writer.routing_chain() + of_ports.inet)},
           {bridge_table::nat4, writer.nat_table(4)},
           {bridge_table::nat6, writer.nat_table(6)},
-          {bridge_table::ports, writer.ports_table()}};
+          {bridge_table::ports, writer.ports_table(of_ports.bridge)}};
 }
 
 bool has_acls(const network_model& model) { return !model.acls.empty(); }

@@ -23,6 +23,13 @@ std::string name_servers_of(const net::network_config& config, int family) {
   return servers;
 }
 
+/// Announces `dns.nameservers`. If the list has no server of this family, none is announced.
+void add_name_servers(argument_list& to, const net::network_config& config, int family) {
+  if (config.name_servers.empty()) return;
+  to.push_back(std::string("--dhcp-option-force=") + (family == 4 ? "6" : "option6:dns-server") +
+               name_servers_of(config, family));
+}
+
 void add_dhcp4_options(argument_list& to, const net::network_config& config) {
   if (!config.announces_gateway) to.emplace_back("--dhcp-option=3");
   add_option(to, "3", config.dhcp_gateway ? "," + config.dhcp_gateway->text() : "");
@@ -41,7 +48,7 @@ void add_dhcp4_options(argument_list& to, const net::network_config& config) {
   for (const auto& [destination, gateway] : config.dhcp_routes)
     routes += "," + destination.text() + "," + gateway.text();
   add_option(to, "121", routes);
-  add_option(to, "6", name_servers_of(config, 4));
+  add_name_servers(to, config, 4);
 }
 
 /// Adds the IPv6 arguments of a bridge's dnsmasq. Instances derive their addresses from router
@@ -50,18 +57,21 @@ void add_bridge_ipv6(argument_list& to, const net::interface_name& bridge,
                      const net::network_config& config) {
   const auto& gateway = *config.ipv6.gateway;
   if (config.advertises_router) to.emplace_back("--enable-ra");
-  if (config.ipv6.has_dhcp && config.has_stateful_dhcp6)
-    to.push_back("--dhcp-range=" + gateway.addresses().first.plus(2).text() + "," +
-                 gateway.addresses().last.text() + "," + std::to_string(gateway.length) + "," +
-                 config.dhcp6_expiry.text());
-  else if (!config.advertises_router)
-    to.push_back(config.ipv6.has_dhcp ? "--dhcp-range=" + gateway.subnet().host.text() +
-                                            ",static," + std::to_string(gateway.length)
-                                      : "--quiet-ra");  // any argument makes dnsmasq run, for DNS
-  else
+  const auto length = "," + std::to_string(gateway.length);
+  if (config.ipv6.has_dhcp && config.has_stateful_dhcp6) {
+    auto ranges = config.dhcp6_ranges;
+    if (ranges.empty())
+      ranges.push_back({gateway.addresses().first.plus(2), gateway.addresses().last});
+    for (const auto& [first, last] : ranges)
+      to.push_back("--dhcp-range=" + first.text() + "," + last.text() + length + "," +
+                   config.dhcp6_expiry.text());
+  } else if (config.advertises_router) {
     to.push_back("--dhcp-range=::,constructor:" + bridge.text() +
                  (config.ipv6.has_dhcp ? ",ra-stateless,ra-names" : ",ra-only"));
-  add_option(to, "option6:dns-server", name_servers_of(config, 6));
+  } else if (config.ipv6.has_dhcp) {
+    to.push_back("--dhcp-range=" + gateway.subnet().host.text() + ",static" + length);
+  }
+  add_name_servers(to, config, 6);
 }
 
 }  // namespace
@@ -75,15 +85,16 @@ argument_list bridge_dnsmasq_arguments(const net::interface_name& bridge,
     for (const auto& [first, last] : ranges)
       all.push_back("--dhcp-range=" + first.text() + "," + last.text() + "," +
                     config.dhcp_expiry.text());
+    if (config.mtu) add_option(all, "26", "," + std::to_string(*config.mtu));
     add_dhcp4_options(all, config);
   }
   if (config.ipv6.gateway) add_bridge_ipv6(all, bridge, config);
-  if (all.empty()) return all;
+  if (all.empty() && (config.subnets().empty() || config.names == net::dns_mode::none)) return all;
   all.push_back("--interface=" + bridge.text());
   if (config.serves_hosts_file) all.emplace_back("--addn-hosts=/etc/hosts");
   const auto& domain = config.domain.text();
-  if (config.names == net::dns_mode::none)
-    all.emplace_back("--port=0");
+  if (config.names == net::dns_mode::none)  // hides the names as `router_dnsmasq_arguments` does
+    all.insert(all.end(), {"--dhcp-fqdn", "--domain=invalid", "--dhcp-option=15"});
   else
     all.insert(all.end(), {"--domain=" + domain, "--local=/" + domain + "/",
                            "--interface-name=_gateway." + domain + "," + bridge.text()});
@@ -110,9 +121,8 @@ argument_list router_dnsmasq_arguments(const net::network_config& config) {
                   "--dhcp-range=" + gateway->subnet().host.text() +
                       (config.has_stateful_dhcp6 ? ",static" : ",ra-stateless") + ",off-link,64",
                   "--ra-param=gw0,mtu:" + mtu + ",60"});
-    if (const auto servers = name_servers_of(config, 6); !servers.empty())
-      add_option(all, "option6:dns-server", servers);
-    else
+    add_name_servers(all, config, 6);
+    if (config.name_servers.empty())
       all.push_back("--dhcp-option=option6:dns-server,[" + gateway->host.text() + "]");
   }
   const auto& domain = config.domain.text();

@@ -48,6 +48,15 @@ struct network_port {
   std::vector<net::address> external_addresses;  ///< the NIC's source addresses on the uplink
   unsigned priority = 0;                         ///< of the packets that the NIC sends
 
+  /// The VLAN of a NIC that is nested in another overlay NIC of its instance.
+  struct nesting {
+    std::string network;    ///< the local name of the parent's network
+    std::string interface;  ///< the parent's interface in the router of that network
+    unsigned vlan = 0;
+    net::mac_address hwaddr;  ///< of the nested NIC
+  };
+  std::optional<nesting> nested;
+
   /// Returns the NIC's addresses and routes.
   [[nodiscard]] std::vector<net::range> ranges() const;
 };
@@ -85,6 +94,7 @@ struct peer_link {
 };
 
 struct network_model {
+  std::string mac_pattern;  ///< for the MAC address of a bridge
   network row;
   net::network_config config;
   member_id self;

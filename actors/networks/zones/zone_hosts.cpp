@@ -2,6 +2,8 @@
 
 #include "actors/host/instance_devices/reservations.hpp"
 #include "actors/reconcile/instance_spec.hpp"
+#include "actors/state/networks/acls.hpp"
+#include "actors/state/networks/uplinks.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
@@ -31,28 +33,47 @@ struct zone_network {
   string_map lent;
   std::vector<zone_host> hosts{};
 
-  void add(const std::string& name, const std::string& text) {
+  /// Returns the domain of a project's hosts; empty if they are not in this zone. A reverse zone
+  /// covers all projects that have a forward zone on the network.
+  [[nodiscard]] std::string domain_of(project_id project) const {
+    const auto home = home_of(*me.view, project, "networks.zones");
+    if (!is_reverse(zone)) return home == zone.head.project ? zone.name : "";
+    for (const auto& forward : units::words(value_in(of.config, "dns.zone.forward")))
+      if (me.view->find(table::network_zone, home, forward)) return forward;
+    return home == zone.head.project ? net::parse_network_config(of.config).domain.text() : "";
+  }
+
+  void add_routers() {
+    const auto& s = *me.view;
+    const auto domain = domain_of(state::home_of_acls(s, of));
+    if (domain.empty()) return;
+    for (const char* key : {"ipv4.address", "ipv6.address"})
+      add(domain, of.name + ".gw", ip_text::without_prefix_length(value_in(of.config, key)));
+    for (const auto& overlay : state::overlays_on(s, of))
+      for (const int family : {4, 6})
+        add(domain,
+            project_name(s, state::home_of_acls(s, overlay)) + "-" + overlay.name + ".uplink",
+            value_in(overlay.config, net::outside_address_key(family)));
+  }
+
+  void add(const std::string& domain, const std::string& name, const std::string& text) {
     const auto address = net::address::parse(net::without_leading_zeros(text));
     if (!address) return;  // the text is "none", or DHCP has not assigned an address yet
     const bool is_v4 = address->is_v4();
-    const auto forward = units::words(value_in(of.config, "dns.zone.forward"));
+
     const bool is_wanted =
         is_reverse(zone)
             ? names_zone(of, is_v4 ? "dns.zone.reverse.ipv4" : "dns.zone.reverse.ipv6", zone.name)
             : names_zone(of, "dns.zone.forward", zone.name);
     const bool is_hidden = !units::flag(value_in(zone.config, "network.nat")).value_or(true) &&
                            units::is_true(value_in(of.config, is_v4 ? "ipv4.nat" : "ipv6.nat"));
-    const auto domain = value_in(of.config, "dns.domain");
-    if (is_wanted && !is_hidden)
-      hosts.push_back({name, *address,
-                       !forward.empty() ? forward.front()
-                       : domain.empty() ? "incus"
-                                        : domain});
+    if (is_wanted && !is_hidden) hosts.push_back({name, *address, domain});
   }
 
   void add_instance(const instance& i) {
     const auto& s = *me.view;
-    if (home_of(s, i.head.project, "networks.zones") != zone.head.project) return;
+    const auto domain = domain_of(i.head.project);
+    if (domain.empty()) return;
     const auto devices = expand(s, i).devices;
     string_map leases;
     for (const auto& l : s.referring<network_lease>(by_id(table::instance, i.head.id)))
@@ -63,13 +84,15 @@ struct zone_network {
       const auto v4 = net::nic_address(device, "ipv4.address");
       const auto v6 = net::nic_address(device, "ipv6.address");
       const auto given = value_in(leases, nic.device);
-      add(i.name, !given.empty()       ? given
-                  : !v4.empty()        ? v4
-                  : i.owner == me.self ? value_in(lent, text_rules::lower(nic.hwaddr))
-                                       : std::string{});
-      add(i.name, nic.type == instances::wire_type ? nic.ipv6
-                  : !v6.empty()                    ? v6
-                                : ip_text::eui64(value_in(of.config, "ipv6.address"), nic.hwaddr));
+      add(domain, i.name,
+          !given.empty()       ? given
+          : !v4.empty()        ? v4
+          : i.owner == me.self ? value_in(lent, text_rules::lower(nic.hwaddr))
+                               : std::string{});
+      add(domain, i.name,
+          nic.type == instances::wire_type ? nic.ipv6
+          : !v6.empty()                    ? v6
+                        : ip_text::eui64(value_in(of.config, "ipv6.address"), nic.hwaddr));
     }
   }
 };
@@ -87,8 +110,7 @@ std::vector<zone_host> hosts_in(const acting_member& me, const network_zone& z,
         !names_zone(n, "dns.zone.reverse.ipv6", z.name))
       continue;
     zone_network one{me, z, n, instances::lent_addresses(data_dir, local_network_name(n))};
-    for (const char* key : {"ipv4.address", "ipv6.address"})
-      one.add(n.name + ".gw", ip_text::without_prefix_length(value_in(n.config, key)));
+    one.add_routers();
     std::set<object_id> seen;
     const auto look = [&](const instance& i) {
       if (seen.insert(i.head.id).second) one.add_instance(i);

@@ -234,6 +234,22 @@ outcome handle(transaction& tx, const requestor& who, const erase_object& b) {
   return done(b.key.id);
 }
 
+namespace {
+
+void rename_in_disk_devices(transaction& tx, const volume& old, const std::string& name) {
+  for (auto& user : users_of_volume(tx, old)) {
+    auto* const i = std::get_if<instance>(&user);
+    auto& devices = i ? i->devices : std::get<profile>(user).devices;
+    for (auto& [key, device] : devices)
+      if (value_in(device, "pool") == pool_name(tx, old) &&
+          volume_in(value_in(device, "source")) == old.name)
+        device["source"].replace(0, old.name.size(), name);
+    tx.put(user);
+  }
+}
+
+}  // namespace
+
 outcome handle(transaction& tx, const requestor& who, const rename_object& b) {
   const auto old = tx.get(b.key);
   if (!old) return missing(b.key.where);
@@ -272,6 +288,8 @@ outcome handle(transaction& tx, const requestor& who, const rename_object& b) {
   }
   settle_spread(tx, old.get(), row);
   if (const auto* p = std::get_if<profile>(old.get())) rename_in_backends(tx, *p, b.name);
+  if (const auto* v = std::get_if<volume>(old.get()); v && tx.level() >= levels::sixth)
+    rename_in_disk_devices(tx, *v, b.name);
   tx.put(row);
   if (std::holds_alternative<cluster_group>(row)) rename_in_members(tx, old_name, b.name);
   if (std::holds_alternative<project>(row)) rename_project(tx, old_name, b.name);
@@ -308,11 +326,13 @@ status check_volumes(const transaction& tx, const set_config& b) {
   return ok();
 }
 
-/// Returns whether a member only records its lease or its loss, which no user has configured.
+/// Returns whether a member only records its lease, its loss or its PKI files, which no user has
+/// configured.
 bool is_bookkeeping(const set_config& b) {
   return b.changes.empty() && !b.own_changes.empty() &&
          std::ranges::all_of(b.own_changes, [](const auto& item) {
-           return item.first.starts_with("volatile.healing.");
+           return item.first.starts_with("volatile.healing.") ||
+                  item.first.starts_with("volatile.pki.");
          });
 }
 

@@ -178,10 +178,16 @@ status check_proxy_ports(const state_view& s, const string_map& device) {
   const auto ports =
       net::parse_ports(listen.substr(listen.rfind(':') + 1), net::number_syntax::lenient);
   if (!address || !ports) return ok();  // the validation of the device's keys rejects this value
-  for (const auto& host : member_hosts(s))
-    for (const auto& part : host.has_address(*address) ? *ports : std::vector<net::port_range>{})
-      if (const auto why = port_conflict(host, *address, *protocol, part); !why.empty())
-        return fail(errc::bad_request, why);
+  for (const auto& host : member_hosts(s)) {
+    std::vector<net::address> taken;
+    if (host.has_address(*address)) taken.push_back(*address);
+    for (const auto& own : host.addresses)
+      if (*address == net::address{own.host.family}) taken.push_back(own.host);  // the wildcard
+    for (const auto& one : taken)
+      for (const auto& part : *ports)
+        if (const auto why = port_conflict(host, one, *protocol, part); !why.empty())
+          return fail(errc::bad_request, why);
+  }
   return ok();
 }
 

@@ -26,11 +26,25 @@ struct lease_request {
   ip_text::span range{};
   std::vector<std::string> lent{};
   std::vector<std::string> held{};
+  /// Whether the lease only makes an ordinary DHCP address known, and so comes from the DHCP
+  /// ranges.
+  bool is_dynamic = false;
   [[nodiscard]] bool excludes(const std::string& address) const {
     return !kind_of_network(on.type).is_cluster_wide &&
            std::find(lent.begin(), lent.end(), address) != lent.end();
   }
 };
+
+/// Returns whether a NAT proxy device, or the DNS zones on other members, must know the address
+/// that the bridge's DHCP server gives to the instance.
+bool needs_known_address(const state_view& s, const network& on, const device_map& devices) {
+  if (on.type != "bridge" || units::flag(value_in(on.config, "ipv4.dhcp")) == false) return false;
+  const bool has_zone =
+      !(value_in(on.config, "dns.zone.forward") + value_in(on.config, "dns.zone.reverse.ipv4"))
+           .empty();
+  return has_nat_proxy_to(devices, "0.0.0.0") ||
+         (has_zone && s.only<cluster>().value_or(cluster{}).enabled);
+}
 
 std::vector<lease_request> lease_requests_of(const state_view& s, const instance& of) {
   std::vector<lease_request> all;
@@ -42,14 +56,18 @@ std::vector<lease_request> lease_requests_of(const state_view& s, const instance
     const bool is_filtered = units::is_true(value_in(device, "security.ipv4_filtering")) ||
                              (level >= levels::sixth && has_own_policy(device));
     auto on = find_network(s, of.head.project, link_of(device));
-    if (!on || (!kind_of_network(on->type).is_cluster_wide && !is_filtered && !asks_no_dhcp))
+    if (!on) continue;
+    const bool is_dynamic =
+        !kind_of_network(on->type).is_cluster_wide && !is_filtered && !asks_no_dhcp;
+    if (is_dynamic && (level < levels::sixth || device.contains("ipv4.address") ||
+                       !needs_known_address(s, *on, devices)))
       continue;
     const auto range = ip_text::parse(value_in(on->config, "ipv4.address"));
     const auto fixed = net::nic_address(device, "ipv4.address");
     if (range && fixed != "none")
-      all.push_back({name, *std::move(on), fixed, *range,
-                     units::words(value_in(of.config, lent_key)),
-                     units::words(level >= levels::sixth ? value_in(of.config, held_key) : "")});
+      all.push_back(
+          {name, *std::move(on), fixed, *range, units::words(value_in(of.config, lent_key)),
+           units::words(level >= levels::sixth ? value_in(of.config, held_key) : ""), is_dynamic});
   }
   return all;
 }
@@ -109,7 +127,7 @@ result<std::string> free_address(const state_view& s, const lease_request& w) {
   for (const auto& held : has_own_server ? w.held : std::vector<std::string>{})
     if (const auto one = ip_text::parse_one(held); one && ip_text::contains(w.range, *one))
       if (auto address = free_in(s, w, held, {}); !address.empty()) return address;
-  if (has_own_server && !ranges.empty())
+  if (has_own_server && !ranges.empty() && !w.is_dynamic)
     if (auto address = free_in(s, w, whole, ranges); !address.empty()) return address;
   for (const auto& range : ranges.empty() ? std::vector{whole} : ranges)
     if (auto address = free_in(s, w, range, {}); !address.empty()) return address;
@@ -188,6 +206,13 @@ outcome handle(transaction& tx, const requestor&, const lease_addresses& b) {
     tx.put(l);
   }
   return done(of->head.id);
+}
+
+bool has_nat_proxy_to(const device_map& devices, const std::string& host) {
+  return std::ranges::any_of(devices, [&](const auto& named) {
+    return units::is_true(value_in(named.second, "nat")) &&
+           value_in(named.second, "connect").find(":" + host + ":") != std::string::npos;
+  });
 }
 
 }  // namespace muster::state

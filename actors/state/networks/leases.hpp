@@ -24,4 +24,7 @@ string_map leases_of(const state_view& s, const instance& of);
 /// name is appended.
 std::string dns_name_on(const state_view& s, const network& n, const instance& of);
 
+/// Returns whether a proxy device with `nat` connects to this host, such as "0.0.0.0" or "[::]".
+bool has_nat_proxy_to(const device_map& devices, const std::string& host);
+
 }  // namespace muster::state

@@ -42,6 +42,11 @@ status check_publisher(const state_view& s, const requestor& who, const object& 
   if (!owner)
     return fail(errc::forbidden,
                 "A restricted client cannot change forwards and load balancers of shared networks");
+  // On an uplink network, `check_listener_on_uplink` decides.
+  if (const auto on = s.get(parent_of(row));
+      on && uplink_network_of(s, std::get<network>(*on)) &&
+      value_in(owner->config, "restricted.networks.subnets").empty())
+    return ok();
   const auto listen = ip_text::parse_one(name_of(row));
   if (listen && may_use_external_addresses(*owner, *listen)) return ok();
   return fail(errc::forbidden, "Project " + in_quotes(owner->name) + " may not listen on " +

@@ -2,6 +2,7 @@
 
 #include "actors/state/networks/acls.hpp"
 #include "actors/state/networks/forwards.hpp"
+#include "actors/state/networks/uplinks.hpp"
 #include "actors/state/networks/zones.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -63,7 +64,9 @@ status check_external_ranges(const state_view& s, const project& in, const netwo
           if (ip_text::overlap(range, theirs))
             return fail(errc::bad_request,
                         "External subnet " + text(range) + " overlaps with another network or NIC");
-    if (is_bound && !may_use_external_addresses(in, range))
+    // On an uplink network, `check_uplink_relations` decides.
+    if (is_bound && !may_use_external_addresses(in, range) &&
+        (s.only<cluster>()->level < levels::sixth || !uplink_network_of(s, n)))
       return fail(errc::forbidden, "Project doesn't contain " + text(range) +
                                        " in its restricted uplink subnets: use NAT");
   }

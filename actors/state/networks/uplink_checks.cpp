@@ -34,15 +34,32 @@ std::string unoffered_reason(const network& uplink, const net::prefix& wanted) {
   return is_routed || is_on_link ? "" : "it is not within " + family + ".routes" + of;
 }
 
-bool may_use_on_uplink(const project& p, const network& uplink, const net::prefix& wanted) {
-  return !is_restricted(p) ||
-         std::ranges::any_of(units::words(value_in(p.config, "restricted.networks.subnets")),
-                             [&](const std::string& entry) {
-                               if (!entry.starts_with(uplink.name + ":")) return false;
-                               const auto allowed =
-                                   net::range::parse(entry.substr(uplink.name.size() + 1));
-                               return allowed && allowed->contains(wanted.addresses());
-                             });
+std::vector<net::range> subnets_granted_on(const project& p, const network& uplink) {
+  std::vector<net::range> all;
+  for (const auto& entry : units::words(value_in(p.config, "restricted.networks.subnets")))
+    if (entry.starts_with(uplink.name + ":"))
+      if (const auto one = net::range::parse(entry.substr(uplink.name.size() + 1)))
+        all.push_back(*one);
+  return all;
+}
+
+/// A restricted project without subnets of its own may use those routes of its uplinks that no
+/// other project was given.
+bool may_use_on_uplink(const state_view& s, const project& p, const network& uplink,
+                       const net::prefix& wanted) {
+  if (!is_restricted(p)) return true;
+  const auto addresses = wanted.addresses();
+  auto allowed = subnets_granted_on(p, uplink);
+  if (value_in(p.config, "restricted.networks.subnets").empty() &&
+      std::ranges::count(allowed_uplinks(s, {p.head.id.value}), uplink.name) != 0) {
+    for (const auto& other : s.all<project>())
+      for (const auto& theirs : subnets_granted_on(other, uplink))
+        if (theirs.overlaps(addresses)) return false;
+    const auto offer = net::parse_uplink_config(uplink.config).family(wanted.host.family);
+    for (const auto& route : offer.routes) allowed.push_back(route.addresses());
+  }
+  return std::ranges::any_of(allowed,
+                             [&](const net::range& one) { return one.contains(addresses); });
 }
 
 /// Returns the addresses of members, and those that other networks use outside.
@@ -75,7 +92,7 @@ status check_external_prefixes(const state_view& s, const network& overlay, proj
   for (const auto& wanted : added) {
     const auto refusal =
         "Network " + in_quotes(overlay.name) + " cannot use " + wanted.text() + " on its uplink: ";
-    if (!may_use_on_uplink(in, *uplink, wanted))
+    if (!may_use_on_uplink(s, in, *uplink, wanted))
       return fail(errc::forbidden, refusal +
                                        "it is not within restricted.networks.subnets of project " +
                                        in_quotes(in.name));

@@ -79,12 +79,14 @@ std::string refused_nic(const state_view& s, const project& p, const string_map&
   });
   if (rule == "managed" && level >= levels::fourth && has_routes)
     return "The project may not set routes on a NIC";
-  if (rule == "managed" && level >= levels::fourth &&
+  if (rule == "managed" && level >= levels::fourth && value_in(device, "nested").empty() &&
       !(value_in(device, "vlan") + value_in(device, "vlan.tagged") + value_in(device, "gvrp"))
            .empty())
     return "The project may not choose VLANs";
   if (rule == "managed" && value_in(device, "mode") == "passthru")
     return "The project may not take the parent interface for itself (mode=passthru)";
+  if (const auto parent = value_in(device, "parent"); network.empty() && level >= levels::sixth)
+    return parent.empty() || may_use_network(p, parent) ? "" : "Network is not allowed in project";
   const bool is_own = level >= levels::fourth && s.find(table::network, {p.head.id.value}, network);
   return is_own || may_use_network(p, network) ? "" : "Network is not allowed in project";
 }

@@ -355,7 +355,13 @@ std::optional<std::string> seen_below(const project& p, const std::string& path)
 
 result<std::uint64_t> used_of(const state_view& s, const project& p, const std::string& limit) {
   const project_id id{p.head.id.value};
-  auto total = sum(p, members_of(s, id, p), volumes_of(s, id, p), limit);
+  auto all = members_of(s, id, p);
+  auto volumes = volumes_of(s, id, p);
+  if (value_in(p.config, limit).empty()) {  // then objects need not have a limit of their own
+    std::erase_if(all, [&](const member_of_project& i) { return !amount(p, i, limit); });
+    std::erase_if(volumes, [](const volume_of_project& v) { return !units::bytes(v.size); });
+  }
+  auto total = sum(p, all, volumes, limit);
   if (total && limit == "limits.disk") *total += image_bytes_in(s, p);
   return total;
 }

@@ -1,9 +1,13 @@
 #include "actors/state/rules/volumes.hpp"
 
 #include "actors/state/volumes.hpp"
+#include "schemas/application_replicas.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/intent.hpp"
+#include "schemas/projects.hpp"
+#include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
 #include "schemas/witnesses.hpp"
 
@@ -113,8 +117,34 @@ status may_erase_volume(const state_view& s, const object& row) {
   return check_unused(s, std::get<volume>(row), "The storage volume is still in use");
 }
 
+/// Returns whether the disk devices that name the volume can follow a new name. Replicas, revisions
+/// of applications and the volumes of other members would keep the old name.
+bool can_rename_in_devices(const state_view& s, const volume& v) {
+  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth || instance_owning(s, v) ||
+      !server_key_of(s, v).empty())
+    return false;
+  bool can_follow = true;
+  const auto check = [&](const instance& i) {
+    can_follow = can_follow && replica_policy_of(s, i).count == 0 && !awaits_promotion(i) &&
+                 !i.config.contains(replica_of_key);
+  };
+  for (const auto& user : users_of_volume(s, v)) {
+    if (const auto* i = std::get_if<instance>(&user)) {
+      check(*i);
+      continue;
+    }
+    each_user_of_profile(s, std::get<profile>(user), check);
+    if (volumes_named(s, v.head.project, pool_name(s, v), v.name).size() > 1) return false;
+  }
+  return can_follow;
+}
+
 status may_rename_volume(const state_view& s, const object& row, std::string_view name) {
   const auto& v = std::get<volume>(row);
+  if (can_rename_in_devices(s, v)) {
+    auto stopped = check_at_rest(s, v);
+    return stopped ? check_place(s, v, name) : stopped;
+  }
   if (auto unused = check_unused(s, v, "Volume is used by Incus itself and cannot be renamed");
       !unused)
     return unused;

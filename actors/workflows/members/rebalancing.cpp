@@ -11,6 +11,7 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
+#include "storage/disk/resource_lock.hpp"
 
 namespace muster::workflows {
 
@@ -18,6 +19,7 @@ namespace {
 
 /// Key for the time of an instance's last move by rebalancing, in seconds since the Unix epoch.
 constexpr const char* last_move_key = "volatile.rebalance.last_move";
+constexpr const char* rebalancing_description = "Rebalancing cluster";
 constexpr std::uint64_t number_max = 1u << 31;
 
 std::uint64_t number_of(const state_view& s, const char* key, std::uint64_t otherwise) {
@@ -86,11 +88,13 @@ result<member_id> destination_of(const context& ctx, const state_view& s, const 
   members.set_hosts(p.hosts);
   auto ranked = scheduler::choose(members, request.bounds,
                                   scheduler::filter(members, request.bounds), p.hosts.size());
-  std::erase_if(ranked.verdicts, [&](const scheduler::verdict& one) {
+  const auto load_of = [&](const scheduler::verdict& one) {
     const auto host = std::ranges::find(p.hosts, one.id, &scheduler::host::id);
-    return host == p.hosts.end() ||
-           scheduler::score_of(host->has).value_or(move.from_score) >= move.from_score;
-  });
+    return host == p.hosts.end() ? move.from_score
+                                 : scheduler::score_of(host->has).value_or(move.from_score);
+  };
+  std::erase_if(ranked.verdicts, [&](const auto& one) { return load_of(one) >= move.from_score; });
+  std::ranges::stable_sort(ranked.verdicts, {}, load_of);
   const auto chosen = ctx.choose_by_script(s, {i, request, "rebalance", "{}", false, &ranked});
   return !chosen || *chosen ? chosen : move.to;
 }
@@ -123,7 +127,9 @@ status run_balance_plan(const context& ctx, const caller& by, const state_view& 
 
 result<node::operation> rebalance(const context& ctx, const caller& by) {
   return ctx.begin(
-      ctx.new_operation("Rebalancing cluster"), [&ctx, by](node::operations::handle& h) -> status {
+      ctx.new_operation(rebalancing_description),
+      [&ctx, by](node::operations::handle& h) -> status {
+        const storage::resource_lock alone("rebalancing");  // two runs would plan the same move
         auto read = ctx.server().read(node::freshness::strict);
         return read ? run_balance_plan(ctx, by, *read->state, h) : status(read.error());
       });
@@ -133,7 +139,11 @@ void rebalance_if_due(const context& ctx, std::uint64_t minute) {
   const auto running = ctx.server().now();
   if (!running || (*running)->board().raft.now != raft::role::leader) return;
   const auto interval = number_of(*ctx.server().local_view(), "cluster.rebalance.interval", 0);
-  if (interval != 0 && minute % interval == 0)
+  const auto is_unfinished_run = [](const node::operation& one) {
+    return one.description == rebalancing_description && !one.has_ended();
+  };
+  if (interval != 0 && minute % interval == 0 &&
+      std::ranges::none_of(ctx.server().ops().list(), is_unfinished_run))
     (void)rebalance(ctx, internal_caller("rebalance")).ok();
 }
 

@@ -3,6 +3,7 @@
 #include "actors/state/lifecycle.hpp"
 #include "http/resources/cluster/member_edit.hpp"
 #include "http/resources/resources.hpp"
+#include "schemas/basic/units.hpp"
 
 #include <algorithm>
 
@@ -28,8 +29,7 @@ strings users_of(const state_view& s, const cluster_group& g) {
     for (const auto& i : s.referring<instance>({table::cluster_group, g.name}, id))
       urls.push_back(state::path_of(s, i));
     if (const auto at = p.config.find("restricted.cluster.groups");
-        at != p.config.end() &&
-        ("," + at->second + ",").find("," + g.name + ",") != std::string::npos)
+        at != p.config.end() && std::ranges::count(units::words(at->second), g.name) != 0)
       urls.push_back(state::path_of(s, p));
   }
   return urls;

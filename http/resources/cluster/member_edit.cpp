@@ -22,6 +22,10 @@ bool contains(const std::vector<std::string>& all, std::string_view one) {
   return std::find(all.begin(), all.end(), one) != all.end();
 }
 
+bool is_automatic_role(const std::string& role) {
+  return role == "database" || role == "database-leader" || role == "database-standby";
+}
+
 failure bad(std::string text) { return fail(errc::bad_request, std::move(text)); }
 
 status merge_config(string_map& config, const json_object& body, bool is_put,
@@ -49,11 +53,7 @@ result<std::vector<std::string>> manual_roles(const std::vector<std::string>& wa
                " at this time: voters are chosen by the cluster (cluster.max_voters)");
   std::vector<std::string> roles;
   for (const auto& r : wanted)
-    if (!r.starts_with("database") && !contains(roles, r)) roles.push_back(r);
-  for (const auto& r : wanted)
-    if (r.starts_with("database") && r != "database" && r != "database-leader" &&
-        r != "database-standby")
-      return bad("Update roles: Invalid cluster role \"" + r + "\"");
+    if (!is_automatic_role(r) && !contains(roles, r)) roles.push_back(r);
   return roles;
 }
 
@@ -61,7 +61,7 @@ result<std::vector<std::string>> manual_roles(const std::vector<std::string>& wa
 
 std::optional<std::vector<std::string>> earlier_automatic_roles(const json_object& body) {
   auto roles = body.list("roles").value_or(std::vector<std::string>{});
-  std::erase_if(roles, [](const std::string& role) { return !role.starts_with("database"); });
+  std::erase_if(roles, [](const std::string& role) { return !is_automatic_role(role); });
   std::sort(roles.begin(), roles.end());
   const std::vector<std::string> possible[]{
       {"database"}, {"database", "database-leader"}, {"database-standby"}};

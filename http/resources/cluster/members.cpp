@@ -47,8 +47,9 @@ std::vector<std::string> roles_of(api& a, const member& m) {
 
 std::string render::member(api& a, const state_view& s, const muster::member& m) {
   const auto roles = roles_of(a, m);
-  const bool database = std::any_of(roles.begin(), roles.end(),
-                                    [](const auto& r) { return r.starts_with("database"); });
+  const bool database = std::any_of(roles.begin(), roles.end(), [](const auto& r) {
+    return r.starts_with("database") && r != "database-client";
+  });
   const auto [now, message] = status_of(a, s, m);
   json_writer w;
   w.begin_object().field("roles", roles).field("failure_domain", m.failure_domain);

@@ -6,9 +6,11 @@
 #include "http/resources/resources.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/texts/version.hpp"
 
 #include <charconv>
+#include <thread>
 
 /// What members, and the muster command on the unix socket, ask of each other.
 namespace muster::http {
@@ -185,6 +187,22 @@ response record_address(api& a, const request& r) {
   return done ? empty_sync() : error(done.error());
 }
 
+/// Waits up to `core.shutdown_timeout` for the tasks that clients have started, except commands.
+void wait_for_operations(api& a) {
+  constexpr std::uint64_t minutes_max = 1'000'000;
+  const auto config =
+      a.server().local_view()->only<server_config>().value_or(server_config{}).config;
+  const auto minutes =
+      std::min(units::number(value_in(config, "core.shutdown_timeout")).value_or(5), minutes_max);
+  const auto deadline = clock::now() + std::chrono::minutes(minutes);
+  const auto is_awaited = [](const node::operation& one) {
+    return one.kind == node::op_class::task && !one.has_ended() && !one.is_exec && !one.is_due &&
+           !one.is_open;
+  };
+  while (clock::now() < deadline && std::ranges::any_of(a.server().ops().list(), is_awaited))
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+}
+
 response answer_knock(api& a, const request& r) {
   if (auto refusal = refusal_of_claim(a, r)) return *std::move(refusal);
   const auto who = a.server().find_trusted(r.peer.fingerprint);
@@ -201,6 +219,8 @@ void add_internal_routes(router& routes, api& a) {
   });
 
   routes.add("PUT", "/internal/shutdown", [&a](const request& r, const captures&) {
+    // `muster shutdown` sends no parameter: when the host goes down, the instances need the time.
+    if (r.parameter("force") == "false") wait_for_operations(a);
     if (a.server().is_clustered()) {
       workflows::evacuate_at_shutdown(a.work(), a.for_whom(r));
       a.server().hand_over();

@@ -37,7 +37,8 @@ void write_members(metric_page& page, api& a, const state_view& s) {
               "Status of a member: 1 for its current status, spelled both Online and online."});
   for (const auto& m : members)
     for (const auto now = status_of(a, s, m).status;
-         const std::string one : {"Online", "Offline", "Evacuated", "Blocked"})
+         const std::string one :
+         {"Online", "Offline", "Evacuated", "Blocked", "Evacuating", "Restoring"})
       for (const auto& spelled : {one, text_rules::lower(one)})
         page.line({{"member", m.name}, {"status", spelled}}, std::uint64_t{now == one});
   page.begin({"incus_cluster_member_role", gauge,

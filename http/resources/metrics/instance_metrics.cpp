@@ -1,12 +1,20 @@
 #include "http/resources/metrics/instance_metrics.hpp"
 
 #include "actors/host/limits/cgroups.hpp"
+#include "actors/host/qemu/agent_calls.hpp"
+#include "actors/host/qemu/hardware.hpp"
 #include "actors/instances/counters.hpp"
 #include "actors/node/node.hpp"
+#include "actors/reconcile/instance_spec.hpp"
+#include "actors/rpc/parallel.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
+#include "storage/instances/vm_files.hpp"
 
+#include <ctime>
+#include <iterator>
+#include <sstream>
 #include <unistd.h>
 
 namespace muster::http {
@@ -21,7 +29,77 @@ struct sample : instances::counters {
   instances::usage use{};
   std::uint64_t memory_bytes_max = 0;
   std::uint64_t cpus = 0;
+  struct file_system {
+    std::string device;
+    std::string type;
+    storage::disk_space space;
+  };
+  std::map<std::string, file_system> file_systems{};  ///< by mount point
+  std::optional<instances::container> vm{};           ///< set if its agent is to be asked
 };
+
+/// Splits text that an instance controls into lines of printable words.
+std::vector<std::vector<std::string>> printable_rows(std::string text) {
+  std::ranges::replace_if(text, [](char c) { return c != '\n' && (c < ' ' || c > '~'); }, '?');
+  std::vector<std::vector<std::string>> rows;
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);) {
+    std::istringstream words(line);
+    rows.emplace_back(std::istream_iterator<std::string>(words),
+                      std::istream_iterator<std::string>());
+  }
+  return rows;
+}
+
+/// Adds the volumes of a container, and the devices and types. A volume is measured on the host,
+/// because the container could put anything at its mount point.
+void add_file_systems(sample& to, const instances::container& c) {
+  for (const auto& d : c.disks)
+    if (const auto space = d.directory.empty() ? std::nullopt : storage::space_of(d.directory))
+      to.file_systems[d.path].space = *space;
+  for (const auto& row : printable_rows(instances::read_mount_table(to.use.pid)))
+    if (const auto at = to.file_systems.find(row.size() < 3 ? "" : row[1]);
+        at != to.file_systems.end())
+      at->second = {row[0], row[2], at->second.space};
+}
+
+/// Replaces the numbers of the QEMU process with those that the guest's agent reports.
+void add_guest_numbers(sample& to) {
+  constexpr std::size_t file_systems_max = 64;
+  static const string_map cgroup_names{{"Active(anon)", "active_anon"},
+                                       {"Active(file)", "active_file"},
+                                       {"Inactive(anon)", "inactive_anon"},
+                                       {"Inactive(file)", "inactive_file"},
+                                       {"Cached", "file"},
+                                       {"Dirty", "file_dirty"},
+                                       {"Mapped", "file_mapped"},
+                                       {"AnonPages", "anon"},
+                                       {"Shmem", "shmem"},
+                                       {"Unevictable", "unevictable"},
+                                       {"Writeback", "file_writeback"}};
+  for (auto& row : printable_rows(
+           instances::vms::query_agent(*to.vm, instances::vms::message_type::state, 1))) {
+    row.resize(7);
+    const auto number = [&](std::size_t at) {
+      return units::number(row[at], UINT64_MAX).value_or(0);
+    };
+    if (row[0] == "processes") to.use.processes = number(1);
+    if (row[0] == "oom_kills") to.oom_kills = number(1);
+    if (row[0] == "memory") {
+      to.use.memory_bytes = number(1);
+      to.memory_bytes_max = number(2);
+    }
+    if (row[0] == "meminfo")
+      to.memory[cgroup_names.contains(row[1]) ? cgroup_names.at(row[1]) : row[1]] = number(2);
+    if (row[0] != "filesystem" || to.file_systems.size() >= file_systems_max) continue;
+    auto& one = to.file_systems[row[3]] = {row[1], row[2], {}};
+    one.space.total = number(4);
+    one.space.unused = number(5);
+    one.space.free = number(6);
+  }
+  if (to.memory.contains("SwapTotal"))
+    to.memory["swap"] = to.memory["SwapTotal"] - to.memory["SwapFree"];
+}
 
 std::vector<sample> samples_of(api& a, const state_view& s, const caller& who) {
   const auto host_bytes = instances::memory_total_bytes();
@@ -34,14 +112,41 @@ std::vector<sample> samples_of(api& a, const state_view& s, const caller& who) {
     if (!use) continue;
     sample now{instances::read_counters(s, i, a.server().data_dir(), use->pid)};
     now.use = *use;
+    now.file_systems["/"].space = now.root;
     now.labels = {{"name", i.name}, {"project", project}, {"type", i.type}};
-    const auto config = expand(s, i).config;
-    const auto limit = units::bytes(value_in(config, "limits.memory"));
-    now.memory_bytes_max = limit && *limit != 0 ? std::min(*limit, host_bytes) : host_bytes;
+    auto c = instances::container_of(s, i, a.server().data_dir());
+    const auto limit = value_in(c.config, "limits.memory");
+    const auto bytes =
+        limit.ends_with('%')
+            ? host_bytes / 100 * units::number(limit.substr(0, limit.size() - 1)).value_or(0)
+            : units::bytes(limit).value_or(0);
+    now.memory_bytes_max = bytes != 0 ? std::min(bytes, host_bytes) : host_bytes;
     now.cpus =
-        std::min(units::cpu_count(value_in(config, "limits.cpu")).value_or(host_cpus), host_cpus);
+        std::min(units::cpu_count(value_in(c.config, "limits.cpu")).value_or(host_cpus), host_cpus);
+    const auto swap = instances::container_cgroups(c.data_dir, c.id).text("memory.swap.current");
+    now.memory.try_emplace("swap",
+                           units::number(swap.substr(0, swap.find('\n')), UINT64_MAX).value_or(0));
+    if (is_machine(i)) {
+      now.cpus = instances::vms::cpus_of(c.config);
+      now.memory_bytes_max = instances::vms::mib_of(c.config, host_bytes) << 20;
+      if (i.status != instance_status::frozen &&
+          units::flag(value_in(c.config, "security.agent.metrics")) != false)
+        now.vm = std::move(c);
+    } else {
+      add_file_systems(now, c);
+    }
     all.push_back(std::move(now));
   }
+  // Guests that do not answer must not delay the metrics of the others for long.
+  constexpr std::size_t queries_at_once = 16;
+  const auto deadline = clock::now() + std::chrono::seconds(3);
+  std::vector<sample*> guests;
+  for (auto& one : all)
+    if (one.vm) guests.push_back(&one);
+  const auto ask = [&](std::size_t at) {
+    if (clock::now() < deadline) add_guest_numbers(*guests[at]);
+  };
+  rpc::run_in_parallel(guests.size(), queries_at_once, [&] { return ask; });
   return all;
 }
 
@@ -56,6 +161,7 @@ struct one_number {
 };
 
 std::uint64_t free_memory(const sample& i) {
+  if (i.memory.contains("MemFree")) return i.memory.at("MemFree");
   return i.memory_bytes_max - std::min(i.use.memory_bytes, i.memory_bytes_max);
 }
 std::uint64_t cached(const sample& i) { return first_of(i.memory, {"file", "total_cache"}); }
@@ -83,7 +189,11 @@ constexpr one_number by_instance[]{
     {{"incus_memory_Mapped_bytes", gauge, "The amount of mapped memory."},
      [](const sample& i) { return first_of(i.memory, {"file_mapped", "total_mapped_file"}); }},
     {{"incus_memory_MemAvailable_bytes", gauge, "The amount of available memory."},
-     [](const sample& i) { return std::min(free_memory(i) + cached(i), i.memory_bytes_max); }},
+     [](const sample& i) {
+       return i.memory.contains("MemAvailable")
+                  ? i.memory.at("MemAvailable")
+                  : std::min(free_memory(i) + cached(i), i.memory_bytes_max);
+     }},
     {{"incus_memory_MemFree_bytes", gauge, "The amount of free memory."}, free_memory},
     {{"incus_memory_MemTotal_bytes", gauge, "The amount of memory that the instance may use."},
      [](const sample& i) { return i.memory_bytes_max; }},
@@ -96,6 +206,25 @@ constexpr one_number by_instance[]{
      [](const sample& i) { return first_of(i.memory, {"unevictable"}); }},
     {{"incus_memory_Writeback_bytes", gauge, "The amount of memory queued for syncing to disk."},
      [](const sample& i) { return first_of(i.memory, {"file_writeback", "total_writeback"}); }},
+    {{"incus_boot_time_seconds", gauge, "The Unix time at which the instance started."},
+     [](const sample& i) -> std::uint64_t { return i.use.started_ms / 1000; }},
+    {{"incus_memory_Active_bytes", gauge, "The amount of memory on active LRU list."},
+     [](const sample& i) -> std::uint64_t {
+       return first_of(i.memory, {"active_anon"}) + first_of(i.memory, {"active_file"});
+     }},
+    {{"incus_memory_Inactive_bytes", gauge, "The amount of memory on inactive LRU list."},
+     [](const sample& i) -> std::uint64_t {
+       return first_of(i.memory, {"inactive_anon"}) + first_of(i.memory, {"inactive_file"});
+     }},
+    {{"incus_memory_Swap_bytes", gauge, "The amount of used swap memory."},
+     [](const sample& i) -> std::uint64_t { return first_of(i.memory, {"swap"}); }},
+    {{"incus_memory_HugepagesTotal_bytes", gauge, "The amount of memory in a guest's huge pages."},
+     [](const sample& i) -> std::uint64_t { return first_of(i.memory, {"Hugetlb"}); }},
+    {{"incus_memory_HugepagesFree_bytes", gauge,
+      "The amount of free memory in a guest's huge pages."},
+     [](const sample& i) -> std::uint64_t {
+       return first_of(i.memory, {"HugePages_Free"}) * first_of(i.memory, {"Hugepagesize"});
+     }},
     {{"incus_memory_OOM_kills_total", counter, "The number of out of memory kills."},
      [](const sample& i) { return i.oom_kills; }},
     {{"incus_procs_total", metric_kind::untyped, "The number of running processes."},
@@ -180,7 +309,7 @@ void write_instance_metrics(metric_page& page, api& a, const state_view& s, cons
     page.begin(m.what);
     for (const auto& i : all)
       for (const auto& [device, use] : i.disks)
-        page.line(with(i.labels, "device", device), use.*m.of);
+        page.line(with(i.labels, "device", instances::block_device_name(device)), use.*m.of);
   }
   for (const auto& m : by_network) {
     page.begin(m.what);
@@ -190,8 +319,15 @@ void write_instance_metrics(metric_page& page, api& a, const state_view& s, cons
   }
   for (const auto& m : by_file_system) {
     page.begin(m.what);
-    for (const auto& i : all) page.line(with(i.labels, "mountpoint", "/"), i.root.*m.of);
+    for (const auto& i : all)
+      for (const auto& [path, one] : i.file_systems)
+        page.line(with(with(with(i.labels, "mountpoint", path), "fstype", one.type), "device",
+                       one.device),
+                  one.space.*m.of);
   }
+  const auto now = static_cast<std::uint64_t>(std::time(nullptr));
+  page.begin({"incus_time_seconds", gauge, "The current unix time in seconds."}).line({}, now);
+  for (const auto& i : all) page.line(i.labels, now);
 }
 
 }  // namespace muster::http

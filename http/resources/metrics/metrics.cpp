@@ -27,16 +27,16 @@ void write_counts(metric_page& page, const state_view& s, member_id self, const 
 }
 
 void write_pools(metric_page& page, api& a, const state_view& s) {
-  std::vector<std::pair<std::string, storage::disk_space>> all;
+  std::vector<std::pair<metric_labels, storage::disk_space>> all;
   for (const auto& pool : s.all<storage_pool>())
     if (const auto disk = keeper::space_of_pool(a.server().data_dir(), pool.name))
-      all.emplace_back(pool.name, *disk);
+      all.emplace_back(metric_labels{{"driver", pool.driver}, {"pool", pool.name}}, *disk);
   page.begin({"incus_storage_pool_size_bytes", gauge,
               "The size of a storage pool's file system on this member."});
-  for (const auto& [name, disk] : all) page.line({{"pool", name}}, disk.total);
+  for (const auto& [labels, disk] : all) page.line(labels, disk.total);
   page.begin({"incus_storage_pool_used_bytes", gauge,
               "The used space of a storage pool's file system on this member."});
-  for (const auto& [name, disk] : all) page.line({{"pool", name}}, disk.total - disk.unused);
+  for (const auto& [labels, disk] : all) page.line(labels, disk.total - disk.unused);
   page.begin({"muster_storage_pool_healthy", gauge,
               "1 if the pool is available on this member, and is neither degraded nor read-only."});
   for (const auto& pool : s.all<storage_pool>())
@@ -63,9 +63,7 @@ void write_server(metric_page& page, api& a, const state_view& s, clock::time_po
       {{"incus_warnings_total", metric_kind::untyped, "The number of active warnings."},
        open_warnings(s)},
       {{"incus_uptime_seconds", gauge, "The daemon uptime in seconds."},
-       static_cast<std::uint64_t>(up.count())},
-      {{"incus_time_seconds", gauge, "The current unix time in seconds."},
-       static_cast<std::uint64_t>(std::time(nullptr))}};
+       static_cast<std::uint64_t>(up.count())}};
   for (const auto& [what, value] : all) page.begin(what).line({}, value);
   write_pools(page, a, s);
 }

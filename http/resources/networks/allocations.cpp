@@ -60,7 +60,7 @@ std::vector<std::string> allocations_of(api& a, const state_view& s, const netwo
   if (leases)
     for (const auto& l : leases->objects("all").value_or(std::vector<json_object>{}))
       if (const auto user = users.find(text_rules::lower(l.text("hwaddr")));
-          user != users.end() && seen.insert(l.text("address")).second)
+          user != users.end() && seen.insert(l.text("address") + user->second).second)
         all.add(l.text("address"), user->second, "instance", l.text("hwaddr"));
   for (const auto& f : s.all<network_forward>(project_id{n.head.id.value}))
     all.add(f.name, state::path_of(s, f), "network-forward");
@@ -74,7 +74,7 @@ response list_allocations(api& a, const request& r, const state_view& s) {
   const auto who = a.caller_of(r);
   for (const auto& n : s.all<network>()) {
     if (n.across.is_pending) continue;
-    if (r.query.contains("project") && !r.asks("all-projects") &&
+    if (!r.asks("all-projects") &&
         find_network(s, api::project_of(s, r, ""), n.name).value_or(network{}).head.id != n.head.id)
       continue;
     for (auto& one : allocations_of(a, s, n)) {

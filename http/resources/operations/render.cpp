@@ -139,10 +139,28 @@ std::string log_event(const std::string& level, const std::string& text, const s
 }
 
 std::string acl_event(const std::string& text, const std::string& location) {
+  // Open vSwitch writes "ovs|[APPLICATION|]SEQUENCE|MODULE|LEVEL|MESSAGE".
+  std::vector<std::string> fields;
+  auto message = text;
+  const auto count =
+      std::min<std::size_t>(static_cast<std::size_t>(std::ranges::count(text, '|')), 5);
+  while (count >= 4 && fields.size() < count) {
+    fields.push_back(message.substr(0, message.find('|')));
+    message.erase(0, fields.back().size() + 1);
+  }
+  string_map context;
+  if (count >= 4) context["sequence"] = fields[count - 3];
+  if (count == 5) context["application"] = fields[1];
+  const auto level =
+      value_in({{"DBG", "debug"}, {"WARN", "warning"}, {"ERR", "error"}, {"EMER", "error"}},
+               fields.empty() ? "" : fields.back());
   json_writer w;
   w.begin_object().field("type", "network-acl").field("timestamp", node::rfc3339(wall_ms()));
-  w.key("metadata").begin_object().field("message", text).field("level", "info");
-  w.field("context", string_map{}).end_object().field("location", location);
+  w.key("metadata")
+      .begin_object()
+      .field("message", message)
+      .field("level", level.empty() ? "info" : level);
+  w.field("context", context).end_object().field("location", location);
   return w.end_object().take();
 }
 

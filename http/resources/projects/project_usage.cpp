@@ -11,19 +11,17 @@ namespace muster::http {
 
 namespace {
 
-/// Returns how much of a limit the project uses, or 0 if one of its instances does not set that
-/// limit.
+/// Returns how much of a limit the project uses.
 std::int64_t usage_of(const state_view& s, const project& p, const std::string& kind,
                       std::int64_t instances, std::int64_t machines) {
   if (kind == "instances") return instances;
   if (kind == "containers") return instances - machines;
   if (kind == "virtual-machines") return machines;
   if (kind == "networks")
-    return static_cast<std::int64_t>(s.all<network>(project_id{p.head.id.value}).size());
+    return static_cast<std::int64_t>(
+        s.all<network>(p.name == default_project ? project_id{} : project_id{p.head.id.value})
+            .size());
   const auto limit = "limits." + kind;
-  if (std::find(state::summed_limits.begin(), state::summed_limits.end(), limit) ==
-      state::summed_limits.end())
-    return 0;
   const auto used = state::used_of(s, p, limit);
   return used ? static_cast<std::int64_t>(*used) : 0;
 }
@@ -63,6 +61,11 @@ std::vector<project_allocation> project_allocations(const state_view& s, const p
                                  "processes", "virtual-machines"})
     all.push_back({kind, shown(units::bytes(value_in(p.config, "limits." + kind))),
                    usage_of(s, p, kind, instances, machines)});
+  for (const auto& pool : s.all<storage_pool>())
+    if (const auto limit = units::bytes(value_in(p.config, "limits.disk.pool." + pool.name));
+        limit > 0U)
+      all.push_back({"disk." + pool.name, shown(limit),
+                     usage_of(s, p, "disk.pool." + pool.name, instances, machines)});
   for (const auto& quota : state::project_quotas)
     all.push_back({std::string(quota.key.substr(quota.key.find('.') + 1)),
                    shown(state::quota_limit(p, quota)),

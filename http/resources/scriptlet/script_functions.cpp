@@ -117,13 +117,18 @@ result<std::string> script_functions::resources(const strings& arguments) {
 }
 
 result<std::string> script_functions::instance_resources(const strings&) {
-  const auto memory = bytes_in(value_in(whole_.config, "limits.memory"), "limits.memory");
+  const auto or_vm_default = [&](const std::string& value, const char* usual) {
+    return value.empty() && is_machine(about_.what) ? usual : value;
+  };
+  const auto memory =
+      bytes_in(or_vm_default(value_in(whole_.config, "limits.memory"), "1GiB"), "limits.memory");
   if (!memory) return memory.error();
-  const auto disk = bytes_in(root_size(whole_.devices), "root disk size");
+  const auto disk = bytes_in(or_vm_default(root_size(whole_.devices), "10GiB"), "root disk size");
   if (!disk) return disk.error();
   json_writer w;
   w.begin_object();
-  w.field("cpu_cores", units::cpu_count(value_in(whole_.config, "limits.cpu")).value_or(0));
+  w.field("cpu_cores",
+          units::cpu_count(or_vm_default(value_in(whole_.config, "limits.cpu"), "1")).value_or(0));
   return w.field("memory_size", *memory).field("root_disk_size", *disk).end_object().take();
 }
 

@@ -29,13 +29,14 @@ namespace {
 /// With `direct_backup`, the 7.0 client streams all exports, and leaves out `--target` for a
 /// volume. While the cluster would have to refuse such a request, the extension is hidden, and the
 /// client stores a backup instead.
-std::vector<std::string> usable_extensions(const state_view& s) {
+std::vector<std::string> usable_extensions(const state_view& s, const caller& who) {
   bool can_stream = s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
   std::set<std::tuple<project_id, object_id, std::string>> names;
   s.each(table::volume, std::nullopt, [&](const object& row) {
     const auto& v = std::get<volume>(row);
     can_stream =
-        can_stream && (v.content == "iso" || names.emplace(v.head.project, v.pool, v.name).second);
+        can_stream && (v.content == "iso" || names.emplace(v.head.project, v.pool, v.name).second ||
+                       !who.sees(project_name(s, v.head.project)));
     return can_stream;
   });
   auto all = announced_extensions();
@@ -84,7 +85,19 @@ std::string event_mode(api& a, const state_view& s) {
   return hubs < 2 ? "full-mesh" : is_one ? "hub-server" : "hub-client";
 }
 
-void write_environment(json_writer& w, api& a, const state_view& s) {
+void write_used_drivers(json_writer& w, const state_view& s) {
+  std::set<std::string> used;
+  for (const auto& pool : s.all<storage_pool>()) used.insert(pool.driver);
+  std::string names;
+  std::string versions;
+  for (const auto& name : used) {
+    names += (names.empty() ? "" : " | ") + name;
+    versions += versions.empty() ? "1" : " | 1";
+  }
+  w.field("storage", names).field("storage_version", versions);
+}
+
+void write_environment(json_writer& w, api& a, const request& r, const state_view& s) {
   const auto& n = a.server();
   utsname u{};
   ::uname(&u);
@@ -111,11 +124,11 @@ void write_environment(json_writer& w, api& a, const state_view& s) {
   w.field("lxc_features", instances::lxc_features());
   w.field("os_name", host::os_release_field("NAME"))
       .field("os_version", host::os_release_field("VERSION_ID"));
-  w.field("project", "default").field("server", "incus");
+  w.field("project", api::project_asked(r)).field("server", "incus");
   w.field("server_clustered", c && c->enabled).field("server_event_mode", event_mode(a, s));
   w.field("server_name", n.name()).field("server_pid", static_cast<std::int64_t>(::getpid()));
   w.field("server_version", node::version);
-  w.field("storage", "dir").field("storage_version", "1");
+  write_used_drivers(w, s);
   w.key("storage_supported_drivers").begin_array();
   for (const auto& name : keeper::available_pool_drivers())
     w.begin_object()
@@ -138,7 +151,7 @@ response show_server(api& a, const request& r, const state_view& s) {
     w.field("config", config);
   else
     w.key("config").begin_object().end_object();
-  w.field("api_extensions", usable_extensions(s))
+  w.field("api_extensions", usable_extensions(s, api::caller_of(r)))
       .field("api_status", "stable")
       .field("api_version", "1.0");
   w.field("auth", trusted ? "trusted" : "untrusted").field("public", false);
@@ -148,7 +161,7 @@ response show_server(api& a, const request& r, const state_view& s) {
   const auto who = api::requestor_of(r);
   if (trusted || who.protocol == oidc_protocol)
     w.field("auth_user_name", who.username).field("auth_user_method", who.protocol);
-  if (trusted) write_environment(w, a, s);
+  if (trusted) write_environment(w, a, r, s);
   w.end_object();
   auto answer = sync(w.take());
   if (trusted && is_whole) answer.headers["ETag"] = etag_of(writable(config));

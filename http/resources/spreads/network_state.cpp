@@ -4,7 +4,9 @@
 #include "actors/node/node.hpp"
 #include "actors/reconcile/nic_spec.hpp"
 #include "actors/state/network_users.hpp"
+#include "actors/state/networks/acls.hpp"
 #include "actors/state/networks/host_reports.hpp"
+#include "actors/state/networks/leases.hpp"
 #include "actors/state/networks/uplinks.hpp"
 #include "http/reports/calls.hpp"
 #include "http/resources/instances/instance_json.hpp"
@@ -170,43 +172,48 @@ reports::dhcp_leases own_leases(api& a, const network& n) {
   return own;
 }
 
-/// Returns the IPv6 addresses that the instances on a bridge derive from their MAC addresses.
-reports::dhcp_leases slaac_leases(api& a, const state_view& s, const network& n) {
-  reports::dhcp_leases derived;
+/// The addresses that follow from the cluster state, and the instance of each MAC address.
+struct assigned_leases {
+  std::vector<reports::dhcp_lease> all;
+  std::map<std::string, std::pair<project_id, std::string>> users;
+};
+
+assigned_leases leases_in_state(api& a, const state_view& s, const network& n) {
+  assigned_leases known;
   const auto config = net::parse_network_config(n.config);
-  if (n.type != "bridge" || !config.ipv6.gateway || config.has_stateful_dhcp6) return derived;
   state::each_instance_on(s, n, [&](const instance& user, const device_map& nics) {
     const auto location = a.server().is_clustered()
                               ? s.row<member>({}, {user.owner.value}).value_or(member{}).name
                               : "none";
-    for (const auto& nic : instances::nics_of(s, nics, user.uuid, user.owner, user.head.project))
-      if (const auto hwaddr = net::mac_address::parse(nic.hwaddr))
-        if (const std::optional address = net::eui64(*config.ipv6.gateway, *hwaddr))
-          derived.all.push_back({user.name, hwaddr->text(), address->text(), "dynamic", location});
+    for (const auto& nic : instances::nics_of(s, nics, user.uuid, user.owner, user.head.project)) {
+      const auto hwaddr = net::mac_address::parse(nic.hwaddr);
+      if (!hwaddr) continue;
+      known.users[hwaddr->text()] = {user.head.project, user.name};
+      const auto add = [&](const std::string& text, const char* type) {
+        if (const auto address = net::address::parse(text))
+          known.all.push_back({user.name, hwaddr->text(), address->text(), type, location});
+      };
+      for (const char* key : {"ipv4.address", "ipv6.address"})
+        add(net::nic_address(nics.at(nic.device), key), "static");
+      add(value_in(state::leases_of(s, user), nic.device), "dynamic");
+      add(nic.ipv6, "dynamic");
+      if (n.type == "bridge" && config.ipv6.gateway && !config.has_stateful_dhcp6)
+        add(net::eui64(*config.ipv6.gateway, *hwaddr).text(), "dynamic");
+    }
   });
-  return derived;
+  return known;
 }
 
-/// Where the log gives addresses, members drop the lease of a deleted instance a moment later.
-std::string without_ended_leases(const state_view& s, const std::string& leases) {
-  const auto parsed = json_object::parse("{\"all\":" + leases + "}", leases.size() + 16);
-  const auto all = parsed ? parsed->objects("all") : std::nullopt;
-  if (!all) return leases;
-  std::set<std::string> known;
-  for (const auto& one : s.all<network_lease>()) known.insert(one.name);
-  for (const auto& one : s.all<instance>()) known.insert(one.name);
-  json_writer w;
-  w.begin_array();
-  for (const auto& one : *all) {
-    if (one.text("type") != "gateway" && !known.contains(one.text("address")) &&
-        !known.contains(one.text("hostname")))
-      continue;
-    w.begin_object();
-    for (const char* name : {"hostname", "hwaddr", "address", "type", "location"})
-      w.field(name, one.text(name));
-    w.end_object();
-  }
-  return w.end_array().take();
+std::vector<reports::dhcp_lease> uplink_leases(const state_view& s, const network& n) {
+  std::vector<reports::dhcp_lease> all;
+  for (const auto& overlay : state::overlays_on(s, n))
+    for (const int family : {4, 6})
+      if (const auto address = value_in(overlay.config, net::outside_address_key(family));
+          !address.empty())
+        all.push_back(
+            {project_name(s, state::home_of_acls(s, overlay)) + "-" + overlay.name + ".uplink", "",
+             address, "uplink", ""});
+  return all;
 }
 
 response show_leases(api& a, const request& r, const state_view& s) {
@@ -214,34 +221,38 @@ response show_leases(api& a, const request& r, const state_view& s) {
   if (!n || !may_look_into(a.caller_of(r), n)) return error(404, "Network not found");
   if (!lender_of(*n))
     return error(400, "Leases of networks of type " + n->type + " are not tracked by this server");
-  const auto all = leases_everywhere(a, s, *n);
-  return sync(kind_of_network(n->type).is_cluster_wide ? without_ended_leases(s, all) : all);
+  return sync(leases_everywhere(a, s, *n, api::project_of(s, r, "")));
 }
 
 }  // namespace
 
-std::string leases_everywhere(api& a, const state_view& s, const network& n) {
+std::string leases_everywhere(api& a, const state_view& s, const network& n, project_id only) {
   if (!lender_of(n)) return "[]";
-  auto members =
-      a.work().query_others(s, reports::list_leases{project_name(s, n.head.project), n.name});
-  members.insert(members.begin(), own_leases(a, n));
-  members.push_back(slaac_leases(a, s, n));
-  for (const auto& overlay : state::overlays_on(s, n)) {
-    const auto home =
-        overlay.head.project ? project_name(s, overlay.head.project) : std::string(default_project);
-    for (const int family : {4, 6})
-      if (const auto address = value_in(overlay.config, net::outside_address_key(family));
-          !address.empty())
-        members.front().all.push_back(
-            {home + "-" + overlay.name + ".uplink", "", address, "uplink", ""});
-  }
-  json_writer w;
-  w.begin_array();
-  std::set<std::string> gateways;
+  const bool is_overlay = kind_of_network(n.type).is_cluster_wide;
+  auto [all, users] = leases_in_state(a, s, n);
+  std::ranges::move(uplink_leases(s, n), std::back_inserter(all));
+  std::vector members{own_leases(a, n)};
+  if (!is_overlay)
+    std::ranges::move(
+        a.work().query_others(s, reports::list_leases{project_name(s, n.head.project), n.name}),
+        std::back_inserter(members));
   for (const auto& one : members)
     for (const auto& lease : one.all)
-      if (lease.type != "gateway" || gateways.insert(lease.address).second)
-        reports::write_lease(w, lease);
+      if (!is_overlay || lease.type == "gateway") all.push_back(lease);
+  std::stable_partition(all.begin(), all.end(),
+                        [](const auto& one) { return one.type == "gateway"; });
+  json_writer w;
+  w.begin_array();
+  std::set<std::string> seen;
+  for (auto& lease : all) {
+    if (!net::mac_address::parse(lease.hwaddr)) lease.hwaddr.clear();  // DHCPv6 has an IAID instead
+    if (const auto user = users.find(text_rules::lower(lease.hwaddr)); user != users.end()) {
+      if (only && user->second.first != only) continue;
+      if (lease.hostname.empty()) lease.hostname = user->second.second;
+    }
+    if (seen.insert(lease.address + (lease.type == "gateway" ? "" : " " + lease.location)).second)
+      reports::write_lease(w, lease);
+  }
   return w.end_array().take();
 }
 

@@ -1,4 +1,5 @@
 #include "actors/host/bridge_state.hpp"
+#include "actors/host/instance_devices/vlans.hpp"
 #include "actors/host/net_interfaces.hpp"
 #include "actors/networks/drivers/host_settings.hpp"
 #include "actors/node/node.hpp"
@@ -313,6 +314,8 @@ std::string shown(const state_view& s, const object& row, std::optional<member_i
 
 std::string type_of(const std::string& name, const host::net_interface& of) {
   if (of.is_loopback) return "loopback";
+  if (instances::read_vlan(name)) return "vlan";
+  if (host::read_bond(name)) return "bond";
   return host::is_bridge(name) ? "bridge" : "physical";
 }
 
@@ -335,16 +338,16 @@ response list(api& a, const spread_noun& n, const request& r, const state_view& 
           !sees_network(s, r, who, name, false))
         continue;
       urls.push_back(std::string(n.path) + "/" + name);
-      objects.push_back(spread_json::unmanaged(name, type_of(name, of_host)));
+      objects.push_back(spread_json::unmanaged(s, name, type_of(name, of_host)));
     }
   return list_answer(r, urls, objects);
 }
 
-response show_unmanaged(const std::string& name) {
+response show_unmanaged(const state_view& s, const std::string& name) {
   const auto all = host::interfaces_of(::getpid());
   const auto at = all.find(name);
   return at == all.end() ? missing(network_noun)
-                         : sync(spread_json::unmanaged(name, type_of(name, at->second)));
+                         : sync(spread_json::unmanaged(s, name, type_of(name, at->second)));
 }
 
 response show(api& a, const spread_noun& n, const request& r, const state_view& s) {
@@ -352,7 +355,7 @@ response show(api& a, const spread_noun& n, const request& r, const state_view& 
   const auto& name = r.found.at("name");
   if (!row && n.where == table::network && is_whole(a.caller_of(r)) &&
       sees_network(s, r, a.caller_of(r), name, false))
-    return show_unmanaged(name);
+    return show_unmanaged(s, name);
   if (!row || !is_shown(s, r, a.caller_of(r), *row)) return missing(n);
   const auto target = r.parameter("target");
   if (!target.empty() && !s.by_name<member>({}, target))

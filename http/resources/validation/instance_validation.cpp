@@ -29,6 +29,15 @@ std::string vm_disk_conflict(const instance& i, const string_map& device) {
   return {};
 }
 
+/// Returns whether liblxc would have to give the NIC a name of one character, which it refuses.
+bool has_too_short_name(const state_view& s, const instance& i, const string_map& device) {
+  if (is_machine(i) || value_in(device, "type") != "nic" || value_in(device, "name").size() != 1)
+    return false;
+  return value_in(device, "nictype") != "routed" &&
+         find_network(s, i.head.project, value_in(device, "network")).value_or(network{}).type !=
+             "ovn";
+}
+
 /// Returns the entries of `after` that are new or changed.
 template <class Map>
 Map added_or_changed(const Map* before, Map after) {
@@ -121,11 +130,14 @@ status check_all_devices(const state_view& s, const instance* before, const inst
     if (auto good = state::check_type_supports_device(s, i, name, device); !good) return good;
   if (auto good = check_pools_and_networks(s, i.head.project, changed_devices); !good) return good;
   if (auto good = check_generated_addresses(s, i, changed_devices); !good) return good;
-  if (auto good = check_forwards(devices); !good) return good;
+  if (auto good = check_forwards(s, i.head.project, devices); !good) return good;
   for (const auto& [name, device] : changed_devices)
     if (const auto why = vm_disk_conflict(i, device); !why.empty())
       return fail(errc::bad_request,
                   "Invalid devices: Device validation failed for \"" + name + "\": " + why);
+  for (const auto& [name, device] : changed_devices)
+    if (has_too_short_name(s, i, device))
+      return bad_device(name, "the \"name\" of this NIC needs at least 2 characters");
   return check_paths(s, i, changed_devices);
 }
 

@@ -1,5 +1,6 @@
 #include "tools/box/devices/borrowed_interface.hpp"
 
+#include "actors/host/instance_devices/vlans.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
@@ -151,8 +152,9 @@ status return_interface_to_host(const container& c, const nic& n, pid_t init) {
   const auto name = link.inside == 0 ? n.name : name_in_container(link, netns::of_process(init));
   if (!name) return name.error();
   auto back = move_to_host(*name, netns::of_process(init), link.name.empty() ? n.link : link.name);
-  if (back) restore_interface(file);
-  return back;
+  if (!back) return back;
+  restore_interface(file);
+  return link.name.empty() ? ok() : delete_exclusive_vlan(link.name);
 }
 
 void record_container_ifindex(const container& c, const nic& n, pid_t init) {
@@ -181,7 +183,12 @@ void return_all_interfaces(const container& c) {
   std::error_code none;
   for (const auto& file :
        std::filesystem::directory_iterator(container_directory(c.data_dir, c.id), none))
-    if (file.path().filename().string().starts_with(lent_name)) restore_interface(file.path());
+    if (file.path().filename().string().starts_with(lent_name)) {
+      const auto name = read_borrowed_interface(file.path()).name;
+      restore_interface(file.path());
+      if (!name.empty())
+        (void)delete_exclusive_vlan(name).ok();  // otherwise the next start reuses it
+    }
 }
 
 }  // namespace muster::instances

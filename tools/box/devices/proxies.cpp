@@ -126,7 +126,7 @@ void remove_left(const proxy_address& a, const socket_name& n) {
 
 /// As the server has them. @param base of those that the side has
 uid_t id_of(const std::string& text, unsigned base) {
-  return base + static_cast<uid_t>(units::number(text, UINT16_MAX).value_or(0));
+  return base + static_cast<uid_t>(units::number(text, UINT32_MAX).value_or(0));
 }
 
 /// The file that binding makes will have this mode: set by path, it could be another file's by
@@ -253,7 +253,10 @@ std::string introduction(int client) {
                   NI_NUMERICHOST | NI_NUMERICSERV);
     ends[i] = host;
     ports[i] = port;
-    is_v6 = n.what.ss_family == AF_INET6;
+    if (constexpr std::string_view mapped = "::ffff:";
+        ends[i].starts_with(mapped) && ends[i].find('.') != std::string::npos)
+      ends[i].erase(0, mapped.size());
+    is_v6 = ends[i].find(':') != std::string::npos;
   }
   return std::string("PROXY ") + (is_v6 ? "TCP6 " : "TCP4 ") + ends[0] + " " + ends[1] + " " +
          ports[0] + " " + ports[1] + "\r\n";
@@ -358,6 +361,8 @@ private:
     if (target < 0) return;
     auto first = std::string(first_.data(), first_size_);
     if (!what_.tells.empty() && from_.how == kind::tcp) first = introduction(client);
+    if (!what_.tells.empty() && from_.how == kind::unix && to_.how == kind::tcp)
+      first = "PROXY UNKNOWN\r\n";
     if (!first.empty()) (void)!::send(target, first.data(), first.size(), MSG_NOSIGNAL);
     relay(client, target, from_.how == kind::udp || to_.how == kind::udp);
   }
@@ -408,6 +413,15 @@ void end_group(int) {
 
 status plug(const container& c, const proxy& p, pid_t init, const id_range& ids) {
   if (!p.nat.empty()) return apply_forward(c, p);
+  const bool binds_inside = !p.bind.empty() && p.bind != "host";
+  for (const auto& [id, is_inner] : {std::pair{p.uid, binds_inside},
+                                     {p.gid, binds_inside},
+                                     {p.as_uid, !binds_inside},
+                                     {p.as_gid, !binds_inside}})
+    if (!id.empty() &&
+        !units::number(id, (is_inner && ids.count != 0 ? ids.count : UINT32_MAX) - 1))
+      return fail(errc::refused,
+                  "the user or group ID " + id + " is out of range: choose a lower ID");
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0)
     return fail(errc::unavailable, "failed to create a pipe for the proxy");

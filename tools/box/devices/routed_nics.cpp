@@ -41,6 +41,7 @@ struct routed_nic {
   std::string name;
   std::string host_name;
   std::string parent;  ///< the host's parent interface; empty if there is none
+  std::string vrf;
   net::mac_address hwaddr;
   net::mac_address gateway_hwaddr;  ///< the router's MAC address; set only for overlay NICs
   unsigned mtu = 0;
@@ -114,8 +115,11 @@ result<routed_nic> parse_routed_nic(const container& c, const nic& n) {
     r.routing[text == "4" ? 4 : 6].has_default_route = false;
   for (const auto& [family, tables] : {std::pair{4, n.ipv4_tables}, {6, n.ipv6_tables}})
     for (const auto& text : units::words(tables.empty() ? "254" : tables))
-      r.routing[family].tables.insert(
-          parsed(text, net::parse_number(text, UINT32_MAX, net::number_syntax::lenient)));
+      if (text.starts_with(vrf_table_prefix))
+        r.vrf = interface(text.substr(text.find(':') + 1));
+      else
+        r.routing[family].tables.insert(
+            parsed(text, net::parse_number(text, UINT32_MAX, net::number_syntax::lenient)));
   if (!n.own.empty())
     r.static_address = parsed(n.own, net::prefix::parse(net::without_leading_zeros(n.own)));
   if (!n.gateway.empty())
@@ -139,6 +143,8 @@ host_net::arguments add_address_command(const std::string& address, int family,
 }
 
 void add_overlay_routes(host_net::batch& to, const routed_nic& r) {
+  // dnsmasq closes TCP connections that arrive at an interface without an address of their family.
+  to.add({"addr", "replace", "127.0.0.2/32", "dev", r.host_name});
   for (const auto& address : r.addresses) {
     to.add({"neigh", "replace", address.text(), "lladdr", r.hwaddr.text(), "dev", r.host_name,
             "nud", "permanent"});
@@ -150,19 +156,25 @@ void add_overlay_routes(host_net::batch& to, const routed_nic& r) {
 }
 
 void add_host_routes(host_net::batch& to, const routed_nic& r) {
-  const auto add_route = [&](const net::prefix& range) {
+  const auto add_route = [&](const net::prefix& range, const std::optional<net::address>& via) {
+    const auto add_to = [&](const char* keyword, const std::string& table) {
+      host_net::arguments command{"route", "add", range.text(), "dev", r.host_name, keyword, table};
+      if (via) command.insert(command.end(), {"via", via->text(), "onlink"});
+      to.add(command);
+    };
     const auto& routing = r.routing.at(range.host.family);
-    for (const auto table : routing.tables)
-      to.add({"route", "add", range.text(), "dev", r.host_name, "table", std::to_string(table)});
+    for (const auto table : routing.tables) add_to("table", std::to_string(table));
+    if (!r.vrf.empty()) add_to("vrf", r.vrf);
   };
+  if (!r.vrf.empty()) to.add({"link", "set", "dev", r.host_name, "vrf", r.vrf});
   for (const int family : {4, 6})
     if (r.address_of(family))
       to.add(add_address_command(r.routing.at(family).gateway, family, r.host_name));
   for (const auto& address : r.addresses) {
-    add_route(net::prefix::of(address));
+    add_route(net::prefix::of(address), std::nullopt);
     if (!r.parent.empty()) to.add({"neigh", "replace", "proxy", address.text(), "dev", r.parent});
   }
-  for (const auto& range : r.routes) add_route(range);
+  for (const auto& range : r.routes) add_route(range, r.address_of(range.host.family));
 }
 
 std::vector<std::pair<std::string, const char*>> host_side_sysctls(const routed_nic& r) {
@@ -170,6 +182,9 @@ std::vector<std::pair<std::string, const char*>> host_side_sysctls(const routed_
     return {{"ipv4/conf/" + r.host_name + "/proxy_arp", "1"},
             {"ipv4/neigh/" + r.host_name + "/proxy_delay", "0"}};
   std::vector<std::pair<std::string, const char*>> all{{"ipv4/ip_forward", "1"}};
+  // The instance must not configure the host with router advertisements.
+  if (const auto setting = "ipv6/conf/" + r.host_name + "/accept_ra"; host_net::sysctl({}, setting))
+    all.emplace_back(setting, "0");
   if (!r.address_of(6)) return all;
   all.emplace_back("ipv6/conf/" + r.host_name + "/forwarding", "1");
   if (!r.parent.empty())

@@ -34,8 +34,11 @@ bool is_init_system(const std::string& program) {
 }
 
 std::string resolver_text(const string_map& config) {
-  const auto said = [&](const char* key, const char* otherwise) {
-    return units::words(value_in(config, config.contains(key) ? key : otherwise));
+  const auto said = [&](const char* key, const char* of_network) {
+    auto all = units::words(value_in(config, key));
+    for (auto& one : units::words(value_in(config, of_network)))
+      if (std::ranges::count(all, one) == 0) all.push_back(std::move(one));
+    return all;
   };
   std::string text;
   for (const auto& server : said("oci.dns.nameservers", dhcp_name_servers_key))

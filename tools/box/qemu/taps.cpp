@@ -17,7 +17,10 @@
 #include <filesystem>
 #include <linux/if_tun.h>
 #include <net/if.h>
+#include <sstream>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 namespace muster::instances::vms {
 
@@ -27,6 +30,77 @@ constexpr std::string_view undo_start = "tap-undo.";
 
 std::string undo_name(const std::string& device) {
   return std::string(undo_start) + sha256_hex(device).substr(0, 16);
+}
+
+/// Begins the names of the files that record macvtap interfaces, which outlive QEMU.
+constexpr std::string_view macvtap_start = "macvtap.";
+
+std::string macvtap_record(const std::string& device) {
+  return std::string(macvtap_start) + sha256_hex(device).substr(0, 16);
+}
+
+std::string macvlan_mode(const nic& n) { return n.mode.empty() ? "bridge" : n.mode; }
+
+/// Opens the queues through a temporary device file, because /dev/tapINDEX may belong to an
+/// interface with the same index in another network namespace.
+status open_macvtap_queues(const nic& n, std::uint64_t count,
+                           std::deque<storage::descriptor>& queues) {
+  const auto number = storage::read_file("/sys/class/net/" + n.host_name + "/macvtap/tap" +
+                                         std::to_string(interface_index({}, n.host_name)) + "/dev");
+  if (!number) return number.error();
+  unsigned major_number = 0;
+  unsigned minor_number = 0;
+  char colon = 0;
+  std::istringstream(*number) >> major_number >> colon >> minor_number;
+  const auto file = "/dev/." + n.host_name;
+  ::unlink(file.c_str());
+  if (::mknod(file.c_str(), S_IFCHR | 0600, makedev(major_number, minor_number)) != 0)
+    return errno_failure("create " + file);
+  status opened = ok();
+  while (opened && queues.size() < count)
+    if (queues.emplace_back(::open(file.c_str(), O_RDWR | O_CLOEXEC)).fd < 0)
+      opened = errno_failure("open the interface " + n.host_name);
+  ::unlink(file.c_str());
+  return opened;
+}
+
+status open_macvtap(const container& c, const nic& n, std::uint64_t count,
+                    std::deque<storage::descriptor>& queues) {
+  return run_steps({[&] { return prepare_vlan(n); },
+                    [&] {
+                      return storage::write_passing_file(
+                          container_directory(c.data_dir, c.id) + "/" + macvtap_record(n.device),
+                          n.host_name);
+                    },
+                    [&] { return delete_interface({}, n.host_name); },
+                    [&] {
+                      return host_net::add_link({}, n.host_name,
+                                                {"link", parent_link(n), "address", n.hwaddr,
+                                                 "type", "macvtap", "mode", macvlan_mode(n)});
+                    },
+                    [&] { return open_macvtap_queues(n, count, queues); }});
+}
+
+status connect_macvtap(const nic& n) {
+  // The interface has the guest's MAC address, so the host must not derive IPv6 addresses from it.
+  if (const auto setting = "ipv6/conf/" + n.host_name + "/disable_ipv6";
+      host_net::sysctl({}, setting))
+    if (auto set = host_net::set_sysctl({}, setting, "1"); !set) return set;
+  host_net::arguments settings{"address", n.hwaddr, "allmulticast", "on", "up"};
+  if (!n.mtu.empty()) settings.insert(settings.end(), {"mtu", n.mtu});
+  settings.insert(settings.end(), {"type", "macvtap", "mode", macvlan_mode(n)});
+  return host_net::set_link({}, n.host_name, settings);
+}
+
+/// Calls `undo` with the content of each file whose name begins with `start`, and deletes the file
+/// if that succeeds.
+void undo_recorded(const std::string& directory, std::string_view start,
+                   status (*undo)(const std::string&)) {
+  std::error_code failed;
+  for (const auto& entry : std::filesystem::directory_iterator(directory, failed))
+    if (entry.path().filename().string().starts_with(start))
+      if (const auto text = storage::read_file(entry.path()); text && undo(*text))
+        ::unlink(entry.path().c_str());
 }
 
 status connect_by_routes(const container& c, const nic& n) {
@@ -62,6 +136,7 @@ status connect_to_bridge(const container& c, const nic& n) {
 
 status open_tap(const container& c, const nic& n, std::uint64_t count,
                 std::deque<storage::descriptor>& queues) {
+  if (n.type == "macvlan") return open_macvtap(c, n, count, queues);
   if (n.type != "veth" && !is_routed_nic(n))
     return fail(errc::refused, "virtual machines do not support NICs of type " + n.type + " yet");
   if (auto free = check_name_is_free(c.uuid, n); !free) return free.error();
@@ -83,7 +158,9 @@ status open_tap(const container& c, const nic& n, std::uint64_t count,
 }
 
 status connect_tap(const container& c, const nic& n) {
-  auto connected = is_routed_nic(n) ? connect_by_routes(c, n) : connect_to_bridge(c, n);
+  auto connected = n.type == "macvlan" ? connect_macvtap(n)
+                   : is_routed_nic(n)  ? connect_by_routes(c, n)
+                                       : connect_to_bridge(c, n);
   return connected && !(n.ingress + n.egress + n.queue + n.qdisc).empty() ? apply_tap_settings(c, n)
                                                                           : connected;
 }
@@ -93,11 +170,15 @@ status disconnect_tap(const container& c, const nic& n) {
   // The kernel removes the routes and neighbours of an interface that goes down.
   auto done = host_net::set_link(where, n.host_name, {"down", "nomaster"});
   if (done) done = host_net::run_ip(where, {"addr", "flush", "dev", n.host_name});
-  if (done) clean_up_taps(container_directory(c.data_dir, c.id), n.device);
+  if (done && n.type != "macvlan") clean_up_taps(container_directory(c.data_dir, c.id), n.device);
   return done;
 }
 
 status move_tap(const container& c, const nic& was, const nic& n) {
+  if ((was.type == "macvlan" || n.type == "macvlan") && (was.type != n.type || was.link != n.link))
+    return fail(errc::refused,
+                "a macvlan NIC of a running VM cannot change its type or parent: remove the device "
+                "and add it again");
   const auto router = [&](const nic& of) {
     return of.type == wire_type ? router_of(c.data_dir, of.link) : std::string{};
   };
@@ -131,13 +212,10 @@ void clean_up_taps(const std::string& directory, const std::string& device) {
     remove_all_device_rules(directory, device_rules::kind::filter);
   else
     (void)remove_device_rules(directory, device_rules::kind::filter, device).ok();
-  const auto start = device.empty() ? std::string(undo_start) : undo_name(device);
-  std::error_code failed;
-  for (const auto& entry : std::filesystem::directory_iterator(directory, failed))
-    if (entry.path().filename().string().starts_with(start))
-      if (const auto lines = storage::read_file(entry.path());
-          lines && remove_proxy_entries(*lines))
-        ::unlink(entry.path().c_str());
+  undo_recorded(directory, device.empty() ? std::string(undo_start) : undo_name(device),
+                remove_proxy_entries);
+  undo_recorded(directory, device.empty() ? std::string(macvtap_start) : macvtap_record(device),
+                [](const std::string& name) { return delete_interface({}, name); });
 }
 
 }  // namespace muster::instances::vms

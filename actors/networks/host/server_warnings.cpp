@@ -1,0 +1,62 @@
+#include "actors/networks/host/server_warnings.hpp"
+
+#include "schemas/basic/quotes.hpp"
+#include "schemas/codec/levels.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/disk/sha256.hpp"
+#include "storage/identity.hpp"
+
+namespace muster::networks {
+
+namespace {
+
+constexpr const char* key_without_effect = "Server configuration key has no effect";
+constexpr const char* pki_files_differ = "PKI files differ between cluster members";
+constexpr const char* pki_digest_key = "volatile.pki.digest";
+
+std::string ineffective_keys(const member& self) {
+  std::string text;
+  for (const auto& [key, why] : {std::pair{"core.debug_address", "muster has no pprof server"},
+                                 {"core.storage_buckets_address", "muster has no S3 server"}})
+    if (self.own_config.contains(key))
+      text += std::string(text.empty() ? "" : " ") + "Nothing listens at " + key + ", because " +
+              why + ": unset the key.";
+  return text;
+}
+
+}  // namespace
+
+server_warnings::server_warnings(const std::string& data_dir) {
+  const auto authority = storage::read_file(data_dir + paths::client_authority);
+  const auto revoked = storage::read_file(data_dir + paths::revocation_list);
+  if (authority) pki_digest_ = sha256_hex(*authority + (revoked ? *revoked : ""));
+}
+
+void server_warnings::report(const member_access& access, const acting_member& me, bool may_write) {
+  const auto self = me.view->row<member>({}, {me.self.value});
+  if (!self || !may_write || me.view->only<cluster>().value_or(cluster{}).level < levels::sixth)
+    return;
+  if (value_in(self->own_config, pki_digest_key) != pki_digest_) {
+    set_config change;
+    change.own_of = me.self;
+    change.own_changes[pki_digest_key] = pki_digest_;
+    if (!access.write(change)) return;
+  }
+  warning_set found{{{key_without_effect, key_of(*self)}, ineffective_keys(*self)}};
+  me.view->each(table::member, std::nullopt, [&](const object& row) {
+    const auto& other = std::get<member>(row);
+    const auto theirs = value_in(other.own_config, pki_digest_key);
+    if (other.id() == me.self || theirs.empty() || theirs == pki_digest_) return true;
+    found[{pki_files_differ, key_of(*self)}] =
+        "server.ca or ca.crl is missing or differs from that of member " + in_quotes(other.name) +
+        ", so a revoked certificate may be accepted: copy the same files to all members, and "
+        "restart musterd";
+    return false;
+  });
+  const auto is_own = [](const warning& stored) {
+    return stored.type == key_without_effect || stored.type == pki_files_differ;
+  };
+  warnings_.report(access, me, may_write, is_own, found);
+}
+
+}  // namespace muster::networks

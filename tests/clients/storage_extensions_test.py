@@ -2,6 +2,7 @@
 import json
 import os
 import tarfile
+import tempfile
 import time
 import unittest
 from pathlib import Path
@@ -272,6 +273,23 @@ class StorageExtensions(unittest.TestCase):
         began = time.monotonic()
         self.incus("storage volume copy default/v1 far:default/v1")
         self.assertGreater(time.monotonic() - began, 3)
+
+    def test_container_cannot_remount_a_read_only_disk(self):
+        directory = self.enterContext(tempfile.TemporaryDirectory(dir="/dev/shm"))
+        disks = {"a": "pool=default source=v1 readonly=true", "b": f"source={directory} raw.mount.options=ro",
+                 "c": f"source={self.enterContext(tempfile.NamedTemporaryFile()).name} readonly=true", "d": "pool=default source=v1/d readonly=true"}
+        self.incus("storage volume create default v1 --target n2", "launch tiny c1 --target n2",
+                   *(f"config device add c1 {name} disk path=/{name} {keys}" for name, keys in disks.items()))
+        for _ in ("hot-plugged", "at the start"):
+            script = "for d in a b c d; do mount -o remount,bind,rw /$d 2>/dev/null || true; done; grep -c ' /[abcd] .* ro,' /proc/mounts"
+            self.assertEqual(self.shell("c1", script), ["4"])
+            self.incus("config device remove c1 a", f"config device add c1 a disk path=/a {disks['a']}", "restart -f c1")
+
+    def test_devices_and_snapshots_follow_a_renamed_volume(self):
+        self.incus("storage volume create default v1 --target n2", "launch tiny c1 --target n2", "storage volume attach default v1 c1 a /a")
+        self.shell("c1", "echo kept >/a/f")
+        self.incus("snapshot create c1 s1", "stop -f c1", "storage volume rename default v1 v2", "snapshot restore c1 s1", "start c1")
+        self.assertEqual(self.shell("c1", "cat /a/f"), ["kept"])
 
     def test_missing_subpath_is_created_and_directories_get_mount_flags(self):
         self.incus("storage volume create default v1 --target n2", "launch tiny c1 --target n2", "config device add c1 a disk pool=default source=v1/a path=/a",

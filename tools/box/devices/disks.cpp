@@ -8,6 +8,7 @@
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/folder_modes.hpp"
+#include "storage/disk/write_all.hpp"
 #include "storage/instances/container_files.hpp"
 #include "tools/box/devices/ceph_disks.hpp"
 #include "tools/box/devices/lxc_handle.hpp"
@@ -356,7 +357,8 @@ result<std::string> find_source(const container& c, const disk& d, const id_rang
                                                              : source;
 }
 
-/// Applies the flags in `raw.mount.options` to a copy of the mount, and returns the copy's path.
+/// Applies `readonly` and the flags in `raw.mount.options` to a copy of the mount, and returns the
+/// copy's path. A container cannot clear the flags of the mounts that it starts with.
 result<std::string> apply_mount_flags(const container& c, const disk& d,
                                       const std::string& source) {
   constexpr std::pair<std::string_view, std::uint64_t> flags[]{
@@ -364,6 +366,7 @@ result<std::string> apply_mount_flags(const container& c, const disk& d,
       {"nosuid", MOUNT_ATTR_NOSUID},   {"nodev", MOUNT_ATTR_NODEV},
       {"noatime", MOUNT_ATTR_NOATIME}, {"nodiratime", MOUNT_ATTR_NODIRATIME}};
   mount_attr attributes{};
+  if (d.is_read_only) attributes.attr_set = MOUNT_ATTR_RDONLY;
   for (const auto& option : units::list(d.options))
     for (const auto& [name, flag] : flags)
       if (option == name) attributes.attr_set |= flag;
@@ -381,15 +384,15 @@ result<std::string> apply_mount_flags(const container& c, const disk& d,
   if (::syscall(SYS_mount_setattr, AT_FDCWD, place.c_str(), AT_RECURSIVE, &attributes,
                 sizeof attributes) == 0)
     return place;
-  return fail(errc::refused, "Failed to apply raw.mount.options of device \"" + d.device +
+  return fail(errc::refused, "Failed to set the mount flags of device \"" + d.device +
                                  "\": " + std::strerror(errno));
 }
 
 /// What is shown in the container. Empty: it is not there, and need not be.
 result<std::string> source_of(const container& c, const disk& d, const id_range& ids) {
   auto source = find_source(c, d, ids);
-  if (source && !source->empty() && !is_ceph_source(d.host_path) &&
-      !d.host_path.starts_with("/dev/"))
+  if (std::error_code missing; source && !source->empty() && !is_ceph_source(d.host_path) &&
+                               !std::filesystem::is_block_file(d.host_path, missing))
     source = apply_mount_flags(c, d, *source);
   if (!source || source->empty() || d.owners.empty() || ids.count == 0) return source;
   return share_owners(c, d, *source, ids);
@@ -506,6 +509,8 @@ status plug(const container& c, const disk& d, pid_t init, const id_range& ids, 
   if (!tree) return tree.error();
   const storage::descriptor held(*tree);
   const bool as_folder = is_folder(*source);
+  if (ids.count != 0 && (d.is_read_only || (d.below.empty() && !d.options.empty())))
+    if (auto locked = lock_mount_flags(held.fd, as_folder); !locked) return locked;
   return run_inside(init, ids.count == 0, [&] {
     make_place(d.path, as_folder);
     auto placed = place_mount(held.fd, d.path);

@@ -198,6 +198,26 @@ status place_mount(int tree, const std::string& to) {
   return ok();
 }
 
+/// The kernel locks the flags of the mounts that are copied into another user namespace.
+status lock_mount_flags(int tree, bool is_directory) {
+  const auto child =
+      static_cast<pid_t>(::syscall(SYS_clone, CLONE_FILES | CLONE_NEWNS | SIGCHLD, 0, 0, 0, 0));
+  if (child == 0) {
+    const char* place = is_directory ? "/dev" : "/dev/null";
+    const bool is_locked = ::mount(nullptr, "/", nullptr, MS_PRIVATE | MS_REC, nullptr) == 0 &&
+                           place_mount(tree, place) && ::unshare(CLONE_NEWUSER | CLONE_NEWNS) == 0;
+    const auto copy =
+        is_locked ? static_cast<int>(::syscall(SYS_open_tree, AT_FDCWD, place,
+                                               OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE))
+                  : -1;
+    ::_exit(copy >= 0 && ::dup3(copy, tree, O_CLOEXEC) >= 0 && ::close(copy) == 0 ? 0 : errno);
+  }
+  int state = 0;
+  if (child < 0 || ::waitpid(child, &state, 0) < 0) return system_failure("clone");
+  errno = WIFEXITED(state) ? WEXITSTATUS(state) : EINTR;
+  return state == 0 ? ok() : system_failure("Failed to lock the mount flags");
+}
+
 status run_inside(pid_t init, bool is_privileged, const std::function<status()>& work) {
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0) return system_failure("pipe");

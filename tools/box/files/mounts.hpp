@@ -21,6 +21,9 @@ result<int> copy_mount(const std::string& from, const mount_wish& how);
 /// Whether liblxc will be able to show `place` with other owners; it would not say why not.
 status check_shiftable(const std::string& place, bool is_recursive, const id_range& ids);
 status place_mount(int tree, const std::string& to);
+/// Replaces the detached mount `tree` with a copy whose flags, such as read-only, cannot be
+/// cleared.
+status lock_mount_flags(int tree, bool is_directory);
 /// Shows `from` at `to`, where ids that are shared with the container are the ones they are inside.
 /// @param ids its own
 status show_shared(const std::string& from, const std::string& to, bool is_recursive,

@@ -147,14 +147,15 @@ class ContainerExtensions(unittest.TestCase):
         self.assertEqual(self.shell("grep -c unbindable /proc/self/mountinfo"), "2")
         self.assertIn("qlen 88", output("ip", "link", "show", self.api.done("GET", C1)["config"]["volatile.eth0.host_name"]))
 
-    def test_images_count_towards_the_disk_limit(self):
+    def test_images_must_fit_the_disk_limit_but_do_not_count_as_usage(self):
         self.api.done("POST", "/1.0/projects", {"name": "small", "config": {"limits.disk": "20MiB"}})
         image = upload_image(self.api, self.cluster.folder, project="small")
-        self.assertEqual(self.api.done("GET", "/1.0/projects/small/state")["resources"]["disk"]["Usage"],
-                         self.api.done("GET", f"/1.0/images/{image}?project=small")["size"])
-        create = lambda size: self.api.done("POST", "/1.0/storage-pools/default/volumes/custom?project=small", {"name": "a", "config": {"size": size}})
-        self.assertRaisesRegex(AssertionError, "including its images", create, "20MiB")
-        create("10MiB")
+        self.assertEqual(self.api.done("GET", "/1.0/projects/small/state")["resources"]["disk"]["Usage"], 0)
+        self.api.done("POST", "/1.0/storage-pools/default/volumes/custom?project=small", {"name": "a", "config": {"size": "20MiB"}})
+        self.api.done("DELETE", f"/1.0/images/{image}?project=small")
+        with open(f"{self.cluster.folder}/tiny.tar.gz", "rb") as file:
+            answer = self.api.ask("POST", "/1.0/images?project=small", file.read(), {"Content-Type": "application/octet-stream"})
+        self.assertIn("limits.disk", answer.json["error"])
 
     def test_a_restricted_project_needs_a_permission_for_mounts_and_host_ids(self):
         self.api.done("POST", "/1.0/projects", {"name": "shop", "config": {

@@ -186,29 +186,6 @@ status check_sums(const project& p, const std::vector<member_of_project>& all,
   return ok();
 }
 
-std::uint64_t image_bytes_in(const state_view& s, const project& p) {
-  std::uint64_t total = 0;
-  if (level_of(s) >= levels::sixth)
-    for (const auto& one : s.all<image>(project_id{p.head.id.value})) total += one.size_bytes;
-  return total;
-}
-
-/// Earlier releases did not count images, so a project that they overfill can still make changes
-/// that take no space.
-status check_growth_beside_images(const state_view& s, const project& p,
-                                  const std::vector<member_of_project>& all,
-                                  const std::vector<volume_of_project>& volumes) {
-  const std::string limit = "limits.disk";
-  const auto most = units::bytes(value_in(p.config, limit));
-  if (!most) return ok();
-  const auto images = image_bytes_in(s, p);
-  const auto next = sum(p, all, volumes, limit);
-  if (!next || *next + images <= *most) return ok();
-  if (const auto now = used_of(s, p, limit); !now || *next + images <= *now) return ok();
-  return bad("Reached maximum aggregate value " + in_quotes(value_in(p.config, limit)) + " for " +
-             in_quotes(limit) + " in project " + in_quotes(p.name) + ", including its images");
-}
-
 bool has_limits(const project& p) {
   const auto at = p.config.lower_bound("limits.");
   return at != p.config.end() && at->first.starts_with("limits.");
@@ -295,8 +272,7 @@ status check_project(const state_view& s, const project& p, const object& next) 
       added.erase(old);
     if (!added.empty()) return bad(*added.begin());
   }
-  if (auto fits = check_sums(p, all, volumes); !fits) return fits;
-  return check_growth_beside_images(s, p, all, volumes);
+  return check_sums(p, all, volumes);
 }
 
 }  // namespace
@@ -361,9 +337,7 @@ result<std::uint64_t> used_of(const state_view& s, const project& p, const std::
     std::erase_if(all, [&](const member_of_project& i) { return !amount(p, i, limit); });
     std::erase_if(volumes, [](const volume_of_project& v) { return !units::bytes(v.size); });
   }
-  auto total = sum(p, all, volumes, limit);
-  if (total && limit == "limits.disk") *total += image_bytes_in(s, p);
-  return total;
+  return sum(p, all, volumes, limit);
 }
 
 namespace {

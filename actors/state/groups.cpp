@@ -156,6 +156,13 @@ status may_replace_member(const state_view& state, const object& old, const obje
     if (!is_settable_role(r) ||
         (r == "database-client" && state.only<cluster>().value_or(cluster{}).level < levels::sixth))
       return fail(errc::bad_request, "Update roles: Invalid cluster role \"" + r + "\"");
+  const auto is_client = [&](const member& m) {
+    return m.is_witness ||
+           std::ranges::count((m.id() == after.id() ? after : m).roles, "database-client") != 0;
+  };
+  if (before.roles != after.roles && std::ranges::all_of(state.all<member>(), is_client))
+    return fail(errc::bad_request,
+                "At least one cluster member must not have the role database-client");
   return ok();
 }
 

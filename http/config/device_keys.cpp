@@ -84,6 +84,12 @@ status check_forward(const string_map& device) {
       net::range::parse("127.0.0.0/8")->contains(*from->address))
     return fail(errc::bad_request, "Cannot listen on address \"" + from->host +
                                        "\" in nat mode: use another address of the server");
+  for (const int port : {53, 67, 547})
+    if (from->address == net::address{from->address->family} &&
+        std::ranges::count(from->ports, port) != 0)
+      return fail(errc::bad_request,
+                  "Managed bridges need port " + std::to_string(port) +
+                      " for DNS or DHCP: listen on a specific address of the server");
   if (units::is_true(value_in(device, "proxy_protocol")))
     return fail(errc::bad_request, "The PROXY header can't be sent when the NAT mode is enabled");
   return ok();

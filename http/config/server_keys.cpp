@@ -363,7 +363,9 @@ constexpr server_key server_table[] = {
      "What happens to instances when the server shuts down: shutdown (they stop) or evacuate",
      "shutdown"},
     {"core.shutdown_timeout", integer<0, any>, "integer", acts, harmless, denied,
-     "Minutes for which incus admin shutdown waits for running operations", "5"},
+     "Minutes for which incus admin shutdown waits for running tasks; exports and migrations are "
+     "not awaited",
+     "5"},
     {"core.storage_buckets_address", address, "string", none, harmless, denied,
      "Address of the storage bucket server", "", true},
     {"core.syslog_socket", boolean, "bool", acts, harmless, denied,

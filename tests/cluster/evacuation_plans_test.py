@@ -34,12 +34,14 @@ class EvacuationPlans(ProtectedCluster):
         self.launch(name, target, {**QUICK, **(config or {})}, **more)
         self.addCleanup(self.remove, name)
 
-    def test_ceph_disk_needs_the_configuration_of_its_cluster_on_the_target(self):
+    def test_target_needs_the_ceph_configuration_and_the_vrf(self):
         self.api.done("POST", "/1.0/profiles", {"name": "ceph"})
         self.begin("shared", "n3", {"cluster.evacuate": "migrate"}, profiles=["default", "ceph"])
         disk = {"type": "disk", "source": "cephfs:data/", "path": "/mnt", "ceph.cluster_name": "absent"}
         self.api.ask("PUT", "/1.0/profiles/ceph", {"devices": {"data": disk}})  # the container keeps running without the disk
         self.assertIn('it lacks /etc/ceph/absent.conf for the device "data"', self.muster("what-if", "--evacuate", "n3", code=1))
+        self.api.ask("PUT", "/1.0/profiles/ceph", {"devices": {"eth0": {"type": "nic", "nictype": "routed", "ipv4.address": "10.9.0.1", "vrf": "blue"}}})
+        self.assertIn('it lacks the VRF "blue"', self.muster("what-if", "--evacuate", "n3", code=1))
 
     def test_instances_are_moved_and_evacuated_only_to_members_where_they_can_start(self):
         for name in ("n2", "n3"):

@@ -66,6 +66,11 @@ class NetworkDetails(UplinkTest):
             self.eventually(lambda: self.outside.resolve(self.n1.host_address, *query.split(), "-p", "5353"), answer)
         self.assertEqual(self.leases("br0", "shop") - self.leases("br0"), {("a", "10.20.0.50", "dynamic")})
 
+    def test_a_zone_does_not_prevent_a_start_when_the_range_is_used_up(self):
+        self.create("/1.0/network-zones", {"name": "main.test"})
+        self.bridge({"dns.zone.forward": "main.test", "ipv4.dhcp.ranges": "10.20.0.50-10.20.0.50"})
+        self.assertEqual([self.launch(name, host, "br0").address for name, host in zip("ab", self.members)], ["10.20.0.50"] * 2)
+
     def test_nat_proxies_take_wildcards_and_ipv6(self):
         self.bridge(DUAL_STACK)
         server, client = self.launch("a", self.n1, "br0", ports=[80]), self.launch("b", self.n1, "br0")
@@ -76,6 +81,8 @@ class NetworkDetails(UplinkTest):
         self.eventually(lambda: (client.reaches("fd42:20::1", 8080), client.reaches(OUTSIDE, 8080)), ("a", "outside"))
         with self.assertRaisesRegex(AssertionError, "8443"):
             server.set_devices(api=proxy("0.0.0.0", 8443))
+        with self.assertRaisesRegex(AssertionError, "need port 53"):
+            server.set_devices(dns=proxy("0.0.0.0", 53))
         server.change_state("stop")
         self.assertNotIn("8080", self.n1.run("nft", "list", "ruleset"))
 

@@ -68,6 +68,11 @@ class Roles(unittest.TestCase):
                 wait_for(lambda: roles()[name] == ["database-client"])
             wait_for(lambda: counts(c[0]) == (3, 0, 0))
 
+    def test_the_last_database_member_cannot_become_a_client(self):
+        with Cluster(1) as c:
+            answer = c[0].unix().ask("PATCH", "/1.0/cluster/members/n1", {"roles": ["database", "database-client"]})
+            self.assertIn("At least one cluster member", answer.json["error"])
+
     def test_voters_stand_in_different_failure_domains(self):
         with Cluster(6) as c:
             wait_for(lambda: counts(c[0]) == (3, 2, 1))

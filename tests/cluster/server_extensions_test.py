@@ -148,7 +148,7 @@ class ServerExtensions(HostsTest):
     def test_isolated_container_uses_the_requested_id_base(self):
         self.instance(start=True)
         base = str(int(self.shell("cat /proc/self/uid_map").split()[1]) + 5 * 65536)
-        self.instance("c2", start=True, config={"security.idmap.isolated": "true", "security.idmap.base": base})
+        self.instance("c2", start=True, config={"security.idmap.base": base})
         self.assertEqual(self.shell("cat /proc/self/uid_map /proc/self/gid_map", "c2").split(), ["0", base, "65536"] * 2)
 
     def test_host_mount_appears_only_in_a_disk_with_propagation(self):

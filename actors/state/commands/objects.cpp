@@ -20,6 +20,8 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 
+#include <algorithm>
+
 namespace muster::state {
 
 namespace {
@@ -237,14 +239,23 @@ outcome handle(transaction& tx, const requestor& who, const erase_object& b) {
 namespace {
 
 void rename_in_disk_devices(transaction& tx, const volume& old, const std::string& name) {
-  for (auto& user : users_of_volume(tx, old)) {
-    auto* const i = std::get_if<instance>(&user);
-    auto& devices = i ? i->devices : std::get<profile>(user).devices;
+  const auto rename = [&](device_map& devices) {
+    bool is_changed = false;
     for (auto& [key, device] : devices)
       if (value_in(device, "pool") == pool_name(tx, old) &&
-          volume_in(value_in(device, "source")) == old.name)
+          volume_in(value_in(device, "source")) == old.name) {
         device["source"].replace(0, old.name.size(), name);
+        is_changed = true;
+      }
+    return is_changed;
+  };
+  for (auto& user : users_of_volume(tx, old)) {
+    auto* const i = std::get_if<instance>(&user);
+    rename(i ? i->devices : std::get<profile>(user).devices);
     tx.put(user);
+    if (!i) continue;
+    for (auto& snapshot : tx.all<instance_snapshot>(project_id{i->head.id.value}))
+      if (rename(snapshot.was.devices)) tx.put(snapshot);
   }
 }
 

@@ -29,6 +29,8 @@ struct lease_request {
   /// Whether the lease only makes an ordinary DHCP address known, and so comes from the DHCP
   /// ranges.
   bool is_dynamic = false;
+  /// Whether only a DNS zone needs the lease. Without a free address, the NIC uses plain DHCP.
+  bool is_optional = false;
   [[nodiscard]] bool excludes(const std::string& address) const {
     return !kind_of_network(on.type).is_cluster_wide &&
            std::find(lent.begin(), lent.end(), address) != lent.end();
@@ -65,9 +67,10 @@ std::vector<lease_request> lease_requests_of(const state_view& s, const instance
     const auto range = ip_text::parse(value_in(on->config, "ipv4.address"));
     const auto fixed = net::nic_address(device, "ipv4.address");
     if (range && fixed != "none")
-      all.push_back(
-          {name, *std::move(on), fixed, *range, units::words(value_in(of.config, lent_key)),
-           units::words(level >= levels::sixth ? value_in(of.config, held_key) : ""), is_dynamic});
+      all.push_back({name, *std::move(on), fixed, *range,
+                     units::words(value_in(of.config, lent_key)),
+                     units::words(level >= levels::sixth ? value_in(of.config, held_key) : ""),
+                     is_dynamic, is_dynamic && !has_nat_proxy_to(devices, "0.0.0.0")});
   }
   return all;
 }
@@ -139,12 +142,14 @@ result<std::string> free_address(const state_view& s, const lease_request& w) {
 
 bool has_leases(const state_view& s, const instance& of) {
   const auto has = s.referring<network_lease>(by_id(table::instance, of.head.id));
-  const auto wants = lease_requests_of(s, of);
-  return has.size() == wants.size() &&
-         std::all_of(wants.begin(), wants.end(), [&](const lease_request& w) {
-           return std::any_of(has.begin(), has.end(),
-                              [&](const network_lease& l) { return satisfies(l, w); });
-         });
+  auto wants = lease_requests_of(s, of);
+  const auto is_granted = [&](const lease_request& w) {
+    return std::ranges::any_of(has, [&](const network_lease& l) { return satisfies(l, w); });
+  };
+  std::erase_if(wants, [&](const lease_request& w) {
+    return w.is_optional && !is_granted(w) && !free_address(s, w);
+  });
+  return has.size() == wants.size() && std::ranges::all_of(wants, is_granted);
 }
 
 void release_unused_leases(transaction& tx, const instance& of) {
@@ -193,6 +198,7 @@ outcome handle(transaction& tx, const requestor&, const lease_addresses& b) {
   for (const auto& l : has) tx.erase(key_of(l));
   for (const auto& w : wants) {
     auto address = w.fixed.empty() ? free_address(tx, w) : result<std::string>(w.fixed);
+    if (!address && w.is_optional) continue;
     if (!address) return refuse(address.error());
     if (tx.find(table::network_lease, {w.on.head.id.value}, *address))
       return refuse(errc::conflict,

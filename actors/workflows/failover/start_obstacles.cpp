@@ -203,6 +203,7 @@ bool has_host_needs(const state_view& s, const instance& i) {
     const auto type = value_in(device, "type");
     if (type == "disk") return value_in(device, "source").starts_with('/') || is_ceph_disk(device);
     if (type != "nic") return type == "proxy" || type.starts_with("unix-");
+    if (!value_in(device, "vrf").empty()) return true;
     const auto found = find_network(s, i.head.project, value_in(device, "network"));
     return found ? kind_of_network(found->type).has_parent : !value_in(device, "parent").empty();
   });

@@ -15,7 +15,7 @@ VM = {"security.agent.metrics": "false", "agent.nic_config": "true", "security.i
       **{f"raw.qemu.qmp.{stage}": '[{"execute": "query-status"}]' for stage in ("early", "pre-start", "post-start")}}
 VM_DISK = {"limits.max": "1GB", "limits.max.burst": "2GB", "limits.max.burst.length": "2s", "size.state": "1GiB"}
 NIC = {"attached": "true", "limits.priority": "3", "security.acls.default.egress.logged": "true", "security.acls.default.ingress.logged": "true"}
-NETWORKS = {"bridge": {"bridge.multicast_snooping": "false", "ipv4.firewall": "true", "ipv6.nat.order": "after", "ipv6.dhcp.expiry": "2h"},
+NETWORKS = {"bridge": {"bridge.multicast_snooping": "false", "ipv4.firewall": "true", "ipv6.nat.order": "after", "ipv4.dhcp.expiry": "1h30m"},
             "ovn": {"ipv6.dhcp": "true", "ipv6.ra": "true"}}
 
 

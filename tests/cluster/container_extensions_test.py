@@ -155,7 +155,7 @@ class ContainerExtensions(unittest.TestCase):
         self.api.done("DELETE", f"/1.0/images/{image}?project=small")
         with open(f"{self.cluster.folder}/tiny.tar.gz", "rb") as file:
             answer = self.api.ask("POST", "/1.0/images?project=small", file.read(), {"Content-Type": "application/octet-stream"})
-        self.assertIn("limits.disk", answer.json["error"])
+        self.assertIn("limits.disk", self.api.get(answer.json["operation"].split("?")[0] + "/wait?timeout=60").json["error"])
 
     def test_a_restricted_project_needs_a_permission_for_mounts_and_host_ids(self):
         self.api.done("POST", "/1.0/projects", {"name": "shop", "config": {

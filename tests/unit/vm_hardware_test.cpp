@@ -245,3 +245,11 @@ BOOST_AUTO_TEST_CASE(agent_ignores_data_from_an_earlier_session) {
   BOOST_TEST(ends.heard_inside(2) == "word");
   BOOST_TEST(!ends.inside.contains(1));
 }
+
+BOOST_AUTO_TEST_CASE(image_can_require_the_cloud_init_disk) {
+  muster::instances::container vm;
+  vm.config["image.requirements.cdrom_cloud_init"] = "false";
+  BOOST_TEST(!muster::instances::vms::wants_cloud_init(vm));
+  vm.config["image.requirements.cdrom_cloud_init"] = "true";
+  BOOST_TEST(muster::instances::vms::wants_cloud_init(vm));
+}

@@ -312,7 +312,8 @@ bool wants_cloud_init(const container& c) {
   const auto is_for_it = [](const auto& item) {
     const std::string& key = item.first;
     return key.starts_with("cloud-init.") || key == "user.user-data" || key == "user.vendor-data" ||
-           key == "user.network-config" || (key == "image.variant" && item.second == "cloud");
+           key == "user.network-config" || (key == "image.variant" && item.second == "cloud") ||
+           (key == "image.requirements.cdrom_cloud_init" && units::is_true(item.second));
   };
   return std::any_of(c.config.begin(), c.config.end(), is_for_it) ||
          std::any_of(c.drives.begin(), c.drives.end(), [](const auto& drive) {

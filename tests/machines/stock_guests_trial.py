@@ -35,6 +35,14 @@ class StockGuests(unittest.TestCase):
     def inside(self, script):
         return self.cluster.inside("v1", script)
 
+    def test_installed_agent_starts_at_boot(self):
+        self.start_cluster("debian")
+        self.create(*BIOS, "-c", "limits.memory=320MiB")
+        self.start()
+        self.inside("mount /dev/disk/by-label/incus-agent /mnt && cd /mnt && ./install.sh && echo installed >/note && sync")
+        self.incus("restart", "--force", "v1")
+        wait_for(lambda: self.incus.run("file", "pull", "v1/note", "-").stdout == "installed\n", 240, 1)  # only muster's agent transfers files
+
     def test_qemu_guest_agent_serves_exec_addresses_freeze_and_shutdown(self):
         self.start_cluster("debian")
         self.create(*BIOS, *MOVES, "-c", "limits.memory=320MiB")

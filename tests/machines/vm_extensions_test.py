@@ -124,7 +124,7 @@ class VmExtensions(unittest.TestCase):
 
     def test_the_agent_drive_can_be_mounted(self):
         self.incus("config", "device", "add", "v1", "agent", "disk", "source=agent:config")
-        self.assertIn("incus-agent", self.inside("mount -r -t iso9660 LABEL=incus-agent /mnt; ls /mnt; umount /mnt").split())
+        self.assertLess({"incus-agent", "install.sh"}, set(self.inside("mount -r -t iso9660 LABEL=incus-agent /mnt; ls /mnt; umount /mnt").split()))
 
     def test_agent_bus_subpath_console_type_and_root_volume_of_a_vm(self):
         self.create_empty({})

@@ -91,6 +91,9 @@ status prepare_vlan(const nic& n) {
   if (vlan_number(n) == "0") return fail(errc::bad_request, "Invalid \"vlan\": use 1 to 4094");
   const auto there = n.type == "veth" ? enable_vlan_filtering(n.link) : ensure_vlan_link(n);
   if (there) return ok();
+  if (interface_index({}, vlan_parent(n)) == 0)
+    return fail(errc::refused,
+                "the parent interface " + vlan_parent(n) + " does not exist on this server");
   return fail(errc::refused, "cannot create VLAN " + vlan_number(n) + " on " + vlan_parent(n) +
                                  " (the kernel module 8021q is required): " + there.error().detail);
 }

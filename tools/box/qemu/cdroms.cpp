@@ -8,6 +8,7 @@
 #include "storage/identity.hpp"
 #include "storage/instances/vm_files.hpp"
 #include "tools/box/files/template_files.hpp"
+#include "tools/box/qemu/agent_installer.hpp"
 #include "tools/box/qemu/shares.hpp"
 
 #include <archive.h>
@@ -71,6 +72,7 @@ status make_agent_cdrom(const container& c, const hardware& of, const std::strin
                                n.mtu.empty() ? n.bridge_mtu : n.mtu});
   return write_cdrom(path, "incus-agent",
                      {{"incus-agent", *std::move(program)},
+                      {"install.sh", agent_installer},
                       {nic_settings_name, encode_strings(nics)},
                       {first_files_name, encode_strings(words)},
                       {first_mounts_name, mount_request(of.devices)}});

@@ -105,14 +105,19 @@ pci_device usb_card_of(const std::string& entry) {
 
 /// Adds what udev has learned from the drive itself. In sysfs, a SATA disk looks like a SCSI disk.
 void add_udev_properties(const std::string& root, disk& to) {
-  std::ifstream properties(root + "/run/udev/data/b" + to.device);
-  for (std::string line; std::getline(properties, line);) {
-    const auto value = line.substr(line.find('=') + 1);
-    if (line == "E:ID_ATA_SATA=1") to.type = "sata";
-    if (line.starts_with("E:ID_ATA_ROTATION_RATE_RPM=")) to.rpm = units::number(value).value_or(0);
-    if (line.starts_with("E:ID_SERIAL_SHORT=") && to.serial.empty()) to.serial = value;
-    if (line.starts_with("E:ID_REVISION=") && to.firmware.empty()) to.firmware = value;
-  }
+  std::ifstream lines(root + "/run/udev/data/b" + to.device);
+  std::map<std::string, std::string> properties;
+  for (std::string line; std::getline(lines, line);)
+    if (const auto equals = line.find('='); line.starts_with("E:") && equals != line.npos)
+      properties[line.substr(2, equals - 2)] = line.substr(equals + 1);
+  if (properties["ID_ATA_SATA"] == "1") to.type = "sata";
+  if (properties["ID_USB_DRIVER"] == "usb-storage") to.type = "usb";
+  if (properties["ID_CDROM"] == "1") to.type = "cdrom";
+  to.rpm = units::number(properties["ID_ATA_ROTATION_RATE_RPM"]).value_or(0);
+  // For a SAS disk, ID_SERIAL_SHORT is the WWN. A virtio disk has only ID_SERIAL.
+  for (const char* key : {"SCSI_IDENT_SERIAL", "ID_SCSI_SERIAL", "ID_SERIAL_SHORT", "ID_SERIAL"})
+    if (to.serial.empty()) to.serial = properties[key];
+  if (to.firmware.empty()) to.firmware = properties["ID_REVISION"];
 }
 
 std::vector<pci_device> pci_in(const std::string& root) {
@@ -188,7 +193,7 @@ disk disk_at(const std::string& at, const std::string& name) {
   disk d;
   d.name = name;
   d.device = text_in(at + "/dev");
-  d.type = name_behind(at + "/device/subsystem");
+  d.type = name.starts_with("sr") ? "cdrom" : name_behind(at + "/device/subsystem");
   d.model = text_in(at + "/device/model");
   d.serial = text_in(at + "/device/serial");
   d.wwn = text_in(at + "/wwid");
@@ -196,12 +201,14 @@ disk disk_at(const std::string& at, const std::string& name) {
   d.pci_address = pci_address_of(at + "/device");
   d.usb_address = usb_card_of(at).usb_address;
   d.size_bytes = number_in(at + "/size") * sector_bytes;
-  d.block_bytes = number_in(at + "/queue/logical_block_size");
+  d.block_bytes = number_in(at + "/queue/physical_block_size");
   d.numa_node = number_in(at + "/device/numa_node");
   d.is_read_only = text_in(at + "/ro") == "1";
   d.is_removable = text_in(at + "/removable") == "1";
   d.rotates = text_in(at + "/queue/rotational") == "1";
-  for (const auto& part : names_in(at, name)) {
+  // The kernel inserts a "p" if the disk's name ends with a digit, as in nvme0n1p1.
+  const bool ends_with_digit = name.back() >= '0' && name.back() <= '9';
+  for (const auto& part : names_in(at, ends_with_digit ? name + "p" : name)) {
     const auto there = at + "/" + part;
     d.partitions.push_back({part, text_in(there + "/dev"), number_in(there + "/partition"),
                             number_in(there + "/size") * sector_bytes,
@@ -225,6 +232,10 @@ std::vector<disk> disks_in(const std::string& root) {
     if (std::filesystem::exists(folder + "/" + name + "/device",
                                 failed))  // else it is made of others
       all.push_back(disk_at(folder + "/" + name, name));
+  // Mapped Ceph images and the hidden paths to an NVMe namespace are not drives.
+  std::erase_if(all, [&](const disk& d) {
+    return d.name.starts_with("rbd") || text_in(folder + "/" + d.name + "/hidden") == "1";
+  });
   for (auto& d : all) {
     add_udev_properties(root, d);
     d.id_link = link_to(root + "/dev/disk/by-id", d.name);

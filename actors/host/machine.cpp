@@ -1,5 +1,6 @@
 #include "actors/host/hardware.hpp"
 #include "actors/host/tree.hpp"
+#include "schemas/basic/units.hpp"
 #include "storage/identity.hpp"
 
 #include <algorithm>
@@ -67,6 +68,12 @@ cpu_core& core_of(cpu_socket& in, std::uint64_t die, std::uint64_t cluster, std:
   return in.cores.back();
 }
 
+std::uint64_t cpu_cluster_of(const std::string& cpu) {
+  constexpr std::uint64_t unknown_on_x86 = 0xffff;
+  const auto id = number_in(cpu + "/topology/cluster_id");
+  return id == unknown_on_x86 ? 0 : id;
+}
+
 std::uint64_t numa_node_of(const std::string& cpu) {
   const auto nodes = names_in(cpu, "node");
   return nodes.empty() ? 0 : std::stoull(nodes.front().substr(4));
@@ -86,6 +93,8 @@ std::vector<cpu_socket> sockets_in(const std::string& root) {
   std::vector<cpu_socket> all;
   for (const auto& name : names_in(folder, "cpu")) {
     const auto at = folder + "/" + name;
+    // The kernel removes the topology of an offline thread, so its core is unknown.
+    if (text_in(at + "/online") == "0" && names_in(at + "/topology").empty()) continue;
     const auto id = std::stoull(name.substr(3));
     auto& about = told[id];
     auto& socket =
@@ -101,9 +110,8 @@ std::vector<cpu_socket> sockets_in(const std::string& root) {
       std::istringstream(about["address sizes"]) >> socket.physical_address_bits >> word >> word >>
           socket.virtual_address_bits;
     }
-    auto& core =
-        core_of(socket, number_in(at + "/topology/die_id"), number_in(at + "/topology/cluster_id"),
-                number_in(at + "/topology/core_id"));
+    auto& core = core_of(socket, number_in(at + "/topology/die_id"), cpu_cluster_of(at),
+                         number_in(at + "/topology/core_id"));
     if (core.threads.empty()) {
       core.mhz = mhz_in(at + "/cpufreq/scaling_cur_freq");
       core.flags = words_of(about.contains("flags") ? about["flags"] : about["Features"]);
@@ -138,13 +146,27 @@ void count_hugepages_in_bytes(memory_use& m, std::uint64_t size_bytes) {
   m.hugepages_used *= size_bytes;
 }
 
-load_now load_in(const std::string& text) {
+load_now load_in(const std::string& proc) {
   load_now l;
-  char slash = 0;
-  std::uint64_t running = 0;
-  std::istringstream(text) >> l.average_1min >> l.average_5min >> l.average_15min >> running >>
-      slash >> l.processes;
+  std::istringstream(text_in(proc + "/loadavg")) >> l.average_1min >> l.average_5min >>
+      l.average_15min;
+  // The count in loadavg includes threads.
+  for (const auto& name : names_in(proc))
+    if (name.find_first_not_of("0123456789") == name.npos) ++l.processes;
   return l;
+}
+
+/// Returns the name that SMBIOS gives to a chassis type, or the number if it has none.
+std::string chassis_type_name(const std::string& number) {
+  const auto names = units::list(
+      "Other,Unknown,Desktop,Low Profile Desktop,Pizza Box,Mini Tower,Tower,Portable,Laptop,"
+      "Notebook,Hand Held,Docking Station,All in One,Sub Notebook,Space-saving,Lunch Box,"
+      "Main Server Chassis,Expansion Chassis,SubChassis,Bus Expansion Chassis,Peripheral Chassis,"
+      "RAID Chassis,Rack Mount Chassis,Sealed-case PC,Multi-system chassis,Compact PCI,"
+      "Advanced TCA,Blade,Blade Enclosure,Tablet,Convertible,Detachable,IoT Gateway,Embedded PC,"
+      "Mini PC,Stick PC");
+  const auto type = units::number(number, names.size()).value_or(0);
+  return type == 0 ? number : names[type - 1];
 }
 
 }  // namespace
@@ -181,6 +203,8 @@ system_about look_at_system(const std::string& root) {
   };
   add_part("firmware", "bios_", {"vendor", "date", "version"});
   add_part("chassis", "chassis_", {"vendor", "type", "serial", "version"});
+  if (auto& chassis = s.parts.back().second; !chassis.empty())
+    chassis["type"] = chassis_type_name(chassis["type"]);
   add_part("motherboard", "board_", {"vendor", "name", "serial", "version"});
   if (auto& board = s.parts.back().second; !board.empty()) {
     board["product"] = board["name"];
@@ -206,7 +230,7 @@ machine look_at_machine(const std::string& root) {
     count_hugepages_in_bytes(node, m.memory.hugepage);
     m.nodes.push_back(node);
   }
-  m.load = load_in(text_in(root + "/proc/loadavg"));
+  m.load = load_in(root + "/proc");
   return m;
 }
 

@@ -71,13 +71,14 @@ BOOST_AUTO_TEST_CASE(memory_in_use_can_not_be_taken_back) {
          "Node 0 MemTotal:  900 kB\nNode 0 MemFree:  300 kB\nNode 0 FilePages:  200 kB\n"
          "Node 0 HugePages_Total:     4\nNode 0 HugePages_Free:      1");
   t.file("/proc/loadavg", "0.50 1.25 2.00 3/112 4711");
+  t.file("/proc/4711/stat", "");
   const auto m = look_at_machine(t.root);
   BOOST_CHECK(m.memory.total == 1000U * 1024 && m.memory.used == 400U * 1024);
   BOOST_CHECK(m.memory.hugepages_used == 3U * 2048 * 1024);
   BOOST_REQUIRE(m.nodes.size() == 1U);
   BOOST_CHECK(m.nodes[0].total == 900U * 1024 && m.nodes[0].used == 400U * 1024);
   BOOST_CHECK(m.nodes[0].hugepages_total == 4U * 2048 * 1024);
-  BOOST_CHECK(m.load.average_5min == 1.25 && m.load.processes == 112U);
+  BOOST_CHECK(m.load.average_5min == 1.25 && m.load.processes == 1U);
 }
 
 BOOST_AUTO_TEST_CASE(a_machine_that_tells_nothing_has_nothing) {
@@ -115,14 +116,31 @@ BOOST_AUTO_TEST_CASE(devices_have_names_where_there_is_a_list) {
   BOOST_REQUIRE(all.disks.size() == 1U);
   BOOST_CHECK(all.disks[0].size_bytes == 1U << 20);
   BOOST_CHECK(all.disks[0].partitions.size() == 1U);
+  for (const std::string name : {"nvme0c0n1", "nvme0n1", "rbd0", "sr0"})
+    t.file("/sys/block/" + name + "/device/model", "Disk");
+  t.file("/sys/block/nvme0c0n1/hidden", "1");
+  t.file("/sys/block/nvme0n1/nvme0n1p1/partition", "1");
+  t.file("/sys/block/nvme0n1/queue/physical_block_size", "4096");
+  const auto disks = look_at_devices(t.root).disks;
+  BOOST_REQUIRE(disks.size() == 3U);
+  BOOST_TEST(disks[0].partitions.size() == 1U);
+  BOOST_TEST(disks[0].block_bytes == 4096U);
+  BOOST_TEST(disks[2].type == "cdrom");
+  t.file("/sys/class/dmi/id/chassis_vendor", "V");
+  t.file("/sys/class/dmi/id/chassis_type", "23");
+  const auto about = look_at_system(t.root);
+  BOOST_TEST(about.parts.at(1).second.at("type") == "Rack Mount Chassis");
 }
 
 BOOST_AUTO_TEST_CASE(cpu_clusters_and_address_sizes_are_reported) {
   const made_tree t;
-  t.file("/sys/devices/system/cpu/cpu0/topology/cluster_id", "0");
+  t.file("/sys/devices/system/cpu/cpu0/topology/cluster_id", "65535");
+  t.file("/sys/devices/system/cpu/cpu2/online", "0");
   t.file("/sys/devices/system/cpu/cpu1/topology/cluster_id", "1");
   t.file("/proc/cpuinfo", "processor\t: 0\naddress sizes\t: 46 bits physical, 57 bits virtual");
   const auto socket = look_at_machine(t.root).sockets.at(0);
+  BOOST_TEST(socket.cores.at(0).cluster == 0U);
+  BOOST_TEST(socket.cores.at(0).threads.size() == 1U);
   BOOST_TEST(socket.cores.at(1).cluster == 1U);
   BOOST_TEST(socket.physical_address_bits == 46U);
   BOOST_TEST(socket.virtual_address_bits == 57U);
@@ -178,6 +196,10 @@ BOOST_AUTO_TEST_CASE(sata_disk_has_the_properties_that_udev_found) {
   const auto found = look_at_devices(t.root).disks.at(0);
   BOOST_TEST(found.type + " " + found.serial + " " + found.firmware == "sata S1 F2");
   BOOST_TEST(found.rpm == 7200U);
+  t.file("/run/udev/data/b8:0",
+         "E:ID_USB_DRIVER=usb-storage\nE:ID_ATA_SATA=1\nE:ID_SERIAL_SHORT=W\nE:ID_SCSI_SERIAL=S2");
+  const auto external = look_at_devices(t.root).disks.at(0);
+  BOOST_TEST(external.type + " " + external.serial == "usb S2");
 }
 
 BOOST_AUTO_TEST_CASE(pci_device_has_its_product_data_and_iommu_group) {

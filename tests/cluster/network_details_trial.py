@@ -193,12 +193,12 @@ class NetworkDetails(UplinkTest):
                 self.assertIn(f"http://{OUTSIDE}:81/beat", connection.recv(1000).decode())
 
     def test_members_warn_of_ineffective_keys_and_missing_pki_files(self):
-        self.configure_server({"core.debug_address": "127.0.0.1:8444"})
+        self.configure_server({"core.debug_address": "127.0.0.1:8444", "storage.logs_volume": "default/logs"})
         other = self.cluster[1]
         with open(f"{other.dir}/server.ca", "w", encoding="ascii") as file:
             file.write(self.api.done("GET", "/1.0")["environment"]["certificate"])
         self.cluster.restart(other)
-        self.eventually(lambda: [text in json.dumps(self.cluster.warnings()) for text in ("core.debug_address", "server.ca")], [True, True])
+        self.eventually(lambda: [text in json.dumps(self.cluster.warnings()) for text in ("core.debug_address", "logs_volume", "server.ca")], [True] * 3)
 
 
 if __name__ == "__main__":

@@ -21,6 +21,9 @@ std::string ineffective_keys(const member& self) {
     if (self.own_config.contains(key))
       text += std::string(text.empty() ? "" : " ") + "Nothing listens at " + key + ", because " +
               why + ": unset the key.";
+  if (self.own_config.contains("storage.logs_volume"))
+    text += std::string(text.empty() ? "" : " ") +
+            "Logs stay with their instances despite storage.logs_volume: unset the key.";
   return text;
 }
 

@@ -125,7 +125,8 @@ class Applications(unittest.TestCase):
         self.launch("idle", "gone", "-c", "oci.entrypoint=false", "--ephemeral")
         wait_for(lambda: "code 3 and will be restarted in 4 s" in self.c.warnings(), 40)
         self.assertEqual((self.c.log_of("fails"), self.c.log_of("done")), ("try\n" * 4, "once\n"))
-        self.assertEqual((self.c.shown("done")["status"], self.c.shown("gone")), ("Stopped", None))
+        wait_for(lambda: self.c.shown("gone") is None, 40)  # its deletion is independent of the other containers' restarts
+        self.assertEqual(self.c.shown("done")["status"], "Stopped")
         self.incus("stop", "fails")
         self.assertNotIn("volatile.last_state.power", self.c.shown("fails")["config"])
 

@@ -84,14 +84,14 @@ class EverydayFeatures(WithImage):
         self.unix.done("POST", volume + "?target=n1", {"name": "v"})
         self.launch("whole", "n1", devices={"d": {"type": "disk", "pool": "default", "source": "v", "path": "srv"}})
         run_in(self.unix, "whole", "sh", "-c", "mkdir /srv/part; echo one > /srv/part/f; ln -s part /srv/near; ln -s /etc /srv/far")
-        for source, is_there in (("v/part", True), ("v/near", True), ("v/far", False), ("v/none", False)):
+        for source, is_there in (("v/part", True), ("v/near", True), ("v/far", False), ("v/far/new", False), ("v/new", True)):
             self.unix.done("POST", "/1.0/instances?target=n1", {
                 "name": "part", "source": {"type": "image", "alias": "tiny"},
                 "devices": {"d": {"type": "disk", "pool": "default", "source": source, "path": "/srv"}}})
             begun = self.unix.ask("PUT", "/1.0/instances/part/state", {"action": "start"}).json["operation"]
             self.assertEqual(self.unix.get(begun + "/wait?timeout=60").status == 200, is_there, source)
             if is_there:
-                self.assertEqual(run_in(self.unix, "part", "cat", "/srv/f")[1], "one\n")
+                self.assertEqual(run_in(self.unix, "part", "grep", "-rh", "", "/srv")[1], "" if source == "v/new" else "one\n")
                 self.assertIn("/1.0/instances/part", self.unix.get(volume + "/v?target=n1").metadata["used_by"])
                 self.unix.done("PUT", "/1.0/instances/part/state", {"action": "stop", "force": True})
             self.unix.done("DELETE", "/1.0/instances/part")

@@ -70,8 +70,9 @@ network_driver physical_driver() {
 network_driver macvlan_driver() {
   using namespace key_columns;
   auto d = with_parent("macvlan");
-  d.keys.push_back(
-      {"mtu", values::mtu, acts, harmless, denied, "MTU of the NICs, at most the parent's MTU"});
+  const config_key mtu{"mtu",    values::mtu, acts,
+                       harmless, denied,      "MTU of the NICs, at most the parent's MTU"};
+  d.keys.push_back(mtu);
   return d;
 }
 

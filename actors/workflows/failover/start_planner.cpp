@@ -2,6 +2,7 @@
 
 #include "actors/scheduler/wishes.hpp"
 #include "actors/workflows/failover/gathering.hpp"
+#include "actors/workflows/placement/placement.hpp"
 
 namespace muster::failover {
 

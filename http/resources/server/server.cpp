@@ -124,7 +124,9 @@ void write_environment(json_writer& w, api& a, const request& r, const state_vie
   w.field("lxc_features", instances::lxc_features());
   w.field("os_name", host::os_release_field("NAME"))
       .field("os_version", host::os_release_field("VERSION_ID"));
-  w.field("project", api::project_asked(r)).field("server", "incus");
+  const auto asked = api::project_asked(r);
+  w.field("project", api::caller_of(r).sees(asked) ? asked : std::string(default_project))
+      .field("server", "incus");
   w.field("server_clustered", c && c->enabled).field("server_event_mode", event_mode(a, s));
   w.field("server_name", n.name()).field("server_pid", static_cast<std::int64_t>(::getpid()));
   w.field("server_version", node::version);

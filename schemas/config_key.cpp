@@ -11,6 +11,7 @@ const config_key* find_key(std::span<const config_key> all, std::string_view key
   // Keys below "user." are free-form, except "user.placement.", where only known keys match.
   const bool is_free = !key.starts_with("user.placement.");
   const auto at = std::find_if(all.begin(), all.end(), [&](const config_key& k) {
+    if (!key.starts_with(k.name.front())) return false;
     if (const auto at_name = k.name.find(".NAME."); at_name != k.name.npos) {
       const auto dot = key.find('.', at_name + 1);
       return key.starts_with(k.name.substr(0, at_name + 1)) && dot != key.npos &&

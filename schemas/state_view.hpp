@@ -73,6 +73,17 @@ public:
   [[nodiscard]] std::optional<T> only() const {
     return row<T>({}, object_id{1});
   }
+  /// Returns a row without copying it, or null.
+  template <class T>
+  [[nodiscard]] std::shared_ptr<const T> shared_row(project_id project, object_id id) const {
+    const auto found = get({T::where, project, id});
+    return {found, std::get_if<T>(found.get())};
+  }
+  /// Returns the cluster's format level.
+  [[nodiscard]] std::uint32_t cluster_level() const {
+    const auto found = shared_row<cluster>({}, {1});
+    return found ? found->level : cluster{}.level;
+  }
 };
 
 }  // namespace muster

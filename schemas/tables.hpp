@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 
 /// The tables and keys of the replicated state, and the header of every record.
 namespace muster {
@@ -12,8 +13,11 @@ using string_map = std::map<std::string, std::string>;
 using device_map = std::map<std::string, string_map>;
 
 /// Returns the value of a key, or an empty string if it is not set.
-inline std::string value_in(const string_map& config, const std::string& key) {
-  const auto at = config.find(key);
+[[gnu::noinline]] inline std::string value_in(const string_map& config, std::string_view key) {
+  // Most maps are small, and scanning them is faster than copying the key for a lookup.
+  constexpr std::size_t scanned_max = 8;
+  auto at = config.size() > scanned_max ? config.find(std::string(key)) : config.begin();
+  while (at != config.end() && at->first != key) ++at;
   return at == config.end() ? std::string{} : at->second;
 }
 

@@ -62,6 +62,12 @@ private:
   [[noreturn]] void write_on() {
     std::unique_lock guard(lock_);
     for (;;) {
+      // During a burst, collect lines instead of waking up for each.
+      if (lines_.empty()) {
+        guard.unlock();
+        std::this_thread::sleep_for(std::chrono::milliseconds(1));
+        guard.lock();
+      }
       changed_.wait(guard, [this] { return !lines_.empty(); });
       std::string text;
       for (; !lines_.empty() && text.size() < bytes_per_write; lines_.pop_front())

@@ -190,10 +190,11 @@ void transaction::emit(event e) {
   e.by = asked_;
   auto name = std::move(e.who.name);
   if (e.who.protocol == "tls" && level() >= levels::sixth)
-    if (const auto client = e.who.certificate_id ? this->row<certificate>({}, e.who.certificate_id)
-                                                 : by_name<certificate>({}, e.who.username))
-      name = client->name;
-  e.who = {e.who.username, e.who.protocol, e.who.address};  // without its rights
+    if (const auto id = e.who.certificate_id ? e.who.certificate_id
+                                             : find(table::certificate, {}, e.who.username))
+      if (const auto client = shared_row<certificate>({}, *id)) name = client->name;
+  e.who = {std::move(e.who.username), std::move(e.who.protocol),
+           std::move(e.who.address)};  // without its rights
   e.who.name = std::move(name);
   if (row.first_event != 0) {
     e.behind_bytes = row.event_bytes;

@@ -92,6 +92,9 @@ status check_instance_config(const string_map& config) {
   if (auto good = instances::vms::check_confined_keys(config); !good) return good;
   if (const auto credentials = instances::credentials_of(config); !credentials)
     return credentials.error();
+  if (std::ranges::none_of(
+          config, [](const auto& item) { return item.first.starts_with("security.syscalls."); }))
+    return ok();
   const auto policy = instances::syscall_policy_of(config, {});
   return policy ? ok() : status(policy.error());
 }

@@ -10,7 +10,8 @@ __attribute__((weak)) int MallocExtension_SetNumericProperty(const char* name, s
 namespace muster::tools {
 
 void bound_free_memory() {
-  constexpr std::size_t thread_cache_bytes_max = 4U << 20U;
+  constexpr std::size_t thread_cache_bytes_max =
+      32U << 20U;  // with 4 MiB, allocation took a sixth of a write
   if (MallocExtension_SetNumericProperty != nullptr)
     MallocExtension_SetNumericProperty("tcmalloc.max_total_thread_cache_bytes",
                                        thread_cache_bytes_max);

@@ -50,7 +50,7 @@ bool has_lost_rights(const state_view& s, const requestor& who, const role_set& 
 current_rights rights_at_commit(const state_view& s, const requestor& who) {
   if (who.kind == principal_kind::unresolved) return rights_by_identity(s, who);
   if (who.certificate_id) {
-    const auto now = s.row<certificate>({}, who.certificate_id);
+    const auto now = s.shared_row<certificate>({}, who.certificate_id);
     if (!now || now->type != "client" || has_lost_rights(s, who, roles_of_certificate(s, *now)))
       return {};
   }

@@ -27,7 +27,7 @@ failure bad(std::string text) { return fail(errc::bad_request, std::move(text));
 /// The server waits for it before it goes down.
 constexpr const char* shutdown_timeout_key = "boot.host_shutdown_timeout";
 
-std::uint32_t level_of(const state_view& s) { return s.only<cluster>().value_or(cluster{}).level; }
+std::uint32_t level_of(const state_view& s) { return s.cluster_level(); }
 
 /// What it is until the change.
 expanded before_change(const state_view& s, const project& p, const member_of_project& i) {
@@ -444,7 +444,7 @@ status check_restrictions(const state_view& s, const object* old, const object& 
     where = {v->head.project};
   }
   if (const auto* p = std::get_if<profile>(&next))
-    if (!is_same(old ? std::get<profile>(*old) : profile{}, *p))
+    if (!(old ? is_same(std::get<profile>(*old), *p) : is_same({}, *p)))
       where = users_of(s, p->head.project, "profiles");
   for (const auto id : where)
     if (const auto row = s.get({table::project, {}, {id.value}}))
@@ -458,7 +458,7 @@ status check_author(const state_view& s, const requestor& who, const object* old
   const auto level = level_of(s);
   const auto* before = old ? config_with_rights(*old) : nullptr;
   const auto* config = config_with_rights(next);
-  for (const std::string key :
+  for (const std::string_view key :
        {"raw.lxc", "raw.idmap", "raw.qemu", "raw.qemu.qmp.early", "raw.qemu.qmp.pre-start",
         "raw.qemu.qmp.post-start", "raw.qemu.conf", "raw.qemu.scriptlet", shutdown_timeout_key}) {
     if (key == "raw.qemu" && level < levels::fifth) continue;
@@ -472,7 +472,7 @@ status check_author(const state_view& s, const requestor& who, const object* old
     if (key == "raw.idmap" && level >= levels::sixth && maps_only_delegated_ids(*in, wanted))
       continue;
     if (level >= levels::sixth ? is_restricted_client(s, who) : has_restricted_fingerprint(s, who))
-      return fail(errc::forbidden, key +
+      return fail(errc::forbidden, std::string(key) +
                                        " can only be set by an unrestricted client: this "
                                        "certificate is restricted to projects");
   }

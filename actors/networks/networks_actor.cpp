@@ -5,12 +5,14 @@
 #include "actors/networks/host/host_job.hpp"
 #include "actors/networks/job_queue.hpp"
 #include "actors/networks/network_job.hpp"
+#include "storage/threads/shared_map.hpp"
 
 #include <caf/actor_cast.hpp>
 #include <caf/event_based_actor.hpp>
 #include <caf/send.hpp>
 #include <caf/typed_event_based_actor.hpp>
 
+#include <ctime>
 #include <thread>
 #include <unistd.h>
 
@@ -39,6 +41,52 @@ public:
 private:
   const member_access& access_;
 };
+
+std::chrono::nanoseconds thread_processor_time() {
+  timespec used{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  return std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec);
+}
+
+/// Changes to these tables affect all networks. That includes forwards, because a forward at a
+/// member's address is an exception to the isolation of every network.
+constexpr std::array tables_of_all_networks{
+    table::cluster,         table::server_config, table::member,      table::member_standing,
+    table::host_report,     table::project,       table::network,     table::leftover,
+    table::network_forward, table::load_balancer, table::network_peer};
+
+bool affects_only_instances(const row_changes& changes) {
+  const auto is_touched = [&](table one) { return touches(changes, one); };
+  return std::ranges::none_of(tables_of_all_networks, is_touched) &&
+         std::ranges::none_of(std::array{table::network_zone, table::zone_record,
+                                         table::network_acl, table::address_set},
+                              is_touched);
+}
+
+using recent_profiles = storage::shared_map<row_key, row_ptr>;
+
+/// Returns whether a profile has changed in more than its description and its user.* keys, which
+/// automation rewrites often. Remembers the new versions.
+bool has_relevant_profile(const row_changes& changes, recent_profiles& known) {
+  const auto is_within = [](const string_map& part, const string_map& whole) {
+    return std::ranges::all_of(part, [&](const auto& item) {
+      return item.first.starts_with("user.") ||
+             (whole.contains(item.first) && whole.at(item.first) == item.second);
+    });
+  };
+  bool is_found = false;
+  for (auto at = changes.rows.lower_bound({table::profile, {}, {}});
+       at != changes.rows.end() && at->first.where == table::profile; ++at) {
+    const auto previous = known.erase(at->first).value_or(nullptr);
+    const auto* before = std::get_if<profile>(previous.get());
+    const auto* now = std::get_if<profile>(at->second.get());
+    if (now && now->head.modified != now->head.created) known.put(at->first, at->second);
+    is_found = is_found || !before || !now || before->name != now->name ||
+               before->devices != now->devices || !is_within(before->config, now->config) ||
+               !is_within(now->config, before->config);
+  }
+  return is_found;
+}
 
 /// Sends a message to the networks actor if the actor still exists. Worker threads hold only a weak
 /// reference, because the actor's destruction waits for them.
@@ -122,8 +170,12 @@ public:
     for (auto& [key, request] : queue_.start_due()) {
       request.is_confirmed = is_confirmed_;
       request.may_write = is_confirmed_ && (request.is_awaited || with_.access.has_leader());
-      auto work = [actor = actor_, key = key, request = request, to_run = &job_for(key)] {
-        send_to(actor, job_done{key, to_run->run(request)});
+      const bool is_charged = !with_.is_simulated && request.has_new_records && !request.is_awaited;
+      auto work = [actor = actor_, is_charged, key = key, request = request,
+                   to_run = &job_for(key)] {
+        job_done done{key, to_run->run(request)};
+        if (is_charged) done.cost = thread_processor_time();
+        send_to(actor, std::move(done));
       };
       if (with_.is_simulated)
         work();
@@ -223,8 +275,23 @@ networks_handle::behavior_type networks_actor(
             return done;
           },
           [=](const records_changed& message) {
-            self->state.scheduler->on_records_changed({message.scope});
-            start_soon();
+            auto& state = self->state;
+            const auto delay = state.budget.delay(reconcile_budget::clock::now());
+            if (!message.may_wait || delay < changes_collected_for) {
+              state.scheduler->on_records_changed({message.scope});
+              start_soon();
+            } else if (state.waiting) {
+              state.waiting->add(message.scope);
+            } else {
+              state.waiting = message.scope;
+              self->delayed_send(self, std::chrono::ceil<std::chrono::milliseconds>(delay),
+                                 release_changes{});
+            }
+          },
+          [=](release_changes) {
+            if (const auto scope = std::exchange(self->state.waiting, {}))
+              self->state.scheduler->on_records_changed({*scope});
+            self->state.scheduler->start_due();
           },
           [=](const firewall_changed&) {
             self->state.scheduler->on_firewall_changed();
@@ -243,25 +310,27 @@ networks_handle::behavior_type networks_actor(
             scheduler.start_due();
           },
           [=](const job_done& done) {
+            self->state.budget.spend(done.cost, reconcile_budget::clock::now());
             self->state.scheduler->on_done(done);
             self->state.scheduler->start_due();
           }};
 }
 
 void subscribe(reconcile::subscriptions& to, const networks_handle& actor) {
-  const auto on_change = [actor](const row_changes& changes) {
-    if (const auto scope = scope_of(changes)) caf::anon_send(actor, records_changed{*scope});
+  const auto known = std::make_shared<recent_profiles>(std::chrono::seconds(10));
+  const auto on_change = [actor, known](const row_changes& changes) {
+    if (const auto scope = scope_of(changes, has_relevant_profile(changes, *known)))
+      caf::anon_send(actor, records_changed{*scope, affects_only_instances(changes)});
   };
-  to.add({{}, on_change, [actor] { caf::anon_send(actor, records_changed{}); }});
+  to.add({{}, on_change, [actor, known] {
+            known->erase_if([](const auto&, const auto&) { return true; });
+            caf::anon_send(actor, records_changed{});
+          }});
 }
 
-std::optional<reconcile_scope> scope_of(const row_changes& changes) {
-  // Changes to these tables affect all networks. That includes forwards, because a forward at a
-  // member's address is an exception to the isolation of every network.
-  for (const auto where :
-       {table::cluster, table::server_config, table::member, table::member_standing,
-        table::host_report, table::project, table::profile, table::network, table::leftover,
-        table::network_forward, table::load_balancer, table::network_peer})
+std::optional<reconcile_scope> scope_of(const row_changes& changes, bool with_profiles) {
+  if (with_profiles && touches(changes, table::profile)) return reconcile_scope{};
+  for (const auto where : tables_of_all_networks)
     if (touches(changes, where)) return reconcile_scope{};
   reconcile_scope scope{false, {}, false};
   for (const auto where : {table::instance, table::network_lease, table::network_zone,

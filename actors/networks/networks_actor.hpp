@@ -2,6 +2,7 @@
 #include "actors/networks/drivers/network_driver.hpp"
 #include "actors/networks/job.hpp"
 #include "actors/networks/protocol.hpp"
+#include "actors/networks/reconcile_budget.hpp"
 #include "actors/networks/reconcile_scope.hpp"
 #include "actors/reconcile/subscriptions.hpp"
 
@@ -25,6 +26,8 @@ class job_scheduler;
 struct networks_state {
   std::shared_ptr<job_scheduler> scheduler;
   bool is_start_due = false;  ///< a `start_jobs` message is pending
+  reconcile_budget budget;
+  std::optional<reconcile_scope> waiting;  ///< set while a `release_changes` message is pending
   static inline const char* name = "networks";
 };
 
@@ -37,6 +40,6 @@ networks_handle::behavior_type networks_actor(
 void subscribe(reconcile::subscriptions& to, const networks_handle& actor);
 
 /// Returns the scope that the changes affect, or nothing if they affect no network.
-std::optional<reconcile_scope> scope_of(const row_changes& changes);
+std::optional<reconcile_scope> scope_of(const row_changes& changes, bool with_profiles = true);
 
 }  // namespace muster::networks

@@ -10,7 +10,10 @@ namespace muster::networks {
 
 struct records_changed {
   reconcile_scope scope{};
+  bool may_wait = false;  ///< only instances, their profiles and their addresses have changed
 };
+/// Schedules the jobs for the changes that have waited.
+struct release_changes {};
 
 /// Runs the jobs for the networks in `scope`, and replies when they have ended. The sender must
 /// first have made sure that the local cluster state is current.
@@ -30,12 +33,15 @@ struct start_jobs {
 struct job_done {
   row_key key;
   job_result result;
+  /// The processor time of a run that nobody has asked or waited for, but that follows a change.
+  std::chrono::nanoseconds cost{};
 };
 
 using networks_handle =
     caf::typed_actor<caf::replies_to<apply_records>::with<records_applied>,
                      caf::reacts_to<records_changed>, caf::reacts_to<firewall_changed>,
-                     caf::reacts_to<start_jobs>, caf::reacts_to<job_done>>;
+                     caf::reacts_to<start_jobs>, caf::reacts_to<job_done>,
+                     caf::reacts_to<release_changes>>;
 
 }  // namespace muster::networks
 
@@ -45,3 +51,4 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::start_jobs)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::job_done)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::apply_records)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::records_applied)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::release_changes)

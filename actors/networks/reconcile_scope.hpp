@@ -16,6 +16,11 @@ struct reconcile_scope {
   static reconcile_scope of(project_id project, bool with_zones) {
     return {false, {project.value}, with_zones};
   }
+  void add(const reconcile_scope& other) {
+    is_everything = is_everything || other.is_everything;
+    has_zones = has_zones || other.has_zones;
+    ids.insert(other.ids.begin(), other.ids.end());
+  }
   [[nodiscard]] bool includes(const row_key& network) const {
     return is_everything || !network.project || ids.contains(network.project.value) ||
            ids.contains(network.id.value);

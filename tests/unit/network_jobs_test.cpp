@@ -228,4 +228,15 @@ BOOST_AUTO_TEST_CASE(tunnel_failures_during_an_outage_are_not_reported_when_the_
   BOOST_TEST(results.problems().at(peer) == "blocked");
 }
 
+BOOST_AUTO_TEST_CASE(occasional_passes_start_at_once_and_a_storm_is_delayed_by_at_most_half_a_second) {
+  using namespace std::chrono_literals;
+  networks::reconcile_budget budget;
+  auto now = networks::reconcile_budget::clock::time_point{} + 1h;
+  for (int pass = 0; pass < 1000; ++pass) budget.spend(10ms, now += 1s);
+  BOOST_TEST((budget.delay(now) == 0s));
+  for (int pass = 0; pass < 1000; ++pass) budget.spend(10ms, now += 10ms);
+  BOOST_TEST((budget.delay(now) == 500ms));
+  BOOST_TEST((budget.delay(now + 500ms) == 0s));
+}
+
 BOOST_AUTO_TEST_SUITE_END()

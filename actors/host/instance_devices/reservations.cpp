@@ -11,8 +11,10 @@
 
 #include <csignal>
 #include <cstdlib>
+#include <dirent.h>
 #include <fcntl.h>
 #include <filesystem>
+#include <memory>
 #include <pwd.h>
 #include <set>
 #include <sstream>
@@ -42,9 +44,13 @@ std::vector<fs::path> files_with(const std::string& data_dir, const std::string&
   std::vector<fs::path> all;
   std::error_code none;
   for (const auto& network : fs::directory_iterator(data_dir + paths::networks, none)) {
-    std::error_code no_hosts;
-    for (const auto& file : fs::directory_iterator(network.path() / folder_name, no_hosts))
-      if (file.path().filename().string().starts_with(begin)) all.push_back(file.path());
+    const auto directory = network.path() / folder_name;
+    // Every start lists these files, and `directory_iterator` would build a path for each.
+    const std::unique_ptr<DIR, int (*)(DIR*)> files(::opendir(directory.c_str()), ::closedir);
+    while (const auto* file = files ? ::readdir(files.get()) : nullptr)
+      if (const std::string_view name = file->d_name;
+          name.starts_with(begin) && name != "." && name != "..")
+        all.push_back(directory / name);
   }
   return all;
 }
@@ -181,6 +187,11 @@ std::string reservations_folder(const std::string& data_dir, const std::string& 
 }
 
 void reserve(const container& c) {
+  const auto own = files_with(c.data_dir, files_of(c));
+  reserve(c, {own.begin(), own.end()});
+}
+
+void reserve(const container& c, const std::vector<std::string>& existing) {
   std::set<fs::path> wanted;
   for (const auto& r : c.reservations) {
     const auto file = file_of(c, r);
@@ -188,8 +199,10 @@ void reserve(const container& c) {
     wanted.insert(file);
     keep(c.data_dir, r, file);
   }
-  for (const auto& file : files_with(c.data_dir, files_of(c)))
-    if (!wanted.contains(file)) drop(c.data_dir, file);
+  const auto prefix = files_of(c);
+  for (const std::string_view file : existing)
+    if (file.substr(file.rfind('/') + 1).starts_with(prefix) && !wanted.contains(file))
+      drop(c.data_dir, file);
 }
 
 void release(const container& c) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cerrno>
 #include <libmnl/libmnl.h>
+#include <memory>
+#include <span>
 #include <sys/socket.h>
 
 namespace muster::host_net {
@@ -126,7 +128,8 @@ status netlink_socket::request_reply(const netlink_request& request, const reade
   const auto message =
       std::string(reinterpret_cast<const char*>(&head), sizeof head) + request.payload;
   if (mnl_socket_sendto(socket_, message.data(), message.size()) < 0) return netlink_failure(errno);
-  std::vector<char> buffer(receive_buffer_bytes);
+  const auto memory = std::make_unique_for_overwrite<char[]>(receive_buffer_bytes);
+  const std::span buffer(memory.get(), receive_buffer_bytes);
   reply_context context{request.header_size, read};
   for (int state = MNL_CB_OK; state != MNL_CB_STOP;) {
     const auto size = mnl_socket_recvfrom(socket_, buffer.data(), buffer.size());

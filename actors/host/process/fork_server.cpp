@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <cstring>
 #include <sched.h>
 #include <sys/prctl.h>
@@ -142,6 +143,7 @@ result<pid_t> ask_for_child(int server, const std::vector<std::string>& argument
 }
 
 int serve_forks(int asked, int argc, char** argv, int (*run)(int, char**)) {
+  ::unsetenv("LD_BIND_NOW");  // it would slow down the programs that the children start
   for (;;) {
     asked_child child;
     if (!take_order(asked, child)) return 0;

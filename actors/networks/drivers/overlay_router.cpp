@@ -39,6 +39,7 @@ status set_gateway_link(const overlay_router& router) {
 /// The routes are added when a NIC is plugged in, but may have been lost since.
 status restore_nic_routes(const overlay_router& router,
                           const std::vector<host_net::route>& actual) {
+  const bool has_ipv6 = host_net::has_ipv6();
   std::set<net::prefix> routed;
   for (const auto& one : actual)
     if (one.table == host_net::main_table && !one.is_unreachable) routed.insert(one.destination);
@@ -49,7 +50,7 @@ status restore_nic_routes(const overlay_router& router,
     const auto& name = port.interfaces.front().text();
     std::vector<host_net::arguments> missing;
     for (const auto& address : port.addresses) {
-      if (!address.is_v4() && !host_net::has_ipv6()) continue;
+      if (!address.is_v4() && !has_ipv6) continue;
       if (!routed.contains(net::prefix::of(address)))
         missing.push_back({"route", "replace", address.text(), "dev", name, "mtu", mtu});
       for (const auto& subnet : port.routes)

@@ -43,15 +43,17 @@ void instance_reservations::read_records(const acting_member& me, bool is_whole)
   std::set<std::string> files;
   std::set<std::string> links;
   link_routes routes;
+  const auto existing = instances::all_reservation_files(data_dir_);
+  const auto changed_after = std::exchange(changes_seen_, me.view->applied());
   for (const auto& i : me.view->referring<instance>(by_id(table::member, me.self))) {
-    if (i.owner != me.self || (!is_whole && i.head.modified <= seen_)) continue;
+    if (i.owner != me.self || (!is_whole && i.head.modified <= changed_after)) continue;
     const auto c = instances::container_of(*me.view, i, data_dir_);
     // Do not write DHCP reservations while a NIC on an overlay network has no address lease in this
     // view of the cluster state. A concurrent start of the instance may have leased and reserved an
     // address since the view was taken.
     const auto is_veth = [](const instances::nic& n) { return n.type == instances::wire_type; };
     if (std::none_of(c.nics.begin(), c.nics.end(), is_veth) || state::has_leases(*me.view, i))
-      instances::reserve(c);
+      instances::reserve(c, existing);
     for (auto& file : instances::reservation_files(c)) files.insert(std::move(file));
     add_routes_of(c, routes);
   }

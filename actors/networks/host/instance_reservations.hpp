@@ -28,7 +28,8 @@ private:
   std::map<net::prefix, std::string> routes_{};  ///< interface name by destination
   /// The interfaces on which this member manages the routes that muster has added.
   std::set<std::string> links_{};
-  log_index seen_{};                ///< log index of the last pass
+  log_index seen_{};                ///< log index of the last pass over all instances
+  log_index changes_seen_{};        ///< log index of the last pass of any kind
   std::set<std::string> strays_{};  ///< reservation files that were unused in the last pass
 };
 

@@ -37,7 +37,10 @@ constexpr const char* hook_failure_file = "/hook.error";
 std::string hook_line(const char* type, const std::string& directory) {
   std::string quoted;
   for (const char c : directory) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return std::string("/proc/$PPID/exe ") + hook_verb + " " + type + " '" + quoted + "'";
+  quoted = "'" + quoted + "'";
+  const auto first =
+      std::string_view(type) == "start" ? hook_server::shell_client(quoted) + "exec " : "";
+  return first + "/proc/$PPID/exe " + hook_verb + " " + type + " " + quoted;
 }
 
 status set_sysctls_inside(const string_map& sysctls, pid_t init) {
@@ -73,9 +76,8 @@ bool needs_start_hook(const nic& n) {
          (n.type == "veth" && (!n.vlan.empty() || n.mode == isolated_port));
 }
 
-status run_start_hook(const device_record& record) {
-  const char* pid_text = std::getenv("LXC_PID");
-  const auto pid = units::number(pid_text ? pid_text : "", std::numeric_limits<pid_t>::max());
+status set_up_container(const device_record& record, const std::string& pid_text) {
+  const auto pid = units::number(pid_text, std::numeric_limits<pid_t>::max());
   if (!pid) return fail(errc::refused, "The start hook did not get LXC_PID from liblxc");
   const auto init = static_cast<pid_t>(*pid);
   for (const auto& n : record.has.nics) {
@@ -85,6 +87,16 @@ status run_start_hook(const device_record& record) {
   }
   if (auto mounted = mount_bpffs(bpffs_keys_of(record.has.config), init); !mounted) return mounted;
   return set_sysctls_inside(record.has.config, init);
+}
+
+status run_start_hook(const std::string& directory, const std::string& pid_text) {
+  const auto record = load_device_record(directory + hook_file);
+  auto done = record ? set_up_container(*record, pid_text) : record.error();
+  if (done) return done;
+  // liblxc reports only the hook's exit code, so the error message is stored in a file.
+  const auto noted =
+      storage::write_passing_file(directory + hook_failure_file, done.error().detail);
+  return noted ? done : noted;
 }
 
 status run_stop_hook(const device_record& record) {
@@ -143,15 +155,16 @@ result<lxc_lines> prepare_hooks(const container& c) {
 status run_hook(const std::vector<std::string>& arguments) {
   if (arguments.size() < 2) return fail(errc::bad_request, "Usage: hook start|stop DIRECTORY");
   const auto& directory = arguments[1];
+  hook_server::remove_links(directory);
+  const char* pid_text = std::getenv("LXC_PID");
+  if (arguments[0] != "stop") return run_start_hook(directory, pid_text ? pid_text : "");
   const auto record = load_device_record(directory + hook_file);
-  if (!record) return record.error();
-  if (arguments[0] == "stop") return run_stop_hook(*record);
-  auto done = run_start_hook(*record);
-  if (done) return done;
-  // liblxc reports only the hook's exit code, so the error message is stored in a file.
-  const auto noted =
-      storage::write_passing_file(directory + hook_failure_file, done.error().detail);
-  return noted ? done : noted;
+  return record ? run_stop_hook(*record) : record.error();
+}
+
+hook_server serve_start_hook(const std::string& directory) {
+  if (::access((directory + hook_file).c_str(), F_OK) != 0) return {directory, {}};
+  return {directory, std::bind_front(run_start_hook, directory)};
 }
 
 std::string hook_failure(const std::string& directory) {
@@ -168,6 +181,7 @@ status disable_hooked_nic(const container& c, const nic& n) {
 }
 
 void remove_hook_files(const std::string& directory) {
+  hook_server::remove_links(directory);
   for (const char* name : {hook_file, hook_failure_file}) ::unlink((directory + name).c_str());
   std::error_code missing;
   for (const auto& entry : std::filesystem::directory_iterator(directory, missing))

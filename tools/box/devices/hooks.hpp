@@ -1,6 +1,7 @@
 #pragma once
 #include "actors/host/limits/lxc_lines.hpp"
 #include "schemas/box/container.hpp"
+#include "tools/box/devices/hook_server.hpp"
 
 /// liblxc hooks for the work that liblxc cannot do itself when a container starts, reboots or
 /// stops: routed NICs, VLANs of bridge ports, and sysctls that only the host may set. liblxc passes
@@ -29,5 +30,8 @@ status update_hooked_nic(const container& c, const nic& n);
 status disable_hooked_nic(const container& c, const nic& n);
 /// Removes the hooks' files of a stopped container, including the scripts of earlier releases.
 void remove_hook_files(const std::string& directory);
+
+/// Serves the start hook that `prepare_hooks` has set up, if any.
+hook_server serve_start_hook(const std::string& directory);
 
 }  // namespace muster::instances

@@ -186,6 +186,7 @@ status begin(container c, opened& o) {
   lxc->want_close_all_fds(lxc, true);
   // It would look there for newuidmap, and ask it by four more processes for what root may do.
   if (::geteuid() == 0) ::unsetenv("PATH");
+  const auto hook = serve_start_hook(directory);
   const bool has_started =
       configured &&
       lxc->start(lxc, 0, program->empty() ? nullptr : exec_arguments(*program).data());

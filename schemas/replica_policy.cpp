@@ -12,7 +12,7 @@ namespace muster {
 namespace {
 
 constexpr std::uint64_t second_ms = 1000;
-constexpr std::uint64_t interval_ms_least = 5 * second_ms;
+constexpr std::uint64_t interval_ms_least = second_ms;
 constexpr std::uint64_t interval_ms_most = second_ms * 24 * 3600;
 
 bool has_healing_threshold(const state_view& s) {

@@ -2,6 +2,7 @@
 
 #include "actors/replicas/calls.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/replica_policy.hpp"
 
 #include <unistd.h>
 
@@ -19,6 +20,15 @@ status ensure_local_image(const context& ctx, const instance& i) {
     return ok();
   return ctx.fetch_image(home_of(*ctx.server().local_view(), i.head.project, "images"),
                          i.image_fingerprint);
+}
+
+status prepare_base_image(const context& ctx, const instance& i) {
+  const auto box = arriving_container(ctx, i);
+  const bool keeps_its_disk =
+      box.is_machine && replica_policy_of(*ctx.server().local_view(), i).healing != "recreate";
+  if (i.image_fingerprint.empty() || keeps_its_disk) return ok();
+  const auto fetched = ensure_local_image(ctx, i);
+  return fetched ? ctx.drivers().store->provide_unpacked_image(box, i.head.id) : fetched;
 }
 
 status ensure_image_on_target(const context& ctx, const caller& by, const instance& i,

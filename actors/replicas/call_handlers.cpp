@@ -50,6 +50,23 @@ result<calls::replica_description> serve(const context& ctx, const incoming&,
   return describe_replica(ctx, r.of.id, r.still, std::chrono::milliseconds(age_ms_of(r.age)));
 }
 
+result<calls::confirm_replicas::reply> serve(const context& ctx, const incoming&,
+                                             const calls::confirm_replicas& r) {
+  const auto as_of =
+      clock::now() - std::chrono::milliseconds(std::min(age_ms_of(r.age), wall_ms()));
+  calls::confirm_replicas::reply reply;
+  for (const auto& one : r.replicas)
+    if (accept_confirmation(ctx, one.of, {one.generation, one.number}, as_of))
+      reply.accepted.push_back(one.of);
+  reply.clock_ms = wall_ms();
+  return reply;
+}
+
+status serve(const context& ctx, const incoming&, const calls::prepare_failover& r) {
+  const auto i = find_instance(ctx, r.of);
+  return i ? prepare_base_image(ctx, *i) : i.error();
+}
+
 status serve(const context& ctx, const incoming& from, const calls::receive_sync& r) {
   const auto i = instance_of_caller(ctx, from, r.of);
   if (!i) return i.error();
@@ -82,7 +99,8 @@ result<instance> find_arriving(const context& ctx, const rpc::object_ref& of,
 
 void add_call_handlers(rpc::handlers& calls, const context& ctx) {
   calls.on_each<calls::ensure_image, calls::receive_image, calls::describe_replica,
-                calls::receive_sync, calls::list_replica, calls::open_replica>(
+                calls::receive_sync, calls::list_replica, calls::open_replica,
+                calls::confirm_replicas, calls::prepare_failover>(
       [&ctx](const incoming& from, const auto& request) { return serve(ctx, from, request); });
 }
 

@@ -14,3 +14,9 @@ MUSTER_MESSAGE(replicas::calls::receive_sync, ReceiveSync, (of, Of), (pool, Pool
                (age, Age))
 MUSTER_MESSAGE(replicas::calls::list_replica, ListReplica, (of, Of), (pool, Pool), (seeds, Seeds))
 MUSTER_MESSAGE(replicas::calls::open_replica, OpenReplica, (of, Of), (number, Number))
+MUSTER_PART(replicas::calls::unchanged_replica, (of, Of), (generation, Generation),
+            (number, Number))
+MUSTER_MESSAGE(replicas::calls::confirm_replicas, ConfirmReplicas, (replicas, Replicas), (age, Age))
+MUSTER_MESSAGE(replicas::calls::confirm_replicas::reply, ConfirmedReplicas, (accepted, Accepted),
+               (clock_ms, ClockMs))
+MUSTER_MESSAGE(replicas::calls::prepare_failover, PrepareFailover, (of, Of))

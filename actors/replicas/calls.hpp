@@ -44,6 +44,20 @@ struct describe_replica {
       0;  ///< if not 0, the sync with this number still matched the files at `age`
   data_age age{};
 };
+struct unchanged_replica {
+  object_id of{};
+  std::uint64_t generation = 0;
+  std::uint64_t number = 0;
+};
+/// Says that these syncs still matched their instances at `age`.
+struct confirm_replicas {
+  struct reply {
+    std::vector<object_id> accepted{};  ///< the other replicas need a sync
+    std::uint64_t clock_ms = 0;
+  };
+  std::vector<unchanged_replica> replicas{};
+  data_age age{};
+};
 /// Uploads a sync.
 struct receive_sync {
   rpc::object_ref of{};
@@ -58,6 +72,10 @@ struct list_replica {
   rpc::object_ref of{};
   std::string pool{};
   std::string seeds{};  ///< if not empty, only new snapshots are listed, see `seed_snapshots`
+};
+/// Makes the member fetch and unpack the base image of an instance that may soon fail over to it.
+struct prepare_failover {
+  rpc::object_ref of{};
 };
 /// Prepares the replica's files for the instance to start on that member.
 struct open_replica {

@@ -3,6 +3,7 @@
 #include "actors/host/limits/pauses.hpp"
 #include "actors/host/process/box_client.hpp"
 #include "actors/replicas/base_images.hpp"
+#include "actors/replicas/idle_instances.hpp"
 #include "actors/replicas/replica_tracker.hpp"
 #include "actors/replicas/sync_strategies.hpp"
 #include "actors/rpc/parallel.hpp"
@@ -30,6 +31,8 @@ namespace {
 /// snapshots. It exceeds the time for which another sync may hold the lock to take snapshots.
 constexpr std::chrono::minutes store_wait_max{15};
 constexpr std::chrono::minutes full_copy_pause{10};
+/// The shortest interval in pools where finding changes means scanning files or block maps.
+constexpr std::chrono::milliseconds interval_with_scans{5000};
 
 void record_volumes(const state_view& s, replication_source& r) {
   for (const auto& v : volumes_of(s, r.row)) {
@@ -68,6 +71,7 @@ result<replication_source> inspect_files(const context& ctx, const acting_member
   for (const auto& one : me.view->all<instance_snapshot>(within(r.row)))
     r.next.snapshots.push_back(one.uuid);
   record_volumes(*me.view, r);
+  r.records = summarize_records(*me.view, r.row);
   if (::access((r.directory + "/" + r.next.dir).c_str(), F_OK) != 0)
     return fail(errc::not_found, "the instance has no files of its own before its first start");
   r.strategy = has_subvolume_syncs(*me.view, r.pool) ? &subvolume_syncs : &mirror_syncs;
@@ -110,6 +114,7 @@ public:
     update([&](replica_progress& now) {
       if (std::exchange(now.of, r_.next.of) != r_.next.of) now = {.parts = now.parts, .of = now.of};
       now.is_moving = r_.purpose != move_sync_phase::replicas;
+      now.idle.reset();
     });
     const auto sent = transfer();
     if (sent) record_success(*sent, clock::now() - begun);
@@ -183,12 +188,14 @@ private:
 
   void record_success(const sent_sync& sent, clock::duration took) {
     r_.next.number = sent.number;
+    const bool may_idle = ctx_.server().local_view()->cluster_level() >= levels::sixth;
     update([&](replica_progress& now) {
       if (sent.bytes != 0) {
         now.bytes = sent.bytes;
         now.took = std::chrono::duration_cast<std::chrono::milliseconds>(took);
       }
       now.as_of = r_.as_of;
+      if (may_idle) now.idle = r_.idle;
       now.next_full_copy = {};
       now.volumes.clear();
       for (const auto& v : r_.next.volumes) now.volumes[v.uuid] = std::to_string(v.id);
@@ -346,7 +353,11 @@ std::chrono::milliseconds effective_interval(const context& ctx, const state_vie
   struct statfs disk{};
   const auto directory = instances::container_directory(ctx.server().data_dir(), i.head.id);
   ::statfs(directory.c_str(), &disk);
-  if (storage::shares_blocks(disk) || storage::volume_pool_at(directory)) return wanted;
+  const auto driver_pool = storage::volume_pool_at(directory);
+  if (driver_pool ? driver_pool->driver->detects_changes_quickly()
+                  : has_subvolume_syncs(s, instances::pool_of(ctx.server().data_dir(), i.head.id)))
+    return wanted;
+  if (driver_pool || storage::shares_blocks(disk)) return std::max(wanted, interval_with_scans);
   return std::max<std::chrono::milliseconds>(wanted, storage::interval_without_shared_blocks);
 }
 

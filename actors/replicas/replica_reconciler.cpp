@@ -2,11 +2,12 @@
 
 #include "actors/raft/guarded.hpp"
 #include "actors/reconcile/workers.hpp"
+#include "actors/replicas/idle_instances.hpp"
 #include "actors/replicas/kept_files.hpp"
 #include "actors/replicas/outgoing_syncs.hpp"
 #include "actors/replicas/replica_tracker.hpp"
 #include "actors/replicas/stored_replicas.hpp"
-#include "schemas/attached_volumes.hpp"
+#include "actors/replicas/stream_list.hpp"
 
 #include <caf/event_based_actor.hpp>
 #include <caf/send.hpp>
@@ -20,14 +21,25 @@ using namespace std::chrono_literals;
 using replicas_pointer = replicas_handle::stateful_pointer<replicas_state>;
 using replica_settings_pointer = std::shared_ptr<const replica_settings>;
 constexpr auto sync_poll_interval = 500ms;
+constexpr auto shortest_wait = 50ms;
 constexpr std::chrono::milliseconds maintenance_interval = 20s;
 
-void start_due_syncs(replicas_pointer self, const replica_settings_pointer& with) {
-  for (const auto& stream : self->state.schedule.start_due(with->streams(), with->now()))
+/// Returns the time until more work is due.
+clock::duration start_due_syncs(replicas_pointer self, const replica_settings_pointer& with) {
+  auto& schedule = self->state.schedule;
+  const auto& all = with->streams();
+  const auto now = with->now();
+  for (const auto& stream : schedule.start_due(all, now))
     reconcile::run_worker(self, with->begin_work, [with, stream] {
       with->sync(stream);
       return sync_ended{stream.instance.id, stream.to};
     });
+  for (auto& group : schedule.start_checks(all, now))
+    reconcile::run_worker(self, with->begin_work, [with, idle = std::move(group)] {
+      with->check_idle(idle);
+      return idle_check_ended{idle.front().to, idle.front().idle_pool};
+    });
+  return schedule.next_due(all, now) - now;
 }
 
 void maintain_if_due(replicas_pointer self, const replica_settings_pointer& with) {
@@ -41,33 +53,6 @@ void maintain_if_due(replicas_pointer self, const replica_settings_pointer& with
   });
 }
 
-/// Appends one `sync_stream` for each member that holds a replica of the instance. The stream's
-/// `trigger` changes when that member goes online or offline, and when a change of the instance
-/// makes the replica unusable.
-void add_sync_streams(const context& ctx, const state_view& s, const instance& i,
-                      const std::set<member_id>& online, std::vector<sync_stream>& all) {
-  constexpr unsigned lasting_failure = 100;
-  const auto interval = effective_interval(ctx, s, i);
-  const auto volumes = volumes_of(s, i);
-  auto files = std::to_string(i.generation) + " " + i.tree + " " + i.image_fingerprint +
-               (i.status == instance_status::creating ? " creating" : "");
-  for (const auto& v : volumes) files += " " + v.row.uuid + (v.is_shared ? " shared" : "");
-  const bool is_blocked = !ctx.replicas().sync_obstacle(i.head.id).empty();
-  auto standings = ctx.replicas().find(i.head.id);
-  for (const auto id : i.holders) {
-    const auto& there = standings[id];
-    const bool is_seeded = std::find(i.seeded.begin(), i.seeded.end(), id) != i.seeded.end();
-    const bool is_usable = is_seeded && there.as_of && there.has_image &&
-                           std::all_of(volumes.begin(), volumes.end(), [&](const auto& v) {
-                             return there.volumes.contains(v.row.uuid);
-                           });
-    const bool is_online = online.contains(id);
-    const auto failures = is_blocked || !is_online ? lasting_failure : there.failures;
-    all.push_back({key_of(i), id, files + (is_online ? "" : " offline"),
-                   sync_delay(interval, is_usable, failures), !is_seeded});
-  }
-}
-
 }  // namespace
 
 replicas_handle::behavior_type replica_reconciler(replicas_pointer self, replica_settings with) {
@@ -75,12 +60,18 @@ replicas_handle::behavior_type replica_reconciler(replicas_pointer self, replica
   const auto all = std::make_shared<const replica_settings>(std::move(with));
   self->send(self, check_replicas{});
   return {[=](check_replicas) {
-            start_due_syncs(self, all);
+            const auto wait =
+                std::chrono::ceil<std::chrono::milliseconds>(start_due_syncs(self, all));
             maintain_if_due(self, all);
-            self->delayed_send(self, sync_poll_interval, check_replicas{});
+            self->delayed_send(self, std::clamp(wait, shortest_wait, sync_poll_interval),
+                               check_replicas{});
           },
           [=](const sync_ended& m) {
             self->state.schedule.ended(m.of, m.to);
+            start_due_syncs(self, all);
+          },
+          [=](const idle_check_ended& m) {
+            self->state.schedule.check_ended(m.to, m.pool);
             start_due_syncs(self, all);
           },
           [=](maintenance_ended) { self->state.is_maintaining = false; }};
@@ -89,23 +80,9 @@ replicas_handle::behavior_type replica_reconciler(replicas_pointer self, replica
 replica_settings make_replica_settings(const context& ctx, const reconcile::change_counter& changes,
                                        std::function<void()> finish_moves, raft::stop_member stop) {
   replica_settings with;
-  with.streams = [&ctx, changes, read_at = std::uint64_t{0},
-                  replicated = std::vector<row_key>{}]() mutable {
-    const auto count = changes->load();
-    std::vector<sync_stream> all;
-    const auto me = ctx.server().acting();
-    if (!me) return all;
-    const auto online = ctx.online();
-    if (std::exchange(read_at, count) != count) {
-      replicated.clear();
-      for (const auto& i : me->view->referring<instance>(by_id(table::member, me->self)))
-        if (!i.holders.empty()) replicated.push_back(key_of(i));
-    }
-    for (const auto& key : replicated)
-      if (const auto i = me->view->row<instance>(key.project, key.id); i && i->owner == me->self)
-        add_sync_streams(ctx, *me->view, *i, online, all);
-    return all;
-  };
+  with.streams =
+      std::bind_front(&stream_list::current, std::make_shared<stream_list>(ctx, changes));
+  with.check_idle = [&ctx](const std::vector<sync_stream>& all) { check_idle_instances(ctx, all); };
   with.sync = [&ctx](const sync_stream& one) { run_scheduled_sync(ctx, one.instance, one.to); };
   with.maintain = [&ctx, finish_moves = std::move(finish_moves),
                    warned_at = std::make_shared<std::optional<clock::time_point>>()] {
@@ -118,7 +95,8 @@ replica_settings make_replica_settings(const context& ctx, const reconcile::chan
 }
 
 reconcile::change_counter subscribe_replicas(reconcile::subscriptions& to) {
-  return to.count_changes({table::instance});
+  return to.count_changes(
+      {table::instance, table::volume, table::profile, table::project, table::storage_pool});
 }
 
 }  // namespace muster::replicas

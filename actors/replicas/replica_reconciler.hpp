@@ -15,7 +15,9 @@
 namespace muster::replicas {
 
 struct replica_settings {
-  std::function<std::vector<sync_stream>()> streams;
+  std::function<const std::vector<sync_stream>&()> streams;
+  /// Checks one group of idle instances; blocks the calling thread.
+  std::function<void(const std::vector<sync_stream>&)> check_idle;
   std::function<void(const sync_stream&)> sync;  ///< runs one sync; blocks the calling thread
   /// Maintains the replicas that are stored on this member; blocks the calling thread.
   std::function<void()> maintain;

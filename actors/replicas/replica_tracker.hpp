@@ -14,6 +14,21 @@
 
 namespace muster::replicas {
 
+struct idle_sync;
+
+struct pool_flush {
+  std::chrono::steady_clock::time_point as_of;  ///< all writes up to this time are on disk
+  std::optional<std::uint64_t> transaction;     ///< the id of a btrfs transaction that is committed
+};
+
+/// The owner's confirmation that a replica on this member is current.
+struct confirmation {
+  instances::sync_number sync;
+  std::chrono::steady_clock::time_point as_of;  ///< the sync matched the instance at this time
+  std::chrono::steady_clock::time_point verified_at;  ///< when the replica was last found complete
+  std::string store;                                  ///< the replica's directory
+};
+
 /// The status of a local instance's replica on one replica member.
 struct replica_progress {
   /// The replica has everything that was written up to this time. Absent if there is no complete
@@ -36,6 +51,8 @@ struct replica_progress {
   std::vector<std::string> in_use{};
   /// No full copy is tried before this time, because the last full copy failed.
   std::chrono::steady_clock::time_point next_full_copy{};
+  /// Set while the instance is idle: checks then take the place of syncs.
+  std::shared_ptr<idle_sync> idle{};
 };
 
 /// The state that all syncs of one instance share on its owner. It coordinates their use of the
@@ -54,10 +71,35 @@ public:
   using progress_by_member = std::map<member_id, replica_progress>;
 
   [[nodiscard]] progress_by_member find(object_id of) const { return own_.get(of); }
-  void put(object_id of, progress_by_member now) { own_.put(of, std::move(now)); }
+  void put(object_id of, progress_by_member now) {
+    own_.put(of, std::move(now));
+    changed_.put(of, true);
+  }
   /// Changes one replica's status atomically. `change` must be quick and must not use this object.
   void update(object_id of, member_id on, const std::function<void(replica_progress&)>& change) {
     own_.update(of, [&](progress_by_member& all) { change(all[on]); });
+    changed_.put(of, true);
+  }
+  [[nodiscard]] std::shared_ptr<idle_sync> idle_sync_of(object_id of, member_id on) {
+    return own_.update(
+        of, [&](progress_by_member& all) { return all.contains(on) ? all.at(on).idle : nullptr; });
+  }
+  /// Records that an idle instance still matched the sync `last` at the time `as_of`.
+  void record_unchanged(object_id of, member_id on, const std::shared_ptr<idle_sync>& last,
+                        clock::time_point as_of) {
+    own_.update(of, [&](progress_by_member& all) {
+      if (const auto at = all.find(on); at != all.end() && at->second.idle == last)
+        at->second.as_of = std::max(at->second.as_of.value_or(as_of), as_of);
+    });
+  }
+  /// Returns the instances whose status has changed since the last call, in more than its age.
+  std::vector<object_id> take_changed() {
+    std::vector<object_id> all;
+    changed_.erase_if([&](object_id id, bool) {
+      all.push_back(id);
+      return true;
+    });
+    return all;
   }
   void erase(object_id of, member_id on) {
     own_.update(of, [&](progress_by_member& all) { all.erase(on); });
@@ -81,37 +123,35 @@ public:
   /// Records why the instance cannot be synced to any member; an empty `why` means that it can be.
   /// Returns whether the reason has changed.
   bool record_failure(object_id of, const std::string& why) {
-    return failed_.update(of, [&](std::string& last) { return std::exchange(last, why) != why; });
+    const bool is_new =
+        failed_.update(of, [&](std::string& last) { return std::exchange(last, why) != why; });
+    if (is_new) changed_.put(of, true);
+    return is_new;
   }
   [[nodiscard]] std::string sync_obstacle(object_id of) const { return failed_.get(of); }
   void forget(object_id of) {
     failed_.erase(of);
     own_.erase(of);
     held_.erase(of);
+    changed_.put(of, true);
   }
-  /// Records the owner's confirmation that, at the time `then`, the instance had not changed since
-  /// the sync with the number `sync`.
-  void confirm(object_id held, std::uint64_t sync, clock::time_point then) {
-    held_.put(held, {sync, then});
-  }
-  [[nodiscard]] std::optional<clock::time_point> confirmed(object_id held,
-                                                           std::uint64_t sync) const {
+  void confirm(object_id held, confirmation newest) { held_.put(held, std::move(newest)); }
+  /// Returns the last confirmation of a replica on this member, if it is about this sync.
+  [[nodiscard]] std::optional<confirmation> confirmed(object_id held,
+                                                      const instances::sync_number& sync) const {
     const auto last = held_.find(held);
-    return last && last->first == sync ? std::optional(last->second) : std::nullopt;
+    return last && last->sync == sync ? last : std::nullopt;
   }
 
-  /// Flushes a pool by calling the function `sync`, because writes can be detected only once they
-  /// are on disk. A recent flush for another instance of the pool is reused. Returns the time of
-  /// the last flush.
-  /// @param not_before a flush that began before this time is not reused
-  clock::time_point flush_pool(const std::string& pool, clock::time_point not_before,
-                               const std::function<void()>& sync) {
+  /// Calls `flush`, unless a flush of the pool began at or after `not_before`. Returns the last
+  /// flush.
+  pool_flush flush_pool(const std::string& pool, clock::time_point not_before,
+                        const std::function<pool_flush()>& flush) {
     const storage::resource_lock one_at_a_time("flush of pool " + pool);
-    if (const auto at = pool_flushes_.find(pool); at && *at >= not_before) return *at;
-    const auto begun = clock::now();
-    sync();
-    pool_flushes_.put(pool, begun);
-    return begun;
+    if (const auto last = pool_flushes_.find(pool); last && last->as_of >= not_before) return *last;
+    const auto done = flush();
+    pool_flushes_.put(pool, done);
+    return done;
   }
 
   /// Returns whether it is time to delete the pool's stale btrfs quota groups, which is true at
@@ -135,14 +175,15 @@ private:
     });
   }
 
-  storage::shared_map<std::string, clock::time_point> pool_flushes_;
+  storage::shared_map<std::string, pool_flush> pool_flushes_;
+  storage::shared_map<object_id, bool> changed_;
   storage::shared_map<std::string, bool> has_dropped_qgroups_{std::chrono::minutes(5)};
   storage::shared_map<object_id, std::weak_ptr<bool>> moves_;
   storage::shared_map<object_id, progress_by_member> own_;
   storage::shared_map<object_id, std::string> failed_;
   storage::shared_map<std::pair<object_id, member_id>, std::weak_ptr<bool>> waiting_moves_;
   storage::shared_map<object_id, std::weak_ptr<shared_store>> stores_;
-  storage::shared_map<object_id, std::pair<std::uint64_t, clock::time_point>> held_;
+  storage::shared_map<object_id, confirmation> held_;
 };
 
 }  // namespace muster::replicas

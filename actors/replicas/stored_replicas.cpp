@@ -108,16 +108,30 @@ void unpack_base_image(const context& ctx, const state_view& s, const instance& 
                            ": " + there.error().detail);
 }
 
-void confirm_replica(const context& ctx, object_id id, const std::string& store,
-                     const instances::sync_manifest& sync, std::chrono::milliseconds ago) {
-  const auto at = clock::now() - ago;
+std::uint64_t wall_ms_at(clock::time_point when) {
   const auto now = wall_ms();
-  const auto at_ms = now - std::min(now, static_cast<std::uint64_t>(ago.count()));
-  if (auto stored = store_confirmation(store, sync, at_ms); !stored)
-    ctx.log("warning", "Failed to record that the replica of " + instances::container_name(id) +
-                           " is current: " + stored.error().detail);
+  return now -
+         std::min(now,
+                  static_cast<std::uint64_t>(
+                      std::chrono::ceil<std::chrono::milliseconds>(clock::now() - when).count()));
+}
+
+/// Records the owner's confirmation of a replica that was just found complete.
+void confirm_replica(const context& ctx, object_id id, const std::string& store,
+                     const instances::sync_manifest& sync, clock::time_point as_of) {
+  // After a reboot, the time on disk must not make the replica too old for a failover.
+  std::uint64_t lag_max_ms = 3'600'000;
+  const auto s = ctx.server().local_view();
+  for (const auto& i : s->referring<instance>(by_id(table::instance, id)))
+    lag_max_ms = std::min(lag_max_ms, replica_policy_of(*s, i).oldest_ms / 4);
+  const instances::sync_number number{sync.of.generation, sync.number};
+  for (const auto& stored : {store_confirmation(store, number, wall_ms_at(as_of)),
+                             persist_confirmation(store, sync, wall_ms_at(as_of), lag_max_ms)})
+    if (!stored)
+      ctx.log("warning", "Failed to record that the replica of " + instances::container_name(id) +
+                             " is current: " + stored.error().detail);
   // Last, so that a restart cannot take back a time that was already reported.
-  ctx.replicas().confirm(id, sync.number, at);
+  ctx.replicas().confirm(id, {number, as_of, clock::now(), store});
 }
 
 /// Adds what a pool of a volume driver has kept of interrupted syncs, so that the owner resumes
@@ -141,18 +155,18 @@ void add_uncommitted_parts(const std::string& store, string_map& parts) {
 
 calls::replica_description describe_replica(const context& ctx, object_id id, std::uint64_t still,
                                             std::chrono::milliseconds ago) {
+  const auto as_of = clock::now() - ago;
   calls::replica_description d;
   const auto store = find_store(ctx, id);
   const auto sync = store ? instances::load_sync_manifest(store->dir, instances::manifest_name)
                           : result<instances::sync_manifest>(fail(errc::not_found, ""));
   const auto parts = store ? instances::complete_parts(store->dir) : string_map{};
   if (sync && (!sync->mark.empty() || parts.contains(instance_part(*sync)))) {
-    if (still == sync->number) confirm_replica(ctx, id, store->dir, *sync, ago);
+    if (still == sync->number) confirm_replica(ctx, id, store->dir, *sync, as_of);
+    const auto last = ctx.replicas().confirmed(id, {sync->of.generation, sync->number});
+    const auto at_ms = last ? wall_ms_at(last->as_of) : confirmed_at_ms(store->dir, *sync);
     const auto now = wall_ms();
-    std::uint64_t age_ms = now - std::min(now, confirmed_at_ms(store->dir, *sync));
-    if (const auto at = ctx.replicas().confirmed(id, sync->number))
-      age_ms = static_cast<std::uint64_t>(
-          std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - *at).count());
+    const auto age_ms = now - std::min(now, at_ms);
     d = {true, sync->of.generation, sync->of.tree, sync->number, age_ms};
     for (const auto& v : sync->volumes) d.volumes[v.uuid] = std::to_string(v.id);
     d.image = base_image_of(ctx, id, *sync);
@@ -165,6 +179,23 @@ calls::replica_description describe_replica(const context& ctx, object_id id, st
   if (store) d.mark = instances::mirror_mark(store->dir);
   d.clock_ms = wall_ms();
   return d;
+}
+
+bool accept_confirmation(const context& ctx, object_id id, const instances::sync_number& sync,
+                         clock::time_point as_of) {
+  constexpr auto verified_for = 4500ms;
+  auto last = ctx.replicas().confirmed(id, sync);
+  if (last && clock::now() - last->verified_at < verified_for) {
+    last->as_of = std::max(last->as_of, as_of);
+    // The next verification logs a failure.
+    (void)store_confirmation(last->store, sync, wall_ms_at(last->as_of)).ok();
+    ctx.replicas().confirm(id, *std::move(last));
+    return true;
+  }
+  const auto found = describe_replica(
+      ctx, id, sync.number, std::chrono::ceil<std::chrono::milliseconds>(clock::now() - as_of));
+  return found.is_complete && !found.lacks_image &&
+         instances::sync_number{found.generation, found.number} == sync;
 }
 
 described_replica read_description(const calls::replica_description& said, member_id on) {
@@ -202,6 +233,7 @@ status receive_replica_sync(const context& ctx, const instance& i, const std::st
                       });
                     });
   fault_point("arrival.after_files");
+  if (taken && !is_mirror) count_deleted_snapshot(*store);
   const auto self = ctx.server().self();
   if (taken && is_replica_member(i, self) && std::ranges::count(i.seeded, self) == 0)
     unpack_base_image(ctx, *ctx.server().local_view(), i, pool);
@@ -342,6 +374,7 @@ void maintain_replicas(const context& ctx) {
       }
       ctx.log("info", "Moving the replica in " + entry.path().string() + " to the trash");
       ctx.replicas().forget(id);
+      forget_confirmation(entry.path());
       if (auto moved = instances::move_to_pool_trash(data_dir, pool, entry.path()); !moved)
         ctx.log("warning", moved.error().detail);
     }

@@ -14,6 +14,10 @@ namespace muster::replicas {
 calls::replica_description describe_replica(const context& ctx, object_id id,
                                             std::uint64_t still = 0,
                                             std::chrono::milliseconds ago = {});
+/// Records that an idle instance still matched a sync at `as_of`. Returns false if this member
+/// lacks that sync or its base image, which is verified every few seconds.
+bool accept_confirmation(const context& ctx, object_id id, const instances::sync_number& sync,
+                         clock::time_point as_of);
 /// A replica member's description of its replica, as the owner uses it.
 struct described_replica {
   std::optional<instances::reported_replica> whole{};

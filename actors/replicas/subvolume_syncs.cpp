@@ -1,10 +1,13 @@
 #include "actors/host/limits/pauses.hpp"
 #include "actors/host/process/box_client.hpp"
+#include "actors/replicas/idle_instances.hpp"
 #include "actors/replicas/sync_space.hpp"
 #include "actors/replicas/sync_strategies.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/driver_volumes/volumes.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/btrfs_stream.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/instances/stream_plan.hpp"
 #include "storage/subvolumes/readonly_snapshot.hpp"
@@ -19,12 +22,6 @@ namespace muster::replicas {
 
 namespace {
 
-/// Returns whether the read-only snapshot at the path `kept` still matches the live subvolume.
-bool is_unchanged(const std::string& kept, const storage::subvolume_facts& now) {
-  const auto then = storage::inspect_subvolume(kept);
-  return then && then->parent == now.uuid && then->changed == now.changed;
-}
-
 /// Returns whether two syncs cover the same version of the instance's files, and the same
 /// snapshots, volumes and base image.
 bool has_same_parts(const instances::sync_manifest& one, const instances::sync_manifest& other) {
@@ -32,28 +29,15 @@ bool has_same_parts(const instances::sync_manifest& one, const instances::sync_m
          one.image == other.image;
 }
 
-/// Returns whether the instance or one of its volumes was written to since the sync `last`.
-bool has_changed(const replication_source& r, const instances::sync_manifest& last) {
-  const auto differs = [&](const std::string& part, const std::string& live) {
-    if (const auto checkpoint = storage::find_anchor(r.store + "/" + part))
-      return !storage::is_unchanged_since(*checkpoint, live);
-    const auto now = storage::inspect_subvolume(live);
-    return !now || !is_unchanged(r.store + "/" + part, *now);
-  };
-  return differs(instance_part(last), r.directory + "/" + last.dir) ||
-         std::any_of(last.volumes.begin(), last.volumes.end(), [&](const auto& v) {
-           return differs(volume_part(last, v.id),
-                          instances::volumes_directory_of(r.store) + "/" + v.uuid);
-         });
-}
-
-/// Flushes the pool: writes become visible as changes only once they are on disk.
-clock::time_point flush_written(const context& ctx, const replication_source& r) {
-  const std::chrono::seconds shared_for(r.is_requested ? 0 : 2);
-  return ctx.replicas().flush_pool(r.pool, clock::now() - shared_for, [&] {
-    // A failure is ignored, because the sync to the replica reports the write error.
-    (void)storage::write_error_watch(r.directory).sync().ok();
-  });
+/// Flushes the instance's writes. Returns the time up to which nothing has changed since the last
+/// sync, or nothing after a change.
+std::optional<clock::time_point> unchanged_until(const context& ctx, const replication_source& r,
+                                                 const change_detector& files) {
+  if (files.is_quick() && files.has_changed()) return std::nullopt;
+  const auto& pool = files.driver_pool();
+  const auto as_of = pool ? clock::now() : flush_btrfs_pool(ctx, r.pool, !r.is_requested).as_of;
+  if (pool && (!files.flush_volumes() || !pool->driver->flush(*pool))) return std::nullopt;
+  return files.has_changed() ? std::nullopt : std::optional(as_of);
 }
 
 /// Reuses the snapshots of the last sync if a sync to another member has just taken them, or if
@@ -64,9 +48,13 @@ bool reuse_last_capture(const context& ctx, replication_source& r) {
   if (r.shared->newest == last->number && r.shared->captured_at >= r.as_of) {
     r.as_of = r.shared->captured_at;
   } else {
-    const auto settled = flush_written(ctx, r);
-    if (has_changed(r, *last)) return false;
-    r.as_of = settled;
+    change_detector files(r.store, r.directory, *last);
+    const auto as_of = unchanged_until(ctx, r, files);
+    if (!as_of) return false;
+    r.as_of = *as_of;
+    if (files.is_quick())
+      r.idle = std::make_shared<idle_sync>(
+          idle_sync{r.pool, {last->of.generation, last->number}, std::move(files), r.records});
   }
   r.next = *last;
   return true;
@@ -83,25 +71,56 @@ std::uint64_t next_number(const replication_source& r, const described_replica& 
   return next;
 }
 
+/// Locks the directory of the sync snapshots if the daemon can change them itself, which is cheaper
+/// than starting a helper process. That is the case on btrfs, unless a helper holds the lock.
+std::optional<instances::container_lock> lock_btrfs_store(const replication_source& r) {
+  using instances::container_lock;
+  if (storage::volume_pool_at(r.store)) return std::nullopt;
+  auto lock = container_lock::take(r.store, container_lock::when_held::refuse);
+  if (!lock) return std::nullopt;
+  return *std::move(lock);
+}
+
+status take_snapshots(const replication_source& r, bool pauses) {
+  // The timeout if instance snapshots may first have to be converted to subvolumes.
+  constexpr std::chrono::seconds convert_time_max{600};
+  const bool has_new = std::ranges::any_of(instances::snapshots_in(r.next), [&](const auto& uuid) {
+    return ::access((r.store + "/" + instances::snapshot_part(uuid)).c_str(), F_OK) != 0;
+  });
+  if (const auto lock = !has_new && r.next.volumes.empty() ? lock_btrfs_store(r) : std::nullopt) {
+    const auto taken = storage::create_readonly_snapshot(r.directory + "/" + r.next.dir,
+                                                         r.store + "/" + instance_part(r.next));
+    return taken ? storage::write_passing_file(r.store + instances::sent_name, text_of(r.next))
+                 : taken;
+  }
+  return box::run(box::begin_sync{r.store, r.directory, pauses, text_of(r.next)},
+                  has_new ? convert_time_max : snapshot_timeout);
+}
+
+status drop_snapshots(const replication_source& r, const std::vector<std::string>& names) {
+  const auto lock = lock_btrfs_store(r);
+  if (!lock) return box::run(box::drop_parts{r.store, names}, snapshot_timeout);
+  for (const auto& name : names)
+    if (auto gone = storage::drop_subvolume(r.store + "/" + name); !gone) return gone;
+  count_deleted_snapshot(r.store);
+  return ok();
+}
+
 /// Takes read-only snapshots of the instance and its volumes for the next sync. A running instance
 /// that has volumes is paused briefly.
 status capture_state(const context& ctx, replication_source& r, const described_replica& there) {
-  // The timeout if instance snapshots may first have to be converted to subvolumes.
-  constexpr std::chrono::seconds convert_time_max{600};
   if (auto ours = claim_store_of(ctx, r); !ours) return ours;
   const bool pauses =
       !r.next.volumes.empty() && ctx.drivers().processes->pid_of(r.row.head.id) != 0;
   // Flush in advance, so that little remains to be flushed while the instance is paused.
-  if (pauses) (void)flush_written(ctx, r);
-  const auto snapshots = instances::snapshots_in(r.next);
-  const bool has_new = std::any_of(snapshots.begin(), snapshots.end(), [&](const auto& uuid) {
-    return ::access((r.store + "/" + instances::snapshot_part(uuid)).c_str(), F_OK) != 0;
-  });
+  if (pauses && storage::volume_pool_at(r.store))
+    (void)storage::write_error_watch(r.directory).sync().ok();  // the snapshot reports errors
+  else if (pauses)
+    flush_btrfs_pool(ctx, r.pool, true);
+  r.idle.reset();
   r.next.number = next_number(r, there);
   r.as_of = clock::now();
-  if (auto kept = box::run(box::begin_sync{r.store, r.directory, pauses, text_of(r.next)},
-                           has_new ? convert_time_max : snapshot_timeout);
-      !kept) {
+  if (auto kept = take_snapshots(r, pauses); !kept) {
     instances::resume_after_interrupted_sync(r.directory);
     return kept;
   }
@@ -179,6 +198,9 @@ result<std::uint64_t> post_subvolumes(const context& ctx, const caller& by,
     if (!size) return size.error();
     source.announced.bytes = *size;
   }
+  if (is_incremental && !storage::volume_pool_at(r.store))
+    source.produce = std::bind_front(instances::write_btrfs_stream,
+                                     std::get<box::send_sync>(source.command), r.next);
   source.announced.age_ms = static_cast<std::uint64_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - r.as_of).count());
   const auto posted = post_sync(ctx, by, r, to.who, source);
@@ -225,7 +247,7 @@ void drop_unneeded_parts(const context& ctx, const replication_source& r,
   for (const auto& [id, one] : all)
     for (const auto& name : one.in_use) std::erase(spare, name);
   if (spare.empty()) return;
-  if (auto gone = box::run(box::drop_parts{r.store, spare}, snapshot_timeout); !gone)
+  if (auto gone = drop_snapshots(r, spare); !gone)
     ctx.log("warning", "Failed to clean up the sync snapshots of instance " + r.row.name + ": " +
                            gone.error().detail);
 }

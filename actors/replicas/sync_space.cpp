@@ -4,7 +4,9 @@
 #include "actors/replicas/stored_replicas.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/disk/resource_lock.hpp"
+#include "storage/driver_pools/volume_pools.hpp"
 #include "storage/instances/trash.hpp"
+#include "storage/subvolumes/readonly_snapshot.hpp"
 #include "storage/threads/shared_map.hpp"
 
 #include <algorithm>
@@ -68,6 +70,15 @@ result<std::vector<std::uint64_t>> measure_directories(const std::vector<std::st
     if (!(numbers >> size))
       return fail(errc::corrupt, "Failed to measure " + paths.front() + ": incomplete output");
   return sizes;
+}
+
+void count_deleted_snapshot(const std::string& store) {
+  constexpr unsigned batch_size = 64;
+  static storage::shared_map<std::string, unsigned> by_pool(std::chrono::seconds(30));
+  const auto count =
+      by_pool.update(store.substr(0, store.rfind('/')), [](unsigned& n) { return ++n; });
+  if (count % batch_size == 0 && !storage::volume_pool_at(store))
+    storage::start_btrfs_cleaner(store);
 }
 
 bool lacked_space_for(const std::string& store_name) {

@@ -1,6 +1,7 @@
 #include "actors/replicas/sync_strategies.hpp"
 
 #include "actors/host/process/box_client.hpp"
+#include "actors/replicas/piped_thread.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/threads/shared_map.hpp"
@@ -54,6 +55,11 @@ member_clocks& replica_clocks() {
   return all;
 }
 
+calls::data_age age_for(const member& to, clock::time_point as_of) {
+  const auto ago = std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - as_of);
+  return {static_cast<std::uint64_t>(ago.count()), replica_clocks().translate(to.id(), as_of)};
+}
+
 }  // namespace
 
 rpc::transfer_kind_now transfer_kind_of(const context& ctx, const replication_source& r,
@@ -72,11 +78,7 @@ status claim_store_of(const context& ctx, const replication_source& r) {
 result<described_replica> query_replica_member(const context& ctx, const replication_source& r,
                                                const member& to, std::uint64_t still) {
   const std::chrono::seconds answer_within(r.purpose == move_sync_phase::replicas ? 2 : 10);
-  const auto ago = std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - r.as_of);
-  const calls::describe_replica request{
-      rpc::ref_of(r.row),
-      still,
-      {static_cast<std::uint64_t>(ago.count()), replica_clocks().translate(to.id(), r.as_of)}};
+  const calls::describe_replica request{rpc::ref_of(r.row), still, age_for(to, r.as_of)};
   bool was_answered = false;
   const auto said = ctx.peers().call(
       {}, to, request, {.timeout = answer_within, .is_query = true, .was_answered = &was_answered});
@@ -86,6 +88,16 @@ result<described_replica> query_replica_member(const context& ctx, const replica
         "\"" + to.name + (was_answered ? "\": " + said.error().detail : "\" does not answer"));
   replica_clocks().record(to.id(), said->clock_ms);
   return read_description(*said, to.id());
+}
+
+result<std::vector<object_id>> confirm_to_replica_member(const context& ctx, const member& to,
+                                                         std::vector<calls::unchanged_replica> all,
+                                                         clock::time_point as_of) {
+  auto reply = ctx.peers().call({}, to, calls::confirm_replicas{std::move(all), age_for(to, as_of)},
+                                {.timeout = std::chrono::seconds(5), .is_query = true});
+  if (!reply) return reply.error();
+  replica_clocks().record(to.id(), reply->clock_ms);
+  return std::move(reply->accepted);
 }
 
 posted_sync post_sync(const context& ctx, const caller& by, const replication_source& r,
@@ -99,14 +111,13 @@ posted_sync post_sync(const context& ctx, const caller& by, const replication_so
   const auto post =
       ctx.peers().begin_upload(by, to, request, {r.pool, transfer_kind_of(ctx, r, to.id())});
   int exit_code = -1;
-  auto sent = box::run_into(
-      source.command, send_silence_max,
-      [&](std::string_view part) {
-        if (auto wanted = check_still_wanted(ctx, r, to, checked_at); !wanted) return wanted;
-        bytes += part.size();
-        return post->write(part);
-      },
-      &exit_code);
+  const auto pass_on = [&](std::string_view part) {
+    if (auto wanted = check_still_wanted(ctx, r, to, checked_at); !wanted) return wanted;
+    bytes += part.size();
+    return post->write(part);
+  };
+  auto sent = source.produce ? run_piped(source.produce, send_silence_max, pass_on, exit_code)
+                             : box::run_into(source.command, send_silence_max, pass_on, &exit_code);
   // End the upload even if the helper process failed, so that the receiver refuses the sync instead
   // of waiting for the remaining data.
   const auto taken = exit_code >= 0 && bytes != 0 ? post->write({}) : ok();

@@ -27,6 +27,9 @@ struct replication_source {
   bool is_full = false;  ///< the operator has asked for a full copy
   std::shared_ptr<shared_store> shared{};
   clock::time_point deadline = clock::time_point::max();
+  std::string records{};  ///< the result of `summarize_records`
+  /// Set by `sync_strategy::begin` if nothing has changed, and later changes are cheap to detect.
+  std::shared_ptr<idle_sync> idle{};
 };
 
 struct sync_target {
@@ -68,11 +71,19 @@ status claim_store_of(const context& ctx, const replication_source& r);
 result<described_replica> query_replica_member(const context& ctx, const replication_source& r,
                                                const member& to, std::uint64_t still);
 
+/// Tells a replica member that these syncs still matched their instances at `as_of`. Returns the
+/// instances for which the member has that sync.
+result<std::vector<object_id>> confirm_to_replica_member(const context& ctx, const member& to,
+                                                         std::vector<calls::unchanged_replica> all,
+                                                         clock::time_point as_of);
+
 /// The command of the helper process that produces a sync's data, and the size and age
 /// that are announced to the receiver.
 struct sync_source {
   box::request command;
   announced_sync announced{};
+  /// If set, this function writes the data to a pipe in place of the helper process.
+  std::function<status(int pipe)> produce{};
 };
 struct posted_sync {
   result<std::uint64_t> bytes;

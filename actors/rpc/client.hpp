@@ -29,6 +29,8 @@ struct call_options {
   clock::duration silence_max = clock::duration::max();
   std::stop_token stop{};
   bool* was_answered = nullptr;  ///< if set, receives whether the result is the member's own answer
+  /// Lets a call that is not a query use an idle connection. Only for calls that may be repeated.
+  bool reuses_connection = false;
 };
 
 struct upload_options {

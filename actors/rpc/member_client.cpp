@@ -78,6 +78,12 @@ result<tls::http_response> member_client::exchange(const member& to,
     auto way = server_.way_to(to, dialled_by);
     return way ? way->ask(request, options) : unreachable(to.name, way.error());
   }
+  if (how.reuses_connection) {
+    auto way = server_.way_to(to, dialled_by);
+    if (!way) return unreachable(to.name, way.error());
+    const liveness_guard while_online(liveness_, to.id(), [on = *way] { on.give_up(); });
+    return way->ask(request, options);
+  }
   const auto stream = server_.dial_member(to.address, to.fingerprint, dialled_by);
   if (!stream) return unreachable(to.name, stream.error());
   const auto abort = [on = *stream] { on->shutdown(); };

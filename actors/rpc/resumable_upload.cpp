@@ -1,6 +1,7 @@
 #include "actors/rpc/resumable_upload.hpp"
 
 #include "actors/host/limits/rates.hpp"
+#include "actors/node/runtime.hpp"
 #include "actors/node/secrets.hpp"
 #include "schemas/basic/limits.hpp"
 
@@ -19,6 +20,20 @@ constexpr auto pause = std::chrono::milliseconds(200);
 /// connection can hold.
 constexpr std::size_t resend_buffer_bytes = 32u << 20;
 
+/// Returns the idle connections of replica syncs. A TLS handshake costs more than a small sync.
+tls::kept_streams& idle_sync_connections() {
+  static auto* const all = new tls::kept_streams;  // never destroyed: OpenSSL is cleaned up first
+  return *all;
+}
+
+/// Returns a text that identifies one address of one run of the member's daemon.
+std::string connection_key(const node::node& server, const member& to) {
+  const auto running = server.now();
+  const auto run = running ? (*running)->peers().run_of(to.id()) : incarnation{};
+  return to.address + " " + value_in(to.own_config, "cluster.transfer_address") + " " +
+         to.fingerprint + " " + std::to_string(run.value);
+}
+
 }  // namespace
 
 resumable_upload::resumable_upload(const member_client& client, member to, http_call call,
@@ -28,13 +43,17 @@ resumable_upload::resumable_upload(const member_client& client, member to, http_
       id_(node::random_hex(16)),
       ask_(std::move(call.request)),
       pace_(client.server_, how.kind) {
+  if (how.kind && how.kind() == transfer_kind::sync)
+    reuse_key_ = connection_key(client.server_, to_);
   ask_.target += "&parcel=" + id_ + call.attempt_query;
   if (const auto row = client.server_.local_view()->by_name<storage_pool>({}, how.pool))
     rate_ = instances::copy_rate(value_in(row->config, "rsync.bwlimit")).value_or(0);
 }
 
 status resumable_upload::connect(const std::string& more) {
-  auto way = dial_for_transfer(client_.server_, to_);
+  const auto idle =
+      body_ || reuse_key_.empty() ? nullptr : idle_sync_connections().take(reuse_key_);
+  auto way = idle ? idle : dial_for_transfer(client_.server_, to_);
   if (!way) return way.error();
   auto ask = ask_;
   ask.target += more;
@@ -119,6 +138,10 @@ status resumable_upload::write(std::string_view part) {
     const auto answer = await_response(part.empty() ? part_time_max : limits::dial_deadline);
     const int said = answer ? answer->status : transfer_too_early;
     was_rejected_ = said != transfer_too_early && said != 200;
+    if (said == 200 && part.empty() && answer->can_go_on && !reuse_key_.empty()) {
+      liveness_.reset();
+      idle_sync_connections().keep(reuse_key_, connection_);
+    }
     if (said != transfer_too_early && (part.empty() || said != 200))
       return status_of_response(answer);
     if (auto on = resume(); !on) return on;

@@ -31,6 +31,7 @@ private:
   const std::string id_;
   tls::http_request ask_;
   std::shared_ptr<tls::stream> connection_;
+  std::string reuse_key_;  ///< empty if the connection serves only this upload
   std::optional<tls::upload> body_;
   /// Aborts the upload if the receiving member goes offline.
   std::unique_ptr<liveness_guard> liveness_;

@@ -48,7 +48,7 @@ failure bad_value(const std::string& key, const std::string& value) {
     return fail(errc::bad_request,
                 "Invalid value for \"" + key + "\": \"" + value.substr(0, 100) +
                     "\" (use a duration such as 30S, 10M, 1H or 1d" +
-                    (key.ends_with("interval") ? ", from 5 seconds to one day)" : ")"));
+                    (key.ends_with("interval") ? ", from one second to one day)" : ")"));
   return fail(errc::bad_request,
               "Invalid value for \"" + key + "\": \"" + value.substr(0, 100) + "\"" +
                   (key == "limits.cpu" ? " (use a number of CPUs, or a set such as 0-1,3)"

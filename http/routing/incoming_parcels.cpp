@@ -36,7 +36,7 @@ status incoming_parcel::read(const body_reader& first, const part_taker& take,
 void incoming_parcel::end(const response& answer) {
   const std::lock_guard guard(lock_);
   answer_ = answer;
-  ended_ = clock::now();
+
   changed_.notify_all();
 }
 
@@ -66,11 +66,6 @@ std::uint64_t incoming_parcel::bytes() const {
   return bytes_;
 }
 
-std::optional<clock::time_point> incoming_parcel::ended_at() const {
-  const std::lock_guard guard(lock_);
-  return answer_ ? std::optional(ended_) : std::nullopt;
-}
-
 /// Those that have ended stay a while: their sender may not have heard it. Who sends anew has given
 /// up what it sent before.
 std::shared_ptr<incoming_parcel> incoming_parcels::begin(const std::string& id,
@@ -79,16 +74,18 @@ std::shared_ptr<incoming_parcel> incoming_parcels::begin(const std::string& id,
   const auto fresh = std::make_shared<incoming_parcel>(place);
   {
     const storage::resource_lock one_at_a_time("start of an upload to " + place);
-    all_.erase_if([](const auto&, const auto& one) {
-      const auto ended = one->ended_at();
-      return ended && clock::now() - *ended > 2 * limits::parcel_break_max;
+    running_.for_each([&](const auto&, const auto& one) {
+      if (one->place == place) earlier.push_back(one);
     });
-    for (const auto& [known, one] : all_.copy())
-      if (one->place == place && !one->ended_at()) earlier.push_back(one);
-    all_.put(id, fresh);
+    running_.put(id, fresh);
   }
   for (const auto& one : earlier) one->give_up();
   return fresh;
+}
+
+std::shared_ptr<incoming_parcel> incoming_parcels::find(const std::string& id) const {
+  const auto running = running_.get(id);
+  return running ? running : ended_.get(id);
 }
 
 response incoming_parcels::take(const request& r,
@@ -96,18 +93,20 @@ response incoming_parcels::take(const request& r,
                                 const std::function<bool()>& is_obsolete) {
   const auto id = r.parameter("parcel");
   if (const auto from = units::number(r.parameter("from"))) {
-    const auto known = all_.get(id);
+    const auto known = find(id);
     return known ? known->go_on(*from, r.read_body) : error(404, "Transfer not found");
   }
   const auto p = begin(id, r.target.substr(0, r.target.find("&parcel=")));
   auto answer =
       unpack([&](const part_taker& take) { return p->read(r.read_body, take, is_obsolete); });
   p->end(answer);
+  ended_.put(id, p);
+  running_.erase(id);
   return answer;
 }
 
 result<std::uint64_t> incoming_parcels::progress(const std::string& id) const {
-  const auto known = all_.get(id);
+  const auto known = find(id);
   return known ? result<std::uint64_t>(known->bytes())
                : fail(errc::not_found, "Transfer not found");
 }

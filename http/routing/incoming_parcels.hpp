@@ -1,5 +1,6 @@
 #pragma once
 #include "http/message/message.hpp"
+#include "schemas/basic/limits.hpp"
 #include "storage/threads/shared_map.hpp"
 
 #include <condition_variable>
@@ -31,8 +32,6 @@ public:
   /// The rest comes with this request. Blocks until it has ended, or breaks off as well.
   response go_on(std::uint64_t from, const body_reader& rest);
   [[nodiscard]] std::uint64_t bytes() const;
-  /// None: it has not ended.
-  [[nodiscard]] std::optional<clock::time_point> ended_at() const;
 
 private:
   mutable std::mutex lock_;
@@ -42,7 +41,6 @@ private:
   bool is_broken_ = false;     ///< somebody waits for `rest_`
   const body_reader* rest_{};  ///< whose request waits
   std::optional<response> answer_;
-  clock::time_point ended_{};
 };
 
 /// By the number that the sender gives each. Thread-safe.
@@ -59,7 +57,11 @@ public:
 private:
   std::shared_ptr<incoming_parcel> begin(const std::string& id, const std::string& place);
 
-  storage::shared_map<std::string, std::shared_ptr<incoming_parcel>> all_;
+  [[nodiscard]] std::shared_ptr<incoming_parcel> find(const std::string& id) const;
+
+  storage::shared_map<std::string, std::shared_ptr<incoming_parcel>> running_;
+  storage::shared_map<std::string, std::shared_ptr<incoming_parcel>> ended_{
+      2 * limits::parcel_break_max};
 };
 
 }  // namespace muster::http

@@ -149,6 +149,8 @@ public:
   /// Creates the checkpoint `id` of a volume, and returns its state.
   [[nodiscard]] virtual result<std::string> capture(const volume_pool& pool, const volume_id& of,
                                                     const volume_id& id) const;
+  /// Returns whether `flush` and `has_changed` are cheap enough to be called every second.
+  [[nodiscard]] virtual bool detects_changes_quickly() const { return false; }
   /// Makes all earlier writes visible to `has_changed`.
   [[nodiscard]] virtual status flush(const volume_pool& pool) const;
   [[nodiscard]] virtual result<bool> has_changed(const volume_pool& pool, const volume_id& of,

@@ -195,13 +195,6 @@ status capture_checkpoint(const anchor& of, const std::string& to) {
   });
 }
 
-bool is_unchanged_since(const anchor& checkpoint, const std::string& directory) {
-  const auto live = find_anchor(directory);
-  if (!live || !flush_volume(*live) || !live->pool.driver->flush(live->pool)) return false;
-  const auto changed = live->pool.driver->has_changed(live->pool, live->id, checkpoint.id);
-  return changed && !*changed;
-}
-
 status receive_checkpoint(const std::string& to, const std::string& family,
                           const checkpoint_stream& stream) {
   const auto name_state = [&](const anchor& made) {

@@ -36,8 +36,6 @@ inline constexpr const char* state_attribute = "state";
 inline constexpr const char* source_attribute = "source";
 
 status capture_checkpoint(const anchor& of, const std::string& to);
-/// Returns whether the volume in `directory` is known to equal the checkpoint.
-bool is_unchanged_since(const anchor& checkpoint, const std::string& directory);
 /// Reads a stream from stdin into the checkpoint `to`, which exists only if the stream is resumed.
 /// @param family the family of the stream's base
 status receive_checkpoint(const std::string& to, const std::string& family,

@@ -43,6 +43,35 @@ std::optional<subvolume_facts> inspect_subvolume(const std::string& directory) {
     return subvolume_facts{
         source == "captured" ? state : found->id.name, {}, state, 0, !source.empty()};
   }
+  return inspect_btrfs_subvolume(directory);
+}
+
+std::optional<std::uint64_t> newest_btrfs_transaction(const std::string& directory) {
+  const descriptor it(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  btrfs_ioctl_fs_info_args info{};
+  info.flags = BTRFS_FS_INFO_FLAG_GENERATION;
+  if (::ioctl(it.fd, BTRFS_IOC_FS_INFO, &info) != 0 || info.generation == 0) return std::nullopt;
+  return info.generation;
+}
+
+status send_subvolume(const std::string& snapshot, const std::string& parent, int to) {
+  const descriptor it(open_subvolume(snapshot));
+  if (it.fd < 0) return subvolume_failure("open", snapshot);
+  btrfs_ioctl_send_args args{};
+  args.send_fd = to;
+  btrfs_ioctl_get_subvol_info_args base{};
+  if (!parent.empty()) {
+    const descriptor other(open_subvolume(parent));
+    if (other.fd < 0 || ::ioctl(other.fd, BTRFS_IOC_GET_SUBVOL_INFO, &base) < 0)
+      return subvolume_failure("inspect", parent);
+    args.parent_root = base.treeid;
+    args.clone_sources = &base.treeid;
+    args.clone_sources_count = 1;
+  }
+  return ::ioctl(it.fd, BTRFS_IOC_SEND, &args) == 0 ? ok() : subvolume_failure("send", snapshot);
+}
+
+std::optional<subvolume_facts> inspect_btrfs_subvolume(const std::string& directory) {
   const descriptor it(open_subvolume(directory));
   struct stat about{};
   btrfs_ioctl_get_subvol_info_args info{};
@@ -111,6 +140,11 @@ status drop_subvolume(const std::string& directory) {
   path.filename().string().copy(args.name, BTRFS_PATH_NAME_MAX);
   if (above.fd >= 0 && ::ioctl(above.fd, BTRFS_IOC_SNAP_DESTROY, &args) == 0) return ok();
   return subvolume_failure("remove", directory);
+}
+
+void start_btrfs_cleaner(const std::string& directory) {
+  ::ioctl(descriptor(open_subvolume(directory)).fd,
+          BTRFS_IOC_SYNC);  // if this fails, the cleaner starts later
 }
 
 void drop_readonly_snapshots_in(const std::string& directory) {

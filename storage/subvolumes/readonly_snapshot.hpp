@@ -21,6 +21,15 @@ struct subvolume_facts {
 };
 /// Returns the properties of a subvolume, or nothing if the directory is not one.
 std::optional<subvolume_facts> inspect_subvolume(const std::string& directory);
+/// A faster `inspect_subvolume` for a directory that is known to be in a btrfs pool.
+std::optional<subvolume_facts> inspect_btrfs_subvolume(const std::string& directory);
+/// Returns the id of the running transaction of the directory's btrfs file system, or else the id
+/// of the last transaction.
+std::optional<std::uint64_t> newest_btrfs_transaction(const std::string& directory);
+/// Writes the stream of `btrfs send` for a read-only snapshot to the pipe `to`. Starting that
+/// program would cost more than a small sync.
+/// @param parent the snapshot that the stream is relative to; empty for a full stream
+status send_subvolume(const std::string& snapshot, const std::string& parent, int to);
 /// Creates a read-only snapshot of the subvolume `directory` at the path `as`.
 /// @errors errc::refused: the directory is not a subvolume, or has nested subvolumes, which the
 /// snapshot would lack
@@ -31,6 +40,9 @@ status create_readonly_snapshot(const std::string& directory, const std::string&
 status mark_as_received(const std::string& directory);
 /// Deletes a subvolume. Its space is freed some time later.
 status drop_subvolume(const std::string& directory);
+/// Makes btrfs begin to free the deleted subvolumes of the directory's file system, which it
+/// otherwise does every 30 seconds. Also flushes the file system.
+void start_btrfs_cleaner(const std::string& directory);
 /// Deletes the read-only snapshots in a directory with their contents, which ordinary file removal
 /// cannot do.
 void drop_readonly_snapshots_in(const std::string& directory);

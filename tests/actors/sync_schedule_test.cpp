@@ -74,3 +74,43 @@ BOOST_AUTO_TEST_CASE(failed_sync_is_retried_early_if_the_sync_interval_is_long) 
   BOOST_TEST((replicas::sync_delay(1h, false, 3) == 30s));
   BOOST_TEST((replicas::sync_delay(5s, true, 3) == 5s));
 }
+
+BOOST_AUTO_TEST_CASE(idle_instances_share_one_check_and_a_changed_instance_is_synced_at_once) {
+  replicas::sync_schedule schedule;
+  std::vector<replicas::sync_stream> all;
+  for (std::uint64_t n = 1; n <= 3; ++n) {
+    all.push_back(stream(n, 2));
+    BOOST_TEST(schedule.start_due(all, start + std::chrono::seconds(n)).size() == 1U);
+    schedule.ended({n}, {2});
+    all.back().idle_pool = "fast";
+  }
+  BOOST_TEST((schedule.next_due(all, start + 4s) == start + 10s));
+  const auto checks = schedule.start_checks(all, start + 10s);
+  BOOST_REQUIRE(checks.size() == 1U);
+  BOOST_TEST(checks[0].size() == 3U);
+  BOOST_TEST(schedule.start_checks(all, start + 20s).empty());  // the first check still runs
+  schedule.check_ended({2}, "fast");
+  BOOST_TEST(schedule.start_checks(all, start + 20s).size() == 1U);
+  BOOST_TEST(schedule.start_due(all, start + 20s).empty());
+  all[1].idle_pool.clear();
+  all[2].trigger = "restored files";
+  BOOST_TEST(schedule.start_due(all, start + 20s).size() == 2U);
+}
+
+BOOST_AUTO_TEST_CASE(overloaded_member_syncs_all_instances_equally_often) {
+  replicas::sync_schedule schedule;
+  const auto all = streams_to(2, 500, false);
+  std::vector<int> syncs(all.size());
+  for (auto now = start; now < start + 10min; now += 1s)
+    for (const auto& one : schedule.start_due(all, now)) {
+      ++syncs.at(one.instance.id.value - 1);
+      schedule.ended(one.instance.id, one.to);
+    }
+  BOOST_TEST(std::ranges::min(syncs) >= 5);
+  BOOST_TEST(std::ranges::max(syncs) - std::ranges::min(syncs) <= 1);
+}
+
+BOOST_AUTO_TEST_CASE(lasting_failure_is_not_retried_every_second) {
+  BOOST_TEST((replicas::sync_delay(1s, true, 2) == 1s));
+  BOOST_TEST((replicas::sync_delay(1s, true, 3) == 5s));
+}

@@ -3,6 +3,7 @@ Needs root, btrfs and tc."""
 import contextlib
 import fcntl
 import glob
+import mmap
 import os
 import shutil
 import struct
@@ -17,6 +18,7 @@ from loopback import upload_image, wait_for
 from replicas_test import POOLS, ReplicaCluster
 
 OFTEN = {"cluster.replicas": "1", "cluster.replicas.interval": "5s"}
+EVERY_SECOND = {"cluster.replicas": "1", "cluster.replicas.interval": "1s"}
 SELDOM = {"cluster.replicas": "1", "cluster.replicas.interval": "1H"}
 
 
@@ -107,6 +109,52 @@ class Syncs(ReplicaCluster):
 
     def described(self, place: str, on: str) -> dict[str, Any]:
         return self.member(on).unix().get(f"/internal/replicas/{place[1:]}").json
+
+    def wait_idle(self, name: str, on: str) -> int:
+        """Waits until the owner has confirmed a sync for two seconds, and returns the number of that sync."""
+        def idle_number() -> int:
+            now = self.described(self.place(name), on)
+            return now["number"] if now["number"] + 2000 < time.time() * 1000 - now["age_ms"] else 0
+        self.next_sync(name)
+        return wait_for(idle_number, 40, 0.2)
+
+    def test_an_idle_instance_stays_current_without_snapshots_or_writes(self) -> None:
+        self.begin("quiet", EVERY_SECOND)
+        on = self.first_sync("quiet")["on"]
+        self.wait_idle("quiet", on)
+
+        def stored() -> dict[str, int]:
+            return {path: os.stat(path).st_ctime_ns for m in ("n1", on) for path in glob.glob(f"{self.pool_of(m)}/replicas/{self.place('quiet')}/*")}
+        before = stored()
+        for _ in range(6):
+            self.assertEqual(self.next_sync("quiet")["interval_ms"], 1000)
+        self.assertEqual(stored(), before)
+        self.assertEqual(sum("/round-" in path for path in before), 2)
+
+    def test_every_kind_of_change_to_an_idle_instance_is_synced(self) -> None:
+        self.launch("dozing", "n1", EVERY_SECOND, "dozing")
+        self.addCleanup(self.remove, "dozing")
+        self.shell("dozing", "echo old >/mapped")
+        on = self.first_sync("dozing")["on"]
+        store = f"{self.pool_of(on)}/replicas/{self.place('dozing')}"
+        with open(f"{self.cluster[0].root}/proc/{self.cluster.container('dozing').pid}/root/mapped", "r+b") as file, mmap.mmap(file.fileno(), 0) as mapped:
+            mapped.write(b"n")
+            for kind, change in (("memory mapping", lambda: mapped.write(b"ew")),
+                                 ("mode", lambda: os.fchmod(file.fileno(), 0o600)),
+                                 ("volume", lambda: self.shell("dozing", "echo >/v/file")),
+                                 ("snapshot", lambda: self.unix.done("POST", f"{POOLS}/fast/volumes/custom/dozing/snapshots", {"name": "s1"}))):
+                before = self.wait_idle("dozing", on)
+                change()
+                self.next_sync("dozing", since=time.monotonic() + 0.5)
+                self.assertGreater(self.described(self.place("dozing"), on)["number"], before, kind)
+        self.wait_idle("dozing", on)
+        self.assertEqual(run("find", store, "-name", "mapped", "-perm", "600", "-exec", "cat", "{}", "+"), "new\n")
+        os.remove(f"{store}/round")  # the replica member must stop accepting confirmations
+        wait_for(lambda: os.path.exists(f"{store}/round"), 40, 0.2)
+
+    def test_a_pool_that_has_to_scan_for_changes_reports_its_longer_interval(self) -> None:
+        self.begin("scanned", EVERY_SECOND, pool="small")
+        self.assertEqual(self.first_sync("scanned")["interval_ms"], 30_000)
 
     def test_a_slow_replica_member_does_not_delay_syncs_to_another_member(self) -> None:
         self.begin("slow", OFTEN, 20)

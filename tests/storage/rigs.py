@@ -1,5 +1,6 @@
 """Two members for the conformance suite, on this machine or in a guest. n1 is the only voter."""
 import http.client
+import re
 import subprocess
 from pathlib import Path
 
@@ -88,6 +89,14 @@ class GuestRig:
 
     def is_running(self, member):
         return self.guest.attempt(f"kill -0 $(cat /run/{member}.pid)")[0] == 0
+
+    def storage_commands_during(self, work):
+        """Returns the names of the ZFS and LVM programs that the guest starts during `work`."""
+        tracing = "cd /sys/kernel/tracing; [ -e trace ] || { mount -t tracefs none .; cd $PWD; }; "
+        self.run(tracing + "echo >trace; echo 1 >events/sched/sched_process_exec/enable")
+        work()
+        trace = self.run(tracing + "echo 0 >events/sched/sched_process_exec/enable; cat trace")
+        return re.findall(r"filename=\S*/(zfs|zpool|lv\w+|vg\w+|pv\w+|thin_\w+|dmsetup) ", trace)
 
     def recover_from_crash(self):
         """Resets the guest, which loses everything that was not written to its disks."""

@@ -59,6 +59,21 @@ class Zfs(conformance.Files, conformance.Replicas, conformance.Quotas, conforman
         self.promote_replica()
         self.assertEqual(self.shell("md5sum f"), expected)
 
+    def test_idle_instance_starts_no_program_and_its_next_write_is_synced(self):
+        def wait_until_current():
+            since = time.monotonic()
+
+            def is_current():
+                waited_ms = 1000 * (time.monotonic() - since)
+                return any(one["age_ms"] is not None and one["age_ms"] < waited_ms for one in self.done("GET", "/internal/overview")["replicas"])
+            self.until(is_current)
+        self.create_pool()
+        self.launch(config={"cluster.replicas": "1", "cluster.replicas.interval": "1s"})
+        self.until(lambda: not self.rig.storage_commands_during(wait_until_current))  # the health check runs now and then
+        self.assertIn("zfs", self.rig.storage_commands_during(lambda: (self.shell("echo new >f"), wait_until_current())))
+        self.promote_replica()
+        self.assertEqual(self.shell("cat f"), "new")
+
     def test_interrupted_sync_resumes_after_a_power_cut(self):
         self.create_pool()
         self.launch()

@@ -148,7 +148,8 @@ BOOST_AUTO_TEST_CASE(replica_keys_of_an_instance_override_those_of_its_project) 
   BOOST_TEST(policy.count == 1U);
   BOOST_TEST(policy.interval_ms == 5000U);
   BOOST_TEST(policy.obstacle == "its device \"logs\" uses a host path");
-  for (const char* wrong : {"4s", "4", "2d", "x", "", "-5"})
+  BOOST_TEST(replica_interval_ms("1s").value_or(0) == 1000U);
+  for (const char* wrong : {"0s", "0", "0.5s", "2d", "x", "", "-5"})
     BOOST_TEST(!replica_interval_ms(wrong));
 }
 

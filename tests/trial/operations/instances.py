@@ -16,7 +16,7 @@ PROFILE_CONFIG = {"limits.processes": "300", "security.syscalls.intercept.mknod"
 
 def protection(user):
     healing = "recreate" if user.has("recreation") and user.chance(0.4) else "replica"
-    return {"cluster.healing": healing, "cluster.replicas": user.choose("1", "1", "2"), "cluster.replicas.interval": user.choose("5s", "5s", "10M")}
+    return {"cluster.healing": healing, "cluster.replicas": user.choose("1", "1", "2"), "cluster.replicas.interval": user.choose("1s", "1s", "10M")}
 
 
 def new_proxy(user, address="0.0.0.0"):

@@ -1,10 +1,12 @@
 #include "tools/box/replicas/btrfs_sync.hpp"
 
 #include "actors/host/limits/pauses.hpp"
+#include "actors/host/process/process.hpp"
 #include "storage/disk/write_all.hpp"
 #include "storage/driver_volumes/anchors.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/arrivals.hpp"
+#include "storage/instances/btrfs_stream.hpp"
 #include "storage/instances/container_files.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/sizes/counted_folder.hpp"
@@ -20,8 +22,8 @@
 #include <filesystem>
 #include <functional>
 #include <map>
+#include <spawn.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 namespace muster::instances {
@@ -33,102 +35,20 @@ using names = std::vector<std::string>;
 
 /// Runs btrfs, which prints its own error messages.
 status run_btrfs(names words) {
-  const pid_t child = ::fork();
-  if (child < 0)
-    return fail(errc::unavailable,
-                std::string("failed to fork a process: ") + std::strerror(errno));
-  if (child == 0) {
-    std::vector<char*> argv;
-    for (auto& word : words) argv.push_back(word.data());
-    argv.push_back(nullptr);
-    ::execvp(argv[0], argv.data());
-    ::_exit(127);
-  }
-  int state = 0;
-  while (::waitpid(child, &state, 0) < 0 && errno == EINTR) {
-  }
-  if (WIFEXITED(state) && WEXITSTATUS(state) == 0) return ok();
-  return fail(errc::refused, WIFEXITED(state) && WEXITSTATUS(state) == 127
-                                 ? "the program btrfs is missing: install the Debian package "
-                                   "btrfs-progs"
-                                 : "btrfs failed to transfer the changes");
+  std::vector<char*> argv;
+  for (auto& word : words) argv.push_back(word.data());
+  argv.push_back(nullptr);
+  pid_t child = 0;
+  const int code = ::posix_spawnp(&child, argv[0], nullptr, nullptr, argv.data(), environ);
+  if (code == ENOENT)
+    return fail(errc::refused,
+                "the program btrfs is missing: install the Debian package btrfs-progs");
+  if (code != 0)
+    return fail(errc::unavailable, std::string("failed to start btrfs: ") + std::strerror(code));
+  return host::wait_for_end(child) == 0
+             ? ok()
+             : fail(errc::refused, "btrfs failed to transfer the changes");
 }
-
-/// Returns the path of the newest read-only subvolume of the instance, or of `volume`, that both
-/// members have. `btrfs send` uses that subvolume as the parent of an incremental stream. Returns
-/// an empty string if there is no such subvolume.
-std::string common_base(const std::string& store, const std::map<std::string, std::string>& held,
-                        std::uint64_t volume) {
-  std::string base;
-  std::optional<sync_number> newest;
-  for (const auto& [name, origin] : held) {
-    const auto number = number_of_part(name, volume);
-    if (!number || (newest && *number < *newest)) continue;
-    const auto here = storage::inspect_subvolume(store + "/" + name);
-    if (!here || here->origin != origin) continue;
-    newest = number;
-    base = store + "/" + name;
-  }
-  return base;
-}
-
-/// Decides which btrfs subvolumes an update of a replica sends, and which parent `btrfs send` uses
-/// for each.
-struct send_plan {
-  std::string store;
-  std::map<std::string, std::string> held;
-  /// If true, a full copy is sent: no subvolume that the receiving member has is used as a parent,
-  /// and the instance's current files are sent without any parent.
-  bool is_full = false;
-  std::optional<storage::subvolume_facts> live{};  ///< the instance's writable subvolume
-  std::vector<names> commands{};
-
-  [[nodiscard]] bool is_common(const std::string& name) const {
-    const auto here = storage::inspect_subvolume(store + "/" + name);
-    const auto there = held.find(name);
-    return !is_full && here && there != held.end() && there->second == here->origin;
-  }
-
-  /// Returns whether the instance was restored from `snapshot` after the replica update that
-  /// created the subvolume `base`.
-  [[nodiscard]] bool was_restored_from(const std::string& snapshot, const std::string& base) const {
-    const auto synced = storage::inspect_subvolume(base);
-    const auto saved = storage::inspect_subvolume(snapshot);
-    return live && synced && saved && synced->parent != live->uuid && !live->parent.empty() &&
-           saved->parent == live->parent;
-  }
-
-  /// Adds a `btrfs send` command for each subvolume of `chain` that the receiving member lacks. The
-  /// parent is the subvolume of the last replica update that both members have, or else a more
-  /// similar instance snapshot that was taken or restored since that update. Snapshots of a custom
-  /// volume are copies with different inode numbers, so they serve as parents only if the members
-  /// have no update in common.
-  status add(const part_chain& chain) {
-    const auto last_sync = is_full ? std::string{} : common_base(store, held, chain.volume);
-    auto all = chain.snapshots;
-    all.push_back(chain.last);
-    auto base = last_sync;
-    for (const auto& name : all) {
-      const auto part = store + "/" + name;
-      if (!storage::inspect_subvolume(part))
-        return fail(errc::changed, part + " was deleted in the meantime");
-      // A snapshot never changes, so a copy that arrived by another transfer is equivalent.
-      const bool is_sent = !held.contains(name);
-      if (is_sent) {
-        names words{"btrfs", "-q", "send"};
-        if (!base.empty() && !(is_full && name == chain.last))
-          words.insert(words.end(), {"-p", base});
-        words.push_back(part);
-        commands.push_back(std::move(words));
-      }
-      if (!is_sent && !is_common(name)) continue;
-      if (last_sync.empty() ||
-          (chain.volume == 0 && (is_sent || was_restored_from(part, last_sync))))
-        base = part;
-    }
-    return ok();
-  }
-};
 
 /// Sets the btrfs "received" mark on the subvolumes that this member created while it owned the
 /// instance, so that an incremental stream from the new owner can use them as parents. If marking
@@ -171,9 +91,14 @@ status commit_sync(const std::string& store, const sync_manifest& note,
         !part || !part->is_readonly)
       return fail(errc::refused,
                   "the received replica sync is incomplete: it lacks the subvolume " + name);
-  if (auto synced = disk.sync(); !synced) return synced;
-  if (auto noted = storage::write_file_durably(store + manifest_name, text_of(note)); !noted)
-    return noted;
+  // One flush covers the data and the contents of the manifest.
+  const auto manifest = store + manifest_name;
+  const auto pending = manifest + ".next";
+  auto done = storage::write_passing_file(pending, text_of(note));
+  if (done) done = disk.sync();
+  if (done && ::rename(pending.c_str(), manifest.c_str()) != 0) done = creation_failure(manifest);
+  if (done) done = storage::sync_directory(store);
+  if (!done) return done;
   const auto wanted = parts_of(note);
   drop_if(store, [&](const std::string& name) {
     return std::find(wanted.begin(), wanted.end(), name) == wanted.end();
@@ -329,17 +254,7 @@ status send_sync(const box::send_sync& request) {
   auto note = parse_sync_manifest(request.manifest);
   if (!note) return note.error();
   if (storage::volume_pool_at(store)) return send_checkpoints(request, *note);
-  send_plan plan{
-      store, request.remote_parts, request.is_full,
-      storage::inspect_subvolume((request.is_full ? store : request.directory) + "/" + note->dir)};
-  for (const auto& chain : chains_of(*note))
-    if (auto planned = plan.add(chain); !planned) return planned;
-  note->incoming = plan.commands.size();
-  if (!storage::write_all(STDOUT_FILENO, text_of(*note)))
-    return fail(errc::unavailable, "Failed to send replica data: the output stream was closed");
-  for (auto& words : plan.commands)
-    if (auto sent = run_btrfs(std::move(words)); !sent) return sent;
-  return ok();
+  return write_btrfs_stream(request, *note, STDOUT_FILENO);
 }
 
 }  // namespace muster::instances

@@ -31,12 +31,16 @@ result<sync_manifest> read_manifest_from(int fd) {
   constexpr std::size_t bytes_max = 1U << 20;
   const auto end = "\n" + std::string(sync_end);
   std::string text;
-  for (char c = 0; !text.ends_with(end);) {
-    const auto n = ::read(fd, &c, 1);
+  while (!text.ends_with(end)) {
+    // Read as many bytes as the manifest is certain to have left.
+    auto matched = end.size() - 1;
+    while (!text.ends_with(std::string_view(end).substr(0, matched))) --matched;
+    std::string part(end.size() - matched, '\0');
+    const auto n = ::read(fd, part.data(), part.size());
     if (n < 0 && errno == EINTR) continue;
-    if (n <= 0 || text.size() == bytes_max)
+    if (n <= 0 || text.size() >= bytes_max)
       return fail(errc::corrupt, "the received data is not a replica sync");
-    text += c;
+    text.append(part, 0, static_cast<std::size_t>(n));
   }
   return parse_sync_manifest(text);
 }

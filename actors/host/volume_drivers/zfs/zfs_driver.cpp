@@ -5,6 +5,7 @@
 #include "actors/host/volume_drivers/zfs/datasets.hpp"
 #include "actors/host/volume_drivers/zfs/family.hpp"
 #include "actors/host/volume_drivers/zfs/volume_config.hpp"
+#include "actors/host/volume_drivers/zfs/write_queries.hpp"
 #include "actors/host/volume_drivers/zfs/zpool.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
@@ -326,14 +327,14 @@ public:
     });
   }
 
+  bool detects_changes_quickly() const override { return true; }
   status flush(const volume_pool& pool) const override {
-    return run({"zpool", "sync", zpool_of(pool.location)});
+    return sync_zpool(zpool_of(pool.location));
   }
 
   result<bool> has_changed(const volume_pool& pool, const volume_id& of,
                            const volume_id& since) const override {
-    const auto written = property_of(dataset_of(pool, of), "written" + checkpoint_suffix(since));
-    return written ? result<bool>(*written != "0") : written.error();
+    return was_written_since(dataset_of(pool, of), checkpoint_suffix(since));
   }
 
   result<std::uint64_t> size_of(const volume_pool& pool,

@@ -3,6 +3,7 @@
 #include "actors/applications/health_checker.hpp"
 #include "actors/images/requirements.hpp"
 #include "actors/instances/host_devices.hpp"
+#include "actors/instances/situation.hpp"
 #include "actors/networks/model_builder.hpp"
 #include "actors/networks/uplinks/gateway_lease.hpp"
 #include "actors/networks/uplinks/gateway_selector.hpp"
@@ -65,6 +66,11 @@ void daemon::subscribe_all() {
   subscribe(subscriptions_, scheduler_, scheduled_);
   subscribe(subscriptions_, networks_);
   subscribe(subscriptions_, keeper_);
+  subscriptions_.add(
+      {{table::instance}, [this](const row_changes& changes) {
+         if (instances::has_failover_arrival(changes, [this] { return node_->acting(); }))
+           caf::anon_send(instances_, instances::instances_arrived{});
+       }});
   replica_changes_ = replicas::subscribe_replicas(subscriptions_);
   vault_changes_ = workflows::subscribe_vaults(subscriptions_);
   rollout_changes_ = workflows::subscribe_rollouts(subscriptions_);

@@ -153,16 +153,20 @@ std::vector<instance> fence::update_guarded(member_id self) {
   std::vector<instance> mismatched;
   const std::lock_guard guard(lock_);
   const auto now = with_.acting();
-  if (!now) return mismatched;
+  if (!now || guarded_at_ == std::pair(now->cluster, now->view->applied())) return mismatched;
+  bool is_complete = true;
   std::set<object_id> guarded;
   for (auto& i : now->view->referring<instance>(by_id(table::member, self))) {
     const bool wants = wants_healing(*now->view, i);
     if (!wants && !is_fencing_confirmed(i)) continue;
     guarded.insert(i.head.id);
-    if (wants && !board_->add(i.head.id)) continue;
-    if (wants != is_fencing_confirmed(i)) mismatched.push_back(std::move(i));
+    if (wants && !board_->add(i.head.id))
+      is_complete = false;
+    else if (wants != is_fencing_confirmed(i))
+      mismatched.push_back(std::move(i));
   }
   board_->keep_only(guarded);
+  if (is_complete && mismatched.empty()) guarded_at_ = {now->cluster, now->view->applied()};
   return mismatched;
 }
 
@@ -267,6 +271,7 @@ status fence::admit(const state_view& s, const instance& i) {
   if (auto opened = open(); !opened) return opened;
   {
     const std::lock_guard guard(lock_);
+    guarded_at_ = {};
     if (auto added = board_->add(i.head.id); !added) return added;
   }
   // The guard may have been killed, or the actor may be starting it for the first lease.

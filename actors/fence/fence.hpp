@@ -66,6 +66,8 @@ private:
   std::atomic<bool> stands_down_ = false;  ///< no lease is noted or renewed any more
   bool is_told_ = false;                   ///< that no lease could be renewed
   bool has_looked_ = false;                ///< for a fence from before this run
+  /// The cluster and log index for which the guard's list and all marks are up to date.
+  std::pair<std::string, log_index> guarded_at_;
   std::string fenced_;  ///< the instances that were stopped, until the history has them
 };
 

@@ -15,9 +15,29 @@ constexpr auto poll_interval = milliseconds(200);
 /// Delay before a failed failover is retried.
 constexpr auto again_after = std::chrono::seconds(10);
 
-void find_lost_members(healer_pointer self, const std::shared_ptr<const healer_settings>& with) {
+/// Prepares the failovers that are coming up. Returns how long the healer may sleep.
+milliseconds prepare_failovers(healer_state& state, const healer_settings& with,
+                               const member_silence& now) {
+  constexpr std::uint64_t silence_ms_min = 2000;
+  constexpr std::uint64_t lead_ms_max = 60'000;
+  auto wait = poll_interval;
+  if (!now.is_healing) return wait;
+  const auto now_ms = to_ms(with.now());
+  for (const auto& m : now.received) {
+    const auto lost_at_ms = state.watch.lost_at_ms(m, now.threshold_ms);
+    if (m.lease_ms == 0 || lost_at_ms <= now_ms || lost_at_ms > now_ms + lead_ms_max ||
+        now_ms < m.last_ms + silence_ms_min)
+      continue;
+    wait = std::min(wait, milliseconds(lost_at_ms - now_ms));
+    const auto [known, is_first] = state.prepared_for.try_emplace(m.id, m.last_ms);
+    if (is_first || std::exchange(known->second, m.last_ms) != m.last_ms) with.prepare(m.id);
+  }
+  return wait;
+}
+
+void find_lost_members(healer_pointer self, const std::shared_ptr<const healer_settings>& with,
+                       const member_silence& now) {
   auto& state = self->state;
-  const auto now = with->listen();
   // Lost members that are back get their instances only while no failover runs. Otherwise both
   // actions could decide about the same member at once.
   if (now.is_healing && !state.in_progress) with->return_instances();
@@ -40,8 +60,10 @@ healer_handle::behavior_type healer(healer_pointer self, healer_settings with) {
   const auto all = std::make_shared<const healer_settings>(std::move(with));
   self->send(self, check_lost_members{});
   return {[=](check_lost_members) {
-            find_lost_members(self, all);
-            self->delayed_send(self, poll_interval, check_lost_members{});
+            const auto now = all->listen();
+            find_lost_members(self, all, now);
+            self->delayed_send(self, prepare_failovers(self->state, *all, now),
+                               check_lost_members{});
           },
           [=](const healed& m) {
             self->state.in_progress.reset();

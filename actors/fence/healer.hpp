@@ -18,6 +18,8 @@ struct healer_state {
   /// The member being failed over; only one is handled at a time.
   std::optional<member_id> in_progress;
   std::map<member_id, std::chrono::steady_clock::time_point> not_before;
+  /// For each member, the start of the last silence for which a failover was prepared.
+  std::map<member_id, std::uint64_t> prepared_for;
   static inline const char* name = "healer";
 };
 

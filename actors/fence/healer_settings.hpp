@@ -17,6 +17,8 @@ struct healer_settings {
   std::function<member_silence()> listen;
   /// Returns whether a member has instances that can fail over.
   std::function<bool(member_id)> is_healable;
+  /// Starts to prepare the failover of a member that is silent, but not lost yet. Must not block.
+  std::function<void(member_id)> prepare = [](member_id) {};
   /// Starts the failover of a member's instances.
   /// @param then called once, from any thread, with the result
   std::function<void(member_id, std::function<void(status)> then)> heal;

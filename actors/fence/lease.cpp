@@ -22,13 +22,14 @@ std::vector<member_id> silence_watch::lost(std::uint64_t now_ms, bool leads,
   if (!leads || looked_ms_ == 0 || now_ms - looked_ms_ > deaf_ms) since_ms_ = now_ms;
   looked_ms_ = now_ms;
   std::vector<member_id> lost;
-  for (const auto& m : all) {
-    const auto silent_ms = now_ms - std::min(now_ms, std::max(m.last_ms, since_ms_));
-    const auto least = m.last_ms == 0 ? std::max(threshold_ms, unheard_ms) : threshold_ms;
-    if (m.lease_ms != 0 && silent_ms >= std::max(least, silence_ms(m.lease_ms)))
-      lost.push_back(m.id);
-  }
+  for (const auto& m : all)
+    if (m.lease_ms != 0 && now_ms >= lost_at_ms(m, threshold_ms)) lost.push_back(m.id);
   return lost;
+}
+
+std::uint64_t silence_watch::lost_at_ms(const heard& m, std::uint64_t threshold_ms) const {
+  const auto least = m.last_ms == 0 ? std::max(threshold_ms, unheard_ms) : threshold_ms;
+  return std::max(m.last_ms, since_ms_) + std::max(least, silence_ms(m.lease_ms));
 }
 
 }  // namespace muster::fence

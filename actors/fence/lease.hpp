@@ -39,6 +39,8 @@ public:
   /// @param threshold_ms least silence after which anybody is lost
   std::vector<member_id> lost(std::uint64_t now_ms, bool leads, const std::vector<heard>& all,
                               std::uint64_t threshold_ms);
+  /// Returns when `lost` will report a member that has a lease, if the member stays silent.
+  [[nodiscard]] std::uint64_t lost_at_ms(const heard& m, std::uint64_t threshold_ms) const;
 
 private:
   std::uint64_t since_ms_ = 0;

@@ -12,6 +12,7 @@
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/recovery/record_files.hpp"
 #include "actors/instances/shared/root_disks.hpp"
+#include "actors/instances/situation.hpp"
 #include "actors/instances/size_warning.hpp"
 #include "actors/instances/snapshots/shown_names.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
@@ -101,12 +102,20 @@ std::set<object_id> needed_by(const order& o) {
   return all;
 }
 
+void begin_waiting_starts(self_pointer self) {
+  while (const auto start = self->state.starts.next(now_ms(*self->state.with)))
+    start_worker(self, start);
+}
+
 /// Begins it if its turn has come with all that it needs. Nobody waits for ever: of two orders, the
 /// same one comes first in each queue.
 void begin_if_free(self_pointer self, const order_ptr& what) {
   for (const auto id : needed_by(*what))
     if (self->state.queues[id].front() != what) return;
-  start_worker(self, what);
+  if (!what->is_own || !std::holds_alternative<orders::start>(what->what))
+    return start_worker(self, what);
+  self->state.starts.add(what);
+  begin_waiting_starts(self);
 }
 
 void take_order(self_pointer self, const order_ptr& what) {
@@ -175,8 +184,24 @@ void note_end(instances_state& state, const order& what, const status& how) {
   }
 }
 
+/// Schedules a reconciliation ahead of the periodic one. Its cost grows with the number of
+/// instances, and so does the time for which requests are collected.
+void schedule_early_look(self_pointer self) {
+  if (std::exchange(self->state.is_early_look_due, true)) return;
+  self->delayed_send(
+      self,
+      std::chrono::milliseconds(std::clamp<std::size_t>(2 * self->state.known.size(), 2, 250)),
+      look_now{false});
+}
+
 void finish_order(self_pointer self, const order& what, const status& how) {
   note_end(self->state, what, how);
+  self->state.starts.release(what.key.id);
+  begin_waiting_starts(self);
+  const bool frees_others =
+      self->state.is_booting && std::holds_alternative<orders::start>(what.what);
+  if (what.is_own && (frees_others || (how && std::holds_alternative<orders::create>(what.what))))
+    schedule_early_look(self);
   auto& queues = self->state.queues;
   std::set<order_ptr> next;
   for (const auto id : needed_by(what)) {
@@ -426,7 +451,9 @@ void keep_only_copy(const instances_settings& with, const acting_member& me, con
 void tend(self_pointer self, const acting_member& me, const situation& seen) {
   auto& state = self->state;
   const auto now = std::chrono::steady_clock::now();
-  if (state.tended != decltype(now){} && now - state.tended < tend_every) return;
+  // The pass reads files of every instance. Snapshot schedules need one pass in each minute.
+  const auto period = tend_every * std::clamp<std::int64_t>(std::ssize(seen.rows) / 30, 1, 3);
+  if (state.tended != decltype(now){} && now - state.tended < period) return;
   if (state.tended == decltype(now){}) note_old_folders(state.with->data_dir);
   state.tended = now;
   tend_volumes_of(self, me);
@@ -464,76 +491,6 @@ void tend(self_pointer self, const acting_member& me, const situation& seen) {
   }
 }
 
-/// Of this member, and of others whose containers lie here.
-std::map<object_id, instance> rows_of(const acting_member& me,
-                                      const std::map<object_id, found>& seen) {
-  std::map<object_id, instance> rows;
-  const auto add = [&](const target& what) {
-    for (auto& row : me.view->referring<instance>(what)) rows.emplace(row.head.id, std::move(row));
-  };
-  add(by_id(table::member, me.self));
-  for (const auto& [id, one] : seen)
-    if (!rows.contains(id)) add(by_id(table::instance, id));
-  return rows;
-}
-
-/// When each own instance, one of its profiles or one of their networks was changed last.
-std::map<object_id, log_index> changes_of(const acting_member& me,
-                                          const std::map<object_id, instance>& rows) {
-  std::map<object_id, log_index> all;
-  std::map<std::pair<project_id, std::string>, log_index> profiles;
-  std::map<std::pair<project_id, std::string>, log_index> networks;
-  const auto with_networks = [&](project_id of, const device_map& devices, log_index last) {
-    for (const auto& [name, device] : devices) {
-      if (value_in(device, "type") != "nic") continue;
-      const auto [at, is_new] = networks.try_emplace({of, state::link_of(device)});
-      if (is_new)
-        if (const auto on = find_network(*me.view, of, at->first.second))
-          at->second = on->head.modified;
-      last = std::max(last, at->second);
-    }
-    return last;
-  };
-  const auto changed = [&](project_id of, const std::string& name) {
-    const auto [at, is_new] = profiles.try_emplace({of, name});
-    if (is_new)
-      if (const auto p = me.view->by_name<profile>(home_of(*me.view, of, "profiles"), name))
-        at->second = with_networks(of, p->devices, p->head.modified);
-    return at->second;
-  };
-  for (const auto& [id, row] : rows) {
-    if (row.owner != me.self || row.wanted == power::stopped) continue;
-    auto& last = all[id] = with_networks(row.head.project, row.devices, row.head.modified);
-    for (const auto& name : row.profiles) last = std::max(last, changed(row.head.project, name));
-  }
-  return all;
-}
-
-bool is_settled(const situation& now, object_id id) {
-  const auto row = now.rows.find(id);
-  if (row == now.rows.end() || row->second.wanted == power::stopped) return true;
-  const auto here = now.seen.find(id);
-  const auto known = now.known.find(id);
-  return (here != now.seen.end() && here->second.is_running) ||
-         (known != now.known.end() && known->second.failures != 0);
-}
-
-/// What it means that this member was lost, or is out of service: nothing starts here, and what was
-/// made anew elsewhere has left files.
-void note_absence(const acting_member& me, situation& now) {
-  const auto own = me.view->row<member>({}, {me.self.value});
-  const bool is_out = own && own->state == member_state::evacuated;
-  for (const auto& [id, row] : now.rows) {
-    const auto here = now.seen.find(id);
-    const bool is_running = here != now.seen.end() && here->second.is_running;
-    if (is_out && row.owner == me.self && !is_running) now.held_back.insert(id);
-    const bool came_from_here = origin_of(*me.view, row) == me.self;
-    if (row.owner != me.self &&
-        (came_from_here || replica_policy_of(*me.view, row).healing == "recreate"))
-      now.made_anew.insert(id);
-  }
-}
-
 void look(self_pointer self) {
   auto& state = self->state;
   auto me = certain_member(state);
@@ -548,8 +505,7 @@ void look(self_pointer self) {
   now.cluster = me->cluster;
   now.now_ms = now_ms(*state.with);
   now.seen = state.with->drivers.processes->observe();
-  now.rows = rows_of(*me, now.seen);
-  now.changed = changes_of(*me, now.rows);
+  fill_records(*me, now, std::exchange(state.previous, {}));
   for (const auto& [id, queue] : state.queues) now.busy.insert(id);
   if (auto run = state.with->drivers.processes->lxcfs_generation();
       std::exchange(state.shown_since, run) != run)
@@ -565,8 +521,10 @@ void look(self_pointer self) {
     for (auto& [id, m] : state.known) m.was_running = false;
   note_strangers(state, now);
   now.known = state.known;
-  now.held_back.merge(
-      state.boot->held_back(now.now_ms, [&](object_id id) { return is_settled(now, id); }));
+  auto waiting =
+      state.boot->held_back(now.now_ms, [&](object_id id) { return is_settled(now, id); });
+  state.is_booting = !waiting.empty();
+  now.held_back.merge(waiting);
   for (const auto& t : plan(now)) {
     const auto row = now.rows.find(t.id);
     carry_out_task(self, t, row == now.rows.end() ? nullptr : &row->second);
@@ -576,6 +534,7 @@ void look(self_pointer self) {
   vms::resolve_emulation_without_vms(*state.with, *me, now.rows);
   tend(self, *me, now);
   sweep(self);
+  state.previous = {me->view->applied(), std::move(now)};
 }
 
 }  // namespace
@@ -587,8 +546,14 @@ instances_handle::behavior_type instances_actor(self_pointer self, instances_set
       [=](const begin_order& m) { take_asked(self, m.what); },
       [=](const lose_patience& m) { give_up(self, m.what); },
       [=](const order_done& m) { finish_order(self, *m.what, m.how); },
-      [=](look_now) {
+      [=](instances_arrived) { schedule_early_look(self); },
+      [=](look_now m) {
+        begin_waiting_starts(self);
         look(self);
+        if (!m.is_periodic) {
+          self->state.is_early_look_due = false;
+          return;
+        }
         counts().instances_turns.fetch_add(1, std::memory_order_relaxed);
         self->delayed_send(self, look_every, look_now{});
       },

@@ -4,6 +4,8 @@
 #include "actors/instances/instances_core.hpp"
 #include "actors/instances/orders.hpp"
 #include "actors/instances/protocol.hpp"
+#include "actors/instances/situation.hpp"
+#include "actors/instances/start_slots.hpp"
 #include "actors/reconcile/instance_spec.hpp"
 #include "schemas/acting_member.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -72,6 +74,10 @@ struct instances_state {
   std::chrono::steady_clock::time_point swept{};
   std::shared_ptr<std::atomic<bool>> is_sweeping = std::make_shared<std::atomic<bool>>(false);
   std::chrono::steady_clock::time_point tended{};  ///< upkeep of all was looked at
+  bool is_booting = false;                         ///< some instances wait for their turn in `boot`
+  bool is_early_look_due = false;
+  start_slots starts;
+  previous_look previous;
   static inline const char* name = "instances";
 };
 

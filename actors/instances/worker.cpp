@@ -50,6 +50,10 @@ public:
     // If a recovery failed during that wait, the record no longer exists.
     if (const auto me = with_.acting(); me && !me->view->get(key_of(row_)))
       return fail(errc::not_found, "Instance not found");
+    // The actor may have completed and started an arrived instance before this request.
+    if (row_.carried != 0 && row_.status == instance_status::running &&
+        drivers().processes->pid_of(row_.head.id) != 0)
+      return ok();
     if (box_.is_machine &&
         drivers().processes->pid_of(row_.head.id) != 0)  // it has come alive, and goes on
       return report(instance_status::running, "");

@@ -23,6 +23,7 @@ struct healed_cluster {
   bool leads = true;
   std::set<member_id> with_instances{{2}, {3}};
   std::vector<member_id> begun;
+  std::vector<member_id> prepared;
   std::function<void(status)> end;
   int taken_back = 0;
   healer_handle healer;
@@ -39,6 +40,7 @@ struct healed_cluster {
       begun.push_back(id);
       end = std::move(then);
     };
+    with.prepare = [this](member_id id) { prepared.push_back(id); };
     with.return_instances = [this] { ++taken_back; };
     with.stop = [](const failure& why) { BOOST_FAIL(why.detail); };
     with.now = [this] { return actors.now(); };
@@ -77,6 +79,18 @@ BOOST_AUTO_TEST_CASE(member_that_is_silent_beyond_its_lease_is_failed_over_once)
   BOOST_REQUIRE(c.begun == std::vector<member_id>{{2}});
   c.pass(5s, {{3}});
   BOOST_TEST(c.begun.size() == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(each_silence_is_prepared_once_before_the_lease_ends) {
+  healed_cluster c;
+  for (const std::size_t silences : {1U, 2U}) {
+    c.pass(3s, {{2}, {3}});
+    c.pass(1s, {{3}});
+    BOOST_TEST(c.prepared.size() == silences - 1);
+    c.pass(3s, {{3}});
+    BOOST_CHECK(c.prepared == std::vector<member_id>(silences, member_id{2}));
+  }
+  BOOST_TEST(c.begun.empty());
 }
 
 BOOST_AUTO_TEST_CASE(two_lost_members_are_failed_over_one_at_a_time) {

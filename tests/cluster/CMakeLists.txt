@@ -10,7 +10,7 @@ set(extended acknowledged_changes forwarding history identity addresses advisori
   image_files images joins keep overlay_network large_cluster link_names live_devices memory_pools metacharacters directory_syncs nic_rules
   overlay_members data_safety pool_files power private promotion protection random_changes remake replay replicas_in_dir_pools btrfs_syncs
   server_networks split_images spreads states stops syncs travel trimmed_images vanish web_images uplinks peering bgp host_devices
-  newer_extensions device_extensions server_extensions container_extensions instance_extensions network_extensions)
+  failover_order newer_extensions device_extensions server_extensions container_extensions instance_extensions network_extensions)
 
 # Slow tests of which the cluster tier runs these cases only.
 set(core_of_exec Exec.test_control_is_not_needed_and_the_order_is_free Exec.test_signals_go_to_the_command

@@ -15,11 +15,18 @@ result<start_planner> start_planner::gather(const workflows::context& ctx, const
   return start_planner(ctx, s, *std::move(known));
 }
 
-result<planned_start> start_planner::choose(const instance& i, const obstacle_of_member& further) {
+result<planned_start> start_planner::choose(const instance& i, const obstacle_of_member& further,
+                                            const std::optional<planned_start>& earlier) {
   const auto ranked = rank_targets(state_, i, known_, further);
   if (!ranked.chosen)
     return fail(errc::unavailable,
                 "no member can take the instance (" + describe_ranking(ranked) + ")");
+  for (const auto& one : ranked.verdicts)
+    if (earlier && one.id == earlier->target.id() && one.rejected_by.empty()) {
+      decided_[i.head.id] = one.id;
+      reserve_start(state_, i, one.id, known_);
+      return *earlier;
+    }
   const scheduler::placement_wish request{i.head.project, i.name, scheduler::wish_of(state_, i)};
   const auto set = ctx_.choose_by_script(state_, {.what = i,
                                                   .wish = request,

@@ -23,7 +23,9 @@ public:
   /// member.
   /// @errors errc::unavailable with the reason why each member was rejected; any error of the
   /// placement scriptlet
-  result<planned_start> choose(const instance& i, const obstacle_of_member& further);
+  /// @param earlier a previous choice, which stands if its member is still suitable
+  result<planned_start> choose(const instance& i, const obstacle_of_member& further,
+                               const std::optional<planned_start>& earlier = {});
 
 private:
   start_planner(const workflows::context& ctx, const state_view& s, facts known)

@@ -1,11 +1,12 @@
 #include "actors/workflows/members/healing.hpp"
 
-#include "actors/rpc/parallel.hpp"
 #include "actors/state/healing_conditions.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
 #include "actors/workflows/completion_guard.hpp"
 #include "actors/workflows/failover/start_planner.hpp"
 #include "actors/workflows/instances/moves.hpp"
+#include "actors/workflows/members/failover_order.hpp"
+#include "actors/workflows/members/failover_preparation.hpp"
 #include "actors/workflows/members/maintenance.hpp"
 #include "actors/workflows/members/promotion.hpp"
 #include "actors/workflows/placement/placement.hpp"
@@ -23,15 +24,11 @@ using failover::assessed;
 
 /// Creates the instance again from its image on another member.
 status recreate_elsewhere(const context& ctx, const caller& by, const state_view& s,
-                          const instance& i, const member& lost, failover::start_planner& planner) {
-  const auto to = planner.choose(i, [&](const member& m) {
-    const auto may = check_move(s, i, m);
-    return may ? "" : may.error().detail;
-  });
-  if (!to) return to.error();
+                          const instance& i, const member& lost,
+                          const failover::planned_start& to) {
   if (auto noted =
           edit_config(ctx, by, key_of(i),
-                      {{origin_key, origin_on_leaving(s, i, lost)}, {choice_key, to->reason}});
+                      {{origin_key, origin_on_leaving(s, i, lost)}, {choice_key, to.reason}});
       !noted)
     return noted;
   if (s.only<cluster>().value_or(cluster{}).level <
@@ -42,23 +39,20 @@ status recreate_elsewhere(const context& ctx, const caller& by, const state_view
       return creating.error();
   // Do not wait for the start: the new owner starts the instance by itself. An unresponsive owner
   // therefore does not delay the failover of other instances.
-  const auto moved = ctx.submit(by, move_instance{key_of(i), to->target.id(), i.generation});
+  const auto moved = ctx.submit(by, move_instance{key_of(i), to.target.id(), i.generation});
   return moved ? ok() : status(moved.error());
 }
 
 /// Gives an instance with shared disks to another member, which starts the instance by itself.
 status reassign_shared(const context& ctx, const caller& by, const state_view& s, const instance& i,
-                       const member& lost, failover::start_planner& planner, bool is_requested) {
-  const auto to =
-      planner.choose(i, [&](const member& m) { return failover::shared_target_obstacle(s, i, m); });
-  if (!to) return to.error();
+                       const member& lost, const failover::planned_start& to, bool is_requested) {
   if (auto noted =
           edit_config(ctx, by, key_of(i),
-                      {{origin_key, origin_on_leaving(s, i, lost)}, {choice_key, to->reason}});
+                      {{origin_key, origin_on_leaving(s, i, lost)}, {choice_key, to.reason}});
       !noted)
     return noted;
   const auto moved =
-      ctx.submit(by, heal_instance{key_of(i), to->target.id(), i.generation, 0, {}, is_requested});
+      ctx.submit(by, heal_instance{key_of(i), to.target.id(), i.generation, 0, {}, is_requested});
   return moved ? ok() : status(moved.error());
 }
 
@@ -91,24 +85,19 @@ public:
 
   status run(const std::vector<assessed>& all) {
     const auto s = ctx_.server().local_view();
-    std::vector<const assessed*> promoted;
     std::vector<instance> placed;
     for (const auto& one : all)
       if (!one.outcome.is_possible())
         failures_.add(*s, one.row, one.outcome.reason);
-      else if (one.outcome.recreates || has_shared_root(*s, one.row))
+      else if (failover::needs_placement(*s, one))
         placed.push_back(one.row);
       else
-        promoted.push_back(&one);
+        add_task(*s, one.row,
+                 [this, &one] { return failover::promote_replica(ctx_, by_, one, how_); });
     if (auto marked = mark_lost(ctx_, by_, lost_); !marked) return marked;
-    constexpr std::size_t promotions_at_once = 8;
-    rpc::run_in_parallel(promoted.size(), promotions_at_once, [&] {
-      return [&](std::size_t n) {
-        attempt(*s, promoted[n]->row,
-                [&] { return failover::promote_replica(ctx_, by_, *promoted[n], how_); });
-      };
-    });
-    if (auto begun = place_all(*s, placed); !begun) return begun;
+    auto planned = add_placed(*s, placed);
+    failover::run_in_priority_order(ctx_, *s, std::exchange(tasks_, {}));
+    if (!planned) return planned;
     if (has_come_back_) return cancel_failover();
     if (failures_.empty()) return ok();
     return fail(errc::unavailable,
@@ -116,13 +105,18 @@ public:
   }
 
 private:
-  void attempt(const state_view& s, const instance& i, const std::function<status()>& begin) {
-    if (has_come_back_ || how_.is_owner_back()) {
-      has_come_back_ = true;
-    } else if (const auto begun = begin(); !begun) {
-      failures_.add(s, i, begun.error().detail);
-      if (!how_.assumed.is_requested && !how_.is_owner_back()) warn(i, begun.error());
-    }
+  void add_task(const state_view& s, const instance& i, const std::function<status()>& begin) {
+    tasks_.push_back({i, [this, &s, i, begin] { return attempt(s, i, begin); }});
+  }
+
+  bool attempt(const state_view& s, const instance& i, const std::function<status()>& begin) {
+    if (how_.is_owner_back()) has_come_back_ = true;
+    if (has_come_back_) return false;
+    const auto begun = begin();
+    if (begun) return true;
+    failures_.add(s, i, begun.error().detail);
+    if (!how_.assumed.is_requested && !how_.is_owner_back()) warn(i, begun.error());
+    return false;
   }
 
   /// Raises a warning about a failover that was assessed as possible, but failed. The protection
@@ -134,16 +128,18 @@ private:
     if (!raised) ctx_.log("warning", "Instance " + i.name + ": " + text);
   }
 
-  status place_all(const state_view& s, const std::vector<instance>& all) {
+  status add_placed(const state_view& s, const std::vector<instance>& all) {
     if (all.empty()) return ok();
     auto planner = failover::start_planner::gather(ctx_, s, all, {lost_.id()});
     if (!planner) return planner.error();
     for (const auto& i : all)
-      attempt(s, i, [&] {
-        return failover::is_recreated(s, i)
-                   ? recreate_elsewhere(ctx_, by_, s, i, lost_, *planner)
-                   : reassign_shared(ctx_, by_, s, i, lost_, *planner, how_.assumed.is_requested);
-      });
+      add_task(
+          s, i, [this, &s, i, to = failover::choose_failover_target(s, i, *planner)]() -> status {
+            if (!to) return to.error();
+            return failover::is_recreated(s, i)
+                       ? recreate_elsewhere(ctx_, by_, s, i, lost_, *to)
+                       : reassign_shared(ctx_, by_, s, i, lost_, *to, how_.assumed.is_requested);
+          });
     return ok();
   }
 
@@ -164,6 +160,7 @@ private:
   failover::promotion how_;
   std::atomic<bool> has_come_back_ = false;
   instance_failures failures_;
+  std::vector<failover::failover_task> tasks_;
 };
 
 node::operation make_failover_operation(const context& ctx, const member& lost) {
@@ -216,6 +213,16 @@ status promote_one(const context& ctx, const caller& by, const instance& i, cons
 }  // namespace
 
 bool is_healable(const state_view& s, const member& lost) { return !healable_on(s, lost).empty(); }
+
+void prepare_healing(const context& ctx, const member& silent) {
+  const auto s = ctx.server().local_view();
+  const auto all = healable_on(*s, silent);
+  if (all.empty() || s->cluster_level() < levels::sixth) return;
+  const auto done = failover::prepare_failover(ctx, silent.id(), all);
+  ctx.log("info", "Cluster member " + silent.name +
+                      " is silent: the failover of its instances is " +
+                      (done ? "prepared" : "not fully prepared: " + done.error().detail));
+}
 
 void return_instances_to_lost_member(const context& ctx) {
   const auto s = ctx.server().local_view();

@@ -7,6 +7,8 @@ namespace muster::workflows {
 /// Returns whether the lost member has an instance that is meant to run and may fail over. That
 /// requires a failover policy, and the member's confirmation that it fences the instance.
 bool is_healable(const state_view& s, const member& lost);
+/// Prepares `heal` for a member that is silent, but not lost yet. Blocks the calling thread.
+void prepare_healing(const context& ctx, const member& silent);
 /// Starts an operation that fails over each instance of the lost member for which a failover is
 /// assessed as possible.
 /// @param is_back returns whether the member has come back, which ends the failover

@@ -94,6 +94,13 @@ healer_settings make_healer_settings(const context& ctx, raft::stop_member stop)
     const auto m = row(id);
     return m && is_healable(*ctx.server().local_view(), *m);
   };
+  with.prepare = [&ctx, row, running = std::make_shared<std::map<member_id, std::future<void>>>()](
+                     member_id id) {
+    auto& last = (*running)[id];
+    if (last.valid() && last.wait_for(milliseconds(0)) != std::future_status::ready) return;
+    if (const auto m = row(id))
+      last = std::async(std::launch::async, [&ctx, m] { prepare_healing(ctx, *m); });
+  };
   with.heal = [&ctx, row](member_id id, const std::function<void(status)>& then) {
     const auto running = ctx.server().now();
     const auto m = row(id);

@@ -73,7 +73,8 @@ void warn_of_loss(const context& ctx, const caller& by, const state_view& s, con
 status open_replica_on(const context& ctx, const caller& by, const instance& i, const member& on,
                        std::uint64_t sync) {
   if (on.id() == ctx.server().self()) return replicas::open_replica(ctx, i, sync);
-  return ctx.peers().call(by, on, replicas::calls::open_replica{rpc::ref_of(i), sync});
+  return ctx.peers().call(by, on, replicas::calls::open_replica{rpc::ref_of(i), sync},
+                          {.reuses_connection = true});
 }
 
 /// Makes the member that holds the replica the instance's owner in the cluster state. That member

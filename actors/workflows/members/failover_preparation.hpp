@@ -1,0 +1,21 @@
+#pragma once
+#include "actors/workflows/failover/assessment.hpp"
+#include "actors/workflows/failover/start_planner.hpp"
+
+/// Does the slow parts of a failover while the leader waits for a silent member's lease to end.
+/// Writes nothing to the cluster state and touches no instance's files, so the member may still
+/// come back.
+namespace muster::failover {
+
+/// Returns whether the instance's target is a free choice, rather than a member with a replica.
+bool needs_placement(const state_view& s, const assessed& one);
+/// Chooses the target for such an instance. Prefers the target that was prepared.
+result<planned_start> choose_failover_target(const state_view& s, const instance& i,
+                                             start_planner& planner);
+/// Chooses targets for the instances of a silent member, and makes the targets fetch and unpack the
+/// base images. Blocks the calling thread.
+/// @errors the first failure; the failover repeats every step that has failed
+status prepare_failover(const workflows::context& ctx, member_id silent,
+                        const std::vector<instance>& all);
+
+}  // namespace muster::failover

@@ -1,0 +1,55 @@
+"""Tests what the leader does while it waits for a silent member's lease to end, and the order of the failovers."""
+import glob
+import unittest
+
+from hosts import run
+from loopback import upload_image, wait_for
+from protected import PROTECTED, ProtectedCluster
+
+RECREATED = {"cluster.healing": "recreate"}
+
+
+class FailoverOrder(ProtectedCluster):
+    threshold_s = 40
+
+    def test_a_silence_prepares_the_target_and_changes_nothing(self):
+        self.configure({"cluster.healing_threshold": "40"})
+        fingerprint = upload_image(self.api, self.cluster.folder, "rare", "2")
+        self.launch("web", "n3", RECREATED, image="rare")
+        self.addCleanup(self.remove, "web")
+        self.wait_protected("web")
+        before = self.shown("web")["config"], self.cluster.container("web").pid
+
+        def unpacked_elsewhere():
+            return glob.glob(f"{self.cluster.folder}/n[12]/storage-pools/default/images/{fingerprint}/rootfs")
+        self.assertFalse(unpacked_elsewhere())
+        run("ip", "link", "set", self.member("n3").link, "down")
+        try:
+            self.assertEqual(len(wait_for(unpacked_elsewhere, 20, 0.1)), 1)
+        finally:
+            run("ip", "link", "set", self.member("n3").link, "up")
+        self.wait_protected("web")
+        self.assertEqual((self.shown("web")["config"], self.cluster.container("web").pid), before)
+        self.assertEqual(self.where("web"), ("n3", "Running"))
+
+    def test_instances_start_by_priority_and_a_failed_start_holds_nobody_back(self):
+        self.configure({"cluster.healing_threshold": "5"})
+        for name, policy, priority in (("last", PROTECTED, 1), ("second", RECREATED, 5), ("broken", PROTECTED, 7), ("first", PROTECTED, 9)):
+            self.launch(name, "n2", {**policy, "boot.autostart.priority": str(priority)})
+            self.wait_protected(name)
+        self.shell("broken", "rm /sbin/init")
+        self.muster("replica", "sync", "broken")
+        self.power_off("n2")
+        self.addCleanup(self.power_on, "n2")
+        started = []
+        for name in ("first", "second", "last"):
+            self.wait_runs_elsewhere(name, "n2")
+            container = self.cluster.container(name)
+            with open(f"{container.host.root}/proc/{container.pid}/stat", encoding="ascii") as stat:
+                started.append(int(stat.read().split()[21]))
+        self.assertLess(started[0], started[1])
+        self.assertLess(started[1], started[2])
+
+
+if __name__ == "__main__":
+    unittest.main()

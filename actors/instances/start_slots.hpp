@@ -13,8 +13,8 @@ class start_slots {
 public:
   void add(order_ptr start) { waiting_.push_back(std::move(start)); }
   void release(object_id id) { begun_ms_.erase(id); }
-  /// Returns a start that may begin now, or null. A slow start stops counting, so it holds up
-  /// nobody.
+  /// Returns a start that may begin now, or null. A start that takes over two seconds frees its
+  /// slot.
   order_ptr next(std::uint64_t now_ms) {
     constexpr std::uint64_t slow_after_ms = 2000;
     std::erase_if(begun_ms_, [&](const auto& one) { return now_ms >= one.second + slow_after_ms; });

@@ -33,7 +33,7 @@ struct start_jobs {
 struct job_done {
   row_key key;
   job_result result;
-  /// The processor time of a run that nobody has asked or waited for, but that follows a change.
+  /// The processor time to charge to the `reconcile_budget`; zero for periodic and awaited runs.
   std::chrono::nanoseconds cost{};
 };
 

@@ -2,6 +2,7 @@
 
 #include "actors/replicas/sync_strategies.hpp"
 #include "schemas/attached_volumes.hpp"
+#include "storage/disk/disk_job.hpp"
 #include "storage/write_error_watch.hpp"
 
 namespace muster::replicas {
@@ -33,7 +34,8 @@ clock::time_point check_subvolumes(const context& ctx, const std::string& pool,
   const auto newest = storage::newest_btrfs_transaction(paths::pool(ctx.server().data_dir(), pool));
   for (auto& one : all) {
     const auto clean = std::exchange(one.last->clean_transaction, flush.transaction);
-    one.is_unchanged = (newest && clean == newest) || !one.last->files.has_changed();
+    one.is_unchanged =
+        flush.has_succeeded && ((newest && clean == newest) || !one.last->files.has_changed());
   }
   return flush.as_of;
 }
@@ -80,8 +82,10 @@ pool_flush flush_btrfs_pool(const context& ctx, const std::string& pool, bool ma
   return ctx.replicas().flush_pool(pool, clock::now() - shared_for, [&] {
     const auto directory = paths::pool(ctx.server().data_dir(), pool);
     pool_flush flush{clock::now(), storage::newest_btrfs_transaction(directory)};
-    // The failure is not returned, because the next sync of a change reports the write error.
-    if (!storage::write_error_watch(directory).sync()) flush.transaction.reset();
+    // After a failure the instances count as changed, and their syncs report the error.
+    storage::disk_job job("flushing " + directory,
+                          [directory] { return storage::write_error_watch(directory).sync(); });
+    flush.has_succeeded = job.wait(snapshot_timeout).ok();
     return flush;
   });
 }

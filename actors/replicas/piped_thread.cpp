@@ -1,10 +1,10 @@
 #include "actors/replicas/piped_thread.hpp"
 
 #include "storage/disk/descriptor.hpp"
+#include "storage/disk/disk_job.hpp"
 
 #include <array>
 #include <cstring>
-#include <future>
 #include <memory>
 #include <poll.h>
 
@@ -33,16 +33,17 @@ status drain_pipe(const storage::descriptor& from, std::chrono::milliseconds idl
 
 }  // namespace
 
-status run_piped(const std::function<status(int pipe)>& produce,
+status run_piped(const std::string& title, const std::function<status(int pipe)>& produce,
                  std::chrono::milliseconds idle_timeout, const part_sink& take, int& exit_code) {
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0)
     return fail(errc::unavailable, std::string("Failed to create a pipe: ") + std::strerror(errno));
-  auto producer =
-      std::async(std::launch::async, [&] { return produce(storage::descriptor(ends[1]).fd); });
+  storage::disk_job producer(title, std::bind_front(produce, ends[1]), ends[1]);
+  ::close(ends[1]);
   auto drained = drain_pipe(storage::descriptor(ends[0]), idle_timeout, take);
-  auto produced = producer.get();
+  auto produced = producer.wait(std::chrono::seconds(10));
   if (!drained) return drained;
+  if (!produced && produced.error().code == errc::timed_out) return produced;
   exit_code = produced ? 0 : 1;
   return produced ? ok() : fail(errc::refused, produced.error().detail);
 }

@@ -18,7 +18,8 @@ struct idle_sync;
 
 struct pool_flush {
   std::chrono::steady_clock::time_point as_of;  ///< all writes up to this time are on disk
-  std::optional<std::uint64_t> transaction;     ///< the id of a btrfs transaction that is committed
+  std::optional<std::uint64_t> transaction{};   ///< the id of a btrfs transaction that is committed
+  bool has_succeeded = false;
 };
 
 /// The owner's confirmation that a replica on this member is current.

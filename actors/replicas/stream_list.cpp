@@ -1,21 +1,20 @@
 #include "actors/replicas/stream_list.hpp"
 
+#include "actors/instances/instances_actor.hpp"
 #include "actors/replicas/idle_instances.hpp"
 #include "actors/replicas/outgoing_syncs.hpp"
+#include "actors/state/spreads/warnings.hpp"
 #include "schemas/attached_volumes.hpp"
-#include "schemas/basic/wall_clock.hpp"
 
 namespace muster::replicas {
 
 namespace {
 
-/// Returns whether the instance has just failed over to its owner, and does not run yet.
-bool is_starting_after_failover(const instance& i) {
-  constexpr std::uint64_t start_ms_max = 10'000;
-  const auto now_ms = wall_ms();
+/// Returns whether the instance has failed over to its owner, and its first start has not ended.
+bool is_starting_after_failover(const state_view& s, const instance& i) {
   return i.seeded.empty() && std::ranges::count(i.lost, i.generation - 1) != 0 &&
          i.wanted == power::running && i.status != instance_status::running &&
-         std::max(now_ms, i.head.modified_ms) - std::min(now_ms, i.head.modified_ms) < start_ms_max;
+         !state::is_raised(s, instances::start_failed, i.owner, key_of(i));
 }
 
 }  // namespace
@@ -44,7 +43,8 @@ const std::vector<sync_stream>& stream_list::current() {
 }
 
 void stream_list::read_records(const acting_member& me) {
-  instances_.clear();
+  constexpr std::chrono::seconds postponed_max{20};
+  const auto before = std::exchange(instances_, {});
   is_failing_over_ = false;
   std::size_t count = 0;
   for (const auto& i : me.view->referring<instance>(by_id(table::member, me.self))) {
@@ -61,7 +61,9 @@ void stream_list::read_records(const acting_member& me) {
       one.files += " " + v.row.uuid + (v.is_shared ? " shared" : "");
       one.volumes.push_back(v.row.uuid);
     }
-    is_failing_over_ = is_failing_over_ || is_starting_after_failover(i);
+    if (before.contains(i.head.id)) one.listed_since = before.at(i.head.id).listed_since;
+    if (clock::now() - one.listed_since < postponed_max && is_starting_after_failover(*me.view, i))
+      is_failing_over_ = true;
     count += i.holders.size();
     instances_.emplace(i.head.id, std::move(one));
   }

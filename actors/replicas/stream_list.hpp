@@ -23,6 +23,7 @@ private:
     std::size_t first_stream;  ///< an index into `streams_`
     std::string files;  ///< changes when a change of the instance makes its replicas unusable
     std::vector<std::string> volumes{};  ///< the uuids of the attached volumes
+    clock::time_point listed_since = clock::now();
   };
   void read_records(const acting_member& me);
   void update_streams(const replicated_instance& of);

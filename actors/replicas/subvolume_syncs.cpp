@@ -4,6 +4,7 @@
 #include "actors/replicas/sync_space.hpp"
 #include "actors/replicas/sync_strategies.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "storage/disk/disk_job.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/driver_volumes/volumes.hpp"
 #include "storage/identity.hpp"
@@ -35,9 +36,11 @@ std::optional<clock::time_point> unchanged_until(const context& ctx, const repli
                                                  const change_detector& files) {
   if (files.is_quick() && files.has_changed()) return std::nullopt;
   const auto& pool = files.driver_pool();
-  const auto as_of = pool ? clock::now() : flush_btrfs_pool(ctx, r.pool, !r.is_requested).as_of;
-  if (pool && (!files.flush_volumes() || !pool->driver->flush(*pool))) return std::nullopt;
-  return files.has_changed() ? std::nullopt : std::optional(as_of);
+  const auto flush =
+      pool ? pool_flush{clock::now()} : flush_btrfs_pool(ctx, r.pool, !r.is_requested);
+  const bool is_flushed =
+      pool ? files.flush_volumes() && pool->driver->flush(*pool) : flush.has_succeeded;
+  return is_flushed && !files.has_changed() ? std::optional(flush.as_of) : std::nullopt;
 }
 
 /// Reuses the snapshots of the last sync if a sync to another member has just taken them, or if
@@ -71,14 +74,13 @@ std::uint64_t next_number(const replication_source& r, const described_replica& 
   return next;
 }
 
-/// Locks the directory of the sync snapshots if the daemon can change them itself, which is cheaper
-/// than starting a helper process. That is the case on btrfs, unless a helper holds the lock.
-std::optional<instances::container_lock> lock_btrfs_store(const replication_source& r) {
-  using instances::container_lock;
-  if (storage::volume_pool_at(r.store)) return std::nullopt;
-  auto lock = container_lock::take(r.store, container_lock::when_held::refuse);
-  if (!lock) return std::nullopt;
-  return *std::move(lock);
+/// Changes the sync snapshots in a btrfs pool, with their directory locked.
+status change_btrfs_store(const std::string& store, std::function<status()> change) {
+  const auto locked = [store, change = std::move(change)] {
+    const auto lock = instances::container_lock::take(store);
+    return lock ? change() : lock.error();
+  };
+  return storage::disk_job("changing the snapshots in " + store, locked).wait(snapshot_timeout);
 }
 
 status take_snapshots(const replication_source& r, bool pauses) {
@@ -87,23 +89,26 @@ status take_snapshots(const replication_source& r, bool pauses) {
   const bool has_new = std::ranges::any_of(instances::snapshots_in(r.next), [&](const auto& uuid) {
     return ::access((r.store + "/" + instances::snapshot_part(uuid)).c_str(), F_OK) != 0;
   });
-  if (const auto lock = !has_new && r.next.volumes.empty() ? lock_btrfs_store(r) : std::nullopt) {
-    const auto taken = storage::create_readonly_snapshot(r.directory + "/" + r.next.dir,
-                                                         r.store + "/" + instance_part(r.next));
-    return taken ? storage::write_passing_file(r.store + instances::sent_name, text_of(r.next))
-                 : taken;
-  }
+  if (!has_new && r.next.volumes.empty() && !storage::volume_pool_at(r.store))
+    return change_btrfs_store(r.store, [directory = r.directory, store = r.store, next = r.next] {
+      const auto taken = storage::create_readonly_snapshot(directory + "/" + next.dir,
+                                                           store + "/" + instance_part(next));
+      return taken ? storage::write_passing_file(store + instances::sent_name, text_of(next))
+                   : taken;
+    });
   return box::run(box::begin_sync{r.store, r.directory, pauses, text_of(r.next)},
                   has_new ? convert_time_max : snapshot_timeout);
 }
 
 status drop_snapshots(const replication_source& r, const std::vector<std::string>& names) {
-  const auto lock = lock_btrfs_store(r);
-  if (!lock) return box::run(box::drop_parts{r.store, names}, snapshot_timeout);
-  for (const auto& name : names)
-    if (auto gone = storage::drop_subvolume(r.store + "/" + name); !gone) return gone;
+  if (storage::volume_pool_at(r.store))
+    return box::run(box::drop_parts{r.store, names}, snapshot_timeout);
   count_deleted_snapshot(r.store);
-  return ok();
+  return change_btrfs_store(r.store, [store = r.store, names] {
+    for (const auto& name : names)
+      if (auto gone = storage::drop_subvolume(store + "/" + name); !gone) return gone;
+    return ok();
+  });
 }
 
 /// Takes read-only snapshots of the instance and its volumes for the next sync. A running instance

@@ -2,6 +2,7 @@
 
 #include "actors/host/process/box_client.hpp"
 #include "actors/replicas/stored_replicas.hpp"
+#include "storage/disk/disk_job.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/disk/resource_lock.hpp"
 #include "storage/driver_pools/volume_pools.hpp"
@@ -75,10 +76,13 @@ result<std::vector<std::uint64_t>> measure_directories(const std::vector<std::st
 void count_deleted_snapshot(const std::string& store) {
   constexpr unsigned batch_size = 64;
   static storage::shared_map<std::string, unsigned> by_pool(std::chrono::seconds(30));
-  const auto count =
-      by_pool.update(store.substr(0, store.rfind('/')), [](unsigned& n) { return ++n; });
-  if (count % batch_size == 0 && !storage::volume_pool_at(store))
-    storage::start_btrfs_cleaner(store);
+  const auto above = store.substr(0, store.rfind('/'));
+  const auto count = by_pool.update(above, [](unsigned& n) { return ++n; });
+  if (count % batch_size != 0 || storage::volume_pool_at(store)) return;
+  const storage::disk_job in_background("freeing the snapshots of " + above, [above] {
+    storage::start_btrfs_cleaner(above);
+    return ok();
+  });
 }
 
 bool lacked_space_for(const std::string& store_name) {

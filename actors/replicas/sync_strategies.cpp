@@ -116,7 +116,8 @@ posted_sync post_sync(const context& ctx, const caller& by, const replication_so
     bytes += part.size();
     return post->write(part);
   };
-  auto sent = source.produce ? run_piped(source.produce, send_silence_max, pass_on, exit_code)
+  auto sent = source.produce ? run_piped("reading " + r.store + " for " + to.name, source.produce,
+                                         send_silence_max, pass_on, exit_code)
                              : box::run_into(source.command, send_silence_max, pass_on, &exit_code);
   // End the upload even if the helper process failed, so that the receiver refuses the sync instead
   // of waiting for the remaining data.

@@ -14,6 +14,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/keys/instance_key_table.hpp"
 #include "schemas/keys/shared_ids.hpp"
+#include "schemas/replica_policy.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/schedule.hpp"
 
@@ -100,6 +101,12 @@ status check_instance_config(const string_map& config) {
 }
 
 status check_known_to_earlier_releases(const string_map& config) {
+  constexpr std::uint64_t earlier_interval_ms_min = 5000;
+  if (const auto ms = replica_interval_ms(value_in(config, "cluster.replicas.interval"));
+      ms && *ms < earlier_interval_ms_min)
+    return fail(errc::unavailable,
+                "Members of an earlier version would ignore a cluster.replicas.interval below 5 "
+                "seconds: upgrade them first");
   constexpr std::array unknown{"agent.",
                                "limits.memory.hotplug",
                                "limits.memory.oom_priority",

@@ -1,5 +1,7 @@
 """Tests what the leader does while it waits for a silent member's lease to end, and the order of the failovers."""
+import fcntl
 import glob
+import time
 import unittest
 
 from hosts import run
@@ -26,11 +28,15 @@ class FailoverOrder(ProtectedCluster):
         run("ip", "link", "set", self.member("n3").link, "down")
         try:
             self.assertEqual(len(wait_for(unpacked_elsewhere, 20, 0.1)), 1)
+            wait_for(lambda: not any(peer["reachable"] for peer in self.member("n3").status()["members"] if peer["name"] != "n3"))
+            wait_for(lambda: self.where("web")[1] == "Error")
         finally:
             run("ip", "link", "set", self.member("n3").link, "up")
+        self.member("n3").wait_for_quorum()
+        wait_for(lambda: all(peer["reachable"] for m in self.cluster.members for peer in m.status()["members"]), 60)
         self.wait_protected("web")
         self.assertEqual((self.shown("web")["config"], self.cluster.container("web").pid), before)
-        self.assertEqual(self.where("web"), ("n3", "Running"))
+        wait_for(lambda: self.where("web") == ("n3", "Running"))
 
     def test_instances_start_by_priority_and_a_failed_start_holds_nobody_back(self):
         self.configure({"cluster.healing_threshold": "5"})
@@ -49,6 +55,30 @@ class FailoverOrder(ProtectedCluster):
                 started.append(int(stat.read().split()[21]))
         self.assertLess(started[0], started[1])
         self.assertLess(started[1], started[2])
+
+        def is_synced_despite_edits():
+            self.api.done("PATCH", "/1.0/instances/broken", {"config": {"user.edited": str(time.time())}})
+            return any(one["name"] == "broken" and one["age_ms"] is not None for one in self.api.done("GET", "/internal/overview")["replicas"])
+        wait_for(is_synced_despite_edits, 60, 1)
+
+    def test_a_suspension_stops_the_failover_of_later_priorities(self):
+        self.configure({"cluster.healing_threshold": "5"})
+        gate = f"{self.cluster.folder}/gate"
+        for name, priority in (("slow", 9), ("slower", 8), ("waiting", 1)):
+            self.launch(name, "n3", {**RECREATED, "boot.autostart.priority": str(priority), "raw.lxc": f"lxc.hook.pre-start=/bin/sh -c 'flock -s {gate} true'"})
+            self.addCleanup(self.remove, name)
+            self.wait_protected(name)
+        with open(gate, "rb") as closed:
+            fcntl.flock(closed, fcntl.LOCK_EX)
+            self.power_off("n3")
+            self.addCleanup(self.configure, {"cluster.healing_suspended": ""})
+            self.addCleanup(self.change_member, "n3", "restore")
+            self.addCleanup(self.power_on, "n3")
+            wait_for(lambda: self.where("slow")[0] != "n3", 60, 0.1)
+            self.configure({"cluster.healing_suspended": "true"})
+        self.wait_runs_elsewhere("slow", "n3")
+        wait_for(lambda: not any(m.unix().done("GET", "/1.0/operations").get("running") for m in self.cluster.members[:2]), 60, 0.2)
+        self.assertEqual(self.where("waiting")[0], "n3")
 
 
 if __name__ == "__main__":

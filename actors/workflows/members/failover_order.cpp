@@ -46,9 +46,7 @@ void wait_for_starts(const workflows::context& ctx, const priority_group& group,
 }  // namespace
 
 void run_in_priority_order(const workflows::context& ctx, const state_view& s,
-                           std::vector<failover_task> all) {
-  // After this time nothing waits, so that a tenant with many priorities cannot hold up others.
-  const auto deadline = workflows::clock::now() + std::chrono::seconds(30);
+                           std::vector<failover_task> all, workflows::clock::time_point deadline) {
   std::map<std::uint64_t, priority_group, std::greater<>> groups;
   for (auto& one : all) {
     auto& group = groups[instances::boot_position(s, one.row).priority];

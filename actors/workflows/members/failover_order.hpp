@@ -13,7 +13,8 @@ struct failover_task {
 /// Runs the tasks in the order of `boot.autostart.priority`, those of equal priority in parallel.
 /// Each priority waits until the instances before it run or have failed to start, but only briefly
 /// for instances that make no progress. Returns when all tasks have ended.
+/// @param deadline after this time, no priority waits
 void run_in_priority_order(const workflows::context& ctx, const state_view& s,
-                           std::vector<failover_task> all);
+                           std::vector<failover_task> all, workflows::clock::time_point deadline);
 
 }  // namespace muster::failover

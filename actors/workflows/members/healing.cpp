@@ -10,7 +10,9 @@
 #include "actors/workflows/members/maintenance.hpp"
 #include "actors/workflows/members/promotion.hpp"
 #include "actors/workflows/placement/placement.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
 
 #include <algorithm>
@@ -64,6 +66,29 @@ std::vector<instance> healable_on(const state_view& s, const member& lost) {
   return all;
 }
 
+/// Returns why an automatic failover that was decided in the state `then` must not go on; empty if
+/// it may.
+std::string why_withdrawn(const state_view& then, const state_view& now, const instance& i) {
+  const auto config = now.only<server_config>().value_or(server_config{}).config;
+  if (fence::is_failover_suspended(now) ||
+      units::number(value_in(config, "cluster.healing_threshold")).value_or(0) == 0)
+    return "failover was switched off meanwhile";
+  const auto row = now.row<instance>(i.head.project, i.head.id);
+  const bool is_same = row && fence::may_be_healed(now, *row) &&
+                       replica_policy_of(now, *row).healing == replica_policy_of(then, i).healing;
+  return is_same ? "" : "its failover settings were changed meanwhile";
+}
+
+/// Returns whether another member has instances that may be waiting for their failover.
+bool has_other_outage(const context& ctx, member_id lost) {
+  const auto s = ctx.server().local_view();
+  const auto online = ctx.online();
+  return std::ranges::any_of(s->all<member>(), [&](const member& m) {
+    return m.id() != lost && !online.contains(m.id()) && !is_lost(m) &&
+           m.own_config.contains(fence::lease_key) && !healable_on(*s, m).empty();
+  });
+}
+
 /// Marks the member as lost and evacuated. From this log entry on, nothing starts on the member
 /// until the member has applied the entry and has returned to service.
 status mark_lost(const context& ctx, const caller& by, const member& lost) {
@@ -96,7 +121,9 @@ public:
                  [this, &one] { return failover::promote_replica(ctx_, by_, one, how_); });
     if (auto marked = mark_lost(ctx_, by_, lost_); !marked) return marked;
     auto planned = add_placed(*s, placed);
-    failover::run_in_priority_order(ctx_, *s, std::exchange(tasks_, {}));
+    // The limit keeps a tenant with many priorities from holding up other tenants and members.
+    const std::chrono::seconds waits_max(has_other_outage(ctx_, lost_.id()) ? 5 : 30);
+    failover::run_in_priority_order(ctx_, *s, std::exchange(tasks_, {}), clock::now() + waits_max);
     if (!planned) return planned;
     if (has_come_back_) return cancel_failover();
     if (failures_.empty()) return ok();
@@ -112,6 +139,12 @@ private:
   bool attempt(const state_view& s, const instance& i, const std::function<status()>& begin) {
     if (how_.is_owner_back()) has_come_back_ = true;
     if (has_come_back_) return false;
+    if (const auto why =
+            how_.assumed.is_requested ? "" : why_withdrawn(s, *ctx_.server().local_view(), i);
+        !why.empty()) {
+      failures_.add(s, i, why);
+      return false;
+    }
     const auto begun = begin();
     if (begun) return true;
     failures_.add(s, i, begun.error().detail);

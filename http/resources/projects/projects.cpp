@@ -8,6 +8,7 @@
 #include "actors/state/rules/projects.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/projects/emptying.hpp"
+#include "http/config/instance_keys.hpp"
 #include "http/config/project_keys.hpp"
 #include "http/resources/projects/project_usage.hpp"
 #include "http/resources/resources.hpp"
@@ -82,7 +83,8 @@ status check_new_limits(const state_view& s, const string_map& config) {
           errc::unavailable,
           "Cannot set " + key +
               ": members of an earlier release do not enforce it. Upgrade all members first");
-  return ok();
+  constexpr const char* interval_key = "cluster.replicas.interval";
+  return check_known_to_earlier_releases({{interval_key, value_in(config, interval_key)}});
 }
 
 response create_project(api& a, const request& r) {

@@ -3,6 +3,7 @@
 #include "actors/host/volume_drivers/zfs/commands.hpp"
 #include "actors/host/volume_drivers/zfs/datasets.hpp"
 #include "actors/host/volume_drivers/zfs/zpool.hpp"
+#include "storage/disk/disk_job.hpp"
 #include "storage/disk/resource_lock.hpp"
 #include "storage/threads/shared_map.hpp"
 
@@ -63,19 +64,32 @@ library_session session_for(const std::string& zpool) {
 }  // namespace
 
 status sync_zpool(const std::string& zpool) {
-  const auto [calls, handle] = session_for(zpool);
-  if (!handle) return run({"zpool", "sync", zpool});
-  void* arguments = calls.create_list();
-  calls.add_flag(arguments, "force", 0);
-  const int code = calls.sync(zpool.c_str(), arguments, nullptr);
-  calls.free_list(arguments);
-  return code == 0 ? ok()
-                   : fail(errc::unavailable,
-                          "Failed to sync the ZFS pool " + zpool + ": " + std::strerror(code));
+  const auto session = session_for(zpool);
+  if (!session.handle) return run({"zpool", "sync", zpool});
+  const auto sync = [calls = session.calls, zpool] {
+    void* arguments = calls.create_list();
+    calls.add_flag(arguments, "force", 0);
+    const int code = calls.sync(zpool.c_str(), arguments, nullptr);
+    calls.free_list(arguments);
+    return code == 0 ? ok()
+                     : fail(errc::unavailable,
+                            "Failed to sync the ZFS pool " + zpool + ": " + std::strerror(code));
+  };
+  static storage::shared_map<std::string, std::chrono::steady_clock::time_point> last_begun;
+  const auto asked = std::chrono::steady_clock::now();
+  const storage::resource_lock turn("sync of ZFS pool " + zpool, asked + command_timeout);
+  if (last_begun.get(zpool) >= asked)
+    return ok();  // another caller's sync has covered these writes
+  const auto begun = std::chrono::steady_clock::now();
+  auto done =
+      storage::disk_job("syncing the ZFS pool " + zpool, sync, storage::disk_job::all_descriptors)
+          .wait(command_timeout);
+  if (done) last_begun.put(zpool, begun);
+  return done;
 }
 
 result<bool> was_written_since(const std::string& dataset, const std::string& snapshot) {
-  constexpr int file_system_type = 1;
+  constexpr int file_system_or_volume = 1 | 4;
   const auto property = "written" + snapshot;
   const auto zpool = zpool_of(dataset);
   const auto [calls, handle] = session_for(zpool);
@@ -86,7 +100,7 @@ result<bool> was_written_since(const std::string& dataset, const std::string& sn
   const storage::resource_lock alone("libzfs handle of " + zpool,
                                      std::chrono::steady_clock::now() + command_timeout);
   if (!alone) return fail(errc::timed_out, "Timed out waiting for the ZFS pool " + zpool);
-  void* opened = calls.open_dataset(handle, dataset.c_str(), file_system_type);
+  void* opened = calls.open_dataset(handle, dataset.c_str(), file_system_or_volume);
   std::uint64_t bytes = 0;
   const bool was_read = opened && calls.read_written(opened, property.c_str(), &bytes) == 0;
   if (opened) calls.close_dataset(opened);

@@ -112,7 +112,8 @@ std::string lego_order::error_output() const {
 result<tls::pem_pair> lego_order::read_certificate() const {
   const auto files = files_below(directory_ + "/certificates");
   for (const auto& [name, content] : files)
-    if (tls::pem_pair pair{value_in(files, fs::path(name).replace_extension("crt").string()), content};
+    if (tls::pem_pair pair{value_in(files, fs::path(name).replace_extension("crt").string()),
+                           content};
         name.ends_with(".key") && tls::is_pair(pair))
       return pair;
   return fail(errc::refused, "lego: " + error_output());

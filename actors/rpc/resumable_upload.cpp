@@ -30,8 +30,7 @@ tls::kept_streams& idle_sync_connections() {
 std::string connection_key(const node::node& server, const member& to) {
   const auto running = server.now();
   const auto run = running ? (*running)->peers().run_of(to.id()) : incarnation{};
-  return to.address + " " + value_in(to.own_config, "cluster.transfer_address") + " " +
-         to.fingerprint + " " + std::to_string(run.value);
+  return to.address + " " + to.fingerprint + " " + std::to_string(run.value);
 }
 
 }  // namespace
@@ -43,7 +42,9 @@ resumable_upload::resumable_upload(const member_client& client, member to, http_
       id_(node::random_hex(16)),
       ask_(std::move(call.request)),
       pace_(client.server_, how.kind) {
-  if (how.kind && how.kind() == transfer_kind::sync)
+  // Only a new connection notices quickly that a separate transfer network has failed.
+  if (how.kind && how.kind() == transfer_kind::sync &&
+      value_in(to_.own_config, "cluster.transfer_address").empty())
     reuse_key_ = connection_key(client.server_, to_);
   ask_.target += "&parcel=" + id_ + call.attempt_query;
   if (const auto row = client.server_.local_view()->by_name<storage_pool>({}, how.pool))

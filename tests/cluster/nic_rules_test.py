@@ -174,7 +174,9 @@ class NicRules(HostsTest):
         directory = os.path.dirname(*glob.glob(f"{self.n1.dir}/containers/i[0-9]*/hook"))
         with open(f"{directory}/config", encoding="utf-8") as config:
             hooks = [line.split(" = ")[1].strip() for line in config if line.startswith("lxc.hook.")]
-        self.assertEqual(sorted(hooks), [f"/proc/$PPID/exe hook {kind} '{directory}'" for kind in ("start", "stop")])
+        request, reply = (f"'{directory}'/hook.{name}" for name in ("request", "reply"))
+        call_server = f"</dev/null; if [ -p {request} ]; then code=; {{ echo $LXC_PID; read code; }} <{reply} >{request}; exit ${{code:-1}}; fi"
+        self.assertCountEqual(hooks, [f"{call_server}; exec /proc/$PPID/exe hook start '{directory}'", f"/proc/$PPID/exe hook stop '{directory}'"])
         self.n1.run("kill", "-TERM", str(first))  # SIGTERM makes BusyBox's init reboot the container
         wait_for(lambda: a.find().pid != first, 60, 0.1)
         a.serve(80)

@@ -202,6 +202,7 @@ class Moves(PoolCase):
         self.change("start")
         self.assertEqual(self.shell("cat /mnt/f"), "kept")
         self.until(lambda: self.rig.run(f"ls {self.rig.directory}/n2/storage-pools/{self.pool}/custom") == "")
+        self.until(lambda: self.rig.run(f"find {self.rig.directory}/n2/containers -maxdepth 1 -name 'i[0-9]*'") == "")
 
 
 class Replicas(PoolCase):

@@ -36,7 +36,8 @@ hook_server::hook_server(std::string directory,
   std::array reply{-1, -1};
   const pid_t parent = ::getpid();
   if (!run || ::pipe2(request.data(), O_CLOEXEC) != 0) return;
-  if (::pipe2(reply.data(), O_CLOEXEC) == 0 && (process_ = ::fork()) == 0) {
+  process_ = ::pipe2(reply.data(), O_CLOEXEC) == 0 ? ::fork() : -1;
+  if (process_ == 0) {
     if (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || ::getppid() != parent) ::_exit(1);
     serve_hook(directory_, request[0], reply[1], run);
   }

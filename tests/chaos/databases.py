@@ -39,7 +39,7 @@ def copy_into(root: str, path: str) -> None:
         shutil.copy(path, root + path)
 
 
-def make_image(directory: str, tiny: str) -> str:
+def make_image(directory: str, tiny: str, scripts: dict[str, str] = SCRIPTS) -> str:
     """Builds an image from the tiny image plus the host's database programs and their libraries. Returns the image file."""
     tree = os.path.join(directory, "databases")
     root = os.path.join(tree, "rootfs")
@@ -66,7 +66,7 @@ def make_image(directory: str, tiny: str) -> str:
     with open(f"{root}/etc/passwd", "a") as passwd, open(f"{root}/etc/group", "a") as group, open(f"{root}/etc/inittab", "a") as init:
         passwd.write(f"postgres:x:{USER}:{USER}::/:/bin/sh\n")
         group.write(f"postgres:x:{USER}:\n")
-        for name, text in SCRIPTS.items():
+        for name, text in scripts.items():
             with open(f"{root}/{name}.sh", "w") as script:
                 script.write(text + "\n")
             init.write(f"::respawn:/bin/sh /{name}.sh\n")

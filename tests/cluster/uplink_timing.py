@@ -1,4 +1,4 @@
-"""Measures the figures of docs/reference/performance.md for uplinks and BGP. It prints the times, and does not judge them."""
+"""Measures the takeover of uplink gateways and the delay of BGP routes. It prints the times, and does not judge them."""
 import statistics
 import time
 

@@ -23,7 +23,7 @@ struct idle_sync {
 std::string summarize_records(const state_view& s, const instance& i);
 
 /// Flushes a btrfs pool, because some writes can be detected only once they are on disk.
-/// @param may_share whether a flush of the last moments suffices
+/// @param may_share whether a flush that began in the last 250 ms is sufficient
 pool_flush flush_btrfs_pool(const context& ctx, const std::string& pool, bool may_share);
 
 /// Tells the replica member which of these instances are still unchanged. All others stop being

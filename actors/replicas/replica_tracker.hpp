@@ -93,7 +93,8 @@ public:
         at->second.as_of = std::max(at->second.as_of.value_or(as_of), as_of);
     });
   }
-  /// Returns the instances whose status has changed since the last call, in more than its age.
+  /// Returns the instances whose status has changed since the last call. Ignores idle checks that
+  /// only renew the age.
   std::vector<object_id> take_changed() {
     std::vector<object_id> all;
     changed_.erase_if([&](object_id id, bool) {

@@ -11,7 +11,7 @@ namespace muster::tools {
 
 void bound_free_memory() {
   constexpr std::size_t thread_cache_bytes_max =
-      32U << 20U;  // with 4 MiB, allocation took a sixth of a write
+      32U << 20U;  // smaller caches make allocation a large part of each write
   if (MallocExtension_SetNumericProperty != nullptr)
     MallocExtension_SetNumericProperty("tcmalloc.max_total_thread_cache_bytes",
                                        thread_cache_bytes_max);

@@ -17,7 +17,8 @@ std::string reservations_folder(const std::string& data_dir, const std::string& 
 inline constexpr const char* static_names_folder = "dnsmasq.names";
 /// Its interfaces have their names and addresses from now on.
 void reserve(const container& c);
-/// The same for one of many instances. @param existing the result of `all_reservation_files`
+/// Updates the container's DHCP reservations without listing their directories again.
+/// @param existing the result of `all_reservation_files`
 void reserve(const container& c, const std::vector<std::string>& existing);
 /// Nobody here has them any more.
 void release(const container& c);

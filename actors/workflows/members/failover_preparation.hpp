@@ -7,9 +7,9 @@
 /// come back.
 namespace muster::failover {
 
-/// Returns whether the instance's target is a free choice, rather than a member with a replica.
+/// Returns whether the scheduler chooses the target, because the failover uses no replica.
 bool needs_placement(const state_view& s, const assessed& one);
-/// Chooses the target for such an instance. Prefers the target that was prepared.
+/// Chooses the target for an instance that needs placement. Prefers the target that was prepared.
 result<planned_start> choose_failover_target(const state_view& s, const instance& i,
                                              start_planner& planner);
 /// Chooses targets for the instances of a silent member, and makes the targets fetch and unpack the

@@ -11,7 +11,7 @@ namespace muster::zfs {
 /// Waits until all earlier writes to the pool are on disk, as `zpool sync` does.
 status sync_zpool(const std::string& zpool);
 /// Returns whether the dataset differs from a snapshot, as of the last `sync_zpool`.
-/// @param snapshot the snapshot's name from the "@" on
+/// @param snapshot the snapshot's name, with a leading "@"
 result<bool> was_written_since(const std::string& dataset, const std::string& snapshot);
 
 }  // namespace muster::zfs

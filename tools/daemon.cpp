@@ -25,6 +25,7 @@
 #include "http/server/listen.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/spread.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/forgetful_env.hpp"
 #include "storage/disk/resource_lock.hpp"
@@ -277,6 +278,10 @@ bool daemon::has_member() const { return node_->now().ok(); }
 
 status daemon::join(const std::string& token) {
   if (auto joined = node_->join({token, with_.name, with_.address}); !joined) return joined;
+  // Scripts create instances as soon as the member reports that it is ready. If the deadline
+  // passes, the status of the pool or network shows what is missing.
+  rows_.wait_until(node::clock::now() + limits::parts_deadline,
+                   [this] { return !owes(*node_->local_view(), node_->self()); });
   work_->wait_for_stable_roles();
   return ok();
 }

@@ -382,11 +382,6 @@ class Cluster:
     def wait_voters(self, count):
         wait_for(lambda: self.members[0].status()["voters"] == count, 30)
 
-    def wait_for_default_pool(self) -> None:
-        """A new member serves requests before it has created its part of the pool."""
-        client = self.members[0].unix()
-        wait_for(lambda: all(client.get(f"/1.0/storage-pools/default?target={m.name}").metadata["status"] == "Created" for m in self.members), 30)
-
     def restart(self, m):
         if m.is_running():  # else it would answer in the place of the new one
             m.kill()

@@ -173,6 +173,15 @@ class Join(unittest.TestCase):
             c.leader(rest)
             rest[0].unix().done("POST", "/1.0/profiles", {"name": "after"})
 
+    def test_a_joining_daemon_is_ready_only_after_it_has_created_its_pools(self):
+        with Cluster(1) as c:
+            api, pools = c[0].unix(), [f"p{n}" for n in range(20)]
+            for pool in pools:
+                api.done("POST", "/1.0/storage-pools", {"name": pool, "driver": "dir"})
+            joined = c.add("n2")
+            for pool in reversed(pools):
+                self.assertEqual(joined.unix().done("GET", f"/1.0/storage-pools/{pool}?target=n2")["status"], "Created")
+
     def test_garbage_tokens(self):
         with Cluster(0) as c:
             for token in ["rubbish", "e30=", "x" * 5000]:

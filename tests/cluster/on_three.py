@@ -9,7 +9,6 @@ class OnThree(unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = Cluster(3)
         cls.cluster.wait_voters(3)
-        cls.cluster.wait_for_default_pool()
 
     @classmethod
     def tearDownClass(cls):

@@ -34,7 +34,6 @@ class ServerExtensions(HostsTest):
         cls.addClassCleanup(cls.cluster.close)
         cls.n1 = cls.cluster[0]
         cls.cluster.api.done("PATCH", "/1.0", {"config": {"images.remote_cache_expiry": "0"}})
-        cls.cluster.wait_for_default_pool()
 
     def get(self, url):
         return self.api.done("GET", url)

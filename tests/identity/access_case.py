@@ -16,7 +16,6 @@ class AccessTest(unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = Cluster(2)
         cls.addClassCleanup(cls.cluster.close)
-        cls.cluster.wait_for_default_pool()
         cls.n1, cls.n2 = cls.cluster.members
         config = {"environment.PASSWORD": SECRET, "user.token": SECRET, "cloud-init.user-data": SECRET, "limits.processes": "500"}
         for project in ("shop", "other"):

@@ -35,6 +35,9 @@ status force_stop_during_reads(const instances_settings& with, const order& what
       me ? me->view->row<instance>(what.key.project, what.key.id) : std::optional<instance>{};
   if (!row || row->owner != me->self) return fail(errc::not_found, "Instance not found");
   const bool is_running = with.drivers.processes->pid_of(what.key.id) != 0;
+  // An instance whose monitor was killed counts as stopped, although its init may still exist.
+  if (!is_running)
+    if (auto ended = with.drivers.processes->kill_and_wait(what.key.id); !ended) return ended;
   auto unmarked = *row;
   const bool starts_after_move = unmarked.config.erase(was_running_key) != 0;
   if (!is_running && !(starts_after_move && row->resume != power::stopped))

@@ -167,6 +167,22 @@ class Interruptions(Holding):
             self.assertFalse(is_alive(init), state_before)
             self.assertIsNone(self.change("c1", "start"))
 
+    def test_stop_succeeds_when_the_monitor_dies_instead_of_answering(self):
+        self.launch("c1")
+        for state_before in ("running", "frozen") * 4:
+            init = self.wait_running("c1")
+            if state_before == "frozen":
+                self.assertIsNone(self.change("c1", "freeze"))
+            monitor = monitor_of(init)
+            os.kill(monitor, signal.SIGSTOP)
+            os.sched_setscheduler(monitor, os.SCHED_IDLE, os.sched_param(0))  # prolongs its exit after its socket is closed
+            operation = self.client().ask("PUT", "/1.0/instances/c1/state", {"action": "stop", "force": True}).json["operation"]
+            time.sleep(0.1)
+            os.kill(monitor, signal.SIGKILL)
+            self.assertIn(self.error_of(operation), ("", "The instance is already stopped"))
+            self.assertFalse(is_alive(init), state_before)
+            self.assertIsNone(self.change("c1", "start"))
+
     def test_former_owner_keeps_its_recorded_backups_and_discards_an_interrupted_one(self):
         self.launch("c1", "n1")
         self.stop("c1")

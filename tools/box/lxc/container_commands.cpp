@@ -72,7 +72,11 @@ standing standing_of(lxc_container* lxc, const std::string& directory) {
   standing s;
   s.is_reachable = lxc->is_running(lxc);
   s.run = load_run_mark(directory);
-  if (s.run) s.now = life_of(*s.run);
+  if (!s.run) return s;
+  // A killed monitor closes its socket shortly before its process ends.
+  if (!s.is_reachable && life_of(*s.run) == life::running)
+    wait_until_ended(s.run->monitor, moment_ms);
+  s.now = life_of(*s.run);
   return s;
 }
 

@@ -2,6 +2,7 @@
 import json
 import os
 import shutil
+import signal
 import subprocess
 import unittest
 
@@ -75,10 +76,12 @@ class Recover(unittest.TestCase):
             wait_for(lambda: sorted(kinds(c[0]).values()) == ["stand-by"] + ["voter"] * 3)
             leader = c.leader()
             lost = [m for m in c.members if m is not leader and kinds(leader)[m.name] == "voter"]
+            for m in lost:  # otherwise the leader may replace the first voter before the second is killed
+                m.process.send_signal(signal.SIGSTOP)
             for m in lost:
-                m.process.kill()
+                os.waitid(os.P_PID, m.process.pid, os.WSTOPPED)
             for m in lost:
-                m.process.wait()  # dead before the first write, which would else be done
+                m.kill()
             refused = wait_for(lambda: (a := leader.unix().ask("POST", "/1.0/profiles", {"name": "p"})).status == 503 and a)
             wait_for(lambda: leader.status()["voters"] != 3 or "1 reachable" in refused.json["error"])
             leader.kill()

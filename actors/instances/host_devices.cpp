@@ -3,6 +3,7 @@
 #include "actors/host/device_survey.hpp"
 #include "actors/host/process/box_client.hpp"
 #include "actors/host/qemu/qemu.hpp"
+#include "actors/instances/cpu_probe_cache.hpp"
 #include "actors/state/device_claims.hpp"
 #include "actors/state/device_pool.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -42,21 +43,22 @@ std::vector<host_device> survey_devices(const state_view& s, member_id self,
 /// After a failure, `last` stays in force, so that the baseline does not rise above what this
 /// member supports.
 host_cpu survey_cpu(const instances_settings& with, const host_cpu& last) {
-  static storage::shared_map<std::filesystem::file_time_type, std::optional<host_cpu>> known;
+  static storage::shared_map<std::filesystem::file_time_type, cpu_probe_cache> known;
   std::error_code missing;
   const auto installed = std::filesystem::last_write_time(vms::qemu_program, missing);
   if (missing || !std::filesystem::exists("/dev/kvm", missing) || !vms::check_qemu()) return {};
-  const auto earlier = known.get(installed);
-  if (earlier && !earlier->vendor.empty()) return *earlier;
+  auto cache = known.get(installed);
+  if (!cache.is_probe_due(with.now())) return cache.cpu().value_or(last);
   const auto text = box::output_of(box::probe_cpu{"kvm"}, std::chrono::seconds(30));
   const auto json = text ? json_object::parse(*text) : text.error();
   host_cpu cpu;
   if (json)
     cpu = {json->text("vendor"), json->list("flags").value_or(cpu.flags),
            json->map("models").value_or(cpu.models)};
-  else if (!earlier)
+  else if (!cache.was_probed())
     with.log("Cannot find out which CPUs KVM offers: " + json.error().detail);
-  known.put(installed, cpu);
+  cache.record(json ? std::optional(cpu) : std::nullopt, with.now());
+  known.put(installed, cache);
   return json ? cpu : last;
 }
 

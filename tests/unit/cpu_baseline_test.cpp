@@ -1,6 +1,7 @@
 // The flags are those that QEMU reported with KVM on real servers, as recorded by the libvirt
 // project for its tests (tests/cputestdata), without KVM's paravirtual flags. The flags that each
 // model lacks are computed from them and from the model definitions of QEMU 7.2.
+#include "actors/instances/cpu_probe_cache.hpp"
 #include "actors/host/qemu/cpu_baseline.hpp"
 
 #include "schemas/basic/units.hpp"
@@ -142,4 +143,16 @@ BOOST_AUTO_TEST_CASE(group_keys_choose_the_cpu_model_and_its_flags) {
   BOOST_TEST(cpu_obstacle(automatic, "", haswell) == "");
   BOOST_TEST(!is_cpu_name("host,enforce=off"));
   BOOST_TEST(!is_cpu_flag_list("avx -device x"));
+}
+
+BOOST_AUTO_TEST_CASE(failed_cpu_probe_is_repeated_after_ten_minutes_and_a_successful_probe_never) {
+  using namespace std::chrono_literals;
+  instances::cpu_probe_cache cache;
+  const instances::cpu_probe_cache::time_point start;
+  BOOST_TEST(cache.is_probe_due(start));
+  cache.record(std::nullopt, start);
+  BOOST_TEST(!cache.is_probe_due(start + 9min));
+  BOOST_TEST(cache.is_probe_due(start + 10min));
+  cache.record(host_cpu{"GenuineIntel", {}, {}}, start + 10min);
+  BOOST_TEST(!cache.is_probe_due(start + 24h));
 }

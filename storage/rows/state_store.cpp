@@ -5,6 +5,7 @@
 #include "storage/disk/resource_lock.hpp"
 #include "storage/rows/fresh_rows.hpp"
 #include "storage/rows/keys.hpp"
+#include "storage/rows/row_cursor.hpp"
 #include "storage/rows/scan_cache.hpp"
 
 #include <rocksdb/db.h>
@@ -14,6 +15,7 @@
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
+#include <atomic>
 #include <filesystem>
 
 namespace muster::storage {
@@ -52,6 +54,9 @@ public:
     if (!read(keys::row(key), found)) return nullptr;
     bytes = found.size();
     return std::make_shared<const object>(decoded(text(found)));
+  }
+  [[nodiscard]] std::shared_ptr<row_cursor> new_cursor() const {
+    return std::make_shared<row_cursor>(*db_, options_);
   }
   [[nodiscard]] std::optional<object_id> find(const name_key& key) const {
     rocksdb::PinnableSlice found;
@@ -179,6 +184,7 @@ public:
 
   row_ptr get(const row_key& key) const override {
     if (auto known = in_memory(&fresh_rows::rows, key)) return *std::move(known);
+    if (key.where == table::event) return read_event(key);
     std::size_t bytes = 0;
     auto row = layers_.disk->get(key, bytes);
     if (bytes <= kept_bytes_max) keep(&fresh_rows::rows, key, row);
@@ -215,8 +221,20 @@ public:
   log_index applied() const override { return at_; }
 
 private:
+  /// Once the history is full, each new event makes the oldest event be read and dropped. Events
+  /// are not cached, so that they leave room for rows that are read repeatedly.
+  row_ptr read_event(const row_key& key) const {
+    auto cursor = idle_cursor_.exchange(nullptr);
+    if (!cursor) cursor = layers_.disk->new_cursor();
+    const auto stored = cursor->read(key);
+    std::size_t bytes = 0;
+    auto row =
+        stored ? std::make_shared<const object>(decoded(*stored)) : layers_.disk->get(key, bytes);
+    idle_cursor_.store(std::move(cursor));
+    return row;
+  }
   template <class Key, class Value>
-  std::optional<Value> in_memory(past_values<Key, Value> fresh_rows::* part, const Key& key) const {
+  std::optional<Value> in_memory(past_values<Key, Value> fresh_rows::*part, const Key& key) const {
     const std::lock_guard guard(content_->lock);
     const fresh_rows* const from_the_top[] = {layers_.fresh.get(), layers_.leaving.get()};
     for (const auto* layer : from_the_top)
@@ -225,7 +243,7 @@ private:
     return std::nullopt;
   }
   template <class Key, class Value>
-  void keep(past_values<Key, Value> fresh_rows::* part, const Key& key, const Value& value) const {
+  void keep(past_values<Key, Value> fresh_rows::*part, const Key& key, const Value& value) const {
     const std::lock_guard guard(content_->lock);
     if (layers_.fresh != content_->layers.fresh || layers_.fresh->kept >= kept_max) return;
     ((*layers_.fresh).*part).keep(key, value);
@@ -235,6 +253,7 @@ private:
   std::shared_ptr<state_content> content_;
   state_layers layers_;
   log_index at_;
+  mutable std::atomic<std::shared_ptr<row_cursor>> idle_cursor_;
 };
 
 /// Everything that was written, as a file of the store: it wants keys in their order.

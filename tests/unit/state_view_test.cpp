@@ -221,3 +221,31 @@ BOOST_AUTO_TEST_CASE(a_flush_that_was_cut_short_harms_no_rows) {
   o.store = *storage::state_store::open(o.path, nullptr);
   for (std::uint64_t id = 1; id <= 2; ++id) BOOST_TEST(written_in(*o.store->view(), id) == id);
 }
+
+BOOST_AUTO_TEST_CASE(consecutive_events_are_read_correctly_across_gaps_and_later_flushes) {
+  constexpr std::uint64_t count = 400;
+  opened o;
+  std::map<row_key, row_ptr> expected;
+  std::vector<std::pair<std::unique_ptr<state_view>, std::map<row_key, row_ptr>>> views;
+  for (const std::uint64_t stride : {1U, 11U, 17U}) {
+    row_changes changes;
+    for (std::uint64_t id = 1; id <= count; ++id) {
+      event e;
+      e.head.id = {id};
+      e.number = id * stride;
+      const bool is_deleted = stride > 1 && (id / 30 == stride / 2 || id % (3 * stride) == 0);
+      if (is_deleted || id % stride == 0)
+        expected[key_of(e)] = changes.rows[key_of(e)] =
+            is_deleted ? nullptr : std::make_shared<const object>(e);
+    }
+    o.store->write(changes, at(stride));
+    views.emplace_back(o.store->view(), expected);
+    BOOST_REQUIRE(o.store->flush().ok());
+    views.emplace_back(o.store->view(), expected);
+  }
+  for (auto& [view, rows] : views)
+    for (std::uint64_t id = 1; id <= count + 10; ++id) {
+      const row_key key{table::event, {}, {id}};
+      BOOST_TEST(is_same(view->get(key), rows[key]), "event " << id);
+    }
+}

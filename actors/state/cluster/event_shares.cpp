@@ -68,7 +68,8 @@ project_id event_share_of(const state_view& s, const std::string& project_name) 
 }
 
 void charge_event(transaction& tx, event& e) {
-  if (!e.share || !tx.row<project>({}, {e.share.value})) e.share = event_share_of(tx, e.project);
+  if (!e.share || !tx.shared_row<project>({}, {e.share.value}))
+    e.share = event_share_of(tx, e.project);
   if (!e.share) return;
   auto share = tx.row<event_share>({}, {e.share.value});
   if (!share) {
@@ -89,7 +90,7 @@ void retire_events(transaction& tx, std::uint64_t from, std::uint64_t to) {
     trim_reserve(tx, rule, shares[project_of_share(share)] = share, budget);
   for (auto number = from; number < to; ++number) {
     const row_key key{table::event, {}, {number}};
-    auto e = tx.row<event>({}, key.id);
+    const auto e = tx.shared_row<event>({}, key.id);
     const auto found = e ? shares.find(e->share) : shares.end();
     if (found == shares.end()) {
       tx.erase(key);
@@ -98,8 +99,9 @@ void retire_events(transaction& tx, std::uint64_t from, std::uint64_t to) {
       tx.erase(key);
     } else {
       found->second.reserved_bytes += bytes_of(*e);
-      e->head.project = e->share;
-      tx.move(key, *std::move(e));
+      auto reserved = *e;
+      reserved.head.project = e->share;
+      tx.move(key, std::move(reserved));
     }
   }
   for (const auto& share : before)

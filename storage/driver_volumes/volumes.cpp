@@ -72,10 +72,12 @@ status apply_btrfs_compression(const std::string& path, const string_map& config
   char applied[16] = "";
   if (::lgetxattr(path.c_str(), key, applied, sizeof applied - 1) < 0) applied[0] = '\0';
   if (wanted == applied) return ok();
+  std::vector directories{path + "/files"};
   // An overlay creates its copies of the image's directories in its work directory, if it has one.
   for (const char* work : {"/work", "/work/work"})
-    ::lsetxattr((path + work).c_str(), key, wanted.data(), wanted.size(), 0);
-  for (const auto& directory : {path + "/files", path})
+    if (::access((path + work).c_str(), F_OK) == 0) directories.push_back(path + work);
+  directories.push_back(path);
+  for (const auto& directory : directories)
     if (::lsetxattr(directory.c_str(), key, wanted.data(), wanted.size(), 0) != 0)
       return fail(errc::refused,
                   "Failed to set the compression of " + directory + ": " + std::strerror(errno));

@@ -96,6 +96,11 @@ BOOST_AUTO_TEST_CASE(values_are_checked_not_only_names) {
     BOOST_TEST(!check_instance_config(bad).ok(), bad.begin()->first);
 }
 
+BOOST_AUTO_TEST_CASE(sync_interval_that_earlier_releases_would_ignore_is_refused_for_them) {
+  BOOST_TEST(!check_known_to_earlier_releases({{"cluster.replicas.interval", "4s"}}).ok());
+  BOOST_TEST(check_known_to_earlier_releases({{"cluster.replicas.interval", "5s"}}).ok());
+}
+
 BOOST_AUTO_TEST_CASE(devices_that_would_do_nothing_are_refused) {
   const string_map root{{"type", "disk"}, {"path", "/"}, {"pool", "p"}};
   const string_map nic{{"type", "nic"}, {"network", "br0"}, {"name", "eth0"}};

@@ -40,7 +40,8 @@ status force_stop_during_reads(const instances_settings& with, const order& what
     if (auto ended = with.drivers.processes->kill_and_wait(what.key.id); !ended) return ended;
   auto unmarked = *row;
   const bool starts_after_move = unmarked.config.erase(was_running_key) != 0;
-  if (!is_running && !(starts_after_move && row->resume != power::stopped))
+  if (!is_running && row->wanted == power::stopped &&
+      !(starts_after_move && row->resume != power::stopped))
     return fail(errc::bad_request, "The instance is already stopped");
   const auto say = [&](command_body body) -> status {
     auto said = with.write(std::move(body), what.who, what.trace);
@@ -50,7 +51,9 @@ status force_stop_during_reads(const instances_settings& with, const order& what
     if (auto cancelled = say(replace_object{unmarked, row->head.modified}); !cancelled)
       return cancelled;
   if (auto wanted = say(want_instance{what.key, power::stopped, {}}); !wanted) return wanted;
-  if (!is_running) return ok();
+  const bool is_shown_running =
+      row->status == instance_status::running || row->status == instance_status::frozen;
+  if (!is_running && !is_shown_running) return ok();
   if (auto ended = with.drivers.processes->kill_and_wait(what.key.id); !ended) return ended;
   return say(report_instance{what.key, row->generation, instance_status::stopped, "stopped"});
 }

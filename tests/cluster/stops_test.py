@@ -8,7 +8,7 @@ import unittest
 from collections.abc import Iterator
 from typing import Any
 
-from holding import Holding, state
+from holding import Holding, is_alive, monitor_of, state
 from loopback import WebSocket, wait_for
 
 SOON = 10  # seconds; the blocking operations have a timeout of 600
@@ -87,6 +87,18 @@ class Stops(Holding):
                 break
         self.assertEqual(results, ["Success", "Success"])
         self.assertEqual(self.status("a1"), "Stopped")
+
+    def test_forced_stop_during_a_backup_is_recorded_although_the_monitor_is_dead(self) -> None:
+        self.launch_slow("a1")
+        self.run_in("a1", "dd", "if=/dev/urandom", "of=/root/big", "bs=1M", "count=8")
+        init = state(self.client(), "a1")["pid"]
+        with self.paused_backup("a1", "b") as backup:
+            os.kill(monitor_of(init), signal.SIGKILL)
+            wait_for(lambda: state(self.client(), "a1")["pid"] != init)
+            self.assertEqual(self.result_of(self.begin("a1", force=True)), "Success")
+            self.assertFalse(is_alive(init))
+        self.assertEqual(self.result_of(backup, 60), "Success")
+        self.assertEqual(self.result_of(self.begin("a1", force=True)), "The instance is already stopped")
 
     def test_listener_on_another_member_gets_a_failure_event_when_a_restart_aborts_an_operation(self) -> None:
         self.launch_slow("a1")

@@ -4,6 +4,7 @@
 #include "actors/replicas/stored_replicas.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/expanded.hpp"
 
 namespace muster::replicas {
 
@@ -47,6 +48,11 @@ status serve(const context& ctx, const incoming& from, const calls::receive_imag
 
 result<calls::replica_description> serve(const context& ctx, const incoming&,
                                          const calls::describe_replica& r) {
+  // A pool that is not mounted yet looks empty, which would make the owner send everything again.
+  const auto s = ctx.server().local_view();
+  for (const auto& i : s->referring<instance>(by_id(table::instance, r.of.id)))
+    if (auto usable = ctx.drivers().store->check_pool(root_pool_of(expand(*s, i).devices)); !usable)
+      return usable.error();
   return describe_replica(ctx, r.of.id, r.still, std::chrono::milliseconds(age_ms_of(r.age)));
 }
 

@@ -88,7 +88,8 @@ public:
   [[nodiscard]] std::vector<std::string> unpacked() const override { return {}; }
   void remove_unpacked(const std::string&, bool, const std::function<bool()>&) override {}
   void set_pool_status(const std::string&, const status&, bool) override {}
-  status check_pool(const std::string&) override { return ok(); }
+  status pool_status = ok();
+  status check_pool(const std::string&) override { return pool_status; }
   void rebalance_cpus(const std::map<object_id, string_map>&) override {}
   [[nodiscard]] std::string lxcfs_generation() const override { return {}; }
 

@@ -89,6 +89,14 @@ BOOST_AUTO_TEST_CASE(member_without_a_replica_describes_none) {
   BOOST_TEST(description->supports_mirrors);
 }
 
+BOOST_AUTO_TEST_CASE(member_whose_pool_is_not_mounted_does_not_claim_to_lack_the_replica) {
+  const auto i = launch("web", n1);
+  n3.driver->pool_status = fail(errc::unavailable, "The pool is not mounted");
+  const auto description = n1.peers.call(by, row_of(n3), replicas::calls::describe_replica{rpc::ref_of(i)});
+  BOOST_REQUIRE(!description);
+  BOOST_TEST(description.error().detail == "The pool is not mounted");
+}
+
 BOOST_AUTO_TEST_CASE(sync_is_refused_for_an_instance_without_replica_members) {
   const auto synced = replicas::sync_now(n1.ctx, key_of(launch("web", n1)), std::nullopt);
   BOOST_REQUIRE(!synced);

@@ -18,23 +18,24 @@ def counters(cluster):
     return [100 * one / os.sysconf("SC_CLK_TCK") / WINDOW_S for one in ticks] + [sum(int((disk / "stat").read_text().split()[4]) for disk in disks)]
 
 
-def row(cluster, title, runs):
+def idle_cost(cluster, runs):
     def window():
         before = counters(cluster)
         time.sleep(WINDOW_S)
         return [after - was for after, was in zip(counters(cluster), before)]
     time.sleep(10)
     os.sync()
-    owner, other, writes = medians(runs, window)
-    return [title, f"{owner:.2f} %", f"{other:.2f} %", f"{writes:.0f}"]
+    return medians(runs, window)
 
 
 def measure(runs):
     with ReportCluster(3) as cluster:
         cluster.use_btrfs()
-        rows = [row(cluster, "limit: no containers (one run)", 1)]
+        empty = idle_cost(cluster, runs)
         cluster.launch_many(COUNT)
         cluster.protect(COUNT)
-        rows.append(row(cluster, f"{COUNT} idle protected containers", runs))
+        full = idle_cost(cluster, runs)
         assert max(one["age_ms"] for one in cluster.complete_replicas()) < 3000, "the replicas are not being confirmed"
+    costs = {"limit: no containers": empty, f"{COUNT} idle protected containers": full, "difference": [a - b for a, b in zip(full, empty)]}
+    rows = [[title, f"{owner:.2f} %", f"{other:.2f} %", f"{writes:.0f}"] for title, (owner, other, writes) in costs.items()]
     return table(["", "share of a core on their member", "on a member with half of the replicas", "writes to the pools in a minute"], rows)

@@ -1,6 +1,7 @@
 #include "actors/replicas/stored_replicas.hpp"
 
 #include "actors/host/process/box_client.hpp"
+#include "actors/instances/recovery/recovery_lock.hpp"
 #include "actors/pools/volumes/volume_files.hpp"
 #include "actors/replicas/base_images.hpp"
 #include "actors/replicas/confirmations.hpp"
@@ -9,6 +10,7 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/replica_policy.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
@@ -254,6 +256,14 @@ result<std::string> list_by_helper(const box::request& command) {
 }
 
 status open_replica(const context& ctx, const instance& i, std::uint64_t sync) {
+  // An operator's promotion can overlap with an automatic failover. Opening the replica again
+  // replaces the files that the first promotion has prepared, so they must not be in use yet.
+  const auto before_creation = instances::lock_for_recovery(i.uuid);
+  if (!before_creation) return before_creation.error();
+  const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
+  if (!now || now->generation != i.generation ||
+      (now->owner == ctx.server().self() && !awaits_promotion(*now)))
+    return fail(errc::conflict, "the instance has already failed over, or was moved or deleted");
   const auto& data_dir = ctx.server().data_dir();
   const auto store = find_store(ctx, i.head.id);
   if (!store) return fail(errc::changed, "the replica of the instance is no longer on this member");
@@ -297,7 +307,7 @@ namespace {
 /// instance may be moving to this member.
 bool is_in_use(const std::string& store) {
   constexpr std::time_t used_for_s = 900;
-  struct stat about{};
+  struct stat about {};
   return ::stat(store.c_str(), &about) == 0 && std::time(nullptr) - about.st_mtime < used_for_s;
 }
 

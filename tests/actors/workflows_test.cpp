@@ -81,6 +81,13 @@ BOOST_AUTO_TEST_CASE(replica_member_refuses_a_sync_from_a_former_owner) {
   BOOST_CHECK((taken.error() == failure{errc::conflict, "The instance belongs to another member now"}));
 }
 
+BOOST_AUTO_TEST_CASE(owner_refuses_to_open_a_replica_over_its_own_instance) {
+  const auto i = launch("web", n2);
+  const auto opened = n1.peers.call(by, row_of(n2), replicas::calls::open_replica{rpc::ref_of(i), 1});
+  BOOST_REQUIRE(!opened);
+  BOOST_CHECK(opened.error().code == errc::conflict);
+}
+
 BOOST_AUTO_TEST_CASE(member_without_a_replica_describes_none) {
   const auto i = launch("web", n1);
   const auto description = n1.peers.call(by, row_of(n3), replicas::calls::describe_replica{rpc::ref_of(i)});

@@ -81,5 +81,27 @@ class FailoverOrder(ProtectedCluster):
         self.assertEqual(self.where("waiting")[0], "n3")
 
 
+class OverlappingFailovers(ProtectedCluster):
+    def test_overlapping_promotions_keep_the_files(self):
+        self.configure({"cluster.healing_suspended": "true"})
+        names = [f"c{n}" for n in range(8)]
+        for name in names:
+            self.launch(name, "n3")
+            self.shell(name, "hostname >/kept")
+            self.api.done("PATCH", f"/1.0/instances/{name}", {"config": PROTECTED})
+        wait_for(lambda: set(names) <= {one["name"] for one in self.api.done("GET", "/internal/overview")["replicas"] if one["age_ms"] is not None}, 60, 0.3)
+        self.power_off("n3")
+        wait_for(lambda: self.member_status("n3") == "Offline", 60, 0.2)
+        for member in self.cluster.members[:2] * 4:
+            member.unix(60).ask("POST", "/1.0/cluster/members/n3/state", {"action": "evacuate", "mode": "heal"})
+            time.sleep(0.03)
+        wait_for(lambda: not any(m.unix().done("GET", "/1.0/operations").get("running") for m in self.cluster.members[:2]), 90, 0.2)
+        for name in names:
+            self.wait_runs_elsewhere(name, "n3")
+            self.assertEqual(self.shell(name, "cat /kept"), name)
+        for member in self.cluster.members[:2]:
+            self.assertNotIn("files have not arrived", member.log_text())
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -13,6 +13,7 @@
 #include "storage/threads/shared_map.hpp"
 
 #include <filesystem>
+#include <sys/stat.h>
 
 namespace muster::instances {
 
@@ -39,6 +40,12 @@ std::vector<host_device> survey_devices(const state_view& s, member_id self,
   return all;
 }
 
+/// QEMU runs without root privileges.
+bool may_vms_open_kvm() {
+  struct stat node {};
+  return ::stat("/dev/kvm", &node) == 0 && (node.st_mode & (S_IWGRP | S_IWOTH)) != 0;
+}
+
 /// Returns the processor that KVM offers, and asks QEMU again only after QEMU has been replaced.
 /// After a failure, `last` stays in force, so that the baseline does not rise above what this
 /// member supports.
@@ -46,7 +53,7 @@ host_cpu survey_cpu(const instances_settings& with, const host_cpu& last) {
   static storage::shared_map<std::filesystem::file_time_type, cpu_probe_cache> known;
   std::error_code missing;
   const auto installed = std::filesystem::last_write_time(vms::qemu_program, missing);
-  if (missing || !std::filesystem::exists("/dev/kvm", missing) || !vms::check_qemu()) return {};
+  if (missing || !may_vms_open_kvm() || !vms::check_qemu()) return {};
   auto cache = known.get(installed);
   if (!cache.is_probe_due(with.now())) return cache.cpu().value_or(last);
   const auto text = box::output_of(box::probe_cpu{"kvm"}, std::chrono::seconds(30));

@@ -149,6 +149,11 @@ class InstanceExtensions(HostsTest):
         self.api.done("PUT", "/1.0/instances/c1", {"restore": "ready"})
         self.assertEqual(self.api.done("GET", container.url("/state"))["status"], "Running")
 
+    def test_every_command_runs_exactly_once_while_calls_are_intercepted(self):
+        self.start({"security.syscalls.intercept.mknod": "true"})
+        for n in range(60):
+            self.assertEqual(run_in(self.api, "c1", "sh", "-c", f"echo >>/runs; mknod /zero{n} c 1 5 && wc -l </runs"), (0, f"{n + 1}\n"))
+
     def test_the_oom_priority_changes_while_the_container_runs(self):
         self.start({"limits.memory.oom_priority": "0100"})
         for now, then in (("100", "500"), ("500", ""), ("0", "")):

@@ -46,12 +46,15 @@ void forward_signal(int number, siginfo_t* how, void*) {
     received_early = wanted;
 }
 
+std::vector<int> forwarded_signals() {
+  return {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGWINCH, SIGRTMIN};
+}
+
 void install_signal_forwarding() {
-  struct sigaction by{};
+  struct sigaction by {};
   by.sa_sigaction = forward_signal;
   by.sa_flags = SA_SIGINFO;
-  for (const int s : {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGWINCH, SIGRTMIN})
-    ::sigaction(s, &by, nullptr);
+  for (const int s : forwarded_signals()) ::sigaction(s, &by, nullptr);
 }
 
 struct command_line {
@@ -107,6 +110,42 @@ void forward_terminal_size(lxc_container& lxc) {
   ::_exit(0);
 }
 
+struct gated_command {
+  command_line* line;
+  int gate[2]{-1, -1};  ///< a pipe that carries one byte if the command may run
+};
+
+int run_when_allowed(void* argument) {
+  const auto& command = *static_cast<gated_command*>(argument);
+  ::close(command.gate[1]);
+  // The inherited handler would swallow a signal that is meant for the command.
+  for (const int s : forwarded_signals()) (void)::signal(s, SIG_DFL);
+  if (received_early != 0) ::kill(::getpid(), received_early);
+  char byte = 0;
+  const bool may_run = TEMP_FAILURE_RETRY(::read(command.gate[0], &byte, 1)) == 1;
+  return may_run ? run_command(command.line) : 1;
+}
+
+/// Starts the command in the container, and sets `attached`. If the container intercepts system
+/// calls, liblxc occasionally fails after it has created the process. That process runs the command
+/// only after a success, so a retry cannot run the command twice.
+bool attach_command(lxc_container& lxc, command_line& line, const lxc_attach_options_t& how) {
+  constexpr int attempts_max = 8;
+  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+    gated_command command{&line};
+    if (::pipe2(command.gate, O_CLOEXEC) != 0) return false;
+    auto options = how;
+    // If the container is stopping, liblxc can return 0 without having created a process.
+    const bool has_started =
+        lxc.attach(&lxc, run_when_allowed, &command, &options, &attached) == 0 && attached > 0 &&
+        ::write(command.gate[1], "1", 1) == 1;
+    for (const int fd : command.gate) ::close(fd);
+    if (has_started) return true;
+    if (!lxc.is_running(&lxc)) break;
+  }
+  return false;
+}
+
 }  // namespace
 
 int run_in_container(const box::exec& request) {
@@ -145,8 +184,7 @@ int run_in_container(const box::exec& request) {
   auto cwd = request.cwd;
   how.initial_cwd = cwd.data();
   install_signal_forwarding();
-  // If the container is stopping, liblxc can return 0 without having created a process.
-  if (lxc->attach(lxc.get(), run_command, &line, &how, &attached) != 0 || attached <= 0)
+  if (!attach_command(*lxc, line, how))
     return report_not_runnable("the command could not be started in the container");
   if (received_early != 0) ::kill(attached, received_early);
   // Kill a health check's process group before reaping the check, while the group's id cannot be

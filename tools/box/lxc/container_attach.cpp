@@ -51,7 +51,7 @@ std::vector<int> forwarded_signals() {
 }
 
 void install_signal_forwarding() {
-  struct sigaction by {};
+  struct sigaction by{};
   by.sa_sigaction = forward_signal;
   by.sa_flags = SA_SIGINFO;
   for (const int s : forwarded_signals()) ::sigaction(s, &by, nullptr);
@@ -66,7 +66,6 @@ struct command_line {
 /// Executes the user's command. liblxc calls this function inside the container.
 int run_command(void* argument) {
   auto& line = *static_cast<command_line*>(argument);
-  ::prctl(PR_SET_PDEATHSIG, SIGKILL);  // killing the helper must kill the command
   if (line.is_probe) ::setsid();
   if (line.with_terminal) {
     ::setsid();
@@ -117,10 +116,13 @@ struct gated_command {
 
 int run_when_allowed(void* argument) {
   const auto& command = *static_cast<gated_command*>(argument);
+  ::prctl(PR_SET_PDEATHSIG, SIGKILL);  // killing the helper must kill the command
   ::close(command.gate[1]);
   // The inherited handler would swallow a signal that is meant for the command.
-  for (const int s : forwarded_signals()) (void)::signal(s, SIG_DFL);
-  if (received_early != 0) ::kill(::getpid(), received_early);
+  for (const int s : forwarded_signals()) {
+    (void)::signal(s, SIG_DFL);
+    if (received_early == s) ::kill(::getpid(), s);
+  }
   char byte = 0;
   const bool may_run = TEMP_FAILURE_RETRY(::read(command.gate[0], &byte, 1)) == 1;
   return may_run ? run_command(command.line) : 1;

@@ -42,7 +42,7 @@ std::vector<host_device> survey_devices(const state_view& s, member_id self,
 
 /// QEMU runs without root privileges.
 bool may_vms_open_kvm() {
-  struct stat node {};
+  struct stat node{};
   return ::stat("/dev/kvm", &node) == 0 && (node.st_mode & (S_IWGRP | S_IWOTH)) != 0;
 }
 

@@ -243,7 +243,7 @@ result<string_map> make_on_file(const pool_request& w) {
 }
 
 bool is_on_btrfs(const std::string& folder) {
-  struct statfs s {};
+  struct statfs s{};
   return ::statfs(folder.c_str(), &s) == 0 &&
          static_cast<std::uint64_t>(s.f_type) == BTRFS_SUPER_MAGIC;
 }

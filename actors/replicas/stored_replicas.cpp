@@ -307,7 +307,7 @@ namespace {
 /// instance may be moving to this member.
 bool is_in_use(const std::string& store) {
   constexpr std::time_t used_for_s = 900;
-  struct stat about {};
+  struct stat about{};
   return ::stat(store.c_str(), &about) == 0 && std::time(nullptr) - about.st_mtime < used_for_s;
 }
 

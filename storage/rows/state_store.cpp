@@ -234,7 +234,7 @@ private:
     return row;
   }
   template <class Key, class Value>
-  std::optional<Value> in_memory(past_values<Key, Value> fresh_rows::*part, const Key& key) const {
+  std::optional<Value> in_memory(past_values<Key, Value> fresh_rows::* part, const Key& key) const {
     const std::lock_guard guard(content_->lock);
     const fresh_rows* const from_the_top[] = {layers_.fresh.get(), layers_.leaving.get()};
     for (const auto* layer : from_the_top)
@@ -243,7 +243,7 @@ private:
     return std::nullopt;
   }
   template <class Key, class Value>
-  void keep(past_values<Key, Value> fresh_rows::*part, const Key& key, const Value& value) const {
+  void keep(past_values<Key, Value> fresh_rows::* part, const Key& key, const Value& value) const {
     const std::lock_guard guard(content_->lock);
     if (layers_.fresh != content_->layers.fresh || layers_.fresh->kept >= kept_max) return;
     ((*layers_.fresh).*part).keep(key, value);

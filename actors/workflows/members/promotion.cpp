@@ -134,6 +134,8 @@ status promote_replica(const context& ctx, const caller& by, assessed what, cons
     if (first_error)
       first_error = fail(opened.error().code,
                          "Cannot open the replica on " + on.name + ": " + opened.error().detail);
+    const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
+    if (!now || now->generation != i.generation) return first_error;  // another promotion has won
     failed.insert(from->on);
     auto again = assess(ctx, *s, {i}, how.assumed);
     if (!again) return first_error;

@@ -227,7 +227,9 @@ status open_sync(const std::string& store, const std::string& directory, std::ui
   const auto whole = directory + "/" + arrived_name;
   const auto unfinished = whole + ".new";
   std::error_code failed;
-  for (const auto& earlier : {whole, unfinished}) storage::remove_tree(earlier, failed);
+  storage::remove_tree(unfinished, failed);
+  // Rename the files of an earlier attempt first, so that a partial removal cannot look complete.
+  if (::rename(whole.c_str(), unfinished.c_str()) == 0) storage::remove_tree(unfinished, failed);
   fs::create_directories(unfinished + "/snapshots", failed);
   const auto lay = [&](const std::string& part, const std::string& to) {
     return storage::clone_directory(store + "/" + part, unfinished + "/" + to);

@@ -92,7 +92,9 @@ status open_mirror(const std::string& store, const std::string& directory, std::
   const auto whole = directory + "/" + arrived_name;
   const auto unfinished = whole + ".new";
   std::error_code failed;
-  for (const auto& earlier : {whole, unfinished}) fs::remove_all(earlier, failed);
+  fs::remove_all(unfinished, failed);
+  // Rename the files of an earlier attempt first, so that a partial removal cannot look complete.
+  if (::rename(whole.c_str(), unfinished.c_str()) == 0) fs::remove_all(unfinished, failed);
   fs::create_directories(unfinished + "/snapshots", failed);
   const auto pool = fs::path(store).parent_path().parent_path().filename().string();
   if (auto noted = storage::write_file_durably(unfinished + in_mirror_name, pool); !noted)

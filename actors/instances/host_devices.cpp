@@ -40,13 +40,13 @@ std::vector<host_device> survey_devices(const state_view& s, member_id self,
   return all;
 }
 
-/// QEMU runs without root privileges.
+/// Returns whether QEMU, which runs without root privileges, may open /dev/kvm.
 bool may_vms_open_kvm() {
   struct stat node{};
   return ::stat("/dev/kvm", &node) == 0 && (node.st_mode & (S_IWGRP | S_IWOTH)) != 0;
 }
 
-/// Returns the processor that KVM offers, and asks QEMU again only after QEMU has been replaced.
+/// Returns the processor that KVM offers. A successful probe is cached until QEMU is replaced.
 /// After a failure, `last` stays in force, so that the baseline does not rise above what this
 /// member supports.
 host_cpu survey_cpu(const instances_settings& with, const host_cpu& last) {

@@ -19,7 +19,7 @@ void transaction::begin(log_index at, std::uint64_t stamp_ms) {
 
 row_ptr transaction::get(const row_key& key) const {
   if (const auto own = changes_.rows.find(key); own != changes_.rows.end()) return own->second;
-  if (key.where == table::event) return base_.get(key);  // many are read, and each only once
+  if (key.where == table::event) return base_.get(key);  // rarely read twice, so not cached
   if (const auto seen = read_.find(key); seen != read_.end()) return seen->second;
   return read_.emplace(key, base_.get(key)).first->second;
 }

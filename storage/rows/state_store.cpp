@@ -221,7 +221,7 @@ public:
   log_index applied() const override { return at_; }
 
 private:
-  /// Once the history is full, each new event makes the oldest event be read and dropped. Events
+  /// Reads an event through a cursor, because a full history drops its events in order. Events
   /// are not cached, so that they leave room for rows that are read repeatedly.
   row_ptr read_event(const row_key& key) const {
     auto cursor = idle_cursor_.exchange(nullptr);

@@ -145,7 +145,7 @@ BOOST_AUTO_TEST_CASE(group_keys_choose_the_cpu_model_and_its_flags) {
   BOOST_TEST(!is_cpu_flag_list("avx -device x"));
 }
 
-BOOST_AUTO_TEST_CASE(failed_cpu_probe_is_repeated_after_ten_minutes_and_a_successful_probe_never) {
+BOOST_AUTO_TEST_CASE(only_a_failed_cpu_probe_is_repeated_after_ten_minutes) {
   using namespace std::chrono_literals;
   instances::cpu_probe_cache cache;
   const instances::cpu_probe_cache::time_point start;

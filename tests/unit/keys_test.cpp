@@ -96,7 +96,7 @@ BOOST_AUTO_TEST_CASE(values_are_checked_not_only_names) {
     BOOST_TEST(!check_instance_config(bad).ok(), bad.begin()->first);
 }
 
-BOOST_AUTO_TEST_CASE(sync_interval_that_earlier_releases_would_ignore_is_refused_for_them) {
+BOOST_AUTO_TEST_CASE(mixed_version_cluster_refuses_a_sync_interval_below_five_seconds) {
   BOOST_TEST(!check_known_to_earlier_releases({{"cluster.replicas.interval", "4s"}}).ok());
   BOOST_TEST(check_known_to_earlier_releases({{"cluster.replicas.interval", "5s"}}).ok());
 }

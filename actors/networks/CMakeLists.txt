@@ -13,7 +13,7 @@ muster_library(muster_networks
           drivers/overlay_uplink.cpp drivers/overlay_tunnel.cpp drivers/dhcp.cpp drivers/dns_relay.cpp drivers/host_settings.cpp drivers/stale_connections.cpp
           host/host_job.cpp host/host_survey.cpp host/overlay_host.cpp host/other_firewalls.cpp host/shared_addresses.cpp host/instance_reservations.cpp host/tunnel_watch.cpp
           host/server_warnings.cpp drivers/nested_ports.cpp
-          encryption/key_pair.cpp encryption/wireguard.cpp health/health_watch.cpp logs/acl_log.cpp
+          encryption/key_pair.cpp encryption/wireguard.cpp health/health_watch.cpp logs/acl_log.cpp logs/log_files.cpp
           zones/zone_hosts.cpp zones/zone_server.cpp zones/nsd_process.cpp instance_rules.cpp
           drivers/overlay_edge.cpp drivers/overlay_peers.cpp uplinks/edge.cpp uplinks/uplink_port.cpp uplinks/gateway_lease.cpp uplinks/gateway_selector.cpp
           bgp/announcements.cpp bgp/bird_process.cpp bgp/bgp_job.cpp drivers/created_ports.cpp

@@ -8,6 +8,7 @@
 #include "actors/networks/host/tunnel_watch.hpp"
 #include "actors/networks/instance_rules.hpp"
 #include "actors/networks/logs/acl_log.hpp"
+#include "actors/networks/logs/log_files.hpp"
 #include "actors/networks/rules/dnsmasq_arguments.hpp"
 #include "actors/networks/warning_types.hpp"
 #include "actors/networks/zones/zone_server.hpp"
@@ -30,17 +31,6 @@ bool is_host_warning(const warning& stored) {
   return stored.type == listeners_missing || stored.type == route_missing ||
          stored.type == routes_missing ||
          (stored.type == rules_missing && stored.about.where != table::network);
-}
-
-/// Returns whether the project has an ACL. Any ACL can lead to logging, by a rule or by the default
-/// action of a NIC.
-bool has_any_acl(const state_view& s, project_id home) {
-  bool is_found = false;
-  s.each(table::network_acl, home, [&](const object&) {
-    is_found = true;
-    return false;
-  });
-  return is_found;
 }
 
 class host_job final : public job {
@@ -67,6 +57,7 @@ public:
       is_reported = reconcile_host(*me, request, networks, found);
       reconcile_instances(*me, request, found);
       log_.listen_in(logging_namespaces(*me, networks));
+      if (request.is_periodic && request.is_confirmed) reconcile_logs();
     }
     is_reported =
         is_reported && warnings_.report(access_, *me, request.may_write, is_host_warning, found);
@@ -166,6 +157,19 @@ private:
       found[{rules_missing, instance}] = why;
   }
 
+  void reconcile_logs() {
+    const auto files = list_log_files(access_.data_dir);
+    const auto me = access_.acting();
+    if (!me) return;
+    std::set<std::string> errors;
+    for (const auto& file : files)
+      if (const auto done = reconcile_log_file(*me->view, file); !done)
+        errors.insert(done.error().detail);
+    for (const auto& error : errors)
+      if (!reported_log_errors_.contains(error)) access_.log(error);
+    reported_log_errors_ = std::move(errors);
+  }
+
   /// Returns the network namespaces in which an ACL rule or a default action may log packets.
   std::map<log_namespace, std::uint64_t> logging_namespaces(const acting_member& me,
                                                             const std::vector<network>& networks) {
@@ -189,6 +193,7 @@ private:
   instance_reservations places_;
   instance_rules instance_rules_;
   acl_log log_;
+  std::set<std::string> reported_log_errors_;
   server_warnings server_warnings_;
   tunnel_watch tunnels_;
   warning_reporter warnings_;

@@ -1,10 +1,9 @@
 #include "actors/networks/logs/acl_log.hpp"
 
+#include "actors/networks/logs/log_files.hpp"
 #include "actors/networks/logs/packet_line.hpp"
 #include "actors/networks/rules/nft_text.hpp"
-#include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
-#include "storage/identity.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>
@@ -13,8 +12,6 @@
 #include <ctime>
 #include <deque>
 #include <fcntl.h>
-#include <filesystem>
-#include <fstream>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_log.h>
 #include <linux/netlink.h>
@@ -23,20 +20,15 @@
 #include <sched.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include <utility>
 #include <vector>
 
 namespace muster::networks {
 
 namespace {
 
-/// Size at which an ACL's log file is rotated; one older file is kept.
-constexpr std::size_t file_bytes_max = 1u << 20;
 /// Bytes copied from each logged packet: enough for the headers.
 constexpr std::uint32_t packet_bytes = 96;
-
-std::string log_file(const std::string& data_dir, project_id home, const std::string& acl) {
-  return data_dir + paths::network_logs + "/" + std::to_string(home.value) + "." + acl;
-}
 
 /// Sends an nflog configuration message with one attribute to the kernel.
 template <class Value>
@@ -98,14 +90,6 @@ std::string time_now() {
   return text;
 }
 
-void append_line(const std::string& file, const std::string& line) {
-  std::error_code none;
-  std::filesystem::create_directory(std::filesystem::path(file).parent_path(), none);
-  if (std::filesystem::file_size(file, none) > file_bytes_max && !none)
-    std::filesystem::rename(file, file + ".before", none);
-  std::ofstream(file, std::ios::app) << line;
-}
-
 /// Appends one logged packet to its ACL's log file, given the netlink attributes that follow the
 /// message header.
 void log_packet(const std::string& data_dir, project_id home, std::string_view attributes) {
@@ -121,7 +105,7 @@ void log_packet(const std::string& data_dir, project_id home, std::string_view a
     attributes.remove_prefix(std::min<std::size_t>(NLA_ALIGN(a.nla_len), attributes.size()));
   }
   if (const auto p = parse_logged(prefix, packet))
-    append_line(log_file(data_dir, home, p->acl), line_of(*p, time_now()));
+    append_to_log(data_dir, home, p->acl, line_of(*p, time_now()));
 }
 
 void read_log_messages(const std::string& data_dir, project_id home, int from) {
@@ -171,14 +155,6 @@ void acl_log::listen_in(const std::map<log_namespace, std::uint64_t>& places) {
       for (std::size_t i = 1; i < all.size(); ++i)
         if (all[i].revents != 0) read_log_messages(data_dir, (*sockets)[i - 1].home, all[i].fd);
   });
-}
-
-std::string read_acl_log(const std::string& data_dir, project_id home, const std::string& acl) {
-  const auto file = log_file(data_dir, home, acl);
-  constexpr std::size_t most = 2 * file_bytes_max;
-  const auto before = storage::read_file(file + ".before", most);
-  const auto now = storage::read_file(file, most);
-  return (before ? *before : std::string{}) + (now ? *now : std::string{});
 }
 
 }  // namespace muster::networks

@@ -35,7 +35,4 @@ private:
   std::thread reader_;
 };
 
-/// Returns this server's log of an ACL, oldest entry first.
-std::string read_acl_log(const std::string& data_dir, project_id home, const std::string& acl);
-
 }  // namespace muster::networks

@@ -8,7 +8,7 @@
 namespace muster::networks {
 
 struct logged_packet {
-  std::string acl;  ///< name of the ACL; "-" if no rule matched
+  std::string acl;  ///< id of the ACL; "-" if no rule matched
   std::string action;
   std::string protocol;  ///< icmp4, icmp6, tcp, udp, or a number
   std::string source;
@@ -18,7 +18,7 @@ struct logged_packet {
 };
 
 /// Parses a logged packet.
-/// @param prefix the rule's log prefix, such as "web ingress 0 allow "
+/// @param prefix the rule's log prefix, such as "12 ingress 0 allow "
 /// @param packet the packet, starting at its IP header
 std::optional<logged_packet> parse_logged(std::string_view prefix, std::string_view packet);
 /// Formats the packet for clients, as a JSON object whose values are all strings.

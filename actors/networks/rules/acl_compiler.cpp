@@ -179,7 +179,7 @@ private:
     for (std::size_t i = 0; i < rules.size(); ++i) {
       const auto& rule = rules[i];
       if (!rule.is_enabled || rule.action != action) continue;
-      const auto log = log_statement(acl, which, std::to_string(i),
+      const auto log = log_statement(std::to_string(parsed.id.value), which, std::to_string(i),
                                      rule.is_stateless ? "allow-stateless" : name_of(action));
       const auto mark =
           rule.is_stateless && dialect_.marks_stateless

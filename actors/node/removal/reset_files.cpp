@@ -39,7 +39,7 @@ bool goes(const std::string& name, aside what) {
       "identity",  "identity.made", "raft",        "raft.made",        "state",
       "condemned", "cluster.crt",   "cluster.key", "cluster.next.crt", "cluster.next.key",
       "join",      "join.accepted", "before-join", notice_file,        "containers",
-      "logs",      "applied"};
+      "logs",      "applied",       "network-logs"};
   static const std::vector<std::string>
       stays{"server.crt",    "server.key", "server.ca", "ca.crl", making,     mark_file,
             "unix.socket",   "incus.pid",  "number",    "clock",  "made",     "storage-pools",

@@ -116,6 +116,7 @@ std::optional<acl_action> parse_acl_action(std::string_view text) {
 
 result<parsed_acl> parse_acl(const network_acl& acl) {
   parsed_acl parsed;
+  parsed.id = acl.head.id;
   for (const auto& [direction, rules, to] : {std::tuple{"ingress", &acl.ingress, &parsed.ingress},
                                              std::tuple{"egress", &acl.egress, &parsed.egress}})
     for (const auto& rule : *rules) {

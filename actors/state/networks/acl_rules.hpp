@@ -39,6 +39,7 @@ struct parsed_rule {
 struct parsed_acl {
   std::vector<parsed_rule> ingress;
   std::vector<parsed_rule> egress;
+  object_id id{};
 };
 
 /// Parses the rules of an ACL. Does not check that the address sets and ACLs that they name exist.

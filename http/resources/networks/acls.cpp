@@ -1,6 +1,6 @@
 #include "actors/state/networks/acls.hpp"
 
-#include "actors/networks/logs/acl_log.hpp"
+#include "actors/networks/logs/log_files.hpp"
 #include "actors/node/node.hpp"
 #include "http/reports/calls.hpp"
 #include "http/resources/networks/named_objects.hpp"
@@ -99,13 +99,12 @@ const object_kind<address_set> set_kind{
         }};
 
 /// Responds with an ACL's log.
-
 response show_log(api& a, const request& r, const state_view& s) {
   const auto at = scope_of_rules(s, r);
   const auto name = r.found.at("name");
-  if (!at || !s.find(table::network_acl, at->within, name))
-    return error(404, "Network ACL not found");
-  auto text = networks::read_acl_log(a.server().data_dir(), at->within, name);
+  const auto id = at ? s.find(table::network_acl, at->within, name) : std::nullopt;
+  if (!id) return error(404, "Network ACL not found");
+  auto text = networks::read_acl_log(a.server().data_dir(), at->within, *id);
   for (const auto& more :
        a.work().query_others(s, reports::read_acl_log{api::project_asked(r), name}))
     text += more.data;
@@ -135,9 +134,8 @@ void add_acl_routes(router& routes, api& a) {
     of_project.query["project"] = r.project;
     const auto view = a.server().local_view();
     const auto at = scope_of_rules(*view, of_project);
-    return rpc::bulk{at && view->find(table::network_acl, at->within, r.acl)
-                         ? networks::read_acl_log(a.server().data_dir(), at->within, r.acl)
-                         : ""};
+    const auto id = at ? view->find(table::network_acl, at->within, r.acl) : std::nullopt;
+    return rpc::bulk{id ? networks::read_acl_log(a.server().data_dir(), at->within, *id) : ""};
   });
   add_named_objects(routes, a, acl_kind, "/1.0/network-acls");
   add_named_objects(routes, a, set_kind, "/1.0/network-address-sets");

@@ -74,7 +74,8 @@ def new_rules(user):
     def rule(port, peer_field):
         peer = {peer_field: "$" + user.need("address-set").name} if user.chance(0.2) else {}
         action = user.choose("allow", "allow", "allow", "drop", "reject")
-        return {"action": action, "state": "enabled", "protocol": "tcp", "destination_port": str(port), **peer}
+        state = "logged" if peer_field == "source" else "enabled"
+        return {"action": action, "state": state, "protocol": "tcp", "destination_port": str(port), **peer}
     return {direction: [rule(port, peer_field) for port in (SERVICE_PORT, PRIVATE_PORT) if user.chance(0.5)]
             for direction, peer_field in (("ingress", "source"), ("egress", "destination"))}
 

@@ -91,6 +91,8 @@ result<rpc::bulk> serve(const context& ctx, const incoming& from, const calls::l
 
 status serve(const context& ctx, const incoming&, const calls::open_replica& r) {
   const auto i = find_instance(ctx, r.of);
+  if (i && r.generation != 0 && r.generation < i->generation)
+    return fail(errc::conflict, "the instance has already failed over or was moved");
   return i ? open_replica(ctx, *i, r.number) : i.error();
 }
 

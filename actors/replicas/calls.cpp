@@ -13,7 +13,8 @@ MUSTER_MESSAGE(replicas::calls::describe_replica, DescribeReplica, (of, Of), (st
 MUSTER_MESSAGE(replicas::calls::receive_sync, ReceiveSync, (of, Of), (pool, Pool), (bytes, Bytes),
                (age, Age))
 MUSTER_MESSAGE(replicas::calls::list_replica, ListReplica, (of, Of), (pool, Pool), (seeds, Seeds))
-MUSTER_MESSAGE(replicas::calls::open_replica, OpenReplica, (of, Of), (number, Number))
+MUSTER_MESSAGE(replicas::calls::open_replica, OpenReplica, (of, Of), (number, Number),
+               (generation, Generation))
 MUSTER_PART(replicas::calls::unchanged_replica, (of, Of), (generation, Generation),
             (number, Number))
 MUSTER_MESSAGE(replicas::calls::confirm_replicas, ConfirmReplicas, (replicas, Replicas), (age, Age))

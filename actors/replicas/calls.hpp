@@ -81,6 +81,7 @@ struct prepare_failover {
 struct open_replica {
   rpc::object_ref of{};
   std::uint64_t number = 0;
+  std::uint64_t generation = 0;  ///< of the instance, as the caller knows it; 0 from older releases
 };
 
 }  // namespace muster::replicas::calls

@@ -14,7 +14,7 @@ struct ReplicaDescription { isComplete @0 :Bool; generation @1 :UInt64; tree @2 
 struct DescribeReplica { of @0 :Rpc.ObjectRef; still @1 :UInt64; age @2 :DataAge; }
 struct ReceiveSync { of @0 :Rpc.ObjectRef; pool @1 :Text; bytes @2 :UInt64; age @3 :DataAge; }
 struct ListReplica { of @0 :Rpc.ObjectRef; pool @1 :Text; seeds @2 :Text; }
-struct OpenReplica { of @0 :Rpc.ObjectRef; number @1 :UInt64; }
+struct OpenReplica { of @0 :Rpc.ObjectRef; number @1 :UInt64; generation @2 :UInt64; }
 struct UnchangedReplica { of @0 :UInt64; generation @1 :UInt64; number @2 :UInt64; }
 struct ConfirmReplicas { replicas @0 :List(UnchangedReplica); age @1 :DataAge; }
 struct ConfirmedReplicas { accepted @0 :List(UInt64); clockMs @1 :UInt64; }

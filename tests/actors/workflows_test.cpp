@@ -88,6 +88,14 @@ BOOST_AUTO_TEST_CASE(owner_refuses_to_open_a_replica_over_its_own_instance) {
   BOOST_CHECK(opened.error().code == errc::conflict);
 }
 
+BOOST_AUTO_TEST_CASE(member_refuses_to_open_a_replica_for_an_earlier_generation) {
+  const auto i = launch("web", n1);
+  BOOST_REQUIRE(workflows::relocate_or_stay(n1.ctx, by, i, row_of(n2)).ok());
+  const auto opened = n1.peers.call(by, row_of(n3), replicas::calls::open_replica{rpc::ref_of(i), 1, i.generation});
+  BOOST_REQUIRE(!opened);
+  BOOST_CHECK((opened.error() == failure{errc::conflict, "the instance has already failed over or was moved"}));
+}
+
 BOOST_AUTO_TEST_CASE(member_without_a_replica_describes_none) {
   const auto i = launch("web", n1);
   const auto description = n1.peers.call(by, row_of(n3), replicas::calls::describe_replica{rpc::ref_of(i)});

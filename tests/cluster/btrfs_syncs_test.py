@@ -204,6 +204,16 @@ class BtrfsSyncs(SyncHelperTest):
         self.check_like_source(store, 1)
         self.assertNotEqual(self.box("openSync", store, there, "2").returncode, 0)
 
+    def test_a_failure_to_open_a_replica_again_keeps_the_prepared_files(self) -> None:
+        store, there = f"{self.replica}/{STORE}", f"{self.replica}/containers/i7"
+        self.done("receiveSync", store, "1", data=self.make_sync(1))
+        for _ in range(2):
+            self.done("openSync", store, there, "1")
+        run("btrfs", "subvolume", "delete", f"{store}/round-1-1")
+        self.assertNotEqual(self.box("openSync", store, there, "1").returncode, 0)
+        self.assertEqual([name for name in os.listdir(there) if name.startswith("arrived")], ["arrived"])
+        run("diff", "--recursive", "--brief", self.live[0], f"{there}/arrived/upper")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -134,12 +134,13 @@ status send_final_sync(const context& ctx, const caller& by, const instance& i, 
   // Check again, because a volume backup may have started meanwhile.
   if (auto may = check_volumes_movable(ctx, i, to); !may) return may;
   instances::transfer_request transfer{i, "", true, to.id(), {}, is_there};
-  transfer.bring = [&ctx, by, key = key_of(i), to, go]() -> result<string_map> {
+  transfer.bring = [&ctx, by, key = key_of(i), generation = i.generation, to,
+                    go]() -> result<string_map> {
     const auto last =
         replicas::sync_for_move(ctx, by, key, to, replicas::move_sync_phase::final_sync);
     if (!last) return last.error();
     if (auto laid = ctx.peers().call(
-            by, to, replicas::calls::open_replica{{key.project, key.id}, last->number});
+            by, to, replicas::calls::open_replica{{key.project, key.id}, last->number, generation});
         !laid)
       return laid.error();
     mark_volumes_moving(ctx, go, last->volumes);

@@ -73,7 +73,7 @@ void warn_of_loss(const context& ctx, const caller& by, const state_view& s, con
 status open_replica_on(const context& ctx, const caller& by, const instance& i, const member& on,
                        std::uint64_t sync) {
   if (on.id() == ctx.server().self()) return replicas::open_replica(ctx, i, sync);
-  return ctx.peers().call(by, on, replicas::calls::open_replica{rpc::ref_of(i), sync},
+  return ctx.peers().call(by, on, replicas::calls::open_replica{rpc::ref_of(i), sync, i.generation},
                           {.reuses_connection = true});
 }
 

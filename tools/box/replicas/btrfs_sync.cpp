@@ -224,21 +224,14 @@ status open_sync(const std::string& store, const std::string& directory, std::ui
     return fail(errc::changed, "the replica was updated by another sync in the meantime");
   const auto data_dir = data_dir_above(directory);
   if (auto laid = install_volumes(store, *note, data_dir); !laid) return laid;
-  const auto whole = directory + "/" + arrived_name;
-  const auto unfinished = whole + ".new";
-  std::error_code failed;
-  storage::remove_tree(unfinished, failed);
-  // Rename the files of an earlier attempt first, so that a partial removal cannot look complete.
-  if (::rename(whole.c_str(), unfinished.c_str()) == 0) storage::remove_tree(unfinished, failed);
-  fs::create_directories(unfinished + "/snapshots", failed);
-  const auto lay = [&](const std::string& part, const std::string& to) {
-    return storage::clone_directory(store + "/" + part, unfinished + "/" + to);
-  };
-  for (const auto& uuid : note->snapshots)
-    if (auto cloned = lay(snapshot_part(uuid), "snapshots/" + uuid); !cloned) return cloned;
-  if (auto cloned = lay(instance_part(*note), note->dir); !cloned) return cloned;
-  if (::rename(unfinished.c_str(), whole.c_str()) != 0) return creation_failure(whole);
-  return storage::sync_directory(directory);
+  return prepare_arrival(directory, [&](const std::string& target) {
+    const auto clone = [&](const std::string& part, const std::string& name) {
+      return storage::clone_directory(store + "/" + part, target + "/" + name);
+    };
+    for (const auto& uuid : note->snapshots)
+      if (auto cloned = clone(snapshot_part(uuid), "snapshots/" + uuid); !cloned) return cloned;
+    return clone(instance_part(*note), note->dir);
+  });
 }
 
 status drop_parts(const std::string& store, const names& all) {

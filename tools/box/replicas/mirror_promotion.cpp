@@ -87,20 +87,12 @@ status open_mirror(const std::string& store, const std::string& directory, std::
   const auto note = load_sync_manifest(store, manifest_name);
   if (!note || note->number != number)
     return fail(errc::changed, "the replica was updated by another sync in the meantime");
-  if (auto noted = storage::write_file_durably(store + opened_name, text_of(*note)); !noted)
-    return noted;
-  const auto whole = directory + "/" + arrived_name;
-  const auto unfinished = whole + ".new";
-  std::error_code failed;
-  fs::remove_all(unfinished, failed);
-  // Rename the files of an earlier attempt first, so that a partial removal cannot look complete.
-  if (::rename(whole.c_str(), unfinished.c_str()) == 0) fs::remove_all(unfinished, failed);
-  fs::create_directories(unfinished + "/snapshots", failed);
   const auto pool = fs::path(store).parent_path().parent_path().filename().string();
-  if (auto noted = storage::write_file_durably(unfinished + in_mirror_name, pool); !noted)
-    return noted;
-  if (std::rename(unfinished.c_str(), whole.c_str()) != 0) return creation_failure(whole);
-  return storage::sync_directory(directory);
+  // If the preparation fails, the manifest of an earlier call must stay with that call's files.
+  const auto prepared = prepare_arrival(directory, [&](const std::string& target) {
+    return storage::write_file_durably(target + in_mirror_name, pool);
+  });
+  return prepared ? storage::write_file_durably(store + opened_name, text_of(*note)) : prepared;
 }
 
 status promote_mirror(const std::string& directory, const std::function<void()>& report) {

@@ -13,6 +13,7 @@
 
 #include <csignal>
 #include <cstring>
+#include <fcntl.h>
 #include <filesystem>
 #include <fstream>
 #include <sys/stat.h>
@@ -100,6 +101,48 @@ result<sync_manifest> accept_sync(const std::string& store, std::uint64_t receiv
   if (auto room = storage::check_room(store, 0); !room) return room.error();
   note->received_ms = received_ms;
   return note;
+}
+
+namespace {
+
+/// Renames `source` to `target`. An earlier `target` ends up at `source`, or at `spare` if the file
+/// system cannot exchange directories atomically.
+status replace_directory(const std::string& source, const std::string& target,
+                         const std::string& spare) {
+  if (::renameat2(AT_FDCWD, source.c_str(), AT_FDCWD, target.c_str(), RENAME_EXCHANGE) == 0)
+    return ok();
+  if (errno != ENOENT && errno != EINVAL) return creation_failure(target);
+  if (::rename(target.c_str(), spare.c_str()) != 0 && errno != ENOENT)
+    return creation_failure(spare);
+  if (::rename(source.c_str(), target.c_str()) == 0) return ok();
+  auto why = creation_failure(target);
+  (void)::rename(spare.c_str(), target.c_str());
+  return why;
+}
+
+}  // namespace
+
+status prepare_arrival(const std::string& directory,
+                       const std::function<status(const std::string&)>& fill) {
+  const auto arrived = directory + "/" + arrived_name;
+  const auto temporary = arrived + ".new";
+  const auto replaced = arrived + ".old";
+  std::error_code failed;
+  for (const auto& leftover : {temporary, replaced}) {
+    storage::remove_tree(leftover, failed);
+    if (failed) return fail(errc::refused, "cannot remove " + leftover + ": " + failed.message());
+  }
+  std::filesystem::create_directories(temporary + "/snapshots", failed);
+  if (failed) return fail(errc::refused, "cannot create " + temporary + ": " + failed.message());
+  auto done = fill(temporary);
+  if (done) done = replace_directory(temporary, arrived, replaced);
+  if (done) {
+    // If the rename is not durable, a crash may bring the earlier files back, so they must stay.
+    if (auto synced = storage::sync_directory(directory); !synced) return synced;
+  }
+  // Nothing reads these directories, so a failure to remove them does not fail this call.
+  for (const auto& leftover : {temporary, replaced}) storage::remove_tree(leftover, failed);
+  return done;
 }
 
 status install_volume_directory(const std::string& incoming, const std::string& there,

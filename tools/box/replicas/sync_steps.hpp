@@ -25,6 +25,12 @@ void record_waiting(const std::string& store, bool waits);
 /// Reads a sync's manifest from stdin, and returns it if that sync may replace the stored sync.
 result<sync_manifest> accept_sync(const std::string& store, std::uint64_t received_ms);
 
+/// Prepares an instance's files for a promotion or move: `fill` writes them to a temporary
+/// directory, which then becomes `arrived` in the instance's `directory`. If `fill` fails, the
+/// files of an earlier call stay, because an overlapping promotion may be about to use them.
+status prepare_arrival(const std::string& directory,
+                       const std::function<status(const std::string&)>& fill);
+
 /// Renames the directory `incoming` to `there`, and records that it belongs to the volume or volume
 /// snapshot `who`.
 status install_volume_directory(const std::string& incoming, const std::string& there,

@@ -92,20 +92,28 @@ result<bool> was_written_since(const std::string& dataset, const std::string& sn
   constexpr int file_system_or_volume = 1 | 4;
   const auto property = "written" + snapshot;
   const auto zpool = zpool_of(dataset);
-  const auto [calls, handle] = session_for(zpool);
-  if (!handle) {
+  const auto session = session_for(zpool);
+  if (!session.handle) {
     const auto written = property_of(dataset, property);
     return written ? result<bool>(*written != "0") : written.error();
   }
   const storage::resource_lock alone("libzfs handle of " + zpool,
                                      std::chrono::steady_clock::now() + command_timeout);
   if (!alone) return fail(errc::timed_out, "Timed out waiting for the ZFS pool " + zpool);
-  void* opened = calls.open_dataset(handle, dataset.c_str(), file_system_or_volume);
-  std::uint64_t bytes = 0;
-  const bool was_read = opened && calls.read_written(opened, property.c_str(), &bytes) == 0;
-  if (opened) calls.close_dataset(opened);
-  if (!was_read) return fail(errc::unavailable, "Failed to read " + property + " of " + dataset);
-  return bytes != 0;
+  const auto bytes = std::make_shared<std::uint64_t>();
+  const auto query = [session, dataset, property, bytes]() -> status {
+    const auto& calls = session.calls;
+    void* opened = calls.open_dataset(session.handle, dataset.c_str(), file_system_or_volume);
+    const bool was_read = opened && calls.read_written(opened, property.c_str(), bytes.get()) == 0;
+    if (opened) calls.close_dataset(opened);
+    return was_read ? ok()
+                    : fail(errc::unavailable, "Failed to read " + property + " of " + dataset);
+  };
+  // After a timeout, the job's title keeps later queries from using the handle at the same time.
+  const auto done =
+      storage::disk_job("querying the ZFS pool " + zpool, query, storage::disk_job::all_descriptors)
+          .wait(command_timeout);
+  return done ? result<bool>(*bytes != 0) : done.error();
 }
 
 }  // namespace muster::zfs

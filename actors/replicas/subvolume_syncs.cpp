@@ -103,12 +103,13 @@ status take_snapshots(const replication_source& r, bool pauses) {
 status drop_snapshots(const replication_source& r, const std::vector<std::string>& names) {
   if (storage::volume_pool_at(r.store))
     return box::run(box::drop_parts{r.store, names}, snapshot_timeout);
-  count_deleted_snapshot(r.store);
-  return change_btrfs_store(r.store, [store = r.store, names] {
+  auto dropped = change_btrfs_store(r.store, [store = r.store, names] {
     for (const auto& name : names)
       if (auto gone = storage::drop_subvolume(store + "/" + name); !gone) return gone;
     return ok();
   });
+  count_deleted_snapshot(r.store);
+  return dropped;
 }
 
 /// Takes read-only snapshots of the instance and its volumes for the next sync. A running instance

@@ -1,6 +1,7 @@
 #include "actors/replicas/sync_space.hpp"
 
 #include "actors/host/process/box_client.hpp"
+#include "actors/replicas/cleaner_schedule.hpp"
 #include "actors/replicas/stored_replicas.hpp"
 #include "storage/disk/disk_job.hpp"
 #include "storage/disk/disk_room.hpp"
@@ -74,11 +75,12 @@ result<std::vector<std::uint64_t>> measure_directories(const std::vector<std::st
 }
 
 void count_deleted_snapshot(const std::string& store) {
-  constexpr unsigned batch_size = 64;
-  static storage::shared_map<std::string, unsigned> by_pool(std::chrono::seconds(30));
+  static storage::shared_map<std::string, cleaner_schedule> by_pool;
   const auto above = store.substr(0, store.rfind('/'));
-  const auto count = by_pool.update(above, [](unsigned& n) { return ++n; });
-  if (count % batch_size != 0 || storage::volume_pool_at(store)) return;
+  const bool is_due = by_pool.update(above, [](cleaner_schedule& cleaner) {
+    return cleaner.count_deletion(std::chrono::steady_clock::now());
+  });
+  if (!is_due || storage::volume_pool_at(store)) return;
   const storage::disk_job in_background("freeing the snapshots of " + above, [above] {
     storage::start_btrfs_cleaner(above);
     return ok();

@@ -19,8 +19,8 @@ result<std::vector<std::uint64_t>> measure_directories(const std::vector<std::st
 /// @param store_name the name of the replica's directory, without its parent path
 bool lacked_space_for(const std::string& store_name);
 
-/// Counts a sync that has deleted a snapshot in the directory `store`. After many deletions, makes
-/// btrfs free them, because freeing a thousand at once would stall all syncs.
+/// Counts a sync that has deleted a snapshot in the directory `store`. Makes btrfs free the deleted
+/// snapshots when `cleaner_schedule` says so.
 void count_deleted_snapshot(const std::string& store);
 
 /// Disk space that is reserved for one incoming sync, for as long as this object lives.

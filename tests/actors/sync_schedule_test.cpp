@@ -1,5 +1,7 @@
 #include "actors/replicas/sync_schedule.hpp"
 
+#include "actors/replicas/cleaner_schedule.hpp"
+
 #include <boost/test/unit_test.hpp>
 
 using namespace muster;
@@ -113,4 +115,17 @@ BOOST_AUTO_TEST_CASE(overloaded_member_syncs_all_instances_equally_often) {
 BOOST_AUTO_TEST_CASE(lasting_failure_is_not_retried_every_second) {
   BOOST_TEST((replicas::sync_delay(1s, true, 2) == 1s));
   BOOST_TEST((replicas::sync_delay(1s, true, 3) == 5s));
+}
+
+BOOST_AUTO_TEST_CASE(cleaner_frees_small_batches_and_leaves_rare_deletions_to_the_kernel) {
+  const auto runs = [](int deletions, std::chrono::milliseconds period) {
+    cleaner_schedule cleaner;
+    int count = 0;
+    for (int n = 0; n < deletions; ++n) count += cleaner.count_deletion(start + n * period) ? 1 : 0;
+    return count;
+  };
+  BOOST_TEST(runs(30, 1s) == 10);
+  BOOST_TEST(runs(160, 100ms) == 10);
+  BOOST_TEST(runs(640, 10ms) == 10);
+  BOOST_TEST(runs(100, 10s) == 0);
 }

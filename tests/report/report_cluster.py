@@ -12,11 +12,12 @@ EVERY_SECOND = {"cluster.replicas": "1", "cluster.replicas.interval": "1s", "clu
 class ReportCluster(Hosts):
     """The containers run on n3, which is not the leader."""
 
-    def use_btrfs(self, size="4GiB"):
+    def use_btrfs(self, size="4GiB", create_options=""):
         self.wait_voters(3)
         for member in self.members:
             self.api.done("POST", f"/1.0/storage-pools?target={member.name}", {"name": "fast", "driver": "btrfs", "config": {"size": size}})
-        self.api.done("POST", "/1.0/storage-pools", {"name": "fast", "driver": "btrfs"})
+        config = {"btrfs.create_options": create_options} if create_options else {}
+        self.api.done("POST", "/1.0/storage-pools", {"name": "fast", "driver": "btrfs", "config": config})
         self.api.done("PATCH", "/1.0", {"config": {"cluster.healing_threshold": str(THRESHOLD_S), "cluster.offline_threshold": "10"}})
         self.change_profile(devices={"root": {"type": "disk", "path": "/", "pool": "fast"}})
 

@@ -107,7 +107,7 @@ void apply_group(applier_state& state, const std::vector<entry>& entries,
   auto& with = state.with;
   const auto store = with.holder->get();
   const auto base = store->view();
-  transaction tx(*base, store->meta().index, store->meta().digest);
+  transaction tx(*base, store->meta().index, store->meta().digest, &state.events);
   auto g = apply_entries(tx, with, store->meta(), entries);
   store->write(tx.changes(), g.at);
   with.mark->store({g.at.index, g.at.term});
@@ -155,6 +155,7 @@ std::optional<raft::snapshot_meta> install(applier_state& state, log_index offer
   auto store = with.reopen();
   if (!store) return std::nullopt;
   MUSTER_ENSURE(store->meta().index >= offered, "a snapshot must be at least as new as its offer");
+  state.events.clear();
   with.holder->replace(store);
   with.show_replaced();
   if (const auto row = store->view()->only<cluster>(); row && row->level > with.level) block(with);

@@ -2,6 +2,7 @@
 #include "actors/raft/log_writer.hpp"
 #include "actors/raft/raft_messages.hpp"
 #include "actors/raft/write_waiters.hpp"
+#include "actors/state/cluster/event_cache.hpp"
 #include "actors/state/state_holder.hpp"
 #include "storage/applied_mark.hpp"
 
@@ -38,6 +39,7 @@ struct applier_settings {
 
 struct applier_state {
   applier_settings with;
+  event_cache events;
   static inline const char* name = "applier";
 };
 

@@ -89,7 +89,7 @@ void transaction::add(object row) {
   write(key, std::move(row), nullptr);
 }
 
-void transaction::write(const row_key& key, object row, const object* before) {
+void transaction::write(const row_key& key, object&& row, const object* before) {
   auto& head = head_of(row);
   head.modified = applied_;
   head.modified_ms = stamp_ms_;
@@ -106,6 +106,8 @@ void transaction::write(const row_key& key, object row, const object* before) {
     if (!before || renamed) changes_.names[{key.where, key.project, std::string(name)}] = key.id;
   }
   if (const auto* c = std::get_if<cluster>(&row)) level_ = c->level;
+  if (const auto* e = std::get_if<event>(&row); e && event_cache_ && !key.project)
+    event_cache_->record_write(*e);
   chain_.put(row, level());
   changes_.rows.insert_or_assign(key, std::make_shared<const object>(std::move(row)));
 }
@@ -117,6 +119,8 @@ void transaction::erase(const row_key& key) {
     if (!before) return;
     changes_.names[{key.where, key.project, std::string(name_of(*before))}] = std::nullopt;
   }
+  if (event_cache_ && key.where == table::event && !key.project)
+    event_cache_->record_removal(key.id);
   chain_.erase(key);
   changes_.rows.insert_or_assign(key, nullptr);
 }
@@ -154,6 +158,12 @@ std::uint32_t transaction::level() {
     level_ = row ? std::get<cluster>(*row).level : 1;
   }
   return *level_;
+}
+
+std::optional<event_summary> transaction::summarize_event(object_id id) const {
+  if (const auto cached = event_cache_ ? event_cache_->find(id) : std::nullopt) return cached;
+  const auto stored = shared_row<event>({}, id);
+  return stored ? std::optional(summary_of(*stored)) : std::nullopt;
 }
 
 void transaction::number_events() {

@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/state/cluster/event_cache.hpp"
 #include "schemas/chain.hpp"
 #include "schemas/row_changes.hpp"
 #include "schemas/state_view.hpp"
@@ -12,8 +13,13 @@ public:
   explicit transaction(const state_view& base, std::uint64_t digest = 0)
       : transaction(base, base.applied(), digest) {}
   /// @param applied what `base` shows. @param digest of the chain there.
-  transaction(const state_view& base, log_index applied, std::uint64_t digest)
-      : base_(base), applied_(applied), chain_(applied, digest) {}
+  /// @param cache is updated by each write, so pass a cache only if the changes will be stored.
+  transaction(const state_view& base, log_index applied, std::uint64_t digest,
+              event_cache* cache = nullptr)
+      : base_(base), event_cache_(cache), applied_(applied), chain_(applied, digest) {}
+  /// A copy would write to the same cache.
+  transaction(const transaction&) = delete;
+  transaction& operator=(const transaction&) = delete;
 
   /// Turns to the next entry. Rows put from here on carry its index and stamp.
   void begin(log_index at, std::uint64_t stamp_ms);
@@ -48,6 +54,8 @@ public:
   void number_events();
   /// Drops the events below that number; none of a ring.
   void drop_events(std::uint64_t first_to_stay);
+  /// Returns the summary of a row of the common event history, or nothing if the row is missing.
+  [[nodiscard]] std::optional<event_summary> summarize_event(object_id id) const;
   /// What the cluster acts at.
   [[nodiscard]] std::uint32_t level();
 
@@ -59,9 +67,10 @@ public:
 
 private:
   counters numbers();
-  void write(const row_key& key, object row, const object* before);
+  void write(const row_key& key, object&& row, const object* before);
 
   const state_view& base_;
+  event_cache* event_cache_;
   mutable std::map<row_key, row_ptr> read_;  ///< of `base_`, in this group
   log_index applied_;
   chain chain_;

@@ -21,7 +21,7 @@ public:
         share_bytes_(retention_.bytes / 2 / std::max<std::size_t>(shares, 1)),
         now_ms_(now_ms) {}
 
-  [[nodiscard]] bool drops(const event_share& share, const event& oldest) const {
+  [[nodiscard]] bool drops(const event_share& share, const event_summary& oldest) const {
     return share.bytes > share_bytes_ || retention_.has_expired(oldest, now_ms_);
   }
   /// Returns whether any of the project's reserved events, those kept beyond the common history,
@@ -36,8 +36,8 @@ private:
   std::uint64_t now_ms_;
 };
 
-void release_event(event_share& share, const event& dropped) {
-  share.bytes -= bytes_of(dropped);
+void release_event(event_share& share, const event_summary& dropped) {
+  share.bytes -= dropped.bytes;
   share.complete_after = std::max(share.complete_after, dropped.number);
 }
 
@@ -48,11 +48,11 @@ void trim_reserve(transaction& tx, const share_rule& rule, event_share& share,
   if (!rule.may_drop_reserved(share)) return;
   std::vector<row_key> dropped;
   tx.each(table::event, project_of_share(share), [&](const object& row) {
-    const auto& e = std::get<event>(row);
+    const auto e = summary_of(std::get<event>(row));
     if (budget == 0 || !rule.drops(share, e)) return false;
     --budget;
     release_event(share, e);
-    share.reserved_bytes -= bytes_of(e);
+    share.reserved_bytes -= e.bytes;
     dropped.push_back(key_of(row));
     return true;
   });
@@ -90,7 +90,7 @@ void retire_events(transaction& tx, std::uint64_t from, std::uint64_t to) {
     trim_reserve(tx, rule, shares[project_of_share(share)] = share, budget);
   for (auto number = from; number < to; ++number) {
     const row_key key{table::event, {}, {number}};
-    const auto e = tx.shared_row<event>({}, key.id);
+    const auto e = tx.summarize_event(key.id);
     const auto found = e ? shares.find(e->share) : shares.end();
     if (found == shares.end()) {
       tx.erase(key);
@@ -98,8 +98,8 @@ void retire_events(transaction& tx, std::uint64_t from, std::uint64_t to) {
       release_event(found->second, *e);
       tx.erase(key);
     } else {
-      found->second.reserved_bytes += bytes_of(*e);
-      auto reserved = *e;
+      found->second.reserved_bytes += e->bytes;
+      auto reserved = *tx.shared_row<event>({}, key.id);
       reserved.head.project = e->share;
       tx.move(key, std::move(reserved));
     }
@@ -120,7 +120,7 @@ bool has_surplus_events(const state_view& s, std::uint64_t now_ms) {
   return std::any_of(shares.begin(), shares.end(), [&](const event_share& share) {
     if (!rule.may_drop_reserved(share)) return false;
     const auto oldest = reserved_events(s, project_of_share(share), 0, 1);
-    return !oldest.empty() && rule.drops(share, oldest.front());
+    return !oldest.empty() && rule.drops(share, summary_of(oldest.front()));
   });
 }
 

@@ -44,7 +44,7 @@ event_retention event_retention_in(const state_view& s) {
       units::span_ms(value_in(config, "cluster.events_expiry"))};
 }
 
-std::uint64_t first_to_stay(const state_view& s, std::uint64_t now_ms, std::uint64_t most) {
+std::uint64_t first_to_stay(const transaction& s, std::uint64_t now_ms, std::uint64_t most) {
   const auto n = numbers_in(s);
   auto from = kept_in(n).first;
   if (n.first_event == 0) return from;
@@ -53,8 +53,9 @@ std::uint64_t first_to_stay(const state_view& s, std::uint64_t now_ms, std::uint
   for (const auto& share : s.all<event_share>()) reserved += share.reserved_bytes;
   const auto bytes = retention.bytes - std::min(reserved, retention.bytes / 2);
   const auto stays = [&](std::uint64_t number) {
-    const auto e = find_event(s, number);
-    return e && n.event_bytes - e->behind_bytes <= bytes && !retention.has_expired(*e, now_ms);
+    const auto e = s.summarize_event({number});
+    return e && e->number == number && n.event_bytes - e->behind_bytes <= bytes &&
+           !retention.has_expired(*e, now_ms);
   };
   // Those that stay are the last ones.
   auto to = std::min(n.next_event, from + most);

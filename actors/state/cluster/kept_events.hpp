@@ -1,5 +1,5 @@
 #pragma once
-#include "schemas/state_view.hpp"
+#include "actors/state/transaction.hpp"
 
 /// Which lifecycle events are kept, and for how long. From the second format on they are rows by
 /// number, as many as cluster.events_kept and cluster.events_expiry leave; in the first, a ring of
@@ -21,13 +21,13 @@ struct event_retention {
   std::uint64_t bytes = 0;
   std::optional<std::uint64_t> age_ms;
 
-  [[nodiscard]] bool has_expired(const event& e, std::uint64_t now_ms) const {
-    return age_ms && e.head.created_ms + *age_ms < now_ms;
+  [[nodiscard]] bool has_expired(const event_summary& e, std::uint64_t now_ms) const {
+    return age_ms && e.created_ms + *age_ms < now_ms;
   }
 };
 event_retention event_retention_in(const state_view& s);
 
 /// Number of the first one that stays, if at most `most` are dropped.
-std::uint64_t first_to_stay(const state_view& s, std::uint64_t now_ms, std::uint64_t most);
+std::uint64_t first_to_stay(const transaction& s, std::uint64_t now_ms, std::uint64_t most);
 
 }  // namespace muster::state

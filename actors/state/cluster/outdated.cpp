@@ -23,7 +23,8 @@ bool has_outdated(const state_view& s, std::uint64_t now_ms) {
   const auto tokens = s.all<token>();
   return std::any_of(tokens.begin(), tokens.end(),
                      [&](const token& t) { return is_over(t, now_ms); }) ||
-         first_to_stay(s, now_ms, 1) > kept_in(s).first || has_surplus_events(s, now_ms);
+         first_to_stay(transaction(s), now_ms, 1) > kept_in(s).first ||
+         has_surplus_events(s, now_ms);
 }
 
 outcome handle(transaction& tx, const requestor&, const drop_outdated&) {

@@ -32,7 +32,9 @@ class Removal(ProtectedCluster):
         self.launch("survivor", "n1", PROTECTED)
         self.assertEqual(self.wait_protected("survivor")["to"], "n4")
         self.api.done("PATCH", "/1.0/cluster/members/n2", {"config": {"scheduler.instance": "all"}})
-        self.assertIn("is not offline", self.muster("replica", "promote", "chosen", code=1))
+        refusal = self.muster("replica", "promote", "chosen", code=1)
+        self.assertIn("is not offline", refusal)
+        self.assertNotIn("must be powered off", refusal)
 
         self.power_off("n4")
         self.wait_offline("n4")

@@ -63,6 +63,19 @@ status request_action(const replica_options& with, const char* action, const std
   return have_member_do(with.data_dir, "POST", replicas_route, w.take());
 }
 
+/// Refuses if the instance's member works, before the operator is told to power that member off.
+/// The server decides all other cases.
+status check_owner_may_be_down(const replica_options& with, const json_object& verdict) {
+  const auto owner = verdict.text("member");
+  if (owner.empty()) return ok();
+  const auto shown =
+      request_object(with.data_dir, "GET", "/1.0/cluster/members/" + http::percent_encode(owner));
+  if (!shown || shown->text("message") != "Fully operational") return ok();
+  return fail(errc::bad_request, "Cannot promote a replica of \"" + with.name +
+                                     "\": its cluster member " + one_line(owner) +
+                                     " is not offline. Use \"incus move\", which loses no data");
+}
+
 status confirm_promotion(const replica_options& with, const json_object& verdict,
                          const json_object& replica) {
   std::cout << "The replica of " << full_name(verdict) << " on " << one_line(replica.text("member"))
@@ -131,6 +144,7 @@ status promote_replica(const replica_options& with) {
     });
     // Without a usable replica, send the request anyway, so that the server's error says why.
     if (chosen == replicas.end() || !chosen->flag("usable")) break;
+    if (auto may = check_owner_may_be_down(with, verdict); !may) return may;
     if (auto agreed = confirm_promotion(with, verdict, *chosen); !agreed) return agreed;
     member = chosen->text("member");
   }

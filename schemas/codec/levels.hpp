@@ -31,6 +31,9 @@ inline constexpr std::uint32_t fifth = 10;
 /// addresses are derived, such as `network::uplink_number`. Commands carry the identity and rights
 /// of their sender. Projects have quotas for network objects.
 inline constexpr std::uint32_t sixth = 11;
-inline constexpr std::uint32_t of_this_build = sixth;
+/// From this level on, the state machine refuses changes that would give an instance, a pool or a
+/// peered network the data or the addresses of another object.
+inline constexpr std::uint32_t seventh = 12;
+inline constexpr std::uint32_t of_this_build = seventh;
 
 }  // namespace muster::levels

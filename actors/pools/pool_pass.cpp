@@ -5,7 +5,9 @@
 #include "actors/state/spreads/pool_health.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/fault_point.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/box/container.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
@@ -24,6 +26,11 @@ constexpr auto absent_least = std::chrono::minutes(1);
 using state::pool_degraded;
 using state::pool_read_only;
 constexpr const char* pool_maintenance_failed = "Storage pool maintenance failed";
+constexpr const char* wipe_key = "source.wipe";
+constexpr const char* wipe_expired_hint =
+    ". The earlier source.wipe=true has expired: check that source still names the right disk, "
+    "then "
+    "unset source.wipe and set it again";
 
 /// @errors errc::refused: a newer build has made the row
 result<const pool_driver*> driver_of(const keeper_settings& with, const object& row) {
@@ -38,6 +45,10 @@ string_map config_on(const object& row, member_id self) {
   if (const auto own = parts.find(self); own != parts.end())
     for (const auto& [key, value] : own->second.config) all[key] = value;
   return all;
+}
+
+bool requests_wipe(const object& row, member_id self) {
+  return units::is_true(value_in(config_on(row, self), wipe_key));
 }
 
 /// Gives a member that sets up a shared pool the source of the members that have the pool.
@@ -61,6 +72,7 @@ public:
 
   void run(bool is_first, bool checks_disks) {
     const auto now = situation_now(is_first);
+    update_expired_wipes(now);
     for (const auto& t : plan(now)) carry_out(t, now);
     report_read_only_pools(now);
     check_disks(now, checks_disks);
@@ -71,6 +83,29 @@ private:
   void write(command_body what) {
     if (auto said = with_.write(std::move(what)); !said)
       with_.log("Failed to report the status of storage pools: " + said.error().detail);
+  }
+
+  /// Expires the wipe requests that are older than this process, because a reboot can give a device
+  /// name to another disk. Forgets those that are no longer stored.
+  void update_expired_wipes(const situation& now) {
+    std::set<row_key> expired;
+    for (const auto& row : now.wanted)
+      if (requests_wipe(row, self_) &&
+          (!state_.has_reconciled || state_.expired_wipes.contains(key_of(row))))
+        expired.insert(key_of(row));
+    state_.expired_wipes = std::move(expired);
+    state_.has_reconciled = true;
+  }
+
+  /// Returns whether this attempt may wipe the pool's disks, and expires the request. A member that
+  /// was offline during the command must not wipe, so the current state is consulted.
+  bool take_wipe_request(const object& row) {
+    const auto key = key_of(row);
+    if (!state_.expired_wipes.insert(key).second || !with_.readable()) return false;
+    const auto me = with_.acting();
+    const auto current = me ? me->view->get(key) : nullptr;
+    return current && config_on(*current, self_) == config_on(row, self_) &&
+           !state::is_raised(*me->view, state::missing_change, self_, key);
   }
 
   /// Raises or resolves the warning about each pool whose file system has become read-only.
@@ -255,6 +290,9 @@ private:
     auto chosen = is_free ? begin(row) : result<string_map>(is_free.error());
     auto w = wish_of(row);
     if (auto same = adopt_shared_source(row, w); !same) chosen = same.error();
+    const bool has_wipe = !w.before && !w.was_made && requests_wipe(row, self_);
+    const bool is_wipe_expired = has_wipe && !take_wipe_request(row);
+    if (is_wipe_expired) w.config.erase(wipe_key);
     if (chosen) chosen = (*how)->make(w);
     if (const auto given = value_in(config_on(row, self_), "source");
         chosen && !given.empty() && !w.before && !w.was_made)
@@ -274,10 +312,22 @@ private:
       return;
     }
     state_.failed[key] = version;
-    const auto& why = chosen.error().detail;
+    const auto why = chosen.error().detail + (is_wipe_expired ? wipe_expired_hint : "");
     with_.log(std::string(name_of(row)) + " cannot be created on this member: " + why);
-    if (part == parts.end() || part->second.version < version || part->second.reason != why)
+    if (has_wipe && view_.only<cluster>().value_or(cluster{}).level >= levels::seventh)
+      report_failed_wipe(key, version, why);
+    else if (part == parts.end() || part->second.version < version || part->second.reason != why)
       report(key, version, part_state::errored, why, {});
+  }
+
+  /// The report removes `source.wipe` from the cluster state, so a later one is a new request.
+  void report_failed_wipe(const row_key& key, std::uint64_t version, const std::string& why) {
+    const auto reported =
+        with_.write(report_part{key, self_, version, part_state::errored, why, {}});
+    if (!reported)
+      with_.log("Failed to report the status of storage pools: " + reported.error().detail);
+    else if (reported->done)
+      state_.expired_wipes.erase(key);
   }
 
   /// Returns whether a newer pool of the same name is set up here. Drivers find a pool's storage by

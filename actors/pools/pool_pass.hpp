@@ -10,6 +10,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <set>
 
 namespace muster::keeper {
 
@@ -35,7 +36,10 @@ struct keeper_state {
   std::map<row_key, std::uint64_t> failed;
   std::map<row_key, std::chrono::steady_clock::time_point> absent_since;
   std::map<row_key, pool_check> checks;
-  std::string looked_in;  ///< cluster and member of the first look
+  /// The pools whose `source.wipe` is still stored, but must not be applied any more.
+  std::set<row_key> expired_wipes;
+  bool has_reconciled = false;  ///< whether this process has completed a pass
+  std::string looked_in;        ///< cluster and member of the first look
 };
 
 /// Reports each pool as unavailable whose disk is not mounted, as after a reboot. Must be called

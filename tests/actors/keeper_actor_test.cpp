@@ -1,5 +1,4 @@
 #include "actors/pools/pools_actor.hpp"
-
 #include "actors/state/apply.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/codec/levels.hpp"
@@ -13,6 +12,7 @@
 #include <caf/send.hpp>
 #include <caf/typed_event_based_actor.hpp>
 
+#include <algorithm>
 #include <filesystem>
 #include <unistd.h>
 
@@ -77,7 +77,9 @@ struct reconciler_fixture {
     with.log = [](const std::string&) {};
     with.pools = {fake_pool(pools)};
     report_unmounted_pools(with);
-    const reconcile::work_starter run_or_hold = [this](const std::function<void()>& work) { holds_workers ? held.push_back(work) : work(); };
+    const reconcile::work_starter run_or_hold = [this](const std::function<void()>& work) {
+      holds_workers ? held.push_back(work) : work();
+    };
     keeper_ = system_.spawn(pools_actor, std::move(with), run_or_hold);
   }
   void stop() {
@@ -152,11 +154,86 @@ storage_pool a_pool(const char* driver = "fake") {
   return p;
 }
 
+storage_pool a_pool_to_wipe() {
+  auto p = a_pool();
+  p.across.parts[{1}].config["source.wipe"] = "true";
+  return p;
+}
+
+/// Sets a key of the pool "p" on its member; an empty value removes the key.
+void set_member_key(reconciler_fixture& s, const char* key, const std::string& value) {
+  auto p = s.row<storage_pool>("p");
+  auto& config = p.across.parts[{1}].config;
+  config[key] = value;
+  if (value.empty()) config.erase(key);
+  BOOST_REQUIRE(s.apply(replace_object{p, p.head.modified}).done);
+}
+
+std::ptrdiff_t count_wipes(const reconciler_fixture& s) {
+  return std::ranges::count_if(
+      s.pools.made, [](const pool_request& w) { return w.config.contains("source.wipe"); });
+}
+
 using texts = std::vector<std::string>;
 
 }  // namespace
 
 BOOST_AUTO_TEST_SUITE(pool_reconciler)
+
+BOOST_AUTO_TEST_CASE(wipe_request_applies_to_one_attempt_until_it_is_given_again) {
+  for (const auto level : {levels::sixth, levels::seventh}) {
+    reconciler_fixture s;
+    BOOST_REQUIRE(s.apply(raise_level{level}).done);
+    s.pass(seconds(5));
+    s.pools.error_text = "a program is missing";
+    s.want(a_pool_to_wipe());
+    s.pass(seconds(120));
+    set_member_key(s, "size", "6");
+    s.pass(seconds(5));
+    s.stop();
+    s.start();
+    s.pass(seconds(120));
+    BOOST_TEST(s.pools.made.size() > 3U);
+    BOOST_TEST(count_wipes(s) == 1);
+    if (level < levels::seventh) {
+      BOOST_TEST(s.part_of<storage_pool>("p").reason.find("has expired") != std::string::npos);
+      set_member_key(s, "source.wipe", "");
+      s.pass(seconds(5));
+    }
+    set_member_key(s, "source.wipe", "true");
+    s.pass(seconds(120));
+    BOOST_TEST(count_wipes(s) == 2);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(wipe_request_of_a_pending_pool_does_not_outlive_a_restart) {
+  reconciler_fixture s;
+  s.pass(seconds(5));
+  auto p = a_pool_to_wipe();
+  p.across.is_pending = true;
+  s.want(p);
+  s.stop();
+  s.start();
+  s.pass(seconds(5));
+  p = s.row<storage_pool>("p");
+  p.across.is_pending = false;
+  BOOST_REQUIRE(s.apply(replace_object{p, p.head.modified}).done);
+  s.pass(seconds(5));
+  BOOST_TEST(s.pools.made.size() == 1U);
+  BOOST_TEST(count_wipes(s) == 0);
+}
+
+BOOST_AUTO_TEST_CASE(member_that_missed_the_command_does_not_wipe) {
+  reconciler_fixture s;
+  s.pass(seconds(5));
+  s.want(a_pool_to_wipe());
+  const auto key = key_of(s.row<storage_pool>("p"));
+  BOOST_REQUIRE(
+      s.apply(raise_warning{state::missing_change, {1}, key, "offline", severity::low}).done);
+  s.pass(seconds(5));
+  BOOST_TEST(s.pools.made.size() == 1U);
+  BOOST_TEST(count_wipes(s) == 0);
+}
 
 BOOST_AUTO_TEST_CASE(new_pool_is_created_once_and_its_status_is_reported) {
   reconciler_fixture s;

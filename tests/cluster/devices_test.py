@@ -153,6 +153,31 @@ class Devices(unittest.TestCase):
         c.done("POST", "/1.0/storage-pools", pool)
         c.done("DELETE", "/1.0/storage-pools/backup")
 
+    def test_wipe_request_works_in_a_join_and_must_be_repeated_after_a_failure(self) -> None:
+        devices = [self.loop_device(120 << 20) for _ in range(3)]
+        for device in devices[1:]:
+            subprocess.run(["mkfs.ext4", "-q", device], check=True)
+        with Cluster(1) as cluster:
+            c = cluster[0].unix(120)
+            c.done("POST", "/1.0/storage-pools", {"name": "joined", "driver": "btrfs", "config": {"source": devices[0]}})
+            joiner = Member(cluster.folder, "n2").start().wait_ready()
+            cluster.members.append(joiner)
+            config = {"source": devices[1], "source.wipe": "true"}
+            keys = [{"entity": "storage-pool", "name": "joined", "key": key, "value": value} for key, value in config.items()]
+            joiner.unix(120).ask("PUT", "/1.0/cluster", {"server_name": "n2", "enabled": True, "server_address": joiner.address, "member_config": keys,
+                                                         "cluster_token": cluster[0].muster("token", "n2").stdout.strip()})
+            wait_for(lambda: is_mounted(os.path.join(joiner.dir, "storage-pools/joined")), 120)
+
+            link = os.path.join(cluster.folder, "appears-later")
+            for member, config in (("n1", {"source": link, "source.wipe": "true"}), ("n2", {"size": "120MiB"})):
+                c.done("POST", f"/1.0/storage-pools?target={member}", {"name": "late", "driver": "btrfs", "config": config})
+            self.assertEqual(c.ask("POST", "/1.0/storage-pools", {"name": "late", "driver": "btrfs"}).status, 500)
+            os.symlink(devices[2], link)
+            self.assertEqual(c.ask("POST", "/1.0/storage-pools", {"name": "late", "driver": "btrfs"}).status, 500)
+            self.assertIn("ext4", output("blkid", "-p", devices[2]))
+            c.done("PATCH", "/1.0/storage-pools/late?target=n1", {"config": {"source.wipe": "true"}})
+            self.assertIn("btrfs", output("blkid", "-p", devices[2]))
+
     def test_a_disk_with_files_of_somebody_is_not_wiped(self) -> None:
         c = self.client()
         device, made = self.loop_device(120 << 20), os.path.join(self.member.dir, "made")

@@ -129,6 +129,16 @@ BOOST_AUTO_TEST_CASE(an_order_to_wipe_a_disk_is_not_kept) {
   BOOST_TEST((config() == string_map{{"source", "/dev/x"}}));
 }
 
+BOOST_AUTO_TEST_CASE(a_failed_attempt_removes_the_wipe_request_from_level_12_on) {
+  auto w = cluster_of_two();
+  BOOST_REQUIRE(w.apply(raise_level{levels::seventh}).done);
+  auto made = a_pool("p");
+  made.across.parts[{1}].config = {{"source", "/dev/x"}, {"source.wipe", "true"}};
+  BOOST_REQUIRE(w.apply(create_object{made}).done);
+  BOOST_REQUIRE(w.report(w.pool("p"), 1, part_state::errored).done);
+  BOOST_TEST((w.pool("p").across.parts.at({1}).config == string_map{{"source", "/dev/x"}}));
+}
+
 BOOST_AUTO_TEST_CASE(an_error_raises_a_warning_and_success_settles_it) {
   auto w = cluster_of_two();
   BOOST_REQUIRE(w.apply(create_object{a_pool("p")}).done);

@@ -151,8 +151,8 @@ outcome handle(transaction& tx, const requestor&, const report_part& b) {
   for (const auto& [key, value] : b.config)
     if (is_member_key(b.key.where, key)) p.config.try_emplace(key, value);
   const bool has_failed = p.state == part_state::errored;
-  if (!has_failed && tx.level() >= levels::third)
-    p.config.erase("source.wipe");  // an order, and it was carried out
+  // A request to wipe a disk applies to one attempt: the device name may later mean another disk.
+  if (tx.level() >= (has_failed ? levels::seventh : levels::third)) p.config.erase("source.wipe");
   const auto reason = p.reason;
   tx.put(row);
   if (has_failed)

@@ -3,6 +3,7 @@
 #include "actors/node/secrets.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/state/handlers.hpp"
+#include "actors/state/released_volumes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/state/rules.hpp"
@@ -431,7 +432,22 @@ private:
     return add_volume(v, row);
   }
 
+  /// Keeps a disk dependent only if its volume comes from the backup, or depends on the instance
+  /// already.
+  void release_surviving_volumes() {
+    const auto stays_dependent = [&](const volume& v) {
+      return std::ranges::any_of(plan_.volumes,
+                                 [&](const auto& one) { return one.row.uuid == v.uuid; }) ||
+             (plan_.has_record && state::depends_on(*state_, v, plan_.next->head.id));
+    };
+    for (const auto& name : state::release_volumes(trial_, *plan_.next, stays_dependent))
+      plan_.remarks.push_back("volume " + name +
+                              " is attached without dependent=true, so it is not deleted with the "
+                              "instance");
+  }
+
   status plan_instance() {
+    release_surviving_volumes();
     const auto& next = *plan_.next;
     if (auto there = check_references(trial_, plan_.in, next); !there) return there;
     plan_.root = instances::container_of(trial_, next, ctx_.server().data_dir());

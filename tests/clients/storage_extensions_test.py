@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 from incus_test import Incus
-from loopback import Cluster, upload_image
+from loopback import Cluster, upload_image, wait_for
 
 VOLUMES = "/1.0/storage-pools/default/volumes"
 DEPENDENT = "disk pool=default source=v1 path=/mnt dependent=true"
@@ -87,11 +87,50 @@ class StorageExtensions(unittest.TestCase):
     def test_a_restore_attaches_only_the_volume_that_the_snapshot_was_taken_with(self):
         self.launch_with_dependent_volume()
         self.incus("config device remove c1 data", "snapshot restore c1 s1")
-        self.assertEqual(self.shell("c1", "cat /mnt/f"), ["old"])
+        self.assertEqual(self.shell("c1", "cat /f /mnt/f"), ["old", "new"])
         self.incus("config device remove c1 data", "storage volume delete default v1", "storage volume create default v1 --target n2")
         self.refused("snapshot restore c1 s1", "is not the dependent volume")
         self.incus("delete -f c1")
         self.assertEqual(len(self.get(f"{VOLUMES}/custom")), 1)
+
+    def test_released_volume_survives_a_snapshot_restore_and_the_deletion_of_its_instance(self):
+        self.launch_with_dependent_volume()
+        self.incus("config device set c1 data dependent=false", "snapshot restore c1 s1")
+        self.assertEqual(self.shell("c1", "cat /f /mnt/f"), ["old", "new"])
+        self.incus("delete -f c1")
+        self.assertEqual(self.read("v1"), "new")
+
+    def muster(self, *arguments):
+        done = self.cluster[0].muster(*arguments, timeout=600)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout
+
+    def test_vault_restore_makes_only_a_volume_from_the_backup_dependent(self):
+        self.launch_with_dependent_volume()
+        (self.directory / "nas").mkdir()
+        self.muster("vault", "create", "nas", "c1", "--to", str(self.directory / "nas"), "--every", "never", "--check", "never")
+        self.addCleanup(self.muster, "vault", "delete", "nas")
+        self.muster("vault", "run", "nas")
+        self.incus("delete -f c1")
+        self.muster("vault", "restore", "nas", "c1", "--target", "n2")
+        self.assertEqual(self.incus("storage volume get default v1 dependent"), "true")
+        self.write("v1", "newest")
+        self.incus("config device set c1 data dependent=false", "delete -f c1")
+        self.assertIn("without dependent=true", self.muster("vault", "restore", "nas", "c1", "--target", "n2"))
+        self.incus("delete -f c1")
+        self.assertEqual(self.read("v1"), "newest")
+
+    def test_undelete_makes_only_the_undeleted_volume_dependent(self):
+        self.incus("storage volume create default own --target n2", "init tiny undeleted --target n2",
+                   "config device add undeleted data disk pool=default source=own path=/mnt dependent=true", "delete undeleted")
+        for name in ("own", "undeleted"):
+            wait_for(lambda: self.cluster[0].muster("undelete", name).returncode == 0, 120, 0.5)
+        self.assertEqual(self.incus("storage volume get default own dependent"), "true")
+        self.incus("delete undeleted", "storage volume create default own --target n2")
+        self.write("own", "unrelated")
+        wait_for(lambda: self.cluster[0].muster("undelete", "undeleted").returncode == 0, 120, 0.5)
+        self.incus("delete undeleted")
+        self.assertEqual(self.read("own"), "unrelated")
 
     def test_a_newer_snapshot_can_be_restored_after_one_without_the_dependent_disk(self):
         self.incus("storage volume create default v1 --target n2", "launch tiny c1 --target n2", "snapshot create c1 before",

@@ -2,8 +2,10 @@
 
 #include "actors/instances/vms/vm_disks.hpp"
 #include "actors/pools/volumes/shared_volumes.hpp"
+#include "actors/state/released_volumes.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/row_scopes.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/file_server_locks.hpp"
@@ -24,6 +26,15 @@ status dependent_restore::prepare(const state_view& s, const orders::restore& ho
                                          "\" is not the dependent volume that the snapshot \"" +
                                          how.from.name +
                                          "\" was taken with: restore with --diskonly instead");
+    if (!owner) {
+      // The state machine attaches a released volume as an ordinary disk, and its files stay.
+      if (s.only<cluster>().value_or(cluster{}).level >= levels::seventh) continue;
+      return fail(errc::bad_request,
+                  "Cannot restore the snapshot \"" + how.from.name + "\": the volume \"" +
+                      v.row.name +
+                      "\" is no longer dependent. Restore with --diskonly, or attach the volume "
+                      "with dependent=true to restore it too");
+    }
     const auto uuid = storage::read_file("/proc/sys/kernel/random/uuid");
     if (!uuid) return uuid.error();
     const auto& data_dir = of_.with.data_dir;
@@ -47,6 +58,11 @@ status dependent_restore::prepare(const state_view& s, const orders::restore& ho
 
 status dependent_restore::commit() {
   for (auto& one : all_) {
+    if (const auto me = of_.with.acting();
+        me && !state::depends_on(*me->view, one.row, of_.row.head.id))
+      return fail(errc::changed, "The root disk was restored, but not the volume \"" +
+                                     one.row.name +
+                                     "\": it was released during the restore, and keeps its data");
     one.row.uuid = one.new_files.uuid;
     const auto ended = end_file_servers(one.old_files.directory());
     const auto done = ended ? of_.with.write(replace_object{one.row, one.row.head.modified},

@@ -6,6 +6,7 @@
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/live_pool_moves.hpp"
 #include "actors/state/networks/network_changes.hpp"
+#include "actors/state/released_volumes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/state/rules.hpp"
@@ -163,6 +164,7 @@ outcome handle(transaction& tx, const requestor& who, const restore_instance& b)
     row->config = from->was.config;
     row->devices = from->was.devices;
   }
+  keep_volumes_released(tx, *row);
   row->tree = b.tree;
   row->seeded.clear();
   if (auto good = is_guarded ? check_texts(*row, false) : ok(); !good) return refuse(good.error());

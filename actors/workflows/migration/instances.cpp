@@ -9,6 +9,7 @@
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/instances/remakes.hpp"
 #include "actors/workflows/older_snapshots.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/relations/identities.hpp"
 #include "storage/instances/vm_files.hpp"
@@ -147,6 +148,10 @@ status resume_or_delete(const context& ctx, const caller& by, const instance& pl
 status receive_new_instance_files(const context& ctx, const caller& by, const instance& i,
                                   const wire::offer& agreed, const transfer_channel& way) {
   if (auto fits = check_offered_type(by, i, agreed); !fits) return fits;
+  if (const auto disks = dependent_disks_in(i.devices); !disks.empty())
+    return fail(errc::bad_request,
+                "Cannot attach the existing volume of the disk \"" + disks.begin()->first +
+                    "\" as dependent: add the disk after the instance is created");
   const auto received = files_for(i, agreed, way);
   const auto here = ctx.server().local_view()->row<member>({}, {i.owner.value});
   const auto made = create_with_files(ctx, by, i, received.kept, {received.files},

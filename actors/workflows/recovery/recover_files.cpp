@@ -3,6 +3,7 @@
 #include "actors/instances/recovery/recovery_lock.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/state/handlers.hpp"
+#include "actors/state/released_volumes.hpp"
 #include "actors/workflows/revisions/revisions.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/application_replicas.hpp"
@@ -116,6 +117,23 @@ result<outcome> replace_records(const context& ctx, const caller& by,
   return ctx.submit(by, next);
 }
 
+/// Keeps a disk of a recovered instance dependent only if its volume was recovered too, or depends
+/// on a record in `replaced`. Any other volume merely has the same name, or was released.
+void release_other_volumes(const context& ctx, const state_view& s, const lost_one& lost,
+                           const std::vector<instance>& replaced, instance& i) {
+  const auto& last = head_of(lost.was.row);
+  const auto stays_dependent = [&](const volume& v) {
+    // A recovered volume has a new record, but keeps its creation time.
+    const bool has_new_record = lost.who.cluster != cluster_of(s) || v.head.created > last.modified;
+    return (has_new_record && v.head.created_ms <= last.modified_ms) ||
+           std::ranges::any_of(
+               replaced, [&](const instance& old) { return state::depends_on(s, v, old.head.id); });
+  };
+  for (const auto& name : state::release_volumes(s, i, stays_dependent))
+    ctx.log("warning", "The volume \"" + name + "\" was not recovered with the instance \"" +
+                           i.name + "\", so it is attached without dependent=true");
+}
+
 status recover_instance(const context& ctx, const caller& by, const state_view& s,
                         const lost_one& lost, project_id home) {
   auto i = std::get<instance>(lost.was.row);
@@ -137,6 +155,7 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   i.owner = ctx.server().self();
   i.generation = 1;
   i.carried = 0;
+  release_other_volumes(ctx, *ctx.server().local_view(), lost, replaced, i);
   // Disable autostart if the instance was an application's replica that has been replaced. At the
   // next boot it would otherwise run beside its replacement, on the same volumes.
   if (const auto of = application_managing(s, i);

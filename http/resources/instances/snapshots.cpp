@@ -4,6 +4,7 @@
 #include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/lifecycle.hpp"
+#include "actors/state/released_volumes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/state/rules.hpp"
@@ -207,7 +208,8 @@ response restore_instance_from(api& a, const request& r, const state_view& s, co
         400,
         "Cannot restore only the disk of \"" + name +
             "\": a stateful restore, or a snapshot of another image, needs the configuration too");
-  const auto next = is_disk_only ? i : state::restored(i, from->was);
+  auto next = is_disk_only ? i : state::restored(i, from->was);
+  state::keep_volumes_released(s, next);
   const object now = i;
   if (auto good = state::check_dependent_disks(s, &now, next); !good)
     return error(400,

@@ -42,14 +42,18 @@ public:
   stable_copies(const context& ctx, saved_record of) : record(std::move(of)), ctx_(ctx) {}
 
   /// Copies the files of an instance or volume that this member owns. Containers that use the
-  /// volumes are paused for the copy. A VM is paused only for its shared directories, because QEMU
-  /// copies its disks.
+  /// volumes are paused for the copy. QEMU copies the disks of a VM, so VMs are paused only for
+  /// shared directories, and if several of them write to one volume.
   status capture_own(const caller& by, const row_key& what) {
     std::vector<row_key> still;
     if (record.it) still.push_back(what);
     for (const auto& user : current_users())
       if (std::find(still.begin(), still.end(), user) == still.end()) still.push_back(user);
     if (still.empty()) return copy_own(what, still, false);
+    pauses_writers_ = std::ranges::any_of(
+        record.volumes, [&](const auto& v) { return has_several_writers(v.row, still); });
+    // QEMU cannot set changed blocks aside while another VM has the disk open for writing.
+    if (pauses_writers_) chain.reset();
     // The queued command works on its own copy of this object, because it may outlive this call.
     const auto self = std::make_shared<stable_copies>(*this);
     const auto copy = [&](bool is_frozen, bool only_directories) {
@@ -65,7 +69,7 @@ public:
         std::ranges::any_of(record.volumes, [](const auto& v) { return v.row.content.empty(); });
     const bool is_vm = record.it && is_machine(*record.it);
     auto done = is_vm && has_directories ? copy(true, true) : ok();
-    if (done) done = copy(has_directories && !is_vm, false);
+    if (done) done = copy(pauses_writers_ || (has_directories && !is_vm), false);
     if (!done) return done;
     record = self->record;
     shown = self->shown;
@@ -114,6 +118,13 @@ private:
     return all;
   }
 
+  [[nodiscard]] bool has_several_writers(const volume& v, const std::vector<row_key>& users) const {
+    const auto files = place_of(ctx_, *ctx_.server().local_view(), v);
+    return std::ranges::count_if(users, [&](const row_key& user) {
+             return vm_writing_to(ctx_, files, {user}).has_value();
+           }) > 1;
+  }
+
   result<std::string> stage_in(const std::string& pool) {
     if (auto there = ctx_.drivers().store->check_pool(pool); !there) return there.error();
     const auto begun = staging_directory::begin(ctx_.server().data_dir(), pool);
@@ -140,6 +151,8 @@ private:
     for (const auto& user : current_users())
       if (std::find(still.begin(), still.end(), user) == still.end())
         return fail(errc::changed, "another instance began to use its storage volume");
+    if (!pauses_writers_ && has_several_writers(v.row, still))
+      return fail(errc::changed, "another VM began to write to its storage volume");
     const auto to = stage_in(v.pool);
     if (!to) return to.error();
     const auto copy = *to + "/volume";
@@ -210,6 +223,7 @@ private:
 
   const context& ctx_;
   std::vector<std::shared_ptr<staging_directory>> stages_;
+  bool pauses_writers_ = false;  ///< whether all users are paused, because VMs share a block volume
 };
 
 /// Returns a directory's inode number, or 0 if it does not exist.

@@ -1,9 +1,11 @@
 """Provides a cluster with the test VM image, and helpers for tests of VMs. Each member is an isolated server. Needs root."""
+import contextlib
 import glob
 import json
 import os
 import re
 import socket
+from collections.abc import Iterator
 from typing import Any
 
 import guest
@@ -101,6 +103,26 @@ class VmCluster(Hosts):
         finally:
             os.close(run)
 
+    @contextlib.contextmanager
+    def qemu_events(self, name: str) -> Iterator[list[str]]:
+        """Yields a list that afterwards holds the names of the events that QEMU has sent meanwhile."""
+        events: list[str] = []
+        run = os.open(f"{self.directory(name)}/machine", os.O_PATH)
+        with socket.socket(socket.AF_UNIX) as s, s.makefile() as lines:
+            s.settimeout(120)
+            try:
+                s.connect(f"/proc/self/fd/{run}/screen")
+            finally:
+                os.close(run)
+
+            def read_until_answer_to(command: str) -> None:
+                s.sendall(json.dumps({"execute": command}).encode())
+                while "return" not in (message := json.loads(lines.readline())):
+                    events.extend([message["event"]] if "event" in message else [])
+            read_until_answer_to("qmp_capabilities")
+            yield events
+            read_until_answer_to("query-status")
+
     def muster(self, *arguments: str) -> str:
         done = self[0].muster(*arguments, timeout=900)
         assert done.returncode == 0, done.stdout + done.stderr
@@ -111,9 +133,9 @@ class VmCluster(Hosts):
         assert done.returncode != 0, f"incus {arguments} has succeeded"
         return done.stderr
 
-    def create_vault(self) -> None:
+    def create_vault(self, *instances: str) -> None:
         os.mkdir(f"{self.folder}/vault")
-        self.muster("vault", "create", "nas", "--to", f"{self.folder}/vault", "--every", "never", "--check", "never")
+        self.muster("vault", "create", "nas", *instances, "--to", f"{self.folder}/vault", "--every", "never", "--check", "never")
 
     def sync_replica(self, name: str) -> None:
         wait_for(lambda: self[0].muster("replica", "sync", name, timeout=600).returncode == 0, 120, 0.5)

@@ -200,6 +200,36 @@ class LowLevel(unittest.TestCase):
         with self.exported("storage volume nbd default copied") as url:
             output("qemu-io", "-r", "-f", "raw", url, "-c", "read -P 1 0 512", "-c", "read -P 2 512 512")
 
+    def test_backups_and_replicas_of_a_shared_volume_have_the_writes_of_a_second_vm(self):
+        self.incus("storage volume create default both --type=block size=16MiB security.shared=true --target n2")
+        self.create(*BIOS, "-c", "cluster.replicas=1", "-c", "cluster.replicas.interval=1H")
+        self.create(*BIOS, name="v2")
+        self.incus("storage volume attach default both v1")
+        self.incus("start v1")
+        self.qemu_io("v1", False, "write -P 1 0 512")
+        self.cluster.create_vault("v1")
+        self.addCleanup(self.cluster.muster, "vault", "delete", "nas")
+        self.cluster.muster("vault", "run", "nas")
+        self.cluster.sync_replica("v1")
+
+        self.incus("storage volume attach default both v2")
+        self.incus("start v2")
+        self.qemu_io("v2", False, "write -P 2 8M 512")
+        with self.cluster.qemu_events("v2") as events:
+            self.cluster.muster("vault", "run", "nas")
+        self.assertEqual([one for one in events if one in ("STOP", "RESUME")], ["STOP", "RESUME"])
+        self.qemu_io("v2", False, "write -P 3 12M 512")
+        self.incus("stop -f v2")
+        self.incus("storage volume detach default both v2")
+        self.incus("storage volume unset default both security.shared")
+        self.cluster.muster("vault", "run", "nas")
+        self.cluster.muster("vault", "restore", "nas", "default/both", "--as", "restored")
+        with self.exported("storage volume nbd default restored") as url:
+            output("qemu-io", "-r", "-f", "raw", url, "-c", "read -P 1 0 512", "-c", "read -P 2 8M 512", "-c", "read -P 3 12M 512")
+        self.cluster.sync_replica("v1")
+        replica, = Path(self.cluster[0].dir).glob("**/replicas/**/files/disk")
+        self.assertEqual(replica.read_bytes()[::4 * MIB], bytes([1, 0, 2, 3]))
+
     def test_raw_qemu_conf_changes_adds_and_removes_sections(self):
         self.create(*BIOS, "-c", 'raw.qemu.conf=[global][1]\nvalue = "0"\n\n[device "dev-qemu_rng"]\n[device "qemu_balloon"]\nfree-page-reporting = ""\n'
                                  '[device "keys"]\ndriver = "usb-kbd"\nbus = "qemu_usb.0"\n[device "qemu_gpu"]\ndriver = "bochs-display"')

@@ -14,6 +14,7 @@
 #include <fstream>
 #include <future>
 #include <random>
+#include <set>
 #include <sys/stat.h>
 
 namespace muster::instances::vms {
@@ -23,6 +24,7 @@ namespace {
 /// A disabled copy of the previous version's bitmap, which must keep recording in case this run
 /// fails.
 constexpr const char* pass_bitmap = "pass";
+constexpr const char* shared_disk_reason = "other VMs can write to a volume with security.shared";
 
 argument transaction_step(const char* type, const arguments& data) {
   return argument::object("", {{"type", type}, argument::object("data", data)});
@@ -45,11 +47,10 @@ class change_passes {
 public:
   change_passes(std::string directory, std::vector<changing_disk>& disks,
                 const change_reader& reader)
-      : directory_(std::move(directory)), disks_(disks), reader_(reader) {
-    for (auto& disk : disks_) disk.pass.version = disk.known_version;
-  }
+      : directory_(std::move(directory)), disks_(disks), reader_(reader) {}
 
   status run() {
+    if (auto chosen = choose_first_versions(); !chosen) return chosen;
     for (; !is_last_; ++passes_) {
       if (auto flushed = flush_disks(); !flushed) return flushed;
       const auto has_changes = begin_locked();
@@ -62,6 +63,20 @@ public:
   }
 
 private:
+  /// A dirty bitmap lacks the writes of other VMs, so a shared disk is compared in full. What
+  /// counts is how QEMU has opened the disk, because `security.shared` may have been unset since.
+  status choose_first_versions() {
+    const auto has = load_hardware(run_);
+    if (!has) return has.error();
+    for (const auto& [name, one] : has->devices)
+      if (one.attributes.contains("shared")) shared_nodes_.insert(backend_id_of(name, one));
+    for (auto& disk : disks_) {
+      if (shared_nodes_.contains(disk.node)) disk.known_version = 0;
+      disk.pass.version = disk.known_version;
+    }
+    return ok();
+  }
+
   [[nodiscard]] std::string bitmap_of(std::uint64_t version) const {
     return reader_.name + "." + std::to_string(version);
   }
@@ -212,9 +227,12 @@ private:
   status collect_changes(qmp& qemu, changing_disk& disk) {
     if (!has_bitmap(disk)) {
       disk.pass.changed = {storage::byte_range{}};
-      full_reason_ = disk.known_version == 0
-                         ? "no earlier copy from this run of the VM is known"
-                         : "QEMU no longer has the dirty bitmap of the last copy";
+      if (!shared_nodes_.contains(disk.node))
+        full_reason_ = disk.known_version == 0
+                           ? "no earlier copy from this run of the VM is known"
+                           : "QEMU no longer has the dirty bitmap of the last copy";
+      else if (full_reason_.empty())
+        full_reason_ = shared_disk_reason;
       if (struct stat about{}; ::fstat(disk.pass.fd, &about) == 0)
         bytes_ += static_cast<std::uint64_t>(about.st_blocks) * S_BLKSIZE;
       return ok();
@@ -243,7 +261,7 @@ private:
 
   /// A failure to write the report must not fail the copy.
   void record() const {
-    if (!full_reason_.empty())
+    if (!full_reason_.empty() && full_reason_ != shared_disk_reason)  // that reason never ends
       std::ofstream(run_ + "/qemu.log", std::ios::app)
           << "The disks were read in full for " << reader_.name << ": " << full_reason_ << "\n";
     json_writer w;
@@ -257,6 +275,7 @@ private:
   std::vector<changing_disk>& disks_;
   const change_reader& reader_;
   std::map<std::string, bitmap_sizes> bitmaps_;
+  std::set<std::string> shared_nodes_;
   std::deque<storage::descriptor> files_;
   int passes_ = 0;
   bool is_last_ = false;

@@ -1,4 +1,5 @@
 """Checks the API extensions for volumes, backups and images with the client of Incus 7.0."""
+import io
 import json
 import os
 import tarfile
@@ -299,6 +300,62 @@ class StorageExtensions(unittest.TestCase):
         self.write("v1", "new")
         self.incus("storage volume copy default/v1 default/v2 --refresh")
         self.assertEqual((self.read("v2"), *(self.get(f"{VOLUMES}/custom/{name}")["location"] for name in ("v2", "v3"))), ("new", "n2", "n2"))
+
+    def volume_backup(self, content_type, entries):
+        """Writes the backup of a volume of 1 MiB with the snapshot s1. An entry is the content of a file, or another tar type and a link target."""
+        volume = {"name": "v1", "content_type": content_type, "config": {"size": "1MiB"}}
+        index = {"name": "v1", "type": "custom", "config": {"volume": volume, "volume_snapshots": [{"name": "s1"}]}}
+        with tarfile.open(path := self.directory / "crafted.tar.gz", "w:gz") as backup:
+            for name, entry in {"index.yaml": json.dumps(index).encode(), **entries}.items():
+                info = tarfile.TarInfo(f"backup/{name}")
+                if isinstance(entry, bytes):
+                    info.size = len(entry)
+                else:
+                    info.type, info.linkname = entry
+                backup.addfile(info, io.BytesIO(entry) if info.size else None)
+        return path
+
+    def test_block_volume_is_imported_from_both_layouts_and_exported_in_that_of_incus(self):
+        disk, snapshot = os.urandom(1 << 20) + bytes(1 << 20), os.urandom(1 << 20)
+        for suffix in (".img", "/disk"):
+            backup = self.volume_backup("block", {f"volume-snapshots/s1{suffix}": snapshot, f"volume{suffix}": disk})
+            self.incus(f"storage volume import default {backup} v1", f"storage volume export default v1 {self.directory}/disk.tar.gz")
+            with tarfile.open(self.directory / "disk.tar.gz") as exported:
+                self.assertTrue(exported.extractfile("backup/volume.img").read() == disk, suffix)
+                self.assertTrue(exported.extractfile("backup/volume-snapshots/s1.img").read() == snapshot, suffix)
+            self.assertEqual(self.incus("storage volume get default v1 size"), str(len(disk)))
+            self.incus("storage volume delete default v1")
+            (self.directory / "disk.tar.gz").unlink()
+
+    def test_backup_without_the_contents_of_its_volume_or_snapshot_is_refused(self):
+        pipe, link, device = (tarfile.FIFOTYPE, ""), (tarfile.SYMTYPE, "other"), (tarfile.BLKTYPE, "")
+        for content_type, entries, reason in (
+                ("block", {"volume/disk": pipe, "volume-snapshots/s1/disk": b"a"}, "file backup/volume.img"),
+                ("block", {"volume.img": device, "volume-snapshots/s1.img": b"a"}, "file backup/volume.img"),
+                ("block", {"volume.img": b"a", "volume-snapshots/s1.img": link}, "file backup/volume-snapshots/s1.img"),
+                ("block", {"volume.img": b"a", "volume-snapshots/s1.img": (tarfile.LNKTYPE, "backup/volume.img")}, "file backup/volume-snapshots/s1.img"),
+                ("block", {"volume.img": b"a"}, "file backup/volume-snapshots/s1.img"),
+                ("iso", {"volume/disk": pipe, "volume-snapshots/s1/disk": b"a"}, "file backup/volume.img"),
+                ("filesystem", {"volume.img": b"a", "volume-snapshots/s1.img": b"a"}, "directory backup/volume"),
+                ("filesystem", {"volume/f": b"a"}, "directory backup/volume-snapshots/s1")):
+            self.refused(f"storage volume import default {self.volume_backup(content_type, entries)} v1", reason)
+        self.assertEqual(self.get(f"{VOLUMES}/custom"), [])
+
+    def test_block_volume_is_not_refreshed_from_a_file_system_volume(self):
+        self.incus("storage volume create default v1 --target n1", "storage volume create default v2 --type block size=1MiB --target n1",
+                   "storage volume snapshot create default v2 s1", "storage volume copy default/v2 far:default/v2 --mode relay")
+        self.write("v1", "data")
+        self.refused("storage volume copy default/v1 default/v2 --refresh", "content types differ")
+        self.refused("storage volume copy default/v1 far:default/v2 --refresh --mode relay", "one regular file")
+
+    def test_named_pipe_from_an_earlier_import_does_not_block_the_member(self):
+        self.incus("storage volume create default v1 --type block size=1MiB --target n1")
+        disk, = Path(self.cluster[0].dir).glob("storage-pools/default/custom/*/files/disk")
+        disk.unlink()
+        os.mkfifo(disk)
+        self.client.run("storage", "volume", "set", "default", "v1", "size=2MiB", given="")
+        wait_for(lambda: "is not a regular file" in json.dumps(self.get("/1.0/warnings?recursion=1")), 180, 0.5)
+        self.incus("launch tiny c1 --target n1")
 
     def test_image_is_selected_by_its_properties(self):
         self.incus("image set-property tiny flavour mint")

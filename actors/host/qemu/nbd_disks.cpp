@@ -14,6 +14,7 @@
 #include <linux/fs.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 
 namespace muster::instances::vms {
 
@@ -108,6 +109,9 @@ status save_bitmaps(qmp& qemu, nbd_disk& disk) {
 }  // namespace
 
 status open_idle_disk(nbd_disk& disk, bool is_writable) {
+  if (struct stat about{}; ::lstat(disk.path.c_str(), &about) == 0 && !S_ISREG(about.st_mode))
+    return fail(errc::refused,
+                "The disk " + disk.path + " is not a regular file: delete its storage volume");
   disk.original.fd =
       ::open(disk.path.c_str(), (is_writable ? O_RDWR : O_RDONLY) | O_NOFOLLOW | O_CLOEXEC);
   if (disk.original.fd < 0) return errno_failure("open " + disk.path);

@@ -108,9 +108,13 @@ std::string disk_in(const place& where) { return where.files() + "/disk"; }
 
 status grow_disk(const place& where, std::uint64_t bytes) {
   const auto path = disk_in(where);
+  struct stat about{};
+  // Earlier releases imported any kind of file, and opening a named pipe would block.
+  if (::lstat(path.c_str(), &about) == 0 && !S_ISREG(about.st_mode))
+    return fail(errc::refused,
+                "The disk " + path + " is not a regular file: delete its storage volume");
   const storage::descriptor disk(
       ::open(path.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
-  struct stat about{};
   if (disk.fd < 0 || ::fstat(disk.fd, &about) != 0)
     return fail(errc::unavailable, "cannot open " + path + ": " + std::strerror(errno));
   const auto has = static_cast<std::uint64_t>(about.st_size);

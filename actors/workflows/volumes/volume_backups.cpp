@@ -1,5 +1,6 @@
 #include "actors/workflows/volumes/volume_backups.hpp"
 
+#include "actors/pools/volumes/disk_volumes.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/volumes/stable_copy.hpp"
 #include "schemas/projects.hpp"
@@ -173,6 +174,8 @@ status stream_volume_backup(const context& ctx, const caller& by, const packed_v
   if (!now) return now.error();
   auto files = what.files;
   files.front() = (*now)->files();
+  if (volumes::is_packed_as_disk(*ctx.server().local_view(), what.of))
+    return volumes::pack_disks(files, what.names, what.index, what.compression, take);
   if (what.of.content != "iso")
     return volumes::pack(files, what.names, what.index, what.compression, take);
   const auto path = volumes::disk_in(files.front());
@@ -264,15 +267,8 @@ void update_backup_links(const context& ctx) {
 
 status unpack_volume(const std::string& file, const std::vector<std::string>& names, bool is_block,
                      const volumes::places& to, const std::string& cluster) {
-  if (auto unpacked = volumes::unpack(file, names, to, cluster); !unpacked) return unpacked;
-  std::error_code missing;
-  for (std::size_t n = 0; is_block && n < to.size(); ++n)
-    if (!std::filesystem::is_regular_file(
-            std::filesystem::symlink_status(volumes::disk_in(to[n]), missing)))
-      return fail(errc::bad_request,
-                  "The backup lacks the file " + names[n] +
-                      "/disk: block volumes can be imported only from backups of muster");
-  return ok();
+  return is_block ? volumes::unpack_disks(file, names, to, cluster)
+                  : volumes::unpack(file, names, to, cluster);
 }
 
 }  // namespace muster::workflows

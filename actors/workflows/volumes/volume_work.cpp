@@ -4,6 +4,7 @@
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/vms/open_volumes.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/pools/volumes/disk_volumes.hpp"
 #include "actors/pools/volumes/shared_volumes.hpp"
 #include "actors/pools/volumes/volume_upkeep.hpp"
 #include "actors/state/volumes.hpp"
@@ -206,6 +207,24 @@ status make_volume(const context& ctx, const caller& by, const volume& v) {
   return handle_commit_result(ctx, done, new_key(v, done), {place});
 }
 
+namespace {
+
+/// Checks the files of a block or ISO volume and its snapshots, which a client may have supplied.
+/// Raises the volume's `size` to that of the disks, so that the project's limits count them.
+status accept_disks(volume& v, const volumes::places& files) {
+  for (const auto& one : files) {
+    const auto bytes = volumes::inspect_disk(one);
+    if (!bytes)
+      return fail(bytes.error().code,
+                  "Cannot create storage volume \"" + v.name + "\": " + bytes.error().detail);
+    if (*bytes > units::bytes(value_in(v.config, "size")).value_or(0))
+      v.config["size"] = std::to_string(*bytes);
+  }
+  return ok();
+}
+
+}  // namespace
+
 status create_volume_from_files(const context& ctx, const caller& by, const volume& v,
                                 const std::vector<volume_snapshot>& kept,
                                 const volume_filler& fill) {
@@ -221,6 +240,7 @@ status create_volume_from_files(const context& ctx, const caller& by, const volu
   for (auto& one : to) one.config = v.config;
   auto filled = ctx.drivers().store->check_pool(to[0].pool);
   if (filled) filled = fill(to, cluster_of(*now));
+  if (filled && !v.content.empty()) filled = accept_disks(std::get<volume>(made.value), to);
   if (filled) filled = volumes::attach_new(*now, to);
   fault_point("volume.before_filled");
   std::optional<volumes::volume_lock> held;

@@ -4,6 +4,7 @@
 #include "actors/link/tls/https_client.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/pools/volumes/disk_volumes.hpp"
 #include "actors/rpc/forwarding.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
@@ -84,8 +85,12 @@ status pack_instance(api& a, const request& r, const instance& i, instances::bac
     auto stable = workflows::stable_copy::take(a.work(), a.for_whom(r), v.of);
     if (!stable) return stable.error();
     v.files.front() = held.emplace_back(*std::move(stable))->files();
-    for (std::size_t n = 0; n < v.files.size(); ++n)
-      files.volumes.emplace_back(v.files[n].files(), v.names[n]);
+    if (volumes::is_packed_as_disk(*a.server().local_view(), v.of))
+      for (auto& disk : volumes::disk_entries(v.files, v.names))
+        files.volumes.push_back(std::move(disk));
+    else
+      for (std::size_t n = 0; n < v.files.size(); ++n)
+        files.volumes.emplace_back(v.files[n].files(), v.names[n]);
   }
   return a.order(
       r, key_of(i),

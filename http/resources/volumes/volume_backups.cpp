@@ -352,7 +352,7 @@ response import_volume(api& a, const request& asked) {
       std::move(o), [=, &a, by = a.for_whom(r), v = *v](node::operations::handle&) {
         return workflows::create_volume_from_files(
             a.work(), by, v, *kept, [&](const volumes::places& to, const std::string& cluster) {
-              return volumes::unpack(file->path(), names, to, cluster);
+              return workflows::unpack_volume(file->path(), names, !v.content.empty(), to, cluster);
             });
       });
 }

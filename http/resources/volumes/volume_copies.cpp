@@ -96,6 +96,10 @@ status plan_copy(const state_view& s, const json_object& body, const std::string
   next.content = j.of.content;
   if (there && next.content == "iso")
     return fail(errc::bad_request, "ISO volumes never change: there is nothing to refresh");
+  if (there && there->content != j.of.content)
+    return fail(errc::bad_request,
+                "Cannot refresh storage volume \"" + there->name + "\" from \"" + j.of.name +
+                    "\": their content types differ. Copy the volume under another name");
   if (there) {
     next = *there;
     j.replaced.push_back(there->uuid);

@@ -1,6 +1,7 @@
 #include "tools/box/files/pack.hpp"
 
 #include "storage/data_layout.hpp"
+#include "storage/disk/descriptor.hpp"
 #include "storage/driver_volumes/mount_points.hpp"
 #include "storage/images/image_writer.hpp"
 #include "storage/instances/image_texts.hpp"
@@ -11,6 +12,7 @@
 #include <fcntl.h>
 #include <sched.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 namespace muster::instances {
@@ -33,6 +35,21 @@ status add(storage::image_writer& out, const folder& f) {
   if (::fchdir(f.fd) != 0)
     return fail(errc::refused, "cannot enter " + f.name + ": " + std::strerror(errno));
   return out.add_tree(f.name);
+}
+
+status add_directory_or_disk(storage::image_writer& out, const std::string& path,
+                             const std::string& name) {
+  struct stat about{};
+  if (::lstat(path.c_str(), &about) == 0 && S_ISREG(about.st_mode)) {
+    const storage::descriptor disk(::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
+    return disk.fd < 0 ? fail(errc::refused, "cannot open " + path + ": " + std::strerror(errno))
+                       : out.add_disk(name, disk.fd);
+  }
+  const storage::descriptor directory(
+      ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+  if (directory.fd < 0)
+    return fail(errc::refused, "cannot enter " + path + ": " + std::strerror(errno));
+  return add(out, {name, directory.fd});
 }
 
 /// What the image has beside its root.
@@ -80,11 +97,8 @@ result<id_range> begin_alone(const container& c) {
 }
 
 status add_directories(storage::image_writer& out, const box::name_pairs& all) {
-  for (const auto& [path, name] : all) {
-    if (::chdir(path.c_str()) != 0)
-      return fail(errc::refused, "cannot enter " + path + ": " + std::strerror(errno));
-    if (auto added = out.add_tree(name); !added) return added;
-  }
+  for (const auto& [path, name] : all)
+    if (auto added = add_directory_or_disk(out, path, name); !added) return added;
   return ok();
 }
 

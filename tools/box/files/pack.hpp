@@ -15,7 +15,8 @@ status begin_alone();
 status pack_image(const box::publish& request, layout how);
 status pack_backup(const box::backup& request, layout how);
 
-/// Adds directories to an archive. `all` has the path of each, and its name in the archive.
+/// Adds directories, or the disks of block volumes, to an archive. `all` has the path of each, and
+/// its name in the archive.
 status add_directories(storage::image_writer& out, const box::name_pairs& all);
 
 }  // namespace muster::instances

@@ -118,10 +118,15 @@ status unpack_folder(const std::string& file, const std::string& below, const st
   only.below = below + "/";
   only.is_root = true;
   only.keeps_layers = true;
-  return storage::unpack_image(file, ::geteuid() == 0, only, [&](std::uint64_t bytes) {
+  bool has_entries = false;
+  auto done = storage::unpack_image(file, ::geteuid() == 0, only, [&](std::uint64_t bytes) {
+    has_entries = true;  // free space is first checked for the first entry
     tell();
     return storage::check_room(".", bytes);
   });
+  if (!done || has_entries) return done;
+  return fail(errc::bad_request, "The backup contains no directory " + below +
+                                     ": export the volume again, without --optimized-storage");
 }
 
 status send_parcel(const box::send_trees& request, layout how) {

@@ -9,6 +9,7 @@
 #include "storage/disk/write_all.hpp"
 #include "storage/driver_volumes/anchors.hpp"
 #include "storage/identity.hpp"
+#include "storage/images/disk_archive.hpp"
 #include "storage/images/image_writer.hpp"
 #include "storage/images/tarball.hpp"
 #include "storage/instances/image_texts.hpp"
@@ -16,7 +17,6 @@
 #include "tools/box/files/copy_tree.hpp"
 #include "tools/box/files/pack.hpp"
 
-#include <cstring>
 #include <fcntl.h>
 #include <filesystem>
 #include <sys/stat.h>
@@ -91,50 +91,11 @@ status add_vm_to_archive(storage::image_writer& out, const container& c, const s
                      : out.add_disk(name + ".img", disk.fd);
 }
 
-/// Extracts a disk from the tarball as a sparse file.
-status extract_disk(storage::tarball& from, la_int64_t size, const std::string& tree,
-                    const progress_callback& report) {
-  constexpr std::size_t page = 4096;
-  constexpr std::uint64_t piece_bytes = 64U << 20;
-  const storage::descriptor to(
-      ::open((tree + root_name).c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (to.fd < 0 || ::ftruncate(to.fd, size) != 0)
-    return errno_failure("create " + tree + root_name);
-  std::uint64_t since = piece_bytes;
-  auto taken = from.blocks([&](std::string_view block, la_int64_t at) -> status {
-    since += block.size();
-    if (since >= piece_bytes) {
-      since = 0;
-      report();
-      if (::fdatasync(to.fd) != 0) return errno_failure("write " + tree + root_name);
-      if (auto room = storage::check_room(tree, piece_bytes); !room) return room;
-    }
-    while (!block.empty()) {
-      const auto some = block.substr(0, page - static_cast<std::size_t>(at) % page);
-      const bool is_empty =
-          some[0] == 0 && std::memcmp(some.data(), some.data() + 1, some.size() - 1) == 0;
-      if (!is_empty &&
-          ::pwrite(to.fd, some.data(), some.size(), at) != static_cast<ssize_t>(some.size()))
-        return errno_failure("write " + tree + root_name);
-      at += static_cast<la_int64_t>(some.size());
-      block.remove_prefix(some.size());
-    }
-    return ok();
-  });
-  return taken && ::fsync(to.fd) != 0 ? errno_failure("write " + tree + root_name) : taken;
-}
-
 /// Extracts the disks and auxiliary files of a VM and its snapshots from a backup.
 /// @param trees the destination directories, keyed by disk name without ".img"
 status extract_trees(const std::string& file, const string_map& trees,
                      const progress_callback& report) {
-  // The size and compression ratio limits are lifted, because disks are mostly zeros. Free space is
-  // checked separately.
-  constexpr std::uint64_t any_size = 1ULL << 50;
-  constexpr std::uint64_t any_ratio = 1U << 20;
-  std::error_code failed;
-  auto all = storage::tarball::open({file, 0, fs::file_size(file, failed)},
-                                    {any_size, small_files_max * small_files_max, any_ratio});
+  auto all = storage::open_disk_archive(file);
   if (!all) return all.error();
   for (std::size_t small = 0;;) {
     const auto entry = all->next();
@@ -143,7 +104,7 @@ status extract_trees(const std::string& file, const string_map& trees,
     if (!name || archive_entry_filetype(*entry) != AE_IFREG) continue;
     for (const auto& [from, to] : trees) {
       auto taken = *name == from + ".img"
-                       ? extract_disk(*all, archive_entry_size(*entry), to, report)
+                       ? storage::extract_disk(*all, *entry, to + root_name, report)
                        : ok();
       if (name->starts_with(from + "/") && is_auxiliary_file(name->substr(from.size() + 1)) &&
           ++small <= small_files_max * trees.size()) {

@@ -226,6 +226,9 @@ result<int> open_disk(const container& c, const std::string& name, const vm_devi
   if (file.fd < 0 || ::fstat(file.fd, &about) != 0)
     return fail(errno == ENOENT ? errc::not_found : errc::refused,
                 errno_failure("open " + path).detail);
+  if (!volume.empty() && d && d->host_path.empty() && !S_ISREG(about.st_mode))
+    return fail(errc::refused,
+                "The disk " + path + " is not a regular file: delete its storage volume");
   if (!S_ISREG(about.st_mode) && !S_ISBLK(about.st_mode))
     return fail(errc::refused, path + " is neither a file nor a block device");
   if ((!d || d->host_path.empty()) && ::flock(file.fd, LOCK_SH | LOCK_NB) != 0 &&

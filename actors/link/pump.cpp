@@ -4,12 +4,13 @@
 
 #include <atomic>
 #include <chrono>
+#include <linux/sockios.h>
 #include <map>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <thread>
 #include <unistd.h>
@@ -22,8 +23,7 @@ namespace {
 constexpr std::size_t buffer_bytes_max = 256u << 10;
 constexpr std::size_t part_bytes = 64u << 10;
 constexpr std::size_t pairs_max = 1024;
-constexpr std::chrono::seconds drain_time_max{
-    10};  ///< for one end to take what the other said last
+constexpr int discarded_parts_max = 16;  ///< for each event, so that other pairs are served too
 
 /// One direction: what was read and not yet written.
 struct buffer {
@@ -33,8 +33,8 @@ struct buffer {
   [[nodiscard]] bool is_empty() const { return written == bytes.size(); }
   void consumed(std::size_t n) {
     written += n;
-    if (written == bytes.size()) {
-      bytes.clear();
+    if (written == bytes.size() || written > buffer_bytes_max) {
+      bytes.erase(0, written);
       written = 0;
     }
   }
@@ -45,14 +45,31 @@ struct side {
   std::shared_ptr<tls::stream> stream;
   buffer waiting;
   bool wants_write = false;
-  bool has_ended = false;  ///< nothing more comes from it
+  bool has_ended = false;     ///< nothing more comes from it
+  bool was_sent_end = false;  ///< all bytes of the other side were written, followed by their end
+  bool is_closed = false;  ///< accepts no more bytes; the bytes that it has sent can still be read
+  bool has_hung_up = false;  ///< reads no longer block, so epoll does not watch the socket
+
+  /// Returns whether the peer has taken the end of the stream and all bytes before the end.
+  [[nodiscard]] bool has_received_all() const {
+    int unsent = 0;
+    return was_sent_end && (::ioctl(stream->fd(), SIOCOUTQ, &unsent) != 0 || unsent == 0);
+  }
 };
 
 struct pair {
   std::uint64_t id = 0;
   std::string of;
-  std::optional<std::chrono::steady_clock::time_point> ends_by;
   side ends[2];
+
+  /// Returns whether no more bytes can be delivered. A socket with unsent bytes stays open while
+  /// its peer may write, because a write to a closed socket resets the connection.
+  [[nodiscard]] bool is_finished() const {
+    const auto& [a, b] = ends;
+    if (a.is_closed) return b.is_closed || b.has_received_all();
+    if (b.is_closed) return a.has_received_all();
+    return a.was_sent_end && b.was_sent_end;
+  }
 };
 
 }  // namespace
@@ -74,56 +91,64 @@ struct pump::impl {
     ::epoll_ctl(epoll, operation, fd, &e);
   }
 
-  /// False: this end is finished.
-  static bool drain(side& to) {
+  static void close_side(side& end) {
+    end.is_closed = true;
+    end.waiting = {};
+  }
+
+  /// Writes as many waiting bytes as the socket accepts.
+  static void drain(side& to) {
     to.wants_write = false;
     while (!to.waiting.is_empty()) {
       std::size_t n = 0;
       const auto got = to.stream->try_write(to.waiting.bytes.data() + to.waiting.written,
                                             to.waiting.bytes.size() - to.waiting.written, n);
-      if (got == tls::io::closed) return false;
+      if (got == tls::io::closed) return close_side(to);
       if (got != tls::io::done) {
         to.wants_write = got == tls::io::wants_write;
-        return true;
+        return;
       }
       to.waiting.consumed(n);
     }
-    return true;
   }
 
-  static bool carry(side& from, side& to) {
-    while (to.waiting.has_room()) {
+  /// Copies bytes in one direction, and passes on the end of the stream after the last byte. Bytes
+  /// for a closed side are discarded, so that their sender does not block and keeps reading.
+  static void carry(side& from, side& to) {
+    int discarded = 0;
+    while (!from.has_ended && to.waiting.has_room() && discarded < discarded_parts_max) {
       char part[part_bytes];
       std::size_t n = 0;
       const auto got = from.stream->try_read(part, sizeof part, n);
-      if (got == tls::io::closed) return false;
       if (got != tls::io::done) {
+        from.has_ended = got == tls::io::closed || from.has_hung_up;
         from.wants_write = from.wants_write || got == tls::io::wants_write;
-        return true;
+        break;
+      }
+      if (to.is_closed) {
+        ++discarded;
+        continue;
       }
       to.waiting.bytes.append(part, n);
-      if (!drain(to)) return false;
+      drain(to);
     }
-    return true;
+    if (from.has_ended && to.waiting.is_empty() && !to.is_closed && !to.was_sent_end) {
+      to.stream->end_writing();
+      to.was_sent_end = true;
+    }
   }
 
   /// Moves what can be moved; false: the pair is finished.
   bool serve(pair& p) const {
     auto& [a, b] = p.ends;
-    if ((!a.has_ended && !drain(a)) || (!b.has_ended && !drain(b))) return false;
-    if (!a.has_ended && !b.has_ended) a.has_ended = !carry(a, b);
-    if (!a.has_ended && !b.has_ended) b.has_ended = !carry(b, a);
-    // What the one has said last still reaches the other.
-    if ((a.has_ended && b.waiting.is_empty()) || (b.has_ended && a.waiting.is_empty()))
-      return false;
-    if ((a.has_ended || b.has_ended) && !p.ends_by)
-      p.ends_by = std::chrono::steady_clock::now() + drain_time_max;
+    drain(a);
+    drain(b);
+    carry(a, b);
+    carry(b, a);
+    if (p.is_finished()) return false;
     for (std::uint64_t i = 0; i < 2; ++i) {
       auto& end = p.ends[i];
-      if (end.has_ended) {  // a reset is told again and again
-        ::epoll_ctl(epoll, EPOLL_CTL_DEL, end.stream->fd(), nullptr);
-        continue;
-      }
+      if (end.has_hung_up) continue;
       const bool may_read = !end.has_ended && p.ends[1 - i].waiting.has_room();
       watch(end.stream->fd(), p.id * 2 + i,
             (may_read ? EPOLLIN : 0U) | (end.wants_write ? EPOLLOUT : 0U), EPOLL_CTL_MOD);
@@ -161,16 +186,15 @@ struct pump::impl {
     }
   }
 
-  /// Ends pairs whose other end takes nothing more.
-  void end_late() {
-    std::vector<std::uint64_t> late;
+  /// Removes the pairs whose last bytes have been delivered. No event reports an empty send queue.
+  void remove_finished() {
+    std::vector<std::uint64_t> finished;
     {
-      const auto now = std::chrono::steady_clock::now();
       const std::lock_guard guard(lock);
       for (const auto& [id, p] : pairs)
-        if (p->ends_by && *p->ends_by < now) late.push_back(id);
+        if (p->is_finished()) finished.push_back(id);
     }
-    for (const auto id : late) finish(id);
+    for (const auto id : finished) finish(id);
   }
 
   void run() {
@@ -181,7 +205,7 @@ struct pump::impl {
       if (const auto now = std::chrono::steady_clock::now();
           now - looked > std::chrono::seconds(1)) {
         looked = now;
-        end_late();
+        remove_finished();
       }
       for (int i = 0; i < n; ++i) {
         const auto tag = events[i].data.u64;
@@ -197,8 +221,11 @@ struct pump::impl {
         }
         if (!p) continue;
         auto& end = p->ends[tag % 2];
-        const bool is_over = (events[i].events & (EPOLLHUP | EPOLLERR)) != 0;
-        if (is_over && !p->ends[1 - tag % 2].waiting.has_room()) end.has_ended = true;
+        if ((events[i].events & (EPOLLHUP | EPOLLERR)) != 0) {  // epoll would repeat this event
+          ::epoll_ctl(epoll, EPOLL_CTL_DEL, end.stream->fd(), nullptr);
+          end.has_hung_up = true;
+          close_side(end);
+        }
         if (!serve(*p)) finish(p->id);
       }
     }

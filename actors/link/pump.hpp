@@ -17,7 +17,8 @@ public:
   pump(const pump&) = delete;
   pump& operator=(const pump&) = delete;
 
-  /// Carries bytes between two streams until either ends. @param of the certificate it is done for.
+  /// Carries bytes between two streams. The end of a stream is passed on after its last byte,
+  /// however slowly the other side reads. @param of the certificate it is done for.
   void join(std::shared_ptr<tls::stream> a, std::shared_ptr<tls::stream> b, std::string of);
   /// Nothing more is carried for this certificate.
   void cut_off(const std::string& fingerprint);

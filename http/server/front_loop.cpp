@@ -369,19 +369,29 @@ bool front::impl::write_out(const connection_ptr& c) {
 void front::impl::on_socket_event(const connection_ptr& c, std::uint32_t events) {
   auto& socket = *c->socket;
   const bool is_gone = events & (EPOLLERR | EPOLLHUP);  // what it has sent before is still there
+  if ((events & EPOLLERR) && !c->peer.is_unix) socket.on_reset();  // unix sockets lose no data
   bool alive = true;
+  bool has_more = true;  // no event reports the data that TLS has read ahead
   for (int i = 0; alive && (is_gone || (i < 16 && !socket.is_paused())); ++i) {
     char part[16384];
     std::size_t n = 0;
     const auto got = c->stream->try_read(part, sizeof part, n);
     if (got == tls::io::closed) alive = false;
-    if (got != tls::io::done) break;
+    has_more = got == tls::io::done;
+    if (!has_more) break;
     alive = socket.receive_bytes({part, n});
   }
   if (is_gone || !socket.write_more() || !alive) return drop(c);
-  const std::uint32_t write = socket.wants_write() ? EPOLLOUT : 0U;
-  const std::uint32_t read = socket.is_paused() ? 0U : EPOLLIN | EPOLLRDHUP;
-  watch(c->stream->fd(), read | write | EPOLLONESHOT, EPOLL_CTL_MOD);
+  const auto wanted_events = [&]() -> std::uint32_t {
+    const bool reads = !socket.is_paused();
+    const bool writes = socket.wants_write() || (reads && has_more);
+    return (reads ? EPOLLIN | EPOLLRDHUP : 0U) | (writes ? EPOLLOUT : 0U) | EPOLLONESHOT;
+  };
+  const auto wanted = wanted_events();
+  watch(c->stream->fd(), wanted, EPOLL_CTL_MOD);
+  // That call may have overwritten the events that another thread has just asked for.
+  if (wanted_events() != wanted)
+    watch(c->stream->fd(), EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLONESHOT, EPOLL_CTL_MOD);
 }
 
 }  // namespace muster::http

@@ -109,6 +109,25 @@ class Exec(unittest.TestCase):
             self.node.process.send_signal(signal.SIGCONT)
         self.assertEqual(read_all(ws["1"]), (b"in\n", 1000))
 
+    def test_input_that_breaks_inside_a_message_kills_the_command(self):
+        for member in self.cluster.members:
+            op, fds = self.begin(["cat"], member.unix())
+            ws = {n: self.dial(op, fds[n], member) for n in NAMES}
+            ws["0"].send(b"in\n", 2)
+            self.assertEqual(ws["1"].read()[1], b"in\n")
+            ws["0"].sock.sendall(b"\x82\x88\0\0\0\0half")
+            ws["0"].sock.close()
+            self.assertEqual(self.ended(op).metadata["metadata"]["return"], 137)
+
+    def test_input_over_https_may_end_without_an_end_message(self):
+        for member in self.cluster.members:
+            op, fds = self.begin(["cat"], member.tls(*self.full))
+            ws = {n: web_socket(raw_tls(member, *self.full), f"{op}/websocket?secret={fds[n]}") for n in NAMES}
+            ws["0"].send(b"in\n", 2)
+            ws["0"].sock.close()
+            self.assertEqual(read_all(ws["1"]), (b"in\n", 1000))
+            self.assertEqual(self.ended(op).metadata["metadata"]["return"], 0)
+
     def test_nobody_dials(self):
         op, fds = self.begin(["true"])
         one = self.dial(op, fds["1"])

@@ -8,15 +8,16 @@
 #include "http/server/quick_request.hpp"
 #include "http/server/worker_pool.hpp"
 #include "storage/rows/map_view.hpp"
+#include "storage/threads/rate_limit.hpp"
 
 #include <boost/test/unit_test.hpp>
 
+#include <array>
 #include <ctime>
 #include <future>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
-#include "storage/threads/rate_limit.hpp"
 
 using namespace muster;
 using namespace muster::http;
@@ -151,6 +152,76 @@ BOOST_AUTO_TEST_CASE(a_reset_end_of_a_pair_turns_no_circles) {
   pump.cut_off("print");
   BOOST_TEST(pump.pairs() == 0u);
   ::close(server[1]);
+}
+
+namespace {
+
+/// Returns a connected pair of sockets: a descriptor for the test, and a stream.
+std::pair<int, std::shared_ptr<tls::stream>> connected_stream() {
+  int ends[2];
+  BOOST_REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) == 0);
+  return {ends[0], std::make_shared<tls::stream>(ends[1], nullptr)};
+}
+
+std::string read_to_end(tls::stream& from) {
+  std::string all;
+  for (std::array<char, 4096> part{};;) {
+    const auto n = from.read(part.data(), part.size(), tls::clock::now() + std::chrono::minutes(1));
+    if (!n) return "(no end of the stream)";
+    if (*n == 0) return all;
+    all.append(part.data(), *n);
+  }
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(pump_delivers_all_bytes_of_a_closed_sender_to_a_receiver_that_still_writes) {
+  const auto [sender, first] = connected_stream();
+  const auto [receiver_fd, second] = connected_stream();
+  tls::stream receiver(receiver_fd, nullptr);
+  link::pump pump;
+  pump.join(first, second, "print");
+  const std::string part(1U << 16, 'x');
+  std::size_t sent = 0;
+  for (pollfd room{sender, POLLOUT, 0}; ::poll(&room, 1, 200) > 0;)  // until all buffers are full
+    sent +=
+        static_cast<std::size_t>(std::max<ssize_t>(::write(sender, part.data(), part.size()), 0));
+  ::close(sender);
+  BOOST_TEST(
+      receiver.write_all(std::string(1U << 20, 'y'), tls::clock::now() + std::chrono::minutes(1))
+          .ok());
+  BOOST_TEST(read_to_end(receiver).size() == sent);
+  for (int i = 0; i < 6000 && pump.pairs() != 0; ++i) ::poll(nullptr, 0, 10);
+  BOOST_TEST(pump.pairs() == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(pump_carries_the_answer_after_the_end_of_the_request) {
+  const auto [client_fd, first] = connected_stream();
+  const auto [server_fd, second] = connected_stream();
+  tls::stream client(client_fd, nullptr);
+  tls::stream server(server_fd, nullptr);
+  link::pump pump;
+  pump.join(first, second, "print");
+  const auto deadline = tls::clock::now() + std::chrono::minutes(1);
+  BOOST_TEST(client.write_all("request", deadline).ok());
+  client.end_writing();
+  BOOST_TEST(read_to_end(server) == "request");
+  BOOST_TEST(server.write_all("answer", deadline).ok());
+  server.end_writing();
+  BOOST_TEST(read_to_end(client) == "answer");
+}
+
+BOOST_AUTO_TEST_CASE(websocket_sends_no_ping_while_its_input_is_paused) {
+  const auto [peer_fd, stream] = connected_stream();
+  tls::stream peer(peer_fd, nullptr);
+  websocket socket(stream, [] {});
+  const auto later = http::clock::now() + std::chrono::hours(1);
+  socket.pause(true);
+  BOOST_TEST(socket.ping_if_idle(later));
+  socket.pause(false);
+  BOOST_TEST(socket.ping_if_idle(later + std::chrono::seconds(1)));
+  stream->end_writing();
+  BOOST_TEST(read_to_end(peer).empty());
 }
 
 BOOST_AUTO_TEST_CASE(filters_are_regular_expressions) {

@@ -7,6 +7,8 @@
 #include <openssl/rand.h>
 #include <simdjson.h>
 
+#include <algorithm>
+
 namespace muster {
 
 namespace {
@@ -156,7 +158,10 @@ bool websocket::ping_if_idle(std::chrono::steady_clock::time_point now) {
     if (closing_) return now < last_sent_ + limits::websocket_goodbye_max;
     if (keeps_up_ && !out_.empty() && now > last_taken_ + limits::listener_silence_max)
       return false;
-    if (now < last_sent_ + limits::websocket_ping_period) return true;
+    // A peer that is sending may have closed its socket already. Its kernel would answer a ping
+    // with a reset, and discard the data that it has not sent yet.
+    if (paused_) last_received_ = now;
+    if (now < std::max(last_sent_, last_received_) + limits::websocket_ping_period) return true;
     // If the queue is full, the connection is not idle and needs no ping.
     if (!queue(frame_of(ws_op::ping, "keepalive"))) return true;
     if (!flush()) return false;
@@ -181,6 +186,7 @@ bool websocket::fail_with(unsigned code) {
 }
 
 bool websocket::receive_bytes(std::string_view bytes) {
+  last_received_ = std::chrono::steady_clock::now();
   in_ += bytes;
   bool whole = true;
   while (whole)
@@ -236,6 +242,7 @@ bool websocket::handle_control_frame(ws_op op, std::string payload) {
   }
   if (op == ws_op::pong) return true;
   if (op != ws_op::close) return fail_with(1002);
+  was_reset_ = false;  // everything before the close frame has arrived
   close(payload.size() >= 2 ? static_cast<unsigned>(static_cast<unsigned char>(payload[0]) << 8 |
                                                     static_cast<unsigned char>(payload[1]))
                             : 1000);

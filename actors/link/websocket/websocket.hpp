@@ -44,6 +44,8 @@ public:
   /// Sends a close frame with a code of RFC 6455 §7.4, then closes the connection.
   void close(unsigned code = 1000, std::string_view why = {});
   [[nodiscard]] bool is_open() const;
+  /// Returns whether data from the peer was lost when the connection ended. Call from `on_close`.
+  [[nodiscard]] bool has_lost_input() const { return was_reset_ || is_inside_message(); }
   /// Returns the number of queued bytes. Bulk senders wait while it is large.
   [[nodiscard]] std::size_t backlog_bytes() const;
   /// Pauses or resumes reading, for a consumer that is slower than the peer.
@@ -55,11 +57,15 @@ public:
   bool receive_bytes(std::string_view bytes);
   bool write_more();
   [[nodiscard]] bool wants_write() const;
+  void on_reset() { was_reset_ = true; }
   void on_closed();
   /// Pings an idle peer. Returns false if the peer has not read a close frame in time.
   bool ping_if_idle(std::chrono::steady_clock::time_point now);
 
 private:
+  [[nodiscard]] bool is_inside_message() const {
+    return !in_.empty() || message_op_ != ws_op::more;
+  }
   bool parse_frame(bool& whole);
   bool handle_control_frame(ws_op op, std::string payload);
   bool fail_with(unsigned code);
@@ -76,10 +82,13 @@ private:
   std::chrono::steady_clock::time_point last_sent_;
   /// When the peer last accepted data, or the queue was last empty.
   std::chrono::steady_clock::time_point last_taken_;
+  /// When the peer last sent data, or reading was last paused. For the event loop only.
+  std::chrono::steady_clock::time_point last_received_;
   std::size_t counted_ = 0;  ///< this socket's share of the total backlog
   bool keeps_up_ = false;
   bool closing_ = false;
   bool ended_ = false;
+  bool was_reset_ = false;
   std::atomic<bool> paused_{false};
   std::string in_;       ///< bytes of incomplete frames
   std::string message_;  ///< the fragments of the current message that have arrived so far

@@ -82,7 +82,13 @@ void exec_session::attach(const std::string& name, const std::shared_ptr<websock
 /// As Incus: a command has no use without its client.
 void exec_session::hear_close(const std::string& name) {
   const std::lock_guard guard(lock_);
-  if (name == "0") input_ended_ = true;
+  if (name == "0" && !input_ended_) {
+    // A command must not take a part of its input for the whole.
+    const auto socket = sockets_.find(name);
+    const bool is_broken = socket != sockets_.end() && socket->second->has_lost_input();
+    input_ended_ = !is_broken;
+    is_hung_up_ = is_hung_up_ || is_broken;
+  }
   const bool ends = name == "control" || (name == "0" && with_terminal_) ||
                     (name == "1" && !sockets_.contains("control"));
   is_hung_up_ = is_hung_up_ || ends;

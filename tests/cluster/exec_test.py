@@ -128,6 +128,18 @@ class Exec(unittest.TestCase):
             self.assertEqual(read_all(ws["1"]), (b"in\n", 1000))
             self.assertEqual(self.ended(op).metadata["metadata"]["return"], 0)
 
+    def test_client_can_answer_pings_while_it_reads_the_output_of_an_ended_command(self):
+        for member in self.cluster.members:
+            op, fds = self.begin(["head", "-c", "600000", "/dev/zero"], member.unix())
+            ws = {n: self.dial(op, fds[n], member) for n in NAMES}
+            self.assertEqual(self.ended(op).metadata["metadata"]["return"], 0)
+            received, kind = 0, None
+            while kind != 8:
+                ws["1"].send(b"keepalive", 10)
+                kind, data = ws["1"].read()
+                received += len(data) if kind == 2 else 0
+            self.assertEqual(received, 600000)
+
     def test_nobody_dials(self):
         op, fds = self.begin(["true"])
         one = self.dial(op, fds["1"])

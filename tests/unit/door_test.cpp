@@ -224,6 +224,23 @@ BOOST_AUTO_TEST_CASE(websocket_sends_no_ping_while_its_input_is_paused) {
   BOOST_TEST(read_to_end(peer).empty());
 }
 
+BOOST_AUTO_TEST_CASE(websocket_that_closes_after_delivery_waits_for_a_slow_peer) {
+  const auto [peer_fd, stream] = connected_stream();
+  tls::stream peer(peer_fd, nullptr);
+  websocket socket(stream, [] {});
+  const std::string output(1U << 20, 'x');
+  BOOST_TEST(socket.send(ws_op::binary, output));
+  socket.close_after_delivery();
+  BOOST_TEST(socket.ping_if_idle(http::clock::now() + std::chrono::hours(1)));
+  auto received = std::async(std::launch::async, read_to_end, std::ref(peer));
+  bool stays_open = true;
+  for (; stays_open && socket.wants_write(); ::poll(nullptr, 0, 1))
+    stays_open = socket.write_more();
+  BOOST_CHECK(received.get() == websocket::frame_of(ws_op::binary, output) +
+                                    websocket::frame_of(ws_op::close, "\x03\xe8"));
+  BOOST_TEST(stays_open);
+}
+
 BOOST_AUTO_TEST_CASE(filters_are_regular_expressions) {
   const std::string web = R"({"name":"web1","status":"Running","config":{"user.a":"x"}})";
   BOOST_TEST(accepts("name eq web.*", web));

@@ -60,7 +60,7 @@ void websocket::pause(bool on) {
 
 bool websocket::wants_write() const {
   const std::lock_guard guard(lock_);
-  return !out_.empty();
+  return !out_.empty() || (closing_ && !has_sent_end_);
 }
 
 std::string websocket::frame_of(ws_op op, std::string_view data) {
@@ -145,9 +145,18 @@ void websocket::close(unsigned code, std::string_view why) {
   want_write_();
 }
 
+void websocket::close_after_delivery() {
+  awaits_peer_ = true;
+  close();
+}
+
 bool websocket::write_more() {
   const std::lock_guard guard(lock_);
-  return flush() && !(closing_ && out_.empty());
+  if (!flush()) return false;
+  if (!closing_ || !out_.empty()) return true;
+  // The peer still answers the pings among its unread data, which fails on a closed connection.
+  if (awaits_peer_ && !std::exchange(has_sent_end_, true)) on_->end_writing();
+  return awaits_peer_;
 }
 
 bool websocket::ping_if_idle(std::chrono::steady_clock::time_point now) {
@@ -155,7 +164,7 @@ bool websocket::ping_if_idle(std::chrono::steady_clock::time_point now) {
   {
     const std::lock_guard guard(lock_);
     if (ended_) return false;
-    if (closing_) return now < last_sent_ + limits::websocket_goodbye_max;
+    if (closing_) return awaits_peer_ || now < last_sent_ + limits::websocket_goodbye_max;
     if (keeps_up_ && !out_.empty() && now > last_taken_ + limits::listener_silence_max)
       return false;
     // A peer that is sending may have closed its socket already. Its kernel would answer a ping

@@ -43,6 +43,9 @@ public:
   static std::string frame_of(ws_op op, std::string_view data);
   /// Sends a close frame with a code of RFC 6455 §7.4, then closes the connection.
   void close(unsigned code = 1000, std::string_view why = {});
+  /// Sends a close frame like `close`, but keeps the connection until the peer ends it, so that a
+  /// slow peer receives every queued message.
+  void close_after_delivery();
   [[nodiscard]] bool is_open() const;
   /// Returns whether data from the peer was lost when the connection ended. Call from `on_close`.
   [[nodiscard]] bool has_lost_input() const { return was_reset_ || is_inside_message(); }
@@ -50,7 +53,7 @@ public:
   [[nodiscard]] std::size_t backlog_bytes() const;
   /// Pauses or resumes reading, for a consumer that is slower than the peer.
   void pause(bool on);
-  [[nodiscard]] bool is_paused() const { return paused_; }
+  [[nodiscard]] bool is_paused() const { return paused_ && !awaits_peer_; }
 
   // For the event loop only. `receive_bytes` and `write_more` return false when the connection has
   // ended.
@@ -88,7 +91,9 @@ private:
   bool keeps_up_ = false;
   bool closing_ = false;
   bool ended_ = false;
+  bool has_sent_end_ = false;
   bool was_reset_ = false;
+  std::atomic<bool> awaits_peer_{false};  ///< set by `close_after_delivery`
   std::atomic<bool> paused_{false};
   std::string in_;       ///< bytes of incomplete frames
   std::string message_;  ///< the fragments of the current message that have arrived so far

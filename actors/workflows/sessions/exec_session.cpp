@@ -24,7 +24,10 @@ constexpr std::size_t backlog_bytes_max = 1u << 20;
 constexpr std::size_t exec_chunk_bytes = 64u << 10;
 constexpr int look_again_ms = 50;  // at a client that takes nothing
 constexpr auto kill_time_max = std::chrono::seconds(5);
-constexpr auto drain_time_max = std::chrono::minutes(10);  // for the client to take the last output
+/// Limits how long the children of an ended command can keep the session open with their output.
+constexpr auto drain_time_max = std::chrono::minutes(10);
+/// After `drain_time_max`, this many reads queue the command's own output that is still in a pipe.
+constexpr int final_reads_max = 32;
 
 unsigned number_of(const std::string& text) {
   unsigned n = 0;
@@ -194,8 +197,11 @@ void exec_session::look_after_hung_up(const instances::exec_process& p) {
 /// One round of waiting and carrying; false once the command has ended and all output is sent.
 bool exec_session::carry(instances::exec_process& p) {
   const std::string out_name = with_terminal_ ? "0" : "1";
-  const bool out_waits = p.out >= 0 && socket_of(out_name)->backlog_bytes() > backlog_bytes_max;
-  const bool err_waits = p.err >= 0 && socket_of("2")->backlog_bytes() > backlog_bytes_max;
+  const bool is_late = ended_at_ && std::chrono::steady_clock::now() > *ended_at_ + drain_time_max;
+  const bool out_waits =
+      !is_late && p.out >= 0 && socket_of(out_name)->backlog_bytes() > backlog_bytes_max;
+  const bool err_waits =
+      !is_late && p.err >= 0 && socket_of("2")->backlog_bytes() > backlog_bytes_max;
   bool has_input = false;
   {
     const std::lock_guard guard(lock_);
@@ -226,14 +232,14 @@ bool exec_session::carry(instances::exec_process& p) {
   if (fds[3].revents) ended_at_ = std::chrono::steady_clock::now();
   if (!had_ended) return true;  // what it said last may have come behind the look at its output
   const bool said_all = !fds[0].revents && !fds[1].revents && !out_waits && !err_waits;
-  return !said_all && std::chrono::steady_clock::now() < *ended_at_ + drain_time_max;
+  return !said_all && (!is_late || ++final_reads_ < final_reads_max);
 }
 
 bool exec_session::finish_output(const std::string& to) {
   auto socket = socket_of(to);
   if (!socket) return false;
   socket->send(ws_op::text, "");  // the client's word for the end of output
-  socket->close();
+  socket->close_after_delivery();
   return true;
 }
 

@@ -68,6 +68,7 @@ private:
   // Of the operation's thread.
   std::optional<std::chrono::steady_clock::time_point> hung_up_at_;
   std::optional<std::chrono::steady_clock::time_point> ended_at_;
+  int final_reads_ = 0;
 
 public:
   ~exec_session();

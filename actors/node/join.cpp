@@ -33,10 +33,11 @@ bool knows_token(const state_view& s, token_kind kind, const std::string& hash) 
 /// The hash of the secret that a certificate has presented before; empty: none.
 std::string claimed_hash(const state_view& s, const std::string& fingerprint) {
   std::string hash;
-  for (const auto& t : s.all<token>())
-    if (t.kind == token_kind::join && t.claimed_by == fingerprint) hash = t.secret_hash;
   for (const auto& m : s.all<member>())
     if (m.fingerprint == fingerprint) hash = m.join_secret_hash;
+  // A member that was reset keeps its certificate, so its new token outranks its earlier join.
+  for (const auto& t : s.all<token>())
+    if (t.kind == token_kind::join && t.claimed_by == fingerprint) hash = t.secret_hash;
   return hash;
 }
 

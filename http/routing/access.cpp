@@ -1,6 +1,7 @@
 #include "actors/node/node.hpp"
 #include "actors/oidc/tokens.hpp"
 #include "actors/rpc/forwarding.hpp"
+#include "actors/state/cluster/outdated.hpp"
 #include "http/extensions/extensions.hpp"
 #include "http/identity/client_authority.hpp"
 #include "http/identity/oidc_logins.hpp"
@@ -31,6 +32,17 @@ constexpr std::size_t project_connections_default = 256;  ///< fewer than there 
 bool takes_token(const request& r) { return r.way && r.way->row->may == open_to::token; }
 
 bool is_join(const request& r) { return takes_token(r) && r.segments[0] == "internal"; }
+
+/// Returns whether a server that has claimed a valid join token asks for the member-specific keys,
+/// as the interactive `incus admin init` does before it joins.
+bool asks_for_join_keys(const node::node& server, const request& r) {
+  if (r.method != "GET" || r.way->row->path != "/1.0/cluster" || r.peer.fingerprint.empty())
+    return false;
+  return std::ranges::any_of(server.local_view()->all<token>(), [&](const token& t) {
+    return t.kind == token_kind::join && t.claimed_by == r.peer.fingerprint &&
+           !state::is_over(t, wall_ms());
+  });
+}
 
 bool is_read(const request& r) { return r.method == "GET" || r.method == "HEAD"; }
 
@@ -477,6 +489,7 @@ bool api::may(const request& r, const caller& asks) const {
   if (may == open_to::metrics &&
       value_in(server_config_now(), "core.metrics_authentication") == "false")
     return true;
+  if (asks.may != access::restricted && asks_for_join_keys(node_, r)) return true;
   if (asks.may == access::none) return may == open_to::token || may == open_to::published;
   if (asks.may == access::metrics) return may == open_to::metrics;
   return asks.may == access::restricted && may_bounded(r, asks);

@@ -196,6 +196,30 @@ cluster:
         t.incus("storage", "delete", "more")
         self.assertIsInstance(s.incus.json("warning", "list"), list)
 
+    def test_interactive_init_joins_with_member_specific_values_and_again_after_a_reset(self):
+        s = self.server("a")
+        s.incus("config", "set", f"core.https_address={s.address}")
+        s.incus("storage", "create", "data", "dir")
+        s.incus("cluster", "enable", "one")
+        t = self.server("b")
+        source = os.path.join(self.folder, "source")
+        os.mkdir(source)
+
+        def join(token):
+            # The answers: clustering, address, joining, token, data is lost, source of the pool, print the preseed.
+            questions = t.incus("admin", "init", given="\n".join(("yes", t.address, "yes", token, "yes", source, "no", "")))
+            self.assertIn('Choose "source" property for storage pool "data"', questions)
+            wait_for(lambda: [m["status"] for m in t.incus.json("cluster", "list")] == ["Online"] * 2, 60)
+            self.assertEqual(os.readlink(os.path.join(t.dir, "storage-pools/data")), source)
+
+        def muster(server, *arguments):
+            return subprocess.run([os.path.join(BIN, "muster"), *arguments, "--data-dir", server.dir], capture_output=True, text=True, timeout=60)
+        join(s.incus("cluster", "add", "two", "-q").split()[-1])
+        t.end(signal.SIGTERM)
+        self.assertEqual(muster(t, "reset", "--yes").returncode, 0)
+        t.start()
+        join(wait_for(lambda: muster(s, "token", "two", "--replace").stdout.strip(), 60))
+
     def test_a_join_that_is_refused_leaves_nothing(self):
         s = self.server("a")
         s.incus("config", "set", f"core.https_address={s.address}")

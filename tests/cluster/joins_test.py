@@ -63,7 +63,11 @@ class Joins(unittest.TestCase):
             c.members.append(joiner)
             pair = [os.path.join(joiner.dir, f"server.{end}") for end in ("crt", "key")]
             there = c[0].tls(*pair)
-            self.assertEqual(there.ask("POST", "/1.0/certificates", {"trust_token": token_for(c[0], "n2")}).status, 201)
+            token = token_for(c[0], "n2")
+            self.assertEqual(there.get("/1.0/cluster").status, 403)
+            self.assertEqual(there.ask("POST", "/1.0/certificates", {"trust_token": token}).status, 201)
+            self.assertEqual([there.get(f"/1.0/{path}").status for path in ("cluster", "cluster/members", "profiles")], [200, 403, 403])
+            self.assertEqual([there.ask("PUT", "/1.0/cluster", {}).status, c[0].tls().get("/1.0/cluster").status], [403, 403])
             joiner.unix(60).done("PUT", "/1.0/cluster", {
                 "enabled": True, "server_name": "n2", "server_address": f"https://{joiner.address}/",
                 "cluster_address": f"https://{c[0].address}/",

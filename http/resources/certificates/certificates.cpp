@@ -147,10 +147,9 @@ response redeem(api& a, const request& r, const json_object& body) {
   const auto hash = sha256_hex(decoded->secret);
   const auto kind = decoded->server_name.empty() ? token_kind::trust : token_kind::join;
   if (auto known = a.server().expect_token(kind, hash); !known) return error(known.error());
-  if (kind == token_kind::join) {
-    auto done = a.submit(r, claim_token{hash, c.fingerprint});
-    return done ? created("/1.0/certificates/" + c.fingerprint) : error(done.error());
-  }
+  if (kind == token_kind::join)
+    return in_force(a, a.submit(r, claim_token{hash, c.fingerprint}),
+                    created("/1.0/certificates/" + c.fingerprint));
   if (auto issued = a.authority().check_addition(c.pem); !issued) return error(issued.error());
   return in_force(a, a.submit(r, redeem_token{hash, c}),
                   created("/1.0/certificates/" + c.fingerprint));
@@ -161,7 +160,9 @@ response add_certificate(api& a, const request& r) {
   if (!body) return error(body.error());
   const auto who = a.access_of(r);
   const bool trusted = who == access::full || who == access::member;
-  if (!trusted) return redeem(a, r, *body);
+  // A member that was reset joins again with the certificate that the cluster still trusts.
+  if (!trusted || (body->text("type") == "server" && !body->text("trust_token").empty()))
+    return redeem(a, r, *body);
   if (body->flag("token")) return make_trust_token(a, r, *body);
   certificate c;
   c.name = body->text("name");

@@ -170,8 +170,35 @@ caller scripted_authorization::authorize(const state_view& s, const request& r, 
   return client;
 }
 
+/// Filters the finished text, because another member may have written the page for `?target=`.
+void scripted_authorization::filter_metrics(const state_view& s, const request& r, response& page) {
+  std::vector<permission> asked;
+  std::map<std::string, std::size_t> position_of_object;
+  std::vector<std::pair<std::string_view, std::optional<std::size_t>>> lines;
+  for (std::string_view rest = page.body; !rest.empty();) {
+    const auto line = rest.substr(0, std::min(rest.find('\n'), rest.size() - 1) + 1);
+    rest.remove_prefix(line.size());
+    auto& position = lines.emplace_back(line, std::nullopt).second;
+    const auto needed = permission_for_sample(line);
+    if (!needed) continue;
+    position = position_of_object.try_emplace(needed->object, asked.size()).first->second;
+    if (position == asked.size()) asked.push_back(*needed);
+  }
+  const auto granted = ask(s, r, *r.principal, asked);
+  if (!granted) {
+    page = error(granted.error());
+    return;
+  }
+  std::string visible;
+  for (const auto& [line, position] : lines)
+    if (!position || (*granted)[*position]) visible += line;
+  page.body = std::move(visible);
+}
+
 void scripted_authorization::filter(const state_view& s, const request& r, response& list) {
-  if (list.status != 200 || r.principal->may == access::none || !lists_protected_objects(r)) return;
+  if (list.status != 200 || r.principal->may == access::none) return;
+  if (r.way && r.way->row->path == "/1.0/metrics") return filter_metrics(s, r, list);
+  if (!lists_protected_objects(r)) return;
   simdjson::dom::parser parser;
   simdjson::dom::array parsed;
   if (parser.parse(list.body)["metadata"].get(parsed) != simdjson::SUCCESS) {

@@ -27,7 +27,7 @@ public:
   status check(const string_map& config);
   /// Returns the client with the rights for this one request.
   caller authorize(const state_view& s, const request& r, caller client);
-  /// Removes the items that the client may not view from a list.
+  /// Removes the items that the client may not view from a list, or from the metrics.
   void filter(const state_view& s, const request& r, response& list);
   /// Returns the users that the scriptlet lists for a project, or for an instance if it is named.
   result<std::vector<std::string>> users_with_access(const state_view& s,
@@ -40,6 +40,7 @@ private:
   result<std::vector<std::string>> run(const string_map& config, const std::string& query);
   result<std::vector<bool>> ask(const state_view& s, const request& r, const caller& client,
                                 const std::vector<permission>& permissions);
+  void filter_metrics(const state_view& s, const request& r, response& page);
 
   scriptlet::authorizer process_;
 };

@@ -168,6 +168,19 @@ const char* entitlement_for(const endpoint& row, const protected_type& type) {
   return row.method == "GET" ? "can_view" : "can_edit";
 }
 
+/// Returns the value of a label in a line of OpenMetrics text.
+std::optional<std::string> label_of_sample(std::string_view line, const std::string& label) {
+  // Quotes inside values are escaped, so these patterns match only the names of labels.
+  auto at = std::min(line.find("{" + label + "=\""), line.find("," + label + "=\""));
+  if (at == line.npos) return std::nullopt;
+  std::string value;
+  for (at += label.size() + 3; at < line.size() && line[at] != '"'; ++at) {
+    if (line[at] == '\\' && at + 1 < line.size()) ++at;
+    value += line[at];
+  }
+  return value;
+}
+
 }  // namespace
 
 bool lists_protected_objects(const request& r) {
@@ -236,6 +249,14 @@ permission permission_for_url(const state_view& s, const request& list, const st
   auto name = item.segments[name_at];
   for (auto n = name_at + 1; n < item.segments.size(); ++n) name += "/" + item.segments[n];
   return {namer(name), "can_view"};
+}
+
+std::optional<permission> permission_for_sample(std::string_view line) {
+  const auto project = line.starts_with('#') ? std::nullopt : label_of_sample(line, "project");
+  if (!project) return std::nullopt;
+  const auto name = label_of_sample(line, "name");
+  return permission{name ? "instance:" + *project + "/" + *name : "project:" + *project,
+                    "can_view"};
 }
 
 }  // namespace muster::http

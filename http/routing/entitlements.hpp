@@ -31,5 +31,7 @@ bool lists_protected_objects(const request& r);
 /// Each returns the permission to see one item of such a list.
 permission permission_for_item(const state_view& s, const request& list, const json_object& item);
 permission permission_for_url(const state_view& s, const request& list, const std::string& url);
+/// Returns the permission to see a line of /1.0/metrics; nothing if the line belongs to no project.
+std::optional<permission> permission_for_sample(std::string_view line);
 
 }  // namespace muster::http

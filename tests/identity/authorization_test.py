@@ -1,4 +1,5 @@
 """Tests PKI mode, the routes of client classes and authorization scriptlets."""
+import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -76,6 +77,17 @@ class Authorization(AccessTest):
                 self.assertEqual(client.get(f"/1.0/{collection}?project=other&recursion=1").metadata, [], collection)
             self.assertEqual(web_socket(raw_tls(member, *pair), "/1.0/events?project=shop"), 403)
         self.assertIn({"identifier": "shop web", "role": "unknown", "provider": "scriptlet"}, self.root("GET", f"{WEB}/access?project=shop"))
+
+    def test_metrics_contain_only_the_instances_and_projects_that_the_scriptlet_shows(self):
+        pairs = (self.trusted("viewer"), self.trusted("scraper", type="metrics"))
+        for visible, expected in ((["instance:shop/web"], {("web", "shop")}), (["project:other"], {("", "other")}), ([], set())):
+            rules = ("def authorize(details, object, entitlement):\n"
+                     f"  return entitlement == 'can_view_metrics' or (entitlement == 'can_view' and object in {visible})")
+            self.configure({"authorization.scriptlet": rules, "authorization.client.tls": "scriptlet"})
+            for client in (member.tls(*pair, timeout=60) for member in self.cluster.members for pair in pairs):
+                page = client.get("/1.0/metrics?target=n2").body.decode()
+                self.assertEqual(set(re.findall(r'(?:name="([^"]*)",)?project="([^"]*)"', page)), expected)
+                self.assertRegex(page, r"(?s)\nincus_uptime_seconds .*# EOF\n$")
 
     def test_shared_images_give_no_access_to_the_instances_of_a_project(self):
         self.root("POST", "/1.0/projects", {"name": "sharing", "config": {"features.images": "false"}})

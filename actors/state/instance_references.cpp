@@ -5,6 +5,7 @@
 #include "actors/state/networks/acls.hpp"
 #include "actors/state/networks/host_conflicts.hpp"
 #include "actors/state/networks/network_checks.hpp"
+#include "actors/state/networks/peers.hpp"
 #include "actors/state/networks/uplink_checks.hpp"
 #include "actors/state/restrictions/redaction.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
@@ -168,6 +169,11 @@ status check_nic_acls(const state_view& s, const instance_change& i, const std::
     auto good = check_nic_on_network(s, i.row, device);
     if (good) good = check_device_on_hosts(s, i.row, device);
     if (good) good = check_nic_on_uplink(s, i.row, i.was.devices, device);
+    if (good)
+      good = check_not_captured_by_peer(
+          s, i.row.head.project, {}, outside_ranges_of(s, i.row, device),
+          i.was.devices.contains(name) ? outside_ranges_of(s, i.row, i.was.devices.at(name))
+                                       : std::vector<net::range>{});
     return good ? ok() : status(bad_device(name, good.error().detail));
   }
   const auto acls = value_in(device, "security.acls");

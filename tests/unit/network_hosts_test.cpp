@@ -1,11 +1,11 @@
 #include "actors/networks/model_builder.hpp"
+#include "actors/networks/networks_actor.hpp"
 #include "actors/networks/reconcile_scope.hpp"
 #include "actors/networks/rules/router_rules.hpp"
 #include "actors/state/networks/network_numbers.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "tests/unit/network_world.hpp"
-#include "actors/networks/networks_actor.hpp"
 
 using namespace muster;
 
@@ -290,6 +290,74 @@ BOOST_AUTO_TEST_CASE(tenant_cannot_weaken_the_acls_of_a_shared_network_or_claim_
   BOOST_REQUIRE(model.ports.size() == 1U);
   BOOST_TEST(model.ports[0].addresses.at(0).text() == "fd42:7::55");
   BOOST_TEST(model.ports[0].derived_address.has_value());
+}
+
+namespace {
+
+/// A cluster in which the operator's network "lan" has consented to a peering with a tenant's
+/// "own".
+struct peering_world : hosts_world {
+  project_id shop;
+  network_peer consent;  ///< the tenant's side, which completes the peering
+
+  explicit peering_world(const char* address, std::uint32_t level = levels::of_this_build)
+      : hosts_world(level) {
+    add_tenant(shop);
+    const auto own = must(
+        create_object{overlay("own", {{"ipv4.address", address}, {"ipv4.nat", "true"}}, shop)});
+    network_peer offer;
+    offer.head.project = {lan.value};
+    offer.name = consent.name = "partner";
+    offer.target_project = "shop";
+    offer.target_network = "own";
+    must(create_object{offer});
+    consent.head.project = {own.value};
+    consent.home = shop;
+    consent.target_project = "default";
+    consent.target_network = "lan";
+  }
+
+  /// Returns changes of the operator that each use addresses within 10.9.0.0/24.
+  [[nodiscard]] std::vector<command_body> conflicting_changes() const {
+    auto new_bridge = overlay("br1", {{"ipv4.address", "10.9.0.1/25"}});
+    new_bridge.type = "bridge";
+    auto with_route = row(bridge);
+    with_route.config["ipv4.routes"] = "10.9.0.0/16";
+    auto router = on_lan("router", {{"ipv4.routes", "10.9.0.8/29"}});
+    router.devices["eth0"]["network"] = "br0";
+    return {create_object{new_bridge}, replace_object{with_route, {}}, create_object{router},
+            create_object{overlay("routed", {{"ipv4.address", "10.9.0.1/24"}})},
+            create_object{forward(row(lan), "10.9.0.10")}};
+  }
+};
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(tenant_cannot_peer_with_the_subnet_of_a_managed_bridge) {
+  peering_world w("10.0.0.1/24");
+  BOOST_TEST(has_text(w.refused(create_object{w.consent}), "would divert"));
+  peering_world earlier("10.0.0.1/24", levels::sixth);
+  earlier.must(create_object{earlier.consent});
+}
+
+BOOST_AUTO_TEST_CASE(peered_subnet_of_a_tenant_and_managed_addresses_exclude_each_other) {
+  const auto count = peering_world("10.9.0.1/24").conflicting_changes().size();
+  for (std::size_t n = 0; n < count; ++n) {
+    BOOST_TEST_CONTEXT("change " << n) {
+      peering_world peered_last("10.9.0.1/24");
+      peered_last.must(peered_last.conflicting_changes()[n]);
+      BOOST_TEST(has_text(peered_last.refused(create_object{peered_last.consent}), "would divert"));
+      peering_world peered_first("10.9.0.1/24");
+      peered_first.must(create_object{peered_first.consent});
+      BOOST_TEST(has_text(peered_first.refused(peered_first.conflicting_changes()[n]),
+                          R"(network "own" in project "shop")"));
+      peered_first.must(create_object{
+          hosts_world::overlay("hidden", {{"ipv4.address", "10.9.0.1/24"}, {"ipv4.nat", "true"}})});
+      peering_world earlier("10.9.0.1/24", levels::sixth);
+      earlier.must(create_object{earlier.consent});
+      earlier.must(earlier.conflicting_changes()[n]);
+    }
+  }
 }
 
 BOOST_AUTO_TEST_CASE(leased_address_blocks_a_subnet_change_until_its_nic_is_removed) {

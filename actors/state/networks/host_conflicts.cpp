@@ -191,7 +191,52 @@ status check_proxy_ports(const state_view& s, const string_map& device) {
   return ok();
 }
 
+/// Returns the keys of a NIC whose addresses are routed to the NIC from outside its network.
+std::vector<std::string> routed_keys_of(const state_view& s, const instance& of,
+                                        const string_map& device) {
+  const auto on = find_network(s, of.head.project, value_in(device, "network"));
+  const bool is_on_overlay = on && kind_of_network(on->type).is_cluster_wide;
+  std::vector<std::string> keys;
+  for (const std::string family : {"ipv4", "ipv6"}) {
+    keys.push_back(family + ".routes.external");
+    if (!is_on_overlay) keys.push_back(family + ".routes");
+    if (const auto type = value_in(device, "nictype"); type == "routed" || type == "ipvlan")
+      keys.push_back(family + ".address");
+  }
+  return keys;
+}
+
+void add_ranges_in(const std::string& list, std::vector<net::range>& to) {
+  for (const auto& item : units::words(list))
+    if (const auto addresses = net::range::parse(item)) to.push_back(*addresses);
+}
+
 }  // namespace
+
+std::vector<net::range> outside_ranges_of(const state_view& s, const network& row) {
+  std::vector<net::range> all;
+  const auto config = net::parse_network_config(row.config);
+  const bool is_overlay = kind_of_network(row.type).is_cluster_wide;
+  if (is_overlay && !config.has_uplink) return all;
+  for (const auto* family : {&config.ipv4, &config.ipv6})
+    if (family->gateway && !(is_overlay && family->has_nat))
+      all.push_back(family->gateway->addresses());
+  for (const std::string family : {"ipv4", "ipv6"})
+    for (const char* key : {".gateway", ".routes", ".nat.address"})
+      add_ranges_in(value_in(row.config, family + key), all);
+  for (const auto& listen : external_listen_addresses(s, row)) all.push_back(listen.addresses());
+  return all;
+}
+
+std::vector<net::range> outside_ranges_of(const state_view& s, const instance& of,
+                                          const string_map& device) {
+  std::vector<net::range> all;
+  if (value_in(device, "type") != "nic") return all;
+  for (const auto& key : routed_keys_of(s, of, device))
+    add_ranges_in(key.ends_with(".address") ? net::nic_address(device, key) : value_in(device, key),
+                  all);
+  return all;
+}
 
 std::string route_conflict(const std::vector<member_host>& hosts, const net::prefix& subnet) {
   const auto addresses = subnet.addresses();
@@ -269,16 +314,7 @@ status check_device_on_hosts(const state_view& s, const instance& of, const stri
   if (value_in(device, "type") == "proxy" && units::is_true(value_in(device, "nat")))
     return check_proxy_ports(s, device);
   if (value_in(device, "type") != "nic") return ok();
-  const auto on = find_network(s, of.head.project, value_in(device, "network"));
-  const bool is_on_overlay = on && kind_of_network(on->type).is_cluster_wide;
-  std::vector<std::string> keys;
-  for (const std::string family : {"ipv4", "ipv6"}) {
-    keys.push_back(family + ".routes.external");
-    if (!is_on_overlay) keys.push_back(family + ".routes");
-    if (const auto type = value_in(device, "nictype"); type == "routed" || type == "ipvlan")
-      keys.push_back(family + ".address");
-  }
-  for (const auto& key : keys)
+  for (const auto& key : routed_keys_of(s, of, device))
     for (const auto& item : units::words(key.ends_with(".address") ? net::nic_address(device, key)
                                                                    : value_in(device, key))) {
       const auto addresses = net::range::parse(item);

@@ -9,6 +9,15 @@ namespace muster::state {
 /// Returns why the members cannot route the subnet to a network; empty if they can.
 std::string route_conflict(const std::vector<member_host>& hosts, const net::prefix& subnet);
 
+/// Returns the addresses outside overlay networks that lead to the network: the subnets and routes
+/// of a bridge or uplink, an overlay's subnets without NAT, and listen addresses. NICs are left
+/// out.
+std::vector<net::range> outside_ranges_of(const state_view& s, const network& row);
+/// Returns the addresses that are routed to a NIC from outside its network; empty for other
+/// devices.
+std::vector<net::range> outside_ranges_of(const state_view& s, const instance& of,
+                                          const string_map& device);
+
 /// Checks the subnets and routes that a change adds to a network. @errors errc::bad_request
 status check_subnets(const state_view& s, const network* old, const network& next);
 

@@ -64,6 +64,11 @@ status check_published(const state_view& s, const requestor& who, const object* 
   if (!on) return fail(errc::not_found, "Network not found");
   if (!after) return after.error();
   if (auto free = old ? ok() : check_listener_on_uplink(s, *on, after->listen); !free) return free;
+  if (!old && !net::parse_network_config(on->config).is_in_subnet(after->listen))
+    if (auto free = check_not_captured_by_peer(s, on->head.project, on->head.id,
+                                               {net::range::of(after->listen)});
+        !free)
+      return free;
   const auto before = published_in(old ? *old : next);
   return check_listen_address(s, *on, old && before ? &*before : nullptr, *after);
 }
@@ -109,6 +114,11 @@ status check_network_row(const state_view& s, const requestor& who, const networ
   if (auto may = check_isolation_change(s, who, old, next); !may) return may;
   if (auto free = check_subnets(s, old, next); !free) return free;
   if (auto valid = check_uplink_relations(s, who, old, next); !valid) return valid;
+  if (auto free =
+          check_not_captured_by_peer(s, next.head.project, next.head.id, outside_ranges_of(s, next),
+                                     old ? outside_ranges_of(s, *old) : std::vector<net::range>{});
+      !free)
+    return free;
   if (!old) return check_network_count(s, next);
   if (auto distinct = check_peered_change(s, who, *old, next); !distinct) return distinct;
   if (auto stays = check_uplink_stays(s, *old, next); !stays) return stays;

@@ -9,6 +9,7 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/expanded.hpp"
 #include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
@@ -56,16 +57,46 @@ bool diverts_outside_traffic(const state_view& s, const network& on, const net::
   return false;
 }
 
+bool checks_managed_addresses(const state_view& s) {
+  return s.only<cluster>().value_or(cluster{}).level >= levels::seventh;
+}
+
+/// Returns whether another network, or a NIC of another project, is reached at addresses within a
+/// subnet of `of`. The members' host reports leave out these addresses.
+bool has_managed_addresses(const state_view& s, const network& of, const net::prefix& subnet) {
+  if (!checks_managed_addresses(s)) return false;
+  const auto overlaps = [&](const net::range& one) { return one.overlaps(subnet.addresses()); };
+  for (const auto& other : s.all<network>())
+    if (other.head.id != of.head.id && std::ranges::any_of(outside_ranges_of(s, other), overlaps))
+      return true;
+  for (const auto& user : s.all<instance>()) {
+    if (user.head.project == of.head.project) continue;
+    const auto devices = expand(s, user).devices;
+    for (const auto& [name, device] : devices)
+      if (std::ranges::any_of(outside_ranges_of(s, user, device), overlaps)) return true;
+  }
+  return false;
+}
+
+bool is_of_restricted_project(const state_view& s, const network& row) {
+  return is_restricted(s.row<project>({}, {row.head.project.value}).value_or(project{}));
+}
+
+/// Returns the subnets that the owner of a network has chosen freely: those not routed outside.
+std::vector<net::prefix> ungranted_subnets(const state_view& s, const network& row) {
+  const auto granted =
+      uplink_network_of(s, row) ? external_prefixes(s, row) : net::host_routes_of(row);
+  auto all = net::parse_network_config(row.config).subnets();
+  std::erase_if(all, [&](const net::prefix& one) { return std::ranges::count(granted, one) != 0; });
+  return all;
+}
+
 /// A tenant chooses a subnet freely unless the subnet is routed outside, and must not capture the
 /// traffic of another project with it.
 status check_subnets_of_tenant(const state_view& s, const network& on, const network& added) {
-  if (on.head.project == added.head.project ||
-      !is_restricted(s.row<project>({}, {added.head.project.value}).value_or(project{})))
-    return ok();
-  const auto granted =
-      uplink_network_of(s, added) ? external_prefixes(s, added) : net::host_routes_of(added);
-  for (const auto& own : net::parse_network_config(added.config).subnets())
-    if (std::ranges::count(granted, own) == 0 && diverts_outside_traffic(s, on, own))
+  if (on.head.project == added.head.project || !is_of_restricted_project(s, added)) return ok();
+  for (const auto& own : ungranted_subnets(s, added))
+    if (diverts_outside_traffic(s, on, own) || has_managed_addresses(s, added, own))
       return fail(errc::bad_request, "The subnet " + own.text() + " of network " +
                                          in_quotes(added.name) +
                                          " would divert the outside traffic of its peer: choose a "
@@ -236,6 +267,39 @@ status check_peered_change(const state_view& s, const requestor& who, const netw
                       in_quotes(next.name) +
                       " while it is peered with another project: delete the peer first");
     if (auto distinct = check_distinct_subnets(s, other, next); !distinct) return distinct;
+  }
+  return ok();
+}
+
+status check_not_captured_by_peer(const state_view& s, project_id owner, object_id except,
+                                  const std::vector<net::range>& added,
+                                  const std::vector<net::range>& before) {
+  auto fresh = added;
+  std::erase_if(fresh, [&](const net::range& one) {
+    return std::ranges::any_of(before, [&](const net::range& old) { return old.contains(one); });
+  });
+  if (fresh.empty() || !checks_managed_addresses(s)) return ok();
+  const auto asking = s.row<project>({}, {owner.value});
+  for (const auto& tenant : s.all<network>()) {
+    const auto is_foreign = [&](const network& peer) {
+      return peer.head.project != tenant.head.project;
+    };
+    if (tenant.head.id == except || !is_of_restricted_project(s, tenant) ||
+        std::ranges::none_of(peered_networks(s, tenant), is_foreign))
+      continue;
+    for (const auto& subnet : ungranted_subnets(s, tenant)) {
+      const auto overlaps = [&](const net::range& one) { return one.overlaps(subnet.addresses()); };
+      if (std::ranges::none_of(fresh, overlaps)) continue;
+      // A restricted project must not learn the names of other projects.
+      const auto which = asking && is_restricted(*asking)
+                             ? std::string("another network")
+                             : "network " + in_quotes(tenant.name) + " in project " +
+                                   in_quotes(project_name(s, tenant.head.project));
+      return fail(errc::bad_request,
+                  "Cannot use addresses in " + subnet.text() + ": that is the subnet of " + which +
+                      ", which would capture the traffic of its peers to these addresses. Choose "
+                      "other addresses, or have the peering deleted");
+    }
   }
   return ok();
 }

@@ -1,6 +1,7 @@
 #pragma once
 #include "actors/state/rules.hpp"
 #include "actors/state/transaction.hpp"
+#include "schemas/net/address.hpp"
 
 /// Peering between overlay networks, which needs the consent of both networks. Does no I/O.
 namespace muster::state {
@@ -27,5 +28,12 @@ void bind_waiting_peers(transaction& tx, const network& created);
 /// Checks that new subnets of a network do not disturb its peers.
 status check_peered_change(const state_view& s, const requestor& who, const network& old,
                            const network& next);
+
+/// Checks that the peered network of a restricted project would not capture the traffic to outside
+/// addresses that a change adds.
+/// @param owner, except the project and the network that get the addresses
+status check_not_captured_by_peer(const state_view& s, project_id owner, object_id except,
+                                  const std::vector<net::range>& added,
+                                  const std::vector<net::range>& before = {});
 
 }  // namespace muster::state

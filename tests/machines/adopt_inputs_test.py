@@ -264,6 +264,34 @@ class AdoptInputs(unittest.TestCase):
         self.incus("start", "ours")
         self.assertEqual(self.cluster.inside("ours", "cat /v/whose /root/whose").split(), ["here"] * 2)
 
+    def test_networks_keep_their_isolation_uplink_and_acls_or_are_not_imported(self) -> None:
+        old = self.cluster.add_host().start("--bootstrap").wait_ready()
+        there = Incus(self.cluster.folder, old.dir)
+        there("network", "acl", "create", "strict")
+        there("network", "create", "wan", "ipv4.address=10.95.9.1/24", "ipv6.address=none", "ipv4.dhcp.ranges=10.95.9.2-10.95.9.9",
+              "ipv4.ovn.ranges=10.95.9.10-10.95.9.20")
+        settings = {"closed": "network=none", "behind": "network=wan", "guarded": "security.acls=strict", "taken": "network=none"}
+        for number, (name, setting) in enumerate(settings.items()):
+            there("network", "create", name, "--type=ovn", f"ipv4.address=10.95.{number}.1/24", "ipv4.nat=true", "ipv6.address=none", setting)
+            there("init", "--empty", f"on-{name}", "-n", name, given="")
+        there("config", "device", "set", "on-closed", "eth0", "security.acls.default.egress.action=drop")
+        self.incus("network", "create", "taken", "--type=ovn", "ipv4.address=10.95.3.1/24", "ipv4.nat=true", "ipv6.address=none")
+        self.assertNotIn("left out: of device eth0: security", self.adopt(old.dir, "--network", "lan"))
+        for options in ((), ("--yes",)):
+            said = self.adopt(old.dir, *options, fails=True)
+            for reason in ("network ACL strict does not exist here", "lacks network=none", "4 could not be adopted"):
+                self.assertIn(reason, said)
+        self.assertEqual([row[0] for row in self.incus.rows("list", "on-")], ["on-behind", "on-closed"])
+        self.incus("network", "acl", "create", "strict")
+        self.incus("network", "set", "taken", "network=none")
+        self.adopt(old.dir, "--yes")
+        for name, setting in settings.items():
+            key, value = setting.split("=")
+            self.assertEqual(self.incus("network", "get", name, key).strip(), value)
+            self.incus("delete", f"on-{name}")
+            self.incus("network", "delete", name)
+        self.incus("network", "delete", "wan")
+
     def test_a_volume_imported_by_adopt_counts_as_used_once_a_profile_attaches_it_to_a_running_instance(self) -> None:
         for step in ("storage volume create default brief user.adopted.unused=true", "profile create brief", "launch box user -p default -p brief",
                      "profile device add brief v disk pool=default source=brief path=/v", "profile device remove brief v"):

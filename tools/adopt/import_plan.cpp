@@ -65,6 +65,7 @@ void drop_unsupported_device(const adopt_context& with, import_plan& of, const s
     std::erase_if(device, [&](const auto& item) {
       const auto& key = item.first;
       if (key == "type" || key == "name" || key == "hwaddr" || key == "io.bus") return false;
+      if (key != "network" && restricts_traffic(key, item.second)) return false;
       if (key != "network" && key != "nictype" && key != "parent")
         of.left_out.push_back("of device " + name + ": " + key + ", because of --network");
       return true;
@@ -119,7 +120,7 @@ void drop_unsupported_keys(const std::string& of, const std::string& kind, strin
   const auto& all = http::all_key_tables();
   std::erase_if(config, [&](const auto& item) {
     const std::string& key = item.first;
-    if (key.starts_with("user.")) return false;
+    if (key.starts_with("user.") || restricts_traffic(key, item.second)) return false;
     if (key.starts_with("volatile.")) return true;
     const bool is_known = std::any_of(all.begin(), all.end(), [&](const http::key_table& t) {
       const auto* known =
@@ -130,6 +131,26 @@ void drop_unsupported_keys(const std::string& of, const std::string& kind, strin
       left_out.push_back(key + "=" + item.second + ": muster does not support this key or value");
     return !is_known;
   });
+}
+
+bool restricts_traffic(const std::string& key, const std::string& value) {
+  if (key == "network" || key == "security.acls") return !value.empty();
+  if (key.starts_with("security.acls.")) return key.ends_with(".action") && !value.empty();
+  return key.starts_with("security.") &&
+         (key.ends_with("_filtering") || key.ends_with("isolation")) && units::is_true(value);
+}
+
+status check_stays_restricted(const std::string& name, const string_map& source,
+                              const string_map& local) {
+  std::string missing;
+  if (value_in(source, "network") == "none" && value_in(local, "network") != "none")
+    missing = "network=none";
+  if (!value_in(source, "security.acls").empty() && value_in(local, "security.acls").empty())
+    missing += (missing.empty() ? "" : " and ") + ("security.acls=" + source.at("security.acls"));
+  if (missing.empty()) return ok();
+  return fail(errc::conflict, "Cannot adopt network " + name +
+                                  ": the network of that name in this cluster lacks " + missing +
+                                  ". Set that here, or choose another network with --network");
 }
 
 std::string pool_for(const adopt_context& with, const std::string& name) {

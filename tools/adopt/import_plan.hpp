@@ -52,6 +52,12 @@ void drop_unsupported(const adopt_context& with, import_plan& one);
 /// @param of, kind select the table of known keys, as in `http::key_table`
 void drop_unsupported_keys(const std::string& of, const std::string& kind, string_map& config,
                            std::vector<std::string>& left_out);
+/// Returns whether a key of a network or NIC limits the traffic of instances. The import never
+/// leaves out such a key: it fails if this cluster does not accept the key.
+bool restricts_traffic(const std::string& key, const std::string& value);
+/// Checks that a local network is not more open than the source's network of the same name.
+status check_stays_restricted(const std::string& name, const string_map& source,
+                              const string_map& local);
 /// Returns the local storage pool into which objects from the source's pool `name` are imported.
 std::string pool_for(const adopt_context& with, const std::string& name);
 /// Completes the plan for an instance that is imported from a file. Profiles and networks are not

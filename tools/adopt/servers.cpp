@@ -129,8 +129,10 @@ private:
                                                           body_of(shown, features));
           !made)
         return record_result(made);
-    if (own("networks"))
-      for (const auto& one : listed(path("networks"))) adopt_network(one);
+    auto networks = own("networks") ? listed(path("networks")) : std::vector<json_object>{};
+    std::stable_partition(networks.begin(), networks.end(),  // uplinks precede their overlays
+                          [](const auto& one) { return one.text("type") != "ovn"; });
+    for (const auto& one : networks) adopt_network(one);
     volume_home_ = own("storage.volumes") ? with_.project : "default";
     if (own("storage.volumes"))
       for (const auto& pool : listed("/1.0/storage-pools"))
@@ -153,8 +155,7 @@ private:
     auto config = config_of(shown);
     std::vector<std::string> left_out;
     drop_unsupported_keys("network-" + type, "", config, left_out);
-    for (const char* key : {"security.acls", "dns.zone.forward", "dns.zone.reverse.ipv4",
-                            "dns.zone.reverse.ipv6", "network"})
+    for (const char* key : {"dns.zone.forward", "dns.zone.reverse.ipv4", "dns.zone.reverse.ipv6"})
       if (config.erase(key) != 0)
         left_out.push_back(std::string(key) + ": the object that it refers to is not imported");
     for (const std::string what : {"forwards", "load-balancers"})
@@ -162,17 +163,53 @@ private:
               path("networks/" + percent_encode(shown.text("name")) + "/" + what));
           all && !all->empty())
         left_out.push_back(what + ": " + std::to_string(all->size()));
-    if (const auto ours =
-            with_.local_server.show(path("networks/" + percent_encode(shown.text("name")))))
+    const auto name = shown.text("name");
+    const auto ours = with_.local_server.show(path("networks/" + percent_encode(name)));
+    if (ours)
       for (const auto& [key, value] : config)
         if (value_in(config_of(*ours), key) != value)
           left_out.push_back(key + "=" + value +
                              ": its instances join the network of that name here");
     print("network " + shown.text("name") + " of type " + type, left_out);
-    if (exists_locally("networks", shown.text("name")) || !with_.is_confirmed) return;
-    record_result(with_.local_server.request_and_wait(
-        "POST", path("networks"),
-        body_of(shown, config, "\"type\":" + json_writer().value(type).take())));
+    const bool exists = exists_locally("networks", name) && ours;
+    auto done = exists ? check_stays_restricted(name, config, config_of(*ours))
+                       : check_network_references(name, config);
+    if (done && !exists && with_.is_confirmed)
+      done = with_.local_server.request_and_wait(
+          "POST", path("networks"),
+          body_of(shown, config, "\"type\":" + json_writer().value(type).take()));
+    networks_[with_.project + " " + name] = done.ok();
+    record_result(done);
+  }
+
+  /// Checks that the uplink and the ACLs of a network exist here, or are imported before it.
+  [[nodiscard]] status check_network_references(const std::string& name,
+                                                const string_map& config) const {
+    const auto missing = [&](const std::string& what) {
+      return fail(errc::not_found, "Cannot adopt network " + name + ": its " + what +
+                                       " does not exist here. Create it, and repeat the command");
+    };
+    const auto uplink = value_in(config, "network");
+    if (const auto adopted = networks_.find("default " + uplink);
+        !uplink.empty() && uplink != "none" && (adopted == networks_.end() || !adopted->second) &&
+        !with_.local_server.show("/1.0/networks/" + percent_encode(uplink)))
+      return missing("uplink network " + uplink);
+    for (const auto& acl : units::words(value_in(config, "security.acls")))
+      if (!with_.local_server.show(path("network-acls/" + percent_encode(acl))))
+        return missing("network ACL " + acl);
+    return ok();
+  }
+
+  /// Fails if a NIC of the instance is on a network whose import has failed.
+  [[nodiscard]] status check_networks_of(const json_object& shown) const {
+    for (const auto& [name, device] : shown.devices("expanded_devices").value_or(device_map{})) {
+      const auto network = value_in(device, device.contains("network") ? "network" : "parent");
+      auto adopted = networks_.find(with_.project + " " + network);
+      if (adopted == networks_.end()) adopted = networks_.find("default " + network);
+      if (adopted != networks_.end() && !adopted->second)
+        return fail(errc::refused, "its network " + network + " was not adopted");
+    }
+    return ok();
   }
 
   /// Creates a local operation that receives a migration, makes the source server push the files to
@@ -413,6 +450,7 @@ private:
     const auto place = is_cluster_ ? shown.text("location") : "";
     override_profile_volumes(shown, one, place);
     auto followed = map_volume_devices(one, place);
+    if (followed) followed = check_networks_of(shown);
     for (auto& name : one.profiles) {
       if (failed_profiles_.contains(home_ + " " + name))
         followed = fail(errc::refused, "its profile " + name + " was not adopted");
@@ -510,7 +548,8 @@ private:
   string_map renamed_;
   std::set<std::string> volumes_;
   std::set<std::string> failed_profiles_;
-  std::string server_;       ///< the fingerprint of the source server's certificate
+  std::map<std::string, bool> networks_;  ///< whether each "PROJECT NETWORK" was imported
+  std::string server_;                    ///< the fingerprint of the source server's certificate
   std::string volume_home_;  ///< the project that holds the volumes of the current project
   /// The local name of each source volume, indexed first by PROJECT/POOL/VOLUME, and then by the
   /// source's cluster member that has the volume. An empty name means that the import failed.

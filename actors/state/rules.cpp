@@ -118,6 +118,20 @@ status may_rename_profile(const state_view&, const object& row, std::string_view
   return ok();
 }
 
+/// All projects share one unpacked copy of an image, so they must divide its bytes in the same way.
+status may_create_image(const state_view& state, const object& row) {
+  const auto& added = std::get<image>(row);
+  if (state.only<cluster>().value_or(cluster{}).level < levels::seventh) return ok();
+  for (const auto& other : state.referring<image>({table::image, added.fingerprint}))
+    if (other.root_at != added.root_at)
+      return fail(
+          errc::conflict,
+          "Cannot add image " + added.fingerprint.substr(0, 12) +
+              ": another project has the same bytes, divided differently into metadata and "
+              "root file system. Pack the image again, so that it gets another fingerprint");
+  return ok();
+}
+
 status may_create_alias(const state_view& state, const object& row) {
   const auto& alias = std::get<image_alias>(row);
   if (!state.row<image>(alias.head.project, alias.target))
@@ -386,6 +400,7 @@ table_rules profile_rules() {
 table_rules image_rules() {
   return {.noun = "image",
           .collection = "images",
+          .may_create = may_create_image,
           .may_erase = may_erase_image,
           .taken = taken_image,
           .check_name = check_fingerprint,

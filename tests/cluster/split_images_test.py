@@ -1,7 +1,10 @@
 """Images of two files, and of every compression: how they come, lie, go and run."""
+import gzip
 import hashlib
+import io
 import os
 import subprocess
+import tarfile
 import unittest
 
 from clients import run_in
@@ -84,6 +87,34 @@ class SplitImages(unittest.TestCase):
         self.assertNotIn("volatile.base_image", self.unix.get("/1.0/instances/bare").metadata["config"])
         self.assertEqual(self.unix.get("/1.0/instances/bare/files?path=/").metadata, [])
         self.unix.done("DELETE", "/1.0/instances/bare")
+
+    def test_metadata_file_must_be_exactly_one_archive_in_every_compression(self):
+        """Otherwise the same bytes, and thus the same fingerprint, could unpack to other files."""
+        def archive(*names):
+            content = io.BytesIO()
+            with tarfile.open(fileobj=content, mode="w", format=tarfile.GNU_FORMAT) as tar:
+                for name in names:
+                    data = b"architecture: x86_64\n"
+                    entry = tarfile.TarInfo(name)
+                    entry.size = len(data)
+                    tar.addfile(entry, io.BytesIO(data))
+            return content.getvalue()
+
+        def imported(first, second):
+            done = self.ended(self.upload(("metadata", first), ("rootfs", second)))
+            if done.status == 200:
+                self.unix.done("DELETE", "/1.0/images/" + done.metadata["metadata"]["fingerprint"])
+            return done.status
+        entry_bytes = 1024
+        unified, root = archive("metadata.yaml", "rootfs/a", "rootfs/b"), archive("a", "b")
+        for cut in (entry_bytes, 2 * entry_bytes):
+            self.assertEqual(imported(unified[:cut], unified[cut:]), 400, cut)
+            self.assertEqual(imported(gzip.compress(unified[:cut]), gzip.compress(unified[cut:])), 400, cut)
+        for how, command in PACKERS.items():
+            metadata = subprocess.run(["sh", "-ec", command], input=archive("metadata.yaml"), check=True, capture_output=True).stdout
+            self.assertEqual([imported(metadata, root), imported(metadata + root[:entry_bytes], root[entry_bytes:])], [200, 400], how)
+        self.assertEqual(imported(self.metadata + bytes(1000), root), 200)
+        self.assertEqual(imported(self.metadata + gzip.compress(root[:entry_bytes]), gzip.compress(root[entry_bytes:])), 400)
 
     def test_what_is_refused(self):
         root = self.packed("tar.gz")

@@ -69,6 +69,26 @@ BOOST_AUTO_TEST_CASE(a_join_uses_its_token_up_and_can_be_repeated) {
   BOOST_TEST(!w.apply(join_member{"h", named("n2", "other")}).done);
 }
 
+BOOST_AUTO_TEST_CASE(projects_cannot_divide_the_bytes_of_one_image_differently) {
+  for (const auto level : {levels::sixth, levels::seventh}) {
+    auto w = cluster_of_one();
+    BOOST_REQUIRE(w.apply(raise_level{level}).done);
+    const auto add = [&](const char* project_name, std::uint64_t root_at) {
+      project home;
+      home.name = project_name;
+      home.config = {{"features.images", "true"}};
+      image added;
+      added.head.project = {w.apply(create_object{home}).id.value};
+      added.fingerprint = std::string(64, 'a');
+      added.root_at = root_at;
+      return w.apply(create_object{added}).done;
+    };
+    BOOST_TEST(add("first", 1024));
+    BOOST_TEST(add("same", 1024));
+    BOOST_TEST(add("other", 0) == (level < levels::seventh));
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_member_that_lost_its_disk_is_replaced_by_a_new_one) {
   auto w = cluster_of_one();
   BOOST_REQUIRE(w.apply(create_object{join_token_for("n2", "h")}).done);

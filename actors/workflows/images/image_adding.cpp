@@ -7,6 +7,7 @@
 #include "actors/workflows/vm_level.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "storage/images/split_image.hpp"
 
 #include <semaphore>
 
@@ -25,7 +26,11 @@ result<storage::image_metadata> inspect(const storage::image_upload& file) {
     ~place() { places.release(); }
   } const taken;
   const host::background quiet;
-  return storage::inspect_image(file.path(), {}, file.root_at());
+  auto metadata = storage::inspect_image(file.path(), {}, file.root_at());
+  if (!metadata) return metadata;
+  if (auto exact = storage::check_image_boundary(file.path(), file.root_at()); !exact)
+    return exact.error();
+  return metadata;
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "storage/identity.hpp"
 
+#include "schemas/basic/damage_advice.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/write_all.hpp"
 
@@ -99,8 +100,9 @@ result<identity> load_identity(const std::string& path) {
   number("epoch_counter", who.epoch_counter);
   number("epoch_random", who.epoch_random);
   if (!good)
-    return fail(errc::corrupt,
-                path + " is damaged: this server cannot determine its member identity");
+    return fail(
+        errc::corrupt,
+        path + " is damaged: this server cannot determine its member identity" + damage_advice);
   return who;
 }
 

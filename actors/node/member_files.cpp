@@ -1,6 +1,7 @@
 #include "actors/node/member_files.hpp"
 
 #include "actors/link/tls/tls_identity.hpp"
+#include "schemas/basic/damage_advice.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/log/raft_store.hpp"
@@ -59,10 +60,10 @@ result<std::optional<storage::identity>> find_identity(const std::string& data_d
   }
   if (!is_there(identity) && !is_there(raft)) return std::optional<storage::identity>{};
   if (!is_there(identity) || !is_there(raft))
-    return fail(errc::corrupt,
-                data_dir + " contains " + (is_there(raft) ? "a raft log" : "an identity") +
-                    " without " + (is_there(raft) ? "an identity" : "its raft log") +
-                    ": restore the missing part, or empty the directory and join again");
+    return fail(errc::corrupt, data_dir + " contains " +
+                                   (is_there(raft) ? "a raft log" : "an identity") + " without " +
+                                   (is_there(raft) ? "an identity" : "its raft log") +
+                                   damage_advice);
   auto who = storage::load_identity(identity);
   if (!who) return who.error();
   return std::optional(*who);

@@ -1,5 +1,6 @@
 #include "storage/log/raft_store.hpp"
 
+#include "schemas/basic/damage_advice.hpp"
 #include "schemas/codec/codec.hpp"
 #include "storage/log/log_record.hpp"
 
@@ -11,9 +12,7 @@ namespace muster::storage {
 namespace {
 
 failure damaged(const std::string& what) {
-  return fail(errc::corrupt, "the raft store is damaged (" + what +
-                                 "); this member cannot continue with it: remove its data "
-                                 "directory and let it join again with a new token");
+  return fail(errc::corrupt, "the raft store is damaged (" + what + ")" + damage_advice);
 }
 
 }  // namespace

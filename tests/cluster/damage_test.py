@@ -3,8 +3,11 @@ import glob
 import os
 import subprocess
 import unittest
+from pathlib import Path
 
-from loopback import BIN, Cluster
+from clients import run_in
+from data_safety_test import recover
+from loopback import BIN, Cluster, upload_image, wait_for
 from writers import profiles_on
 
 
@@ -65,6 +68,58 @@ class Damage(unittest.TestCase):
         self.member.start()
         self.assertNotEqual(self.member.process.wait(20), 0)
         self.assertIn("without an identity", self.member.log_text())
+
+
+class RecoveryAdvice(unittest.TestCase):
+    """Follows the steps that the error about a damaged log names."""
+
+    def launch(self, cluster, member):
+        client = member.unix(60)
+        upload_image(client, cluster.folder)
+        client.done("POST", f"/1.0/instances?target={member.name}", {"name": "db", "start": True, "source": {"type": "image", "alias": "tiny"}})
+        self.assertEqual(run_in(client, "db", "sh", "-c", "echo precious >/root/f")[0], 0)
+
+    def lose_log_and_reset(self, member):
+        member.kill()
+        Path(member.dir, "identity").unlink()
+        member.start()
+        self.assertNotEqual(member.process.wait(60), 0)
+        self.assertIn("muster reset --yes --stop-containers", member.log_text())
+        done = member.muster("reset", "--yes", "--stop-containers", timeout=120)
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+    def assert_recovers_files(self, member):
+        client = member.unix(60)
+        self.assertEqual(recover(client, "default"), ["db"])
+        if client.get("/1.0/instances/db").metadata["status"] != "Running":
+            client.done("PUT", "/1.0/instances/db/state", {"action": "start"})
+        self.assertEqual(run_in(client, "db", "cat", "/root/f"), (0, "precious\n"))
+
+    def test_single_server_gets_its_instance_back_with_and_without_a_backup(self):
+        with Cluster(1) as cluster:
+            member, backup = cluster[0], os.path.join(cluster.folder, "backup")
+            self.launch(cluster, member)
+            self.assertEqual(member.muster("backup", backup).returncode, 0)
+            for has_backup in (True, False):
+                self.lose_log_and_reset(member)
+                if has_backup:
+                    self.assertEqual(member.muster("restore", backup, "--name", member.name).returncode, 0)
+                member.start().wait_ready()
+                if not has_backup:
+                    member.unix(60).done("POST", "/1.0/storage-pools", {"name": "default", "driver": "dir"})
+                self.assert_recovers_files(member)
+
+    def test_member_joins_again_and_gets_its_instance_back(self):
+        with Cluster(3) as cluster:
+            cluster.wait_voters(3)
+            member = cluster[2]
+            self.launch(cluster, member)
+            self.lose_log_and_reset(member)
+            member.start().wait_ready()
+            token = wait_for(lambda: cluster[0].muster("token", member.name, "--replace").stdout.strip(), 60)
+            done = member.muster("join", token, timeout=120)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assert_recovers_files(member)
 
 
 if __name__ == "__main__":

@@ -1,13 +1,15 @@
 #include "actors/raft/core/start.hpp"
 
+#include "schemas/basic/damage_advice.hpp"
+
 namespace muster::raft {
 
 result<start_plan> plan_start(hard_state hard, snapshot_meta log_start, std::vector<entry> entries,
                               const snapshot_meta& state) {
   if (state.index < log_start.index)
-    return fail(errc::corrupt,
-                "the state is older than the beginning of the log: this member's disk was changed "
-                "from outside; remove its data directory and let it join again with a new token");
+    return fail(errc::corrupt, std::string("the state is older than the beginning of the log: this "
+                                           "member's disk was changed from outside") +
+                                   damage_advice);
   const auto place = state.index.value - log_start.index.value;
   const bool holds_it = place == 0
                             ? log_start.term == state.term

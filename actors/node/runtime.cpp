@@ -5,6 +5,7 @@
 #include "actors/raft/core/start.hpp"
 #include "actors/raft/log_writer.hpp"
 #include "actors/state/restrictions/principal.hpp"
+#include "schemas/basic/damage_advice.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
@@ -24,6 +25,25 @@
 #include <future>
 
 namespace muster::node {
+
+namespace {
+
+/// The only voter applies an entry only after it has synced the entry, so its log must reach the
+/// last applied entry. Other members may apply an entry that only the rest of a quorum has synced.
+status check_log_end(const raft::start_state& start, member_id self, log_index last_applied) {
+  const auto* members = &start.snapshot.members;
+  for (const auto& e : start.entries)
+    if (e.kind == raft::entry_kind::configuration) members = e.members.get();
+  const auto last = start.entries.empty() ? start.snapshot.index : start.entries.back().index;
+  if (last >= last_applied || members->is_joint() || members->voters != std::vector{self})
+    return ok();
+  return fail(errc::corrupt, "the raft log is damaged (it ends at entry " +
+                                 std::to_string(last.value) +
+                                 ", but this member has applied entry " +
+                                 std::to_string(last_applied.value) + ")" + damage_advice);
+}
+
+}  // namespace
 
 result<std::shared_ptr<runtime>> runtime::start(caf::actor_system& system, runtime_settings with) {
   std::shared_ptr<runtime> r(new runtime(std::move(with)));
@@ -65,6 +85,7 @@ status runtime::open_stores() {
   if (start_.condemned) with_.show_standing(true);
   mark_ = std::make_shared<const storage::applied_mark>(with_.data_dir, with_.who);
   const auto last = mark_->read();
+  if (auto whole = check_log_end(start_, with_.who.member, last.index); !whole) return whole;
   start_.committed = raft::committed_by(start_, last.index, last.term);
   if (!start_.condemned && start_.committed > start_.applied) replays_to_ = start_.committed;
   const bool is_marked = last.index && last.index >= start_.applied;

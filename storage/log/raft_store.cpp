@@ -45,10 +45,10 @@ std::set<std::uint64_t> raft_store::files_here() const {
 
 status raft_store::load() {
   auto files = files_here();
-  if (auto dropped = drop_unbegun(files); !dropped) return dropped;
-  log_replay replay;
   if (!files.empty() && *files.rbegin() - *files.begin() + 1 != files.size())
     return damaged("a file in the middle of " + folder_ + " is missing");
+  if (auto dropped = drop_unbegun(files); !dropped) return dropped;
+  log_replay replay;
   for (const auto number : files)
     if (auto loaded = load_file(number, number == *files.rbegin(), replay); !loaded) return loaded;
   auto all = replay.finish();

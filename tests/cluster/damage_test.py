@@ -29,8 +29,12 @@ class Damage(unittest.TestCase):
         self.cluster = Cluster(1)
         self.member = self.cluster[0]
         client = self.member.unix()
+        self.applied = Path(self.member.dir, "applied")
         for n in range(50):
+            self.applied_before_last_write = self.applied.read_bytes()
             client.done("POST", "/1.0/profiles", {"name": f"p{n}"})
+            if n == 25:
+                self.middle = written_log(self.member)[1]
         self.member.kill()
 
     def tearDown(self):
@@ -52,8 +56,30 @@ class Damage(unittest.TestCase):
         with open(path, "r+b") as f:
             f.seek((end - 1) // SECTOR * SECTOR)
             f.write(bytes(SECTOR))
+        self.applied.write_bytes(self.applied_before_last_write)  # a torn write has not been applied
         self.cluster.restart(self.member)
         self.assertGreaterEqual(len(profiles_on(self.member)), 49)
+
+    def assert_stops_with(self, reason):
+        for _ in range(2):  # the first start must not hide the damage from the second
+            self.member.start()
+            self.assertNotEqual(self.member.process.wait(60), 0)
+        self.assertIn(reason, self.member.log_text())
+        self.assertIn("Do not delete or move the data directory", self.member.log_text())
+
+    def test_log_files_that_are_zeroed_empty_or_missing_stop_the_member(self):
+        for damage in (lambda path: path.write_bytes(bytes(path.stat().st_size)), lambda path: path.write_bytes(b""), Path.unlink):
+            for path in Path(self.member.dir, "raft").glob("*.log"):
+                damage(path)
+            self.assert_stops_with("the raft log is missing or damaged")
+
+    def test_a_log_that_lacks_applied_entries_stops_the_only_voter(self):
+        path, end = written_log(self.member)
+        start = self.middle // SECTOR * SECTOR
+        with open(path, "r+b") as f:
+            f.seek(start)
+            f.write(bytes(end - start))
+        self.assert_stops_with("but this member has applied entry")
 
     def test_a_second_daemon_on_the_same_directory(self):
         self.cluster.restart(self.member)
@@ -81,7 +107,8 @@ class RecoveryAdvice(unittest.TestCase):
 
     def lose_log_and_reset(self, member):
         member.kill()
-        Path(member.dir, "identity").unlink()
+        for path in Path(member.dir, "raft").glob("*.log"):
+            path.unlink()
         member.start()
         self.assertNotEqual(member.process.wait(60), 0)
         self.assertIn("muster reset --yes --stop-containers", member.log_text())

@@ -1,6 +1,8 @@
 #pragma once
+#include <new>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -33,27 +35,78 @@ struct failure {
   bool operator==(const failure&) const = default;
 };
 
-/// A value or a failure (std::expected arrives in C++23).
+/// Throws std::logic_error. Called when code reads the value of a failure, or the reverse.
+[[noreturn]] void throw_bad_result_access(const failure* held);
+
+/// A value or a failure (std::expected arrives in C++23). Nearly every function returns a result,
+/// and a plain union compiles much faster than std::variant.
 template <class T>
 class [[nodiscard]] result {
 public:
-  result(T v) : state_(std::in_place_index<0>, std::move(v)) {}
-  result(failure e) : state_(std::in_place_index<1>, std::move(e)) {}
-  [[nodiscard]] bool ok() const noexcept { return state_.index() == 0; }
-  explicit operator bool() const noexcept { return ok(); }
-  [[nodiscard]] const T& value() const& { return std::get<0>(state_); }
-  [[nodiscard]] T& value() & { return std::get<0>(state_); }
-  [[nodiscard]] T&& value() && { return std::get<0>(std::move(state_)); }
+  result(T v) : value_(std::move(v)), is_ok_(true) {}
+  result(failure e) : error_(std::move(e)), is_ok_(false) {}
+  result(const result& other)
+    requires std::is_copy_constructible_v<T>
+      : is_ok_(other.is_ok_) {
+    if (is_ok_)
+      ::new (&value_) T(other.value_);
+    else
+      ::new (&error_) failure(other.error_);
+  }
+  result(result&& other) noexcept { move_from(other); }
+  /// `other` is a copy, so it may have been made from a part of this result.
+  result& operator=(result other) noexcept {
+    destroy();
+    move_from(other);
+    return *this;
+  }
+  ~result() { destroy(); }
+
+  [[nodiscard]] bool ok() const noexcept { return is_ok_; }
+  explicit operator bool() const noexcept { return is_ok_; }
+  [[nodiscard]] const T& value() const& {
+    if (!is_ok_) throw_bad_result_access(&error_);
+    return value_;
+  }
+  [[nodiscard]] T& value() & {
+    if (!is_ok_) throw_bad_result_access(&error_);
+    return value_;
+  }
+  [[nodiscard]] T&& value() && { return std::move(value()); }
   const T& operator*() const& { return value(); }
   T& operator*() & { return value(); }
-  T&& operator*() && { return std::move(*this).value(); }
+  T&& operator*() && { return std::move(value()); }
   const T* operator->() const { return &value(); }
   T* operator->() { return &value(); }
-  [[nodiscard]] const failure& error() const& { return std::get<1>(state_); }
-  [[nodiscard]] failure&& error() && { return std::get<1>(std::move(state_)); }
+  [[nodiscard]] const failure& error() const& {
+    if (is_ok_) throw_bad_result_access(nullptr);
+    return error_;
+  }
+  [[nodiscard]] failure&& error() && {
+    if (is_ok_) throw_bad_result_access(nullptr);
+    return std::move(error_);
+  }
 
 private:
-  std::variant<T, failure> state_;
+  void move_from(result& other) noexcept {
+    is_ok_ = other.is_ok_;
+    if (is_ok_)
+      ::new (&value_) T(std::move(other.value_));
+    else
+      ::new (&error_) failure(std::move(other.error_));
+  }
+  void destroy() noexcept {
+    if (is_ok_)
+      value_.~T();
+    else
+      error_.~failure();
+  }
+
+  union {
+    T value_;
+    failure error_;
+  };
+  bool is_ok_;
 };
 
 struct unit {

@@ -22,7 +22,6 @@ public:
 
   void write(const row_changes& changes, log_index applied);
   [[nodiscard]] const std::map<row_key, object>& rows() const { return rows_; }
-  bool operator==(const map_view&) const = default;
 
 private:
   std::map<row_key, object> rows_;

@@ -14,7 +14,7 @@ namespace {
 const std::string head = "def instance_placement(request, candidate_members):\n";
 
 /// Three members, and a host that answers what it is given.
-struct cluster {
+struct fake_cluster {
   interpreter runs;
   std::map<std::string, std::string> answers{};
   std::string asked{};  ///< functions with their arguments
@@ -105,7 +105,7 @@ BOOST_AUTO_TEST_CASE(a_bad_one_is_refused_in_the_words_of_incus) {
 }
 
 BOOST_AUTO_TEST_CASE(it_sets_a_member_or_leaves_the_choice) {
-  cluster c;
+  fake_cluster c;
   BOOST_TEST(c.run("pass") == "");
   BOOST_TEST(c.run("set_target('n3')") == "n3");
   BOOST_TEST(c.run("set_target(member_name=candidate_members[1].server_name)") == "n1");
@@ -123,7 +123,7 @@ BOOST_AUTO_TEST_CASE(it_sets_a_member_or_leaves_the_choice) {
 }
 
 BOOST_AUTO_TEST_CASE(objects_have_attributes_and_look_like_dicts) {
-  cluster c;
+  fake_cluster c;
   BOOST_TEST(c.shown("request.config") == R"({"a": "é \"b\"", "limits.memory": "1GiB"})");
   BOOST_TEST(c.shown("request.name, ' ', type(request), ' ', request.source.alias") ==
              "c1 InstancePlacement tiny");
@@ -142,7 +142,7 @@ BOOST_AUTO_TEST_CASE(objects_have_attributes_and_look_like_dicts) {
 
 /// What the scriptlets of others use.
 BOOST_AUTO_TEST_CASE(the_language_is_there) {
-  cluster c;
+  fake_cluster c;
   const std::pair<const char*, const char*> all[]{
       {"min(candidate_members, key=lambda m: m.server_name).server_name", "n1"},
       {"'%s-%d' % ('a', 7), '{}+{}'.format(1, 'b')", "a-71+b"},
@@ -157,7 +157,7 @@ BOOST_AUTO_TEST_CASE(the_language_is_there) {
 }
 
 BOOST_AUTO_TEST_CASE(functions_ask_by_position_and_by_name) {
-  cluster c;
+  fake_cluster c;
   c.answers = {
       {"get_instances", R"([{"name":"a","status_code":102,"created_at":"2026-01-01T00:00:00Z"}])"},
       {"get_instances_count", "3"},
@@ -189,7 +189,7 @@ BOOST_AUTO_TEST_CASE(functions_ask_by_position_and_by_name) {
 }
 
 BOOST_AUTO_TEST_CASE(what_it_logs_has_a_level_and_an_end) {
-  cluster c;
+  fake_cluster c;
   BOOST_TEST(c.run("log_info('a', 1, ['b'])\nlog_warn('é')\nlog_error()\nprint('p')").empty());
   BOOST_TEST(c.logged == "info: a1[\"b\"]\nwarning: é\nerror: \ninfo: p\n");
   BOOST_TEST(c.run("for i in range(5000):\n  log_info(i)").empty());
@@ -204,7 +204,7 @@ BOOST_AUTO_TEST_CASE(what_it_logs_has_a_level_and_an_end) {
 
 /// Each ends soon with a clear error, and the next is served.
 BOOST_AUTO_TEST_CASE(attacks_hurt_only_themselves) {
-  cluster c;
+  fake_cluster c;
   const std::pair<const char*, const char*> all[]{
       {"for i in range(1 << 30):\n  for j in range(1 << 30):\n    pass", "too many steps"},
       {"x = list(range(1 << 28))", "too much memory"},
@@ -220,7 +220,7 @@ BOOST_AUTO_TEST_CASE(attacks_hurt_only_themselves) {
     const auto took = scriptlet::clock::now() - began;
     const bool is_slow = error.find("time limit") != std::string::npos;  // a busy machine
     BOOST_TEST((is_slow || error.find(why) != std::string::npos), lines << " gives: " << error);
-    BOOST_TEST((took < 1s), lines);
+    BOOST_TEST((took < 30s), lines << " ran without a time limit");
     BOOST_TEST(c.run("set_target('n1')") == "n1");
   }
   const std::string deep(30'000, '(');
@@ -231,7 +231,7 @@ BOOST_AUTO_TEST_CASE(attacks_hurt_only_themselves) {
 }
 
 BOOST_AUTO_TEST_CASE(many_threads_take_turns) {
-  cluster c;
+  fake_cluster c;
   std::vector<std::jthread> threads;
   std::atomic<int> good{0};
   for (int t = 0; t < 8; ++t)

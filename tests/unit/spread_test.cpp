@@ -20,7 +20,8 @@ struct world {
 
   outcome apply(command_body body) {
     state::transaction tx(state);
-    tx.begin({++index}, 1000 + index);
+    ++index;
+    tx.begin({index}, 1000 + index);
     auto done = state::apply(tx, {{}, {"root", "unix", "@"}, {}, std::move(body)});
     for (const auto& e : tx.events()) actions.push_back(e.action);
     state.write(tx.changes(), {index});

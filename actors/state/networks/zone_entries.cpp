@@ -91,7 +91,7 @@ std::string part_of(char form, const word& w) {
 }  // namespace
 
 bool is_domain_name(std::string_view name) {
-  constexpr std::size_t label_max = 63;
+  constexpr std::size_t label_length_max = 63;
   constexpr std::size_t name_max = 253;
   if (name.ends_with('.')) name.remove_suffix(1);
   if (name.empty() || name.size() > name_max) return false;
@@ -102,7 +102,7 @@ bool is_domain_name(std::string_view name) {
       return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
              c == '-' || c == '_';
     });
-    if (label.empty() || label.size() > label_max || !fits) return false;
+    if (label.empty() || label.size() > label_length_max || !fits) return false;
     at = dot + 1;
   }
   return true;

@@ -108,8 +108,8 @@ std::string describe(const raft::input& in) { return std::visit(input_text{}, in
 
 std::string describe(const raft::core& c) {
   const auto& log = c.entries();
-  constexpr const char* names[] = {"follower", "pre-candidate", "candidate", "leader"};
-  return std::string(names[static_cast<int>(c.role_now())]) + " term " + text(c.hard().term) +
+  constexpr const char* roles[] = {"follower", "pre-candidate", "candidate", "leader"};
+  return std::string(roles[static_cast<int>(c.role_now())]) + " term " + text(c.hard().term) +
          " vote " + text(c.hard().vote) + " leader " + text(c.leader()) + " log " +
          text(log.start().index) + ".." + place(log.last(), log.last_term()) + " commit " +
          text(c.commit_index()) + (c.is_condemned() ? " condemned" : "");

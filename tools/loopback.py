@@ -2,6 +2,7 @@
 import base64
 import contextlib
 import fcntl
+import glob
 import hashlib
 import http.client
 import json
@@ -18,6 +19,7 @@ import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BIN = os.environ.get("MUSTER_BIN", os.path.join(ROOT, "build/release/bin"))
+TIMEOUT_S = 60  # for waits that no test examines: only a hang may exceed it, even on a loaded machine
 
 
 _ports = []  # locks of the ports that this process was given, held as long as it lives
@@ -43,7 +45,7 @@ def free_port():
         return port
 
 
-def wait_for(what, deadline_s=20.0, every_s=0.02):
+def wait_for(what, deadline_s=TIMEOUT_S, every_s=0.02):
     """Polls until `what()` is true; gives its value. Fails with the last value at the deadline."""
     end = time.monotonic() + deadline_s
     while True:
@@ -61,8 +63,18 @@ def share_mounts(folder):
         subprocess.run(["mount", *how], check=True)
 
 
+def cgroups_matching(pattern):
+    """Returns the paths in all hierarchies that match the pattern. liblxc creates a container's cgroups below those of PID 1."""
+    with open("/proc/1/cgroup") as f:
+        parents = {line.rstrip().split(":", 2)[2].rstrip("/") for line in f} | {""}
+    return [path for parent in sorted(parents) for hierarchy in ("", "/*") for path in glob.glob(f"/sys/fs/cgroup{hierarchy}{parent}/{pattern}")]
+
+
 def remove_folder(folder):
     """Ends every container that runs from the folder, unmounts what is mounted in it, removes it."""
+    for state in glob.glob(f"/sys/fs/cgroup/freezer/muster/{folder.replace('/', '-')}*/**/freezer.state", recursive=True):
+        with contextlib.suppress(OSError), open(state, "w") as f:  # under cgroup v1, frozen processes ignore SIGKILL
+            f.write("THAWED")
     # One that was being started when its member was killed comes later.
     wait_for(lambda: subprocess.run(["pkill", "-KILL", "-f", f"(lxc |machine-)monitor.*{folder}"], check=False).returncode != 0)
     with open("/proc/self/mounts") as mounts:
@@ -247,7 +259,7 @@ class Member:
     def is_running(self):
         return self.process is not None and self.process.poll() is None
 
-    def wait_ready(self, deadline_s=20.0):
+    def wait_ready(self, deadline_s=TIMEOUT_S):
         def ready():
             if not self.is_running():
                 raise AssertionError(f"{self.name} ended: {self.log_text()[-2000:]}")
@@ -260,7 +272,7 @@ class Member:
 
     def wait_for_quorum(self) -> None:
         """A member refuses writes after a second without contact to a quorum, and until its connections are back."""
-        wait_for(lambda: self.unix().get("/1.0/profiles?consistency=strict").status == 200, 40)
+        wait_for(lambda: self.unix().get("/1.0/profiles?consistency=strict").status == 200)
 
     def log_text(self):
         with open(self.log, errors="replace") as f:
@@ -268,7 +280,7 @@ class Member:
 
     def kill(self, sig=signal.SIGKILL):
         self.process.send_signal(sig)
-        return self.process.wait(20)
+        return self.process.wait(TIMEOUT_S)
 
     def lose_data_dir(self) -> None:
         """Removes the data directory in one step: a helper process of a killed daemon may still create files in it."""
@@ -287,21 +299,21 @@ class Member:
         wait_for(copied)
         return to
 
-    def unix(self, timeout=15):
+    def unix(self, timeout=TIMEOUT_S):
         return Client(lambda: UnixConnection(self.socket, timeout))
 
-    def tls(self, certificate=None, key=None, timeout=15):
+    def tls(self, certificate=None, key=None, timeout=TIMEOUT_S):
         context = tls_context(certificate, key)
         return Client(lambda: http.client.HTTPSConnection(
             "127.0.0.1", self.port, timeout=timeout, context=context))
 
     def status(self):
-        return self.unix(5).get("/internal/status").metadata
+        return self.unix().get("/internal/status").metadata
 
     def muster_command(self, *arguments):
         return [os.path.join(BIN, "muster"), *arguments, "--data-dir", self.dir]
 
-    def muster(self, *arguments, timeout=20):
+    def muster(self, *arguments, timeout=TIMEOUT_S):
         return subprocess.run(self.muster_command(*arguments), capture_output=True, text=True, timeout=timeout)
 
 
@@ -355,7 +367,7 @@ class Cluster:
         assert token.returncode == 0, token.stderr
         m.start("--join", token.stdout.strip(), env=self.env).wait_ready()
         try:
-            wait_for(lambda: m.log_text().count("serves") or not m.is_running(), 40)
+            wait_for(lambda: m.log_text().count("serves") or not m.is_running())
         finally:
             if not m.log_text().count("serves"):
                 print(f"--- log of {m.name}, which does not serve\n{m.log_text()[-6000:]}", flush=True)
@@ -377,10 +389,10 @@ class Cluster:
             leads = [m for m in running if said[m.name]["role"] == "leader"]
             agreed = leads and all(s["leader"] == leads[0].name for s in said.values())
             return leads[0] if agreed else None
-        return wait_for(find, 30)
+        return wait_for(find)
 
     def wait_voters(self, count):
-        wait_for(lambda: self.members[0].status()["voters"] == count, 30)
+        wait_for(lambda: self.members[0].status()["voters"] == count)
 
     def restart(self, m):
         if m.is_running():  # else it would answer in the place of the new one
@@ -407,7 +419,7 @@ class WebSocket:
         assert "101" in self.head.split("\r\n")[0] and wanted in self.head, self.head
 
     @staticmethod
-    def unix(path, target, timeout=15):
+    def unix(path, target, timeout=TIMEOUT_S):
         s = socket.socket(socket.AF_UNIX)
         s.settimeout(timeout)
         s.connect(path)

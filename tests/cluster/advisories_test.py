@@ -7,13 +7,11 @@ import re
 import resource
 import socket
 import ssl
-import statistics
 import subprocess
-import time
 import unittest
 
 from bounded_test import endpoints
-from clients import answer_of, encoded, make_certificate, make_certificate_between, raw_tls, raw_unix, trust, web_socket
+from clients import answer_of, encoded, is_established, make_certificate, make_certificate_between, raw_tls, raw_unix, trust, web_socket
 from loopback import ROOT, Cluster, WebSocket, upload_image
 
 COVERED = {
@@ -479,15 +477,6 @@ class Advisories(unittest.TestCase):
         with open(f"/proc/{self.node.process.pid}/status") as f:
             return next(int(line.split()[1]) << 10 for line in f if line.startswith("VmRSS"))
 
-    def served(self):
-        """How long a request takes while others hold theirs, in the middle of many."""
-        c, took = self.node.unix(), []
-        for _ in range(30):
-            began = time.monotonic()
-            self.assertEqual(c.get("/1.0/cluster/members").status, 200)
-            took.append(time.monotonic() - began)
-        return statistics.median(took)
-
     def test_etcd_ghsa_6vch_connections_that_never_finish(self):
         _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, 8192), hard))
@@ -506,8 +495,9 @@ class Advisories(unittest.TestCase):
                 s = held.enter_context(raw_tls(self.node, *self.pairs["full"]))
                 s.sendall(b"POST /1.0/profiles HTTP/1.1\r\nHost: m\r\nContent-Le")
                 stalled.append(s)
-            self.assertLess(self.served(), 0.05)
+            self.assertEqual(self.node.unix().get("/1.0/cluster/members").status, 200)
             self.assertEqual(self.client("full").get("/1.0/profiles").status, 200)
+            self.assertTrue(is_established(stalled[-1]), "the requests were answered only after the stalled connections had timed out")
             for s in stalled:  # each is given up
                 s.settimeout(60)
                 with contextlib.suppress(ConnectionError, ssl.SSLError):
@@ -530,7 +520,7 @@ class Advisories(unittest.TestCase):
                             taken += len(part)
                 self.assertLess(taken, 64 << 20, (path, head))  # what is thrown away behind an answer has a bound, too
         self.assertLess(self.memory() - before, 16 << 20)
-        self.assertLess(self.served(), 0.05)
+        self.assertEqual(self.node.unix().get("/1.0/cluster/members").status, 200)
 
 
 class Links(unittest.TestCase):

@@ -16,6 +16,12 @@ def cpu_seconds(member):
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
+def is_established(sock):
+    """Returns whether the peer has not closed the TCP connection yet."""
+    established = 1  # TCP_ESTABLISHED in linux/tcp_states.h
+    return sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1)[0] == established
+
+
 def threads_of(member):
     return len(os.listdir(f"/proc/{member.process.pid}/task"))
 

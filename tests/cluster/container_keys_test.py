@@ -1,5 +1,4 @@
 """Tests that container keys take effect when they are set, when they change on a running container, and when they are unset."""
-import glob
 import json
 import os
 import socket
@@ -9,7 +8,7 @@ import unittest
 
 from clients import run_in
 from holding import state
-from loopback import Cluster, free_port, upload_image, wait_for
+from loopback import Cluster, cgroups_matching, free_port, upload_image, wait_for
 
 MIB = 1 << 20
 
@@ -24,7 +23,7 @@ def cpus():
 
 def soft_limit_kept_as(size: int) -> int:
     """Returns the soft limit that the kernel reports after it is set to `size`. Newer kernels discard soft limits in cgroup v1."""
-    group = f"/sys/fs/cgroup/memory/muster-test-{os.getpid()}"
+    group = f"/sys/fs/cgroup/memory/muster-test-{os.urandom(4).hex()}"
     if not os.path.isdir(os.path.dirname(group)):
         return size
     os.mkdir(group)
@@ -81,7 +80,7 @@ class ContainerKeys(unittest.TestCase):
         with open(f"/proc/{self.init(name)}/cgroup") as f:
             tree = f.readline().strip().split(":")[2]
         for file in files:
-            for path in glob.glob(f"/sys/fs/cgroup{tree}/{file}") + glob.glob(f"/sys/fs/cgroup/*{tree}/{file}"):
+            for path in cgroups_matching(f"{tree[1:]}/{file}"):
                 with open(path) as f:
                     return f.read().strip()
         return None

@@ -6,21 +6,16 @@ import resource
 import socket
 import unittest
 
-from clients import answer_of, make_certificate, threads_of, trust
+from clients import answer_of, is_established, make_certificate, threads_of, trust
 from loopback import Cluster, Member, tls_context, wait_for
 
 CROWD = 1000
 WRITES = 100
 BLOCKED_S = 2  # less than the server's shortest timeout, so a write cannot succeed by waiting until the crowd is dropped
-TCP_ESTABLISHED = 1
 
 
 def descriptors_of(member):
     return len(os.listdir(f"/proc/{member.process.pid}/fd"))
-
-
-def is_established(sock):
-    return sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1)[0] == TCP_ESTABLISHED
 
 
 def resident_mib(member):

@@ -11,7 +11,7 @@ import threading
 import time
 import unittest
 
-from clients import answer_of, cpu_seconds, is_closed, make_certificate, raw_tls, raw_unix, threads_of, trust
+from clients import answer_of, cpu_seconds, is_closed, is_established, make_certificate, raw_tls, raw_unix, threads_of, trust
 from loopback import Cluster, Member, upload_image, wait_for
 
 
@@ -188,9 +188,8 @@ class Front(unittest.TestCase):
         held = [socket.create_connection(("127.0.0.1", self.node.port)) for _ in range(300)]
         for s in held:
             s.sendall(b"\x16\x03\x01")
-        began = time.monotonic()
         self.assertEqual(self.node.tls(*self.trusted).get("/1.0/profiles").status, 200)
-        self.assertLess(time.monotonic() - began, 2)
+        self.assertTrue(is_established(held[-1]), "the request was answered only after the stalled handshakes had timed out")
         for s in held:
             s.close()
 

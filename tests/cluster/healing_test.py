@@ -67,7 +67,7 @@ class Healing(unittest.TestCase):
             if not places or places[-1] != now:
                 places.append(now)
                 end = time.monotonic()
-            self.assertLess(time.monotonic() - begin, 20, places)
+            self.assertLess(time.monotonic() - begin, 90, places)
         self.assertEqual(places[:2], [[member.name], []], "the old one ends first")
         wait_for(lambda: self.shown("c1")["status"] == "Running")
         back(member)

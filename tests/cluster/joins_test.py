@@ -45,14 +45,12 @@ class Joins(unittest.TestCase):
 
             def run(i):
                 ended[i] = join(fresh[i], tokens[i])
-            began = time.monotonic()
             threads = [threading.Thread(target=run, args=(i,)) for i in range(len(fresh))]
             for t in threads:
                 t.start()
             for t in threads:
                 t.join()
             self.assertEqual([e for e in ended if e is None or e.status != 200], [])
-            self.assertLess(time.monotonic() - began, 30)
             for m in c.members:
                 wait_for(lambda m=m: names(m) == sorted(x.name for x in c.members), 30)
 

@@ -9,14 +9,14 @@ import unittest
 
 from box_requests import box_command
 from holding import Holding, content, directory_of, inits_of, is_alive, monitor_of, mounts_below
-from loopback import BIN, Member, upload_image, wait_for
+from loopback import BIN, Member, cgroups_matching, upload_image, wait_for
 
 FAILED = "Failed to autostart instance"
 
 
 def groups_of(member):
     tree = "muster/" + member.dir.replace("/", "-")
-    return glob.glob(f"/sys/fs/cgroup/{tree}/i[0-9]*") + glob.glob(f"/sys/fs/cgroup/*/{tree}/i[0-9]*")
+    return cgroups_matching(f"{tree}/i[0-9]*")
 
 
 class RecordsAreMissing(Holding):
@@ -235,7 +235,7 @@ class Ends(Holding):
     def test_groups_made_inside_a_container_do_not_keep_it_from_starting(self):
         pid = self.launch("k1")
         self.stop("k1")
-        for group in glob.glob("/sys/fs/cgroup/*/muster"):
+        for group in cgroups_matching("muster"):
             os.makedirs(os.path.join(group, self.member.dir.replace("/", "-"),
                                      os.path.basename(directory_of(self.member)), "container/system.slice"), exist_ok=True)
         self.assertIsNone(self.change("k1", "start"))

@@ -1,10 +1,9 @@
 """Limits of containers that run: as they are now, not as they were at the start."""
-import glob
 import os
 import unittest
 
 from holding import Holding
-from loopback import wait_for
+from loopback import cgroups_matching, wait_for
 
 MIB = 1 << 20
 
@@ -14,10 +13,9 @@ class Limits(Holding):
         """What the container's group is held to, in the file that this version of cgroups has."""
         tree = "muster/" + self.member.dir.replace("/", "-") + "/i*/container"
         for file in files:
-            for at in (f"/sys/fs/cgroup/{tree}/{file}", f"/sys/fs/cgroup/*/{tree}/{file}"):
-                for path in glob.glob(at):
-                    with open(path) as f:
-                        return f.read().split()[0]
+            for path in cgroups_matching(f"{tree}/{file}"):
+                with open(path) as f:
+                    return f.read().split()[0]
         return None
 
     def memory(self):

@@ -143,7 +143,7 @@ class Lan(unittest.TestCase):
         self.unix.done("POST", "/1.0/instances/m?target=n3", {"name": "m", "migration": True})
         self.unix.done("PUT", "/1.0/instances/m/state", {"action": "start"})
         self.assertEqual(self.ask("m"), before)
-        wait_for(lambda: self.reaches("a", "m.incus"), 1)
+        wait_for(lambda: self.reaches("a", "m.incus"))
         self.assertTrue(self.reaches("c", "m.incus"))
 
     def test_instances_lose_no_packets_while_all_daemons_restart(self) -> None:
@@ -212,12 +212,11 @@ class Lan(unittest.TestCase):
             "listen_address": f"{LINK}.100", "config": {"target_address": self.addresses["a"]}})
         self.addCleanup(self.unix.done, "DELETE", f"/1.0/networks/lan/forwards/{LINK}.100")
         asks = lambda: self.cluster.outside.ask(f"{LINK}.100", 80, timeout_s=0.3)
-        wait_for(lambda: asks() == ["a", OUTSIDE], 5)
+        wait_for(lambda: asks() == ["a", OUTSIDE])
         link = next(m.link for m in self.cluster.members if f"{LINK}.100" in m.addresses())
         run("ip", "link", "set", link, "down")
         self.addCleanup(run, "ip", "link", "set", link, "up")
-        time.sleep(1)
-        self.assertEqual(asks(), ["a", OUTSIDE])
+        wait_for(lambda: asks() == ["a", OUTSIDE])
 
     def test_the_host_routes_the_addresses_of_a_routed_nic(self) -> None:
         self.unix.done("POST", "/1.0/instances?target=n1", {
@@ -228,11 +227,11 @@ class Lan(unittest.TestCase):
         reached = lambda address: " 1 received" in self.cluster[1].run("ping", "-c", "1", "-W", "1", address, check=False)
         known = lambda: self.cluster[0].run("sh", "-c", "ip route; ip neigh show proxy")
         for address in (f"{LINK}.50", f"{LINK}.51"):  # another member reaches both addresses on its link
-            wait_for(lambda: reached(address), 5)
+            wait_for(lambda: reached(address))
         self.assertTrue(self.reaches("led", f"{LINK}.2"))
         self.assertIn("198.51.100.0/24", known())
         self.unix.done("PUT", "/1.0/instances/led/state", {"action": "stop", "force": True})
-        wait_for(lambda: f"{LINK}.50" not in known(), 5)
+        wait_for(lambda: f"{LINK}.50" not in known())
 
     def test_patch_keeps_omitted_fields_and_put_resets_them(self) -> None:
         self.unix.done("POST", "/1.0/network-zones", {"name": "patch.test"})
@@ -324,10 +323,10 @@ class Lan(unittest.TestCase):
         self.addCleanup(self.unix.done, "DELETE", path)
         health = lambda: {name: one["ports"][0]["status"] for name, one in
                           self.unix.get(path + "/state").metadata["backend_health"].items()}
-        wait_for(lambda: health() == {"a": "online", "b": "online"}, 10)
+        wait_for(lambda: health() == {"a": "online", "b": "online"})
         webs[1].stop_services()
-        wait_for(lambda: health() == {"a": "online", "b": "offline"}, 10)
-        wait_for(lambda: all(self.cluster[1].reaches(f"{LINK}.1", 8081, timeout_s=0.3) for _ in range(20)), 5)
+        wait_for(lambda: health() == {"a": "online", "b": "offline"})
+        wait_for(lambda: all(self.cluster[1].reaches(f"{LINK}.1", 8081, timeout_s=0.3) for _ in range(20)))
 
     def test_a_zone_is_served_only_to_its_configured_dns_peers(self) -> None:
         self.unix.done("POST", "/1.0/network-zones", {"name": "lan.test", "config": {
@@ -341,7 +340,7 @@ class Lan(unittest.TestCase):
         self.addCleanup(self.unix.done, "PATCH", "/1.0", {"config": {"core.dns_address": ""}})
         dig = lambda m, *more: m.run("dig", "+short", "+time=1", "+tries=1", "-p", "5353", f"@{LINK}.1", *more, check=False)
         key = ("-y", f"hmac-sha256:lan.test_ns.:{SECRET}")
-        wait_for(lambda: dig(self.cluster[1], *key, "a.lan.test") == self.addresses["a"] + "\n", 5)
+        wait_for(lambda: dig(self.cluster[1], *key, "a.lan.test") == self.addresses["a"] + "\n")
         whole = dig(self.cluster[1], *key, "lan.test", "AXFR")
         for part in ("10 mail.lan.test.", "10.7.0.1", *self.addresses.values()):
             self.assertIn(part, whole)

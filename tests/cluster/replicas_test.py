@@ -158,11 +158,13 @@ class Replicas(ReplicaCluster):
         wait_for(lambda: self.has_complete_replica("w1") and self.lines("w1")[-1][0] > 100, 30)
         before = self.shown("w1")
         wait_for(lambda: "volatile.healing.guarded" in self.shown("w1")["config"])
-        time.sleep(6)  # a second sync has begun by then
+        synced, since = self.lines("w1")[-1], time.monotonic()
+        for name in ("w1", "h1"):  # waits for replicas that are newer than that line and the marks
+            wait_for(lambda name=name: (time.monotonic() - since) * 1000 > self.replicas(name)[0]["age_ms"])
         ended = time.time()
         self.cluster[0].power_off()
         place = os.path.basename(os.readlink(os.path.join(self.cluster[0].dir, "containers/w1")))
-        wait_for(lambda: [on for on, _ in running(self.cluster.members, place) if on != "n1"], HEALING_THRESHOLD_S + 5)
+        wait_for(lambda: [on for on, _ in running(self.cluster.members, place) if on != "n1"])
         took = time.time() - ended
         wait_for(lambda: self.shown("w1")["status"] == "Running")
         now = self.shown("w1")
@@ -171,7 +173,7 @@ class Replicas(ReplicaCluster):
         self.assertEqual([n for n, _ in lines], list(range(len(lines))))
         last = max(at for _, at in lines if at <= ended)
         print(f"elsewhere after {took:.1f} s, {ended - last:.1f} s of lines lost")
-        self.assertLess(ended - last, 10)
+        self.assertEqual(lines[synced[0]], synced)
         self.assertEqual(now["config"]["volatile.uuid"], before["config"]["volatile.uuid"])  # MAC addresses are derived from the UUID
         self.assertEqual(run_in(self.unix, "w1", "cat", "/mark")[1], "new\n")
         self.check_volume("w1")

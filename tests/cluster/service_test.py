@@ -175,7 +175,7 @@ class Service(unittest.TestCase):
             self.assertEqual(said, b"STOPPING=1")
 
     def test_the_first_process_of_a_container_takes_the_ends_of_others(self):
-        m = self.member("n1").start("unshare", "--pid", "--fork", "--kill-child", bootstrap="true")
+        m = self.member("n1").start("unshare", "--pid", "--fork", "--kill-child", "--mount-proc", bootstrap="true")
         self.assertEqual(m.muster("ready", "--wait", "20").returncode, 0)
         first = int(children_of(m.process.pid)[0])
         server = int(children_of(first)[0])

@@ -1,6 +1,5 @@
 """Setting and then unsetting a key leaves a running container or a bridge exactly as it was. Each new live-updatable key must be listed
 here, with values to try."""
-import glob
 import json
 import os
 import re
@@ -9,7 +8,7 @@ import subprocess
 import unittest
 
 from holding import state
-from loopback import Cluster, upload_image
+from loopback import Cluster, cgroups_matching, upload_image
 
 # Keys that do not change a running container and only affect later operations on it.
 NOT_APPLIED_LIVE = ("application.", "backups.", "boot.", "cloud-init.", "cluster.", "image.", "initial.", "oci.", "security.protection.",
@@ -88,7 +87,7 @@ class UnsetKeys(unittest.TestCase):
         found = {}
         with open(f"/proc/{init}/cgroup") as f:
             tree = f.readline().strip().split(":")[2]
-        for path in glob.glob(f"/sys/fs/cgroup{tree}/*") + glob.glob(f"/sys/fs/cgroup/*{tree}/*"):
+        for path in cgroups_matching(f"{tree[1:]}/*"):
             file = os.path.basename(path)
             if os.path.isfile(path) and not NO_LIMIT.search(file) and os.stat(path).st_mode & 0o400:
                 with open(path) as f:

@@ -79,7 +79,7 @@ class Moves(unittest.TestCase):
         self.assert_runs_on(here)
         wait_for(lambda: not self.cluster.qemus(there), 60, 0.2)
         cgroups = f"muster/{there.dir.replace('/', '-')}/*/"
-        wait_for(lambda: not glob.glob(f"/sys/fs/cgroup/{cgroups}") + glob.glob(f"/sys/fs/cgroup/*/{cgroups}"), 10, 0.2)
+        wait_for(lambda: not glob.glob(f"/sys/fs/cgroup/{cgroups}") + glob.glob(f"/sys/fs/cgroup/*/{cgroups}"), 60, 0.2)
 
     def test_step_4_vm_runs_on_the_target_when_the_target_dies_after_the_commit(self) -> None:
         _, there = self.others()

@@ -1,7 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 project(muster VERSION 0.1.0 LANGUAGES CXX)
 
-option(MUSTER_DEMO "only what the demo runs: no scriptlets, no tests, no compiler cache" OFF)
 option(MUSTER_FUZZ "libFuzzer drives the targets in tests/fuzz (clang only)" OFF)
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -10,11 +9,6 @@ set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # CMake 3.28 and later would read each sour
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)  # for clang-tidy
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
-find_program(CCACHE ccache)
-if(CCACHE AND NOT MUSTER_DEMO)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_DEPEND=1
-    CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
-endif()
 find_program(MOLD mold)
 if(MOLD AND NOT CMAKE_CROSSCOMPILING AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
   add_link_options(-fuse-ld=mold)  # sanitizers and cross compilers use their default linker
@@ -50,7 +44,5 @@ add_subdirectory(storage)
 add_subdirectory(actors)
 add_subdirectory(http)
 add_subdirectory(tools)
-if(NOT MUSTER_DEMO)
-  add_subdirectory(tests)
-  include(deploy/package/package.cmake)
-endif()
+add_subdirectory(tests)
+include(deploy/package/package.cmake)

@@ -8,7 +8,7 @@ COPY tools/dev tools/packages.txt tools/get-incus-client tools/
 COPY tools/development tools/development
 RUN tools/dev setup && tools/get-incus-client /usr/local/bin
 COPY . .
-RUN tools/dev build release --target musterd muster
+RUN tools/dev build release --target musterd muster muster-scriptlet
 # What the programs link, and what they start.
 RUN mkdir -p /made/bin /made/share && cp build/release/bin/muster* /usr/local/bin/incus deploy/*.sh /made/bin/ && \
     tools/make-image /made/share/tiny.tar.gz && \

@@ -19,6 +19,7 @@ foreach(schema records commands messages placement box calls/rpc calls/membershi
   list(APPEND wire_sources ${output}.c++)
 endforeach()
 add_library(muster_wire STATIC ${wire_sources})
+set_target_properties(muster_wire PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_BATCH_SIZE 0)
 target_include_directories(muster_wire SYSTEM PUBLIC ${CMAKE_BINARY_DIR}/wire)
 target_link_libraries(muster_wire PUBLIC PkgConfig::CAPNP)
 

@@ -39,9 +39,6 @@ muster_executable(muster
 # CLI11 is compiled once for all subcommands.
 set_target_properties(muster PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_BATCH_SIZE 0)
 set_source_files_properties(status/screen.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # its local names clash with support/
-if(MUSTER_DEMO)
-  return()
-endif()
 # Runs placement scriptlets for it; Go is where their language is at home.
 # A toolchain file for another architecture sets MUSTER_GOARCH.
 find_program(GO_COMPILER go REQUIRED)
@@ -54,7 +51,6 @@ add_custom_command(OUTPUT ${scriptlet_helper}
   DEPENDS ${scriptlet_sources}
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/scriptlet VERBATIM)
 add_custom_target(muster-scriptlet ALL DEPENDS ${scriptlet_helper})
-add_dependencies(musterd muster-scriptlet)
 muster_library(muster_load
   SOURCES load/wire.cpp load/http_speaker.cpp load/grpc_speaker.cpp
   LINKS muster_records OpenSSL::SSL OpenSSL::Crypto)
@@ -65,3 +61,5 @@ muster_executable(muster-virtual-box SOURCES bench/virtual_box.cpp LINKS muster_
 muster_executable(muster-bare-start SOURCES bench/bare_start.cpp LINKS muster_box_commands)
 muster_executable(muster-scriptlet-bench SOURCES bench/scriptlet_speed.cpp LINKS muster_scriptlet)
 add_dependencies(muster-scriptlet-bench muster-scriptlet)
+add_custom_target(benchmarks)
+add_dependencies(benchmarks muster-load muster-limit muster-place-bench muster-virtual-box muster-bare-start muster-scriptlet-bench)

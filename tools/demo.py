@@ -15,7 +15,7 @@ import loopback
 
 FOLDER = "/tmp/muster-demo"
 THRESHOLD_S = 4
-CLIENT = os.path.join(loopback.ROOT, "build/demo/incus")
+CLIENT = os.path.join(loopback.ROOT, "build/incus-client/incus")
 
 
 def reaper_of(folder):

@@ -4,7 +4,10 @@ muster_add_test(incus_client COMMAND ${CMAKE_SOURCE_DIR}/tools/get-incus-client 
 muster_add_test(incus_client_7 COMMAND ${CMAKE_SOURCE_DIR}/tools/get-incus-client ${CMAKE_SOURCE_DIR}/build/incus-client-7 trixie-backports
   PROPERTIES FIXTURES_SETUP incus_client)
 
-set(extended abroad incusd refresh rogue_registry tutorial)
+set(extended refresh rogue_registry tutorial)
+set(ci abroad incusd)
+set(core_of_abroad Abroad.test_it_goes_there_and_back)
+set(core_of_incusd AsIncusd.test_interactive_init_joins_with_member_specific_values_and_again_after_a_reset)
 set(core_of_applications Applications.test_keys_of_the_instance_override_image_settings_and_survive_a_rebuild OnABridge)
 set(core_of_vaults Vaults.test_an_instance_is_restored_with_its_files_and_metadata)
 foreach(name abroad applications command_line console incus incusd journeys projects refresh rogue_registry tutorial vaults)
@@ -13,6 +16,8 @@ foreach(name abroad applications command_line console incus incusd journeys proj
   set(properties)
   if(name IN_LIST extended)
     set(tier extended)
+  elseif(name IN_LIST ci)
+    set(tier ci)
   endif()
   if(name MATCHES "applications|registry")
     set(client incus-client-7)
@@ -28,15 +33,20 @@ endforeach()
 # Applications. The cases of the long tier wait for the offline threshold or for retries.
 set(with_client_7 FIXTURES_REQUIRED incus_client ENVIRONMENT_MODIFICATION MUSTER_INCUS=set:${CMAKE_SOURCE_DIR}/build/incus-client-7/incus)
 set(run_rollouts python3 -W ignore ${CMAKE_SOURCE_DIR}/tests/support/run_cases.py rollouts_test)
-muster_server_test(clients_storage_extensions_test storage_extensions_test TIER extended PROPERTIES ${with_client_7})
+muster_server_test(clients_storage_extensions_test storage_extensions_test TIER ci PROPERTIES ${with_client_7}
+  CORE_CASES StorageExtensions.test_released_volume_survives_a_snapshot_restore_and_the_deletion_of_its_instance
+             StorageExtensions.test_block_volume_is_imported_from_both_layouts_and_exported_in_that_of_incus)
 muster_server_test(clients_oci_images_test oci_images_test TIER extended PROPERTIES ${with_client_7})
-muster_add_test(clients_rollouts_test TIER extended NEEDS test_programs COMMAND ${run_rollouts} --except LostMember RemovedMember Data
+set(core_of_rollouts Rollouts.test_restart_command_replaces_replicas_with_a_new_revision)
+muster_add_test(clients_rollouts_test TIER ci NEEDS test_programs COMMAND ${run_rollouts} --only ${core_of_rollouts} PROPERTIES ${with_client_7})
+muster_add_test(clients_rollouts_test_rest TIER extended NEEDS test_programs
+  COMMAND ${run_rollouts} --except ${core_of_rollouts} LostMember RemovedMember Data
   PROPERTIES COST 100 ${with_client_7})
 muster_add_test(clients_rollouts_lost_member_test TIER long NEEDS test_programs COMMAND ${run_rollouts} --only LostMember RemovedMember Data
   PROPERTIES ${with_client_7})
 muster_add_test(trial_database TIER long NEEDS test_programs COMMAND ../chaos/database PROPERTIES RUN_SERIAL TRUE ${with_client_7})
 
-# Restores from vaults. Two cases run in CI; the others take several minutes together.
+# Restores from vaults. Two cases are in the extended tier; the others take several minutes together.
 set(with_client FIXTURES_REQUIRED incus_client ENVIRONMENT_MODIFICATION MUSTER_INCUS=set:${CMAKE_SOURCE_DIR}/build/incus-client/incus)
 set(restores python3 -W ignore ${CMAKE_SOURCE_DIR}/tests/support/run_cases.py vault_restores_test)
 muster_add_test(clients_vault_restores_test TIER extended NEEDS test_programs COMMAND ${restores} --only Essentials PROPERTIES ${with_client})

@@ -4,17 +4,16 @@ muster_executable(muster-change-row SOURCES change_row.cpp LINKS muster_storage)
 muster_test(data_workflows_test SOURCES data_workflows_test.cpp LINKS muster_vaults muster_map_view)
 add_dependencies(data_workflows_test muster-box)
 
-# Further tests of features that the cluster tier already covers.
-set(extended acknowledged_changes forwarding history identity addresses advisories advisories_images bounded certificate changes restart_after_crash
-  crowd data_dir disks project_restrictions container_keys evacuated_joins evacuation_plans fencing unset_keys fresh front everyday_features host_safety ids
-  image_files images joins keep overlay_network large_cluster link_names live_devices memory_pools metacharacters directory_syncs nic_rules
-  overlay_members data_safety pool_files power private promotion protection random_changes remake replay replicas_in_dir_pools btrfs_syncs
-  server_networks split_images spreads states stops syncs travel trimmed_images vanish web_images uplinks peering bgp host_devices
-  failover_order newer_extensions device_extensions server_extensions container_extensions instance_extensions network_extensions)
+# Further tests of features that CI already covers.
+set(extended acknowledged_changes forwarding history identity addresses advisories advisories_images bounded changes restart_after_crash crowd
+  data_dir disks project_restrictions container_keys evacuated_joins evacuation_plans unset_keys fresh front everyday_features host_safety ids
+  image_files joins keep link_names memory_pools metacharacters directory_syncs nic_rules overlay_members data_safety pool_files power private
+  protection random_changes replay replicas_in_dir_pools btrfs_syncs server_networks split_images spreads states stops syncs trimmed_images
+  vanish failover_order newer_extensions device_extensions server_extensions container_extensions instance_extensions network_extensions)
 
 # Slow tests of which the cluster tier runs these cases only.
 set(core_of_exec Exec.test_control_is_not_needed_and_the_order_is_free Exec.test_signals_go_to_the_command
-  Exec.test_a_terminal_of_the_containers_own)
+  Exec.test_a_terminal_of_the_containers_own Exec.test_input_that_breaks_inside_a_message_kills_the_command)
 set(core_of_evacuation Evacuation.test_containers_run_elsewhere_and_come_back)
 set(core_of_healing Healing.test_the_leader_that_is_lost)
 set(core_of_kept Kept.test_a_restore_brings_back_all_that_files_have Kept.test_a_backup_holds_the_instance_and_its_snapshots)
@@ -25,8 +24,22 @@ set(core_of_snapshot Snapshot.test_a_follower_catches_up_by_snapshot)
 set(core_of_undelete Undelete.test_instances_and_volumes_are_undeleted_with_snapshots_and_backups)
 set(core_of_volumes Volumes.test_copies_are_whole_wherever_they_go Volumes.test_a_backup_becomes_a_volume_again)
 
-# lxcfs 6 serves nothing unless it may read /proc/1/personality, which sandboxes forbid for their own init.
-set(launcher_of_lxcfs ${CMAKE_SOURCE_DIR}/tests/support/own-pid-namespace)
+# Features that only CI covers, each with one case.
+set(ci bgp certificate fencing host_devices images large_cluster live_devices overlay_network peering promotion remake travel uplinks web_images)
+set(core_of_bgp Bgp.test_bridge_is_announced_with_the_next_hop_of_each_member)
+set(core_of_certificate Certificate.test_it_is_replaced_and_tokens_stay)
+set(core_of_fencing Fencing.test_a_fencing_that_happened_while_musterd_was_down_is_reported_after_its_restart)
+set(core_of_host_devices HostDevices.test_file_that_two_devices_provide_stays_until_both_are_removed)
+set(core_of_images Copies.test_wanted_counts)
+set(core_of_large_cluster LargeCluster.test_spares_learn_from_the_leader_whether_other_spares_are_reachable)
+set(core_of_live_devices LiveDevices.test_disks_come_and_go)
+set(core_of_overlay_network Lan.test_all_instances_reach_each_other_by_dns_name)
+set(core_of_peering Peering.test_tenants_reach_each_other_only_while_both_consent)
+set(core_of_promotion HealOnRequest.test_manual_failover_moves_replicated_instances_and_names_those_without_a_replica)
+set(core_of_remake Remake.test_it_goes_to_another_pool_and_back)
+set(core_of_travel Travel.test_it_comes_whole_with_its_snapshots_and_back)
+set(core_of_uplinks Traffic.test_networks_as_incus_deploy_defines_them_carry_traffic)
+set(core_of_web_images WebImages.test_by_name_and_by_fingerprint)
 
 set(serial crowd failover replicas replicas_in_dir_pools snapshot)  # they measure time, or keep both cores busy
 set(busy data_dir healing joins large_cluster power quorum roles scriptlets security upgrade uplinks)
@@ -40,6 +53,8 @@ foreach(name IN LISTS tests)
   set(properties)
   if(name IN_LIST extended)
     set(tier extended)
+  elseif(name IN_LIST ci)
+    set(tier ci)
   endif()
   if(name IN_LIST serial)
     list(APPEND properties RUN_SERIAL TRUE)
@@ -53,8 +68,7 @@ foreach(name IN LISTS tests)
   if(name IN_LIST with_client)
     list(APPEND properties FIXTURES_REQUIRED incus_client)
   endif()
-  muster_server_test(cluster_${name}_test ${name}_test TIER ${tier} LAUNCHER "${launcher_of_${name}}"
-    CORE_CASES ${core_of_${name}} PROPERTIES ${properties})
+  muster_server_test(cluster_${name}_test ${name}_test TIER ${tier} CORE_CASES ${core_of_${name}} PROPERTIES ${properties})
 endforeach()
 
 muster_server_test(trial_crowd_latency crowd_latency TIER long PROPERTIES RUN_SERIAL TRUE)

@@ -11,7 +11,7 @@ import tempfile
 import unittest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-BUILD = os.environ.get("MUSTER_BUILD", os.path.join(ROOT, "build/release"))
+BUILD = os.environ.get("MUSTER_BUILD", os.path.join(ROOT, "build/quick"))
 TOPS = ("schemas", "storage", "actors", "http", "tools", "tests")
 # Uses the first installed clang-tidy version of those that packages.txt lists. Version 22 skips system headers, and is three times as fast.
 CLANG_TIDY = shutil.which("clang-tidy-22") or shutil.which("clang-tidy-19") or "clang-tidy"
@@ -44,7 +44,7 @@ def flags_of(wanted: set[str]) -> dict[str, set[str]]:
     """Maps each wanted source to its compiler flags for macros and include directories."""
     with open(os.path.join(BUILD, "compile_commands.json"), encoding="utf-8") as f:
         entries = json.load(f)
-    return {name: set(re.findall(r"(?<= )(?:-[DI]|-isystem |-std=|-include )\S+", entry["command"]))
+    return {name: set(re.findall(r"(?<= )(?:-[DI]|-isystem |-std=|-include )\S+", entry["command"].replace("-Xclang ", "")))
             for entry in entries for name in sources_of(os.path.join(entry["directory"], entry["file"])) if name in wanted}
 
 
@@ -55,10 +55,10 @@ def units_of(groups: list[list[str]], flags: dict[str, set[str]], directory: str
         unit = os.path.join(directory, f"unit_{len(entries)}.cpp")
         unit_flags = sorted(set().union(*(flags[name] for name in names)))
         with open(unit, "w", encoding="utf-8") as f:
-            # The header is inlined as source, because clang cannot read gcc's precompiled header.
+            # clang-tidy cannot read another version's precompiled header. Only the libraries' headers are taken from it.
             for header in (flag.split()[1] for flag in unit_flags if flag.startswith("-include ")):
                 with open(header, encoding="utf-8") as lines:
-                    f.writelines(line for line in lines if line.startswith("#include"))
+                    f.writelines(line for line in lines if line.startswith("#include <"))
             f.writelines(f'#include "{os.path.join(ROOT, name)}"\n' for name in names)
         rest = " ".join(flag for flag in unit_flags if not flag.startswith("-include "))
         entries.append({"directory": BUILD, "file": unit, "command": f"/usr/bin/c++ {rest} -w -c {unit}"})

@@ -90,7 +90,7 @@ class House(unittest.TestCase):
         self.assertLessEqual(len(declaring), 40, declaring)
 
     def test_sources_avoid_the_ranges_that_clang_14_cannot_compile(self):
-        """`tools/dev demo` builds with clang, which CI does not run."""
+        """Debian 13's clang accepts these functions, so a developer on that release would not notice the error."""
         returns_a_view = r"std::(views::|ranges::((stable_)?partition|unique|remove(_if)?|equal_range|rotate|search(_n)?|find_end|subrange)\b)"
         self.assertEqual([path for path, text in sources() if re.search(returns_a_view, text)], [])
 

@@ -1,4 +1,4 @@
-"""Checks that every test is in exactly one tier, so that no test drops out of CI unnoticed."""
+"""Checks that every test is in exactly one tier, so that no test is left out unnoticed."""
 import glob
 import json
 import os
@@ -8,9 +8,9 @@ import tempfile
 import unittest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-BUILD = os.environ.get("MUSTER_BUILD", os.path.join(ROOT, "build/release"))
+BUILD = os.environ.get("MUSTER_BUILD", os.path.join(ROOT, "build/quick"))
 RUN_CASES = os.path.join(ROOT, "tests/support/run_cases.py")
-CI_TIERS = {"unit", "actor", "cluster", "extended"}
+REGULAR_TIERS = {"unit", "actor", "cluster", "ci", "extended"}
 MODULE = """import unittest
 class First(unittest.TestCase):
     def test_a(self): print("a")
@@ -32,16 +32,22 @@ class Tiers(unittest.TestCase):
     def test_each_ctest_test_belongs_to_exactly_one_tier(self):
         tests = registered_tests()
         self.assertGreater(len(tests), 100)
-        self.assertEqual([t["name"] for t in tests if t.get("LABELS") not in [[tier] for tier in (*CI_TIERS, "long")]], [])
+        self.assertEqual([t["name"] for t in tests if t.get("LABELS") not in [[tier] for tier in (*REGULAR_TIERS, "long")]], [])
 
-    def test_each_python_test_module_runs_in_ci(self):
-        in_ci = {os.path.join(t["WORKING_DIRECTORY"], word.removesuffix(".py") + ".py")
-                 for t in registered_tests() if t["LABELS"][0] in CI_TIERS for word in t.get("command", [])}
+    def test_each_python_test_module_runs_in_a_regular_tier(self):
+        registered = {os.path.join(t["WORKING_DIRECTORY"], word.removesuffix(".py") + ".py")
+                      for t in registered_tests() if t["LABELS"][0] in REGULAR_TIERS for word in t.get("command", [])}
         left_out = {"platforms"} | (set() if os.uname().machine == "x86_64" else {"machines", "guest"})
         with open(os.path.join(BUILD, "CMakeCache.txt")) as cache:
-            left_out |= {"guest"} if "-fsanitize" in cache.read() else set()
+            left_out |= set() if "CMAKE_CXX_FLAGS:STRING=-O2" in cache.read() else {"guest"}
         modules = [path for path in glob.glob(os.path.join(ROOT, "tests/*/*_test.py")) if path.split("/")[-2] not in left_out]
-        self.assertEqual([path for path in modules if path not in in_ci], [])
+        self.assertEqual([path for path in modules if path not in registered], [])
+
+    def test_each_python_module_with_servers_runs_in_its_own_namespaces(self):
+        commands = {t["name"]: " ".join(t.get("command", [])) for t in registered_tests() if t["LABELS"][0] in REGULAR_TIERS}
+        with_servers = [name for name, command in commands.items() if "run_cases.py" in command]
+        self.assertGreater(len(with_servers), 100)
+        self.assertEqual([name for name in with_servers if "isolate.py" not in commands[name] or "--downloads" in commands[name]], [])
 
     def run_cases(self, *options):
         with tempfile.TemporaryDirectory() as directory:

@@ -25,8 +25,9 @@ install_for_tier() {
   local lists=(tools/packages.txt tests/packages.txt)
   case $1 in
     quick) require_packages tools/packages.txt; return ;;
-    default) [ -z "$2" ] || lists+=(tests/lint/packages.txt tests/guest/packages.txt) ;;  # a pattern may select the lint or guest tests
-    extended) lists+=(tests/lint/packages.txt tests/guest/packages.txt) ;;
+    default) [ -z "$2" ] || lists+=(tests/lint/packages.txt tests/guest/packages.txt) ;;  # a pattern may select tests of other tiers
+    ci) lists+=(tests/lint/packages.txt) ;;
+    extended) lists+=(tests/guest/packages.txt) ;;
     long) lists+=(tests/platforms/packages.txt tests/platforms/arm64/packages.txt tests/guest/packages.txt) ;;
   esac
   [ "$1" != long ] || command -v npm >/dev/null || lists+=(tests/page/packages.txt)  # other builds of Node.js conflict with Debian's npm
@@ -43,68 +44,68 @@ install_for_tier() {
 compile_for() {
   local names
   mapfile -t names < <(selected_tests "$@")
-  compile "$1" --target "${names[@]/#/for_}"
+  [ ${#names[@]} = 0 ] || compile "$1" --target "${names[@]/#/for_}"
 }
 
-# run_selected PRESET JOBS CTEST_ARGUMENTS...
+# test_results ACTION RESULTS_FILE [TEST...]
+test_results() {
+  python3 -B tools/development/test_results.py "$@"
+}
+
+# run_selected RESULTS_FILE PRESET JOBS CTEST_ARGUMENTS...: a failed test is no error here, because the summary reports it.
 run_selected() {
-  ctest_in "$1" -j "$2" --output-on-failure --no-tests=error "${@:3}"
+  { ctest_in "$2" -j "$3" --output-on-failure "${@:4}" || true; } | test_results record "$1"
 }
 
-# in_idle_time LOG COMMAND...: starts a background job that gets only the processor time that the tests leave unused.
-in_idle_time() {
-  # Without the trap, a background job would ignore Ctrl-C.
-  (trap - INT; chrt --idle --pid 0 "$BASHPID"; "${@:2}") >"$1" 2>&1 &
-}
-
-# run_default_tier PRESET JOBS: the cluster tests mostly wait, so the unit and actor tests are compiled meanwhile.
+# run_default_tier RESULTS_FILE PRESET JOBS: the cluster tests mostly wait, so the unit and actor tests are compiled in their idle time.
 run_default_tier() {
-  local log=build/$1/background.log status=0
-  in_idle_time "$log" compile_for "$1" -L '^(unit|actor)$'
-  run_selected "$@" -L '^cluster$' || status=1
-  wait $! || { cat "$log"; return 1; }
-  run_selected "$@" -L '^(unit|actor)$' && return "$status"
+  local log=build/$2/background.log
+  # Without the trap, a background job would ignore Ctrl-C.
+  (trap - INT; chrt --idle --pid 0 "$BASHPID"; compile_for "$2" -L '^(unit|actor)$') >"$log" 2>&1 &
+  run_selected "$@" -L '^cluster$'
+  echo "== unit and actor tests (after $SECONDS s)"
+  if wait $!; then run_selected "$@" -L '^(unit|actor)$'; else cat "$log"; fi
 }
 
-# run_extended_tier PRESET JOBS: the emulated guest must run alone, but uses only one core. The linters get the other cores meanwhile.
-run_extended_tier() {
-  local log=build/$1/background.log status=0
-  in_idle_time "$log" run_selected "$@" -R '^lint_test$'
-  [ "$1" != release ] || run_selected "$@" -R '^guest_test$' || status=1  # builds with a sanitizer have no guest test
-  run_selected "$@" -L '^extended$' -E '^(lint|guest)_test$' || status=1
-  wait $! || status=1
-  cat "$log"
-  return "$status"
-}
-
-# with_summary LOG COMMAND...: runs a command that calls ctest, and prints "N passed, N failed" as the last line.
-with_summary() {
-  local status=0 passed failed
-  "${@:2}" | tee "$1" || status=1
-  read -r passed failed < <(awk '/^[0-9]+% tests passed, / { failed += $4; total += $9 } END { print total - failed, failed + 0 }' "$1")
-  echo "$passed passed, $((failed > status ? failed : status)) failed"  # a failed build counts as a failure
-  [ "$status" = 0 ] && [ "$passed" -gt 0 ]
-}
+# run_repeatedly COUNT ARGUMENTS_OF_RUN_SELECTED...: runs the tests COUNT times, beside one busy process for each core.
+run_repeatedly() (
+  local round busy=()
+  for _ in $(seq "$(nproc)"); do
+    setpriv --pdeathsig=KILL sh -c 'while :; do :; done' &
+    busy+=($!)
+  done
+  trap 'kill "${busy[@]}"' EXIT
+  for round in $(seq "$1"); do
+    echo "== run $round of $1"
+    run_selected "${@:2}"
+  done
+)
 
 run_tests() {
-  local tier=default preset=release pattern='' selection=() names run jobs=4  # four jobs suit even few cores, because tests mostly wait
+  local tier=default preset='' pattern='' repeat='' beginning=begin selection=() names results finished
+  local jobs=4  # four jobs suit even few cores, because tests mostly wait
   while [ $# -gt 0 ]; do
     case $1 in
-      --quick | --extended | --long) [ "$tier" = default ] || usage; tier=${1#--} ;;
+      --quick | --ci | --extended | --long) [ "$tier" = default ] || usage; tier=${1#--} ;;
       --asan | --tsan) preset=${1#--} jobs=1 ;;
+      --repeat) repeat=${2:-}; [[ $repeat =~ ^[1-9][0-9]*$ ]] || usage; shift ;;
+      --resume) beginning=resume ;;
       -R) pattern=${2:?-R needs a pattern}; shift ;;
       -*) break ;;  # the remaining arguments are for ctest
       *) [ -z "$pattern" ] || usage; pattern=$1 ;;
     esac
     shift
   done
-  # With a pattern, the quick and default tiers select from all tests that CI runs.
+  [ -z "$repeat" ] || [ "$beginning" = begin ] || usage
+  # With a pattern, the quick and default tiers select from all tests except the long ones.
   case $tier in
-    quick) [ -n "$pattern" ] || selection=(-L '^(unit|actor)$'); [ "$preset" != release ] || preset=quick ;;
+    quick) [ -n "$pattern" ] || selection=(-L '^(unit|actor)$') ;;
     default) [ -n "$pattern" ] || selection=(-L '^(unit|actor|cluster)$') ;;
-    extended) selection=(-L '^extended$'); [ "$jobs" = 1 ] || jobs=6 ;;  # these tests wait for many timeouts
-    long) selection=(-C long -L '^long$') ;;
+    ci) selection=(-L '^ci$') ;;
+    extended) selection=(-L '^extended$'); preset=${preset:-release}; [ "$jobs" = 1 ] || jobs=6 ;;  # these tests wait for many timeouts
+    long) selection=(-C long -L '^long$'); preset=${preset:-release} ;;
   esac
+  preset=${preset:-quick}
   [ -z "$pattern" ] || selection+=(-R "$pattern")
   selection+=("$@")
 
@@ -118,17 +119,24 @@ run_tests() {
     echo "No test of this tier matches \"$pattern\". \"ctest --test-dir build/$preset -C long -N\" lists all tests." >&2
     return 1
   fi
-  if [ "$tier" = default ] && [ -z "$pattern$*" ]; then
+  # Only a whole tier, or a part that is meant to be resumed, may replace the tier's results.
+  results=build/$preset/results-$tier.txt
+  [ -z "$pattern$repeat$*" ] || [ "$beginning" = resume ] || results=build/$preset/results-selection.txt
+  finished=$(test_results "$beginning" "$results")
+  [ -z "$finished" ] || selection+=(-E "^($finished)\$")
+
+  local run=(run_selected "$results" "$preset" "$jobs" "${selection[@]}")
+  if [ "$tier" = default ] && [ -z "$pattern$repeat$finished$*" ]; then
     compile_for "$preset" -L '^cluster$'
-    run=(run_default_tier "$preset" "$jobs")
-  elif [ "$tier" = extended ] && [ -z "$pattern$*" ]; then
-    compile "$preset"  # builds everything, including the benchmarks that no test needs
-    run=(run_extended_tier "$preset" "$jobs")
+    run=(run_default_tier "$results" "$preset" "$jobs")
   else
     compile_for "$preset" "${selection[@]}"
-    run=(run_selected "$preset" "$jobs" "${selection[@]}")
   fi
+  [ "$tier" != extended ] || [ -n "$pattern" ] || compile "$preset" --target benchmarks
+  [ -z "$repeat" ] || run=(run_repeatedly "$repeat" "${run[@]:1}")
   [ "$preset" != tsan ] || prepare_thread_sanitizer
   echo "== 3 of 3: ${#names[@]} tests (after $SECONDS s)"
-  UBSAN_OPTIONS=print_stacktrace=1 with_summary "build/$preset/ctest.log" "${run[@]}"
+  UBSAN_OPTIONS=print_stacktrace=1 "${run[@]}"
+  echo "== finished after $SECONDS s"
+  test_results summarize "$results" "${names[@]}"
 }

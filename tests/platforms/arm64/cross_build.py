@@ -58,7 +58,7 @@ def prepare() -> None:
 def build() -> None:
     """Compiles without optimisation, which takes a third of the time. Warnings are errors, as in every build."""
     subprocess.run(["cmake", "-S", SOURCE, "-B", BUILD, "-G", "Ninja", "--toolchain", HERE / "toolchain.cmake",
-                    f"-DMUSTER_SYSROOT={SYSROOT}", "-DCMAKE_CXX_FLAGS=-O0 -g0", "-DCCACHE=OFF"], check=True)
+                    f"-DMUSTER_SYSROOT={SYSROOT}", "-DCMAKE_CXX_FLAGS=-O0 -g0"], check=True)
     subprocess.run(["cmake", "--build", BUILD, "--parallel", debian.output("nproc").strip(), "--target", *PROGRAMS,
                     *(f"{directory}/all" for directory in TEST_DIRECTORIES)], check=True)
 

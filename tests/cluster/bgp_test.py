@@ -106,12 +106,8 @@ class Bgp(BgpTest):
             wait_for(lambda: "No listening socket" in self.n1.muster("status").stdout, 30, 0.2)
         self.await_sessions()
 
-    def test_invalid_peers_are_refused(self):
-        bridge = self.bridge(self.peer.keys)
-        for key, value, text in (("router.password", 'x"; }', "without double quotes"), ("router.asn", "0", "Invalid value"),
-                                 ("a.b.asn", "1", "Invalid option"),
-                                 ("router.address", "fe80::1", "link-local"), ("router.holdtime", "2", "Invalid value"), ("a;b.asn", "1", "letters")):
-            self.assert_refused(text, "PATCH", bridge, {"config": {f"bgp.peers.{key}": value}})
+    def test_peer_that_another_network_has_with_other_settings_is_refused(self):
+        self.bridge(self.peer.keys)
         self.assert_refused("with other settings", "POST", "/1.0/networks", {"name": "br1", "config": {**self.peer.keys, "bgp.peers.router.asn": "7"}})
 
 

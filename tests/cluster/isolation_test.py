@@ -147,8 +147,3 @@ class Rules(HostsTest):
         url = self.bridge({"bridge.mtu": "1200"})
         self.api.done("PATCH", url, {"config": {"bridge.mtu": "9000"}})
         self.assertEqual(self.n1.ip("link", "show", "dev", "br0")[0]["mtu"], 9000)
-
-    def test_a_list_of_search_domains_too_long_for_a_dhcp_option_is_refused(self):
-        domains = ",".join(f"{'x' * 50}{n}.test" for n in range(5))
-        refused = self.api.ask("PATCH", self.overlay(), {"config": {"dns.search": domains}})
-        self.assertEqual((refused.status, "255 bytes" in refused.json["error"]), (400, True))

@@ -128,14 +128,6 @@ class Proxies(WithImage):
         self.power("stop")
         wait_for(lambda: not os.path.exists(f"/proc/{init}"))
 
-    def test_what_is_wrong_is_said(self):
-        good = {"listen": "tcp:127.0.0.1:80", "connect": "tcp:127.0.0.1:80"}
-        for wrong in ({"connect": "tcp:localhost:80"}, {"listen": "tcp:0.0.0.0:0"}, {"listen": "tcp:1.2.3.4:1-70000"}, {"listen": ""},
-                      {"connect": "tcp:127.0.0.1:80-81"}, {"connect": "unix:run"}, {"nat": "true"},
-                      {"nat": "true", "listen": "tcp:10.1.2.3:80"}, {"mode": "9"}):
-            answer = self.unix.ask("PATCH", "/1.0/instances/c1", {"devices": {"p": {"type": "proxy", **good, **wrong}}})
-            self.assertEqual(answer.status, 400, wrong)
-
 
 if __name__ == "__main__":
     unittest.main()

@@ -12,6 +12,7 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include <array>
 #include <fstream>
 #include <set>
 
@@ -136,6 +137,64 @@ BOOST_AUTO_TEST_CASE(devices_that_would_do_nothing_are_refused) {
         {{"type", "nic"}}})
     BOOST_TEST(!check_devices({{"d", bad}}).ok());
   BOOST_TEST(!check_devices({{"a", nic}, {"b", nic}}).ok());  // one name
+}
+
+BOOST_AUTO_TEST_CASE(invalid_proxy_devices_are_refused) {
+  const string_map valid{
+      {"type", "proxy"}, {"listen", "tcp:127.0.0.1:80"}, {"connect", "tcp:127.0.0.1:80"}};
+  BOOST_TEST(check_devices({{"p", valid}}).ok());
+  for (string_map device : {string_map{{"connect", "tcp:localhost:80"}},
+                            {{"listen", "tcp:0.0.0.0:0"}},
+                            {{"listen", "tcp:1.2.3.4:1-70000"}},
+                            {{"listen", ""}},
+                            {{"connect", "tcp:127.0.0.1:80-81"}},
+                            {{"connect", "unix:run"}},
+                            {{"nat", "true"}},
+                            {{"nat", "true"}, {"listen", "tcp:10.1.2.3:80"}},
+                            {{"mode", "9"}}}) {
+    const auto changed = device.begin()->first + "=" + device.begin()->second;
+    device.insert(valid.begin(), valid.end());
+    const auto checked = check_devices({{"p", device}});
+    BOOST_CHECK_MESSAGE(!checked && checked.error().code == errc::bad_request, changed);
+  }
+}
+
+namespace {
+
+/// Returns why a network refuses a change from `before` to `key=value`; empty if it is accepted.
+std::string network_key_error(const std::string& type, const string_map& before,
+                              const std::string& key, const std::string& value) {
+  auto config = before;
+  config[key] = value;
+  auto checked = check_keys(network_noun, type, "net", config);
+  if (checked) checked = check_together(network_noun, type, before, config);
+  BOOST_CHECK(checked || checked.error().code == errc::bad_request);
+  return checked ? "" : checked.error().detail;
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(search_domains_that_exceed_a_dhcp_option_are_refused) {
+  std::string domains = "first.test";
+  BOOST_TEST(network_key_error("ovn", {}, "dns.search", domains) == "");
+  for (int n = 0; n < 5; ++n) domains += "," + std::string(50, 'x') + std::to_string(n) + ".test";
+  BOOST_TEST(network_key_error("ovn", {}, "dns.search", domains).find("255 bytes") !=
+             std::string::npos);
+}
+
+BOOST_AUTO_TEST_CASE(invalid_bgp_peers_are_refused) {
+  const string_map peer{{"bgp.peers.router.address", "192.0.2.1"}, {"bgp.peers.router.asn", "65000"}};
+  BOOST_TEST(network_key_error("bridge", peer, "bgp.peers.router.password", "secret") == "");
+  const std::array<std::string, 3> cases[] = {{"router.password", "x\"; }", "without double quotes"},
+                                              {"router.asn", "0", "Invalid value"},
+                                              {"a.b.asn", "1", "Invalid option"},
+                                              {"router.address", "fe80::1", "link-local"},
+                                              {"router.holdtime", "2", "Invalid value"},
+                                              {"a;b.asn", "1", "letters"}};
+  for (const auto& [key, value, reason] : cases) {
+    const auto error = network_key_error("bridge", peer, "bgp.peers." + key, value);
+    BOOST_TEST(error.find(reason) != std::string::npos, key << " gives: " << error);
+  }
 }
 
 BOOST_AUTO_TEST_CASE(values_that_an_older_version_took_block_nothing) {

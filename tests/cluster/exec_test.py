@@ -3,6 +3,7 @@ import contextlib
 import json
 import os
 import signal
+import select
 import socket
 import struct
 import time
@@ -117,6 +118,17 @@ class Exec(unittest.TestCase):
             self.assertEqual(ws["1"].read()[1], b"in\n")
             ws["0"].sock.sendall(b"\x82\x88\0\0\0\0half")
             ws["0"].sock.close()
+            self.assertEqual(self.ended(op).metadata["metadata"]["return"], 137)
+
+    def test_client_that_is_lost_between_two_messages_does_not_end_the_input(self):
+        for member in self.cluster.members:
+            op, fds = self.begin(["cat"], member.unix())
+            ws = {n: self.dial(op, fds[n], member) for n in NAMES}
+            ws["0"].send(b"in\n", 2)
+            self.assertEqual(ws["1"].read()[1], b"in\n")
+            ws["0"].sock.close()
+            select.select([ws["1"].sock], [], [], 0.2)  # returns early if the command has seen an end and exited
+            ws["control"].sock.close()
             self.assertEqual(self.ended(op).metadata["metadata"]["return"], 137)
 
     def test_input_over_https_may_end_without_an_end_message(self):

@@ -28,6 +28,9 @@ constexpr auto kill_time_max = std::chrono::seconds(5);
 constexpr auto drain_time_max = std::chrono::minutes(10);
 /// After `drain_time_max`, this many reads queue the command's own output that is still in a pipe.
 constexpr int final_reads_max = 32;
+/// Input that closes without an end message is complete only if the client's other connections
+/// outlive it by this time. When a client or a relaying member dies, they all close together.
+constexpr auto unannounced_end_delay = std::chrono::seconds(2);
 
 unsigned number_of(const std::string& text) {
   unsigned n = 0;
@@ -89,7 +92,7 @@ void exec_session::hear_close(const std::string& name) {
     // A command must not take a part of its input for the whole.
     const auto socket = sockets_.find(name);
     const bool is_broken = socket != sockets_.end() && socket->second->has_lost_input();
-    input_ended_ = !is_broken;
+    input_ends_at_ = std::chrono::steady_clock::now() + unannounced_end_delay;
     is_hung_up_ = is_hung_up_ || is_broken;
   }
   const bool ends = name == "control" || (name == "0" && with_terminal_) ||
@@ -203,8 +206,11 @@ bool exec_session::carry(instances::exec_process& p) {
   const bool err_waits =
       !is_late && p.err >= 0 && socket_of("2")->backlog_bytes() > backlog_bytes_max;
   bool has_input = false;
+  bool input_end_waits = false;
   {
     const std::lock_guard guard(lock_);
+    input_end_waits = input_ends_at_ && !input_ended_ && !is_hung_up_;
+    if (input_end_waits) input_ended_ = std::chrono::steady_clock::now() >= *input_ends_at_;
     has_input = !input_.empty() || (input_ended_ && !with_terminal_);
   }
   if (!ended_at_) look_after_hung_up(p);
@@ -213,7 +219,7 @@ bool exec_session::carry(instances::exec_process& p) {
                    {has_input ? p.in : -1, POLLOUT, 0},
                    {ended_at_ ? -1 : p.exited, POLLIN, 0},
                    {wake_fd_, POLLIN, 0}};
-  const bool waits = out_waits || err_waits || hung_up_at_;
+  const bool waits = out_waits || err_waits || input_end_waits || hung_up_at_;
   const bool had_ended = ended_at_.has_value();
   ::poll(fds, 5, waits ? look_again_ms : ended_at_ ? 0 : -1);
   if (fds[4].revents) {

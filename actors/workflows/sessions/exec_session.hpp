@@ -61,6 +61,8 @@ private:
   std::map<std::string, std::shared_ptr<websocket>> sockets_;
   std::string input_;
   bool input_ended_ = false;
+  /// When input that has closed without an end message counts as ended.
+  std::optional<std::chrono::steady_clock::time_point> input_ends_at_;
   bool is_hung_up_ = false;  ///< the client is gone
   instances::exec_process* running_ = nullptr;
   int terminal_ = -1;  ///< of a console; valid while `running_` is set

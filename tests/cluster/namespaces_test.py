@@ -23,7 +23,7 @@ exit 7"""
 
 def leftovers(directory):
     found = {"process": run("pgrep", "-xf", "sleep 987654", check=False), "mount": run("findmnt", "--source", "untidy", check=False),
-             "interface": "untidy" in run("ip", "link"), "loop device": directory in run("losetup", "--list"),
+             "interface": "untidy" in run("ip", "link"), "loop device": os.path.basename(directory) in run("losetup", "--list"),
              "directory": os.path.exists(directory), "file in /run": os.path.exists("/run/untidy")}
     return {kind for kind, exists in found.items() if exists}
 

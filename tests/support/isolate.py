@@ -42,9 +42,10 @@ exec tini -- "$@"
 
 
 def detach_loop_devices(directory):
+    """Identifies the directory by its random name: without the test's mounts, the kernel shows only a part of a backing file's path."""
     listed = subprocess.run(["losetup", "--list", "--json"], capture_output=True, text=True, check=True).stdout
     for device in json.loads(listed or "{}").get("loopdevices", []):
-        if (device["back-file"] or "").startswith(directory + "/"):
+        if f"/{os.path.basename(directory)}/" in (device["back-file"] or ""):
             subprocess.run(["losetup", "--detach", device["name"]], check=False)
 
 

@@ -71,6 +71,11 @@ class Results(unittest.TestCase):
         self.assertEqual(self.run_tier()[:2], (1, "0 passed, 1 failed"))
         self.assertIn("FAILED: fatal (no result)", self.output)
 
+    def test_repetition_without_a_result_counts_as_failed(self):
+        (self.build / "CTestTestfile.cmake").write_text(
+            'add_test(late sh -c "mkdir ran || kill -KILL $PPID")\nset_tests_properties(late PROPERTIES LABELS extended)\n')
+        self.assertEqual(self.run_tier("--repeat", "2")[:2], (1, "1 passed, 1 failed"))
+
     def test_repetition_counts_every_run(self):
         self.assertEqual(self.run_tier("--repeat", "3", "flaky"), (1, "2 passed, 1 failed", ["flaky"] * 3))
         self.assertEqual(self.run_tier("--repeat", "0", "flaky"), (2, "", []))

@@ -8,6 +8,7 @@ import json
 import re
 import subprocess
 import sys
+from collections import Counter
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -84,7 +85,7 @@ def summarize(results: Path, expected: list[str]) -> int:
     for run in sorted(slowest.values(), key=lambda run: -run.seconds)[:EXPENSIVE_TESTS_SHOWN]:
         print(f"{run.seconds:9.1f}{'' if run.cpu_seconds is None else run.cpu_seconds:>13}  {run.name}")
     failures = [f"{run.name} ({run.outcome})" for run in runs if run.outcome != "Passed"]
-    missing = [f"{name} (no result)" for name in expected if name not in slowest]
+    missing = [f"{name} (no result)" for name in (Counter(expected) - Counter(run.name for run in runs)).elements()]
     print(f"\nResults of {state}:")
     for failure in failures + missing:
         print(f"  FAILED: {failure}")
@@ -96,7 +97,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("action", choices=["begin", "resume", "record", "summarize"])
     parser.add_argument("results", type=Path)
-    parser.add_argument("expected", nargs="*", help="the tests that must have a result")
+    parser.add_argument("expected", nargs="*", help="the tests that must have a result, once for each run")
     options = parser.parse_args()
     if options.action == "record":
         return record(options.results)

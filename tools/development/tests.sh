@@ -82,7 +82,7 @@ run_repeatedly() (
 )
 
 run_tests() {
-  local tier=default preset='' pattern='' repeat='' beginning=begin selection=() names results finished
+  local tier=default preset='' pattern='' repeat='' beginning=begin selection=() expected=() names results finished
   local jobs=4  # four jobs suit even few cores, because tests mostly wait
   while [ $# -gt 0 ]; do
     case $1 in
@@ -138,5 +138,6 @@ run_tests() {
   echo "== 3 of 3: ${#names[@]} tests (after $SECONDS s)"
   UBSAN_OPTIONS=print_stacktrace=1 "${run[@]}"
   echo "== finished after $SECONDS s"
-  test_results summarize "$results" "${names[@]}"
+  for _ in $(seq "${repeat:-1}"); do expected+=("${names[@]}"); done
+  test_results summarize "$results" "${expected[@]}"
 }

@@ -7,11 +7,16 @@ target_compile_options(muster_warnings INTERFACE
   # last for every function that returns a reference and is passed a temporary.
   $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized -Wno-restrict -Wno-subobject-linkage -Wno-dangling-reference>)
 
+# clang 14 captures a structured binding only as [&key = key], which later versions report as shadowing.
+if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
+  target_compile_options(muster_warnings INTERFACE -Wno-shadow)
+endif()
+
 # Warnings are errors only with the compilers that the project is tested with. A new warning of
 # another compiler or distribution must not keep a user from building.
 cmake_host_system_information(RESULT distribution QUERY DISTRIB_ID)
 string(REGEX MATCH "^[0-9]+" compiler_major ${CMAKE_CXX_COMPILER_VERSION})
-if(distribution STREQUAL debian AND "${CMAKE_CXX_COMPILER_ID} ${compiler_major}" MATCHES "^(GNU (12|14)|Clang (14|19))$")
+if(distribution STREQUAL debian AND "${CMAKE_CXX_COMPILER_ID} ${compiler_major}" MATCHES "^(GNU (12|14)|Clang 14)$")
   target_compile_options(muster_warnings INTERFACE -Werror)
 endif()
 

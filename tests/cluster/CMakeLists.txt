@@ -5,11 +5,11 @@ muster_test(data_workflows_test SOURCES data_workflows_test.cpp LINKS muster_vau
 add_dependencies(data_workflows_test muster-box)
 
 # Further tests of features that CI already covers.
-set(extended acknowledged_changes forwarding history identity addresses advisories advisories_images bounded changes restart_after_crash crowd
-  data_dir disks project_restrictions container_keys evacuated_joins evacuation_plans unset_keys fresh front everyday_features host_safety ids
-  image_files joins keep link_names memory_pools metacharacters directory_syncs nic_rules overlay_members data_safety pool_files power private
-  protection random_changes replay replicas_in_dir_pools btrfs_syncs server_networks split_images spreads states stops syncs trimmed_images
-  vanish failover_order newer_extensions device_extensions server_extensions container_extensions instance_extensions network_extensions)
+set(extended acknowledged_changes forwarding identity addresses advisories advisories_images bounded changes restart_after_crash crowd data_dir
+  disks project_restrictions container_keys evacuated_joins evacuation_plans unset_keys fresh front everyday_features host_safety ids image_files
+  joins keep link_names metacharacters directory_syncs nic_rules overlay_members data_safety pool_files power private protection random_changes
+  replay replicas_in_dir_pools btrfs_syncs server_networks spreads states stops syncs trimmed_images vanish failover_order newer_extensions
+  device_extensions server_extensions container_extensions instance_extensions network_extensions)
 
 # Slow tests of which the cluster tier runs these cases only.
 set(core_of_exec Exec.test_control_is_not_needed_and_the_order_is_free Exec.test_signals_go_to_the_command
@@ -24,8 +24,9 @@ set(core_of_snapshot Snapshot.test_a_follower_catches_up_by_snapshot)
 set(core_of_undelete Undelete.test_instances_and_volumes_are_undeleted_with_snapshots_and_backups)
 set(core_of_volumes Volumes.test_copies_are_whole_wherever_they_go Volumes.test_a_backup_becomes_a_volume_again)
 
-# Features that only CI covers, each with one case.
-set(ci bgp certificate fencing host_devices images large_cluster live_devices overlay_network peering promotion remake travel uplinks web_images)
+# Features that only CI covers, most of them with one case.
+set(ci bgp certificate fencing history host_devices images large_cluster live_devices memory_pools overlay_network peering promotion remake
+  split_images travel uplinks web_images)
 set(core_of_bgp Bgp.test_bridge_is_announced_with_the_next_hop_of_each_member)
 set(core_of_certificate Certificate.test_it_is_replaced_and_tokens_stay)
 set(core_of_fencing Fencing.test_a_fencing_that_happened_while_musterd_was_down_is_reported_after_its_restart)
@@ -33,6 +34,7 @@ set(core_of_host_devices HostDevices.test_file_that_two_devices_provide_stays_un
 set(core_of_images Copies.test_wanted_counts)
 set(core_of_large_cluster LargeCluster.test_spares_learn_from_the_leader_whether_other_spares_are_reachable)
 set(core_of_live_devices LiveDevices.test_disks_come_and_go)
+set(core_of_memory_pools MemoryPools.test_tmpfs_pool_is_resized_and_unmounted_on_deletion)
 set(core_of_overlay_network Lan.test_all_instances_reach_each_other_by_dns_name)
 set(core_of_peering Peering.test_tenants_reach_each_other_only_while_both_consent)
 set(core_of_promotion HealOnRequest.test_manual_failover_moves_replicated_instances_and_names_those_without_a_replica)

@@ -7,6 +7,7 @@
 #include "http/resources/validation/instance_validation.hpp"
 #include "http/routing/endpoints.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/net/bgp_config.hpp"
 #include "storage/identity.hpp"
 #include "storage/rows/map_view.hpp"
 
@@ -154,7 +155,8 @@ BOOST_AUTO_TEST_CASE(invalid_proxy_devices_are_refused) {
                             {{"mode", "9"}}}) {
     const auto changed = device.begin()->first + "=" + device.begin()->second;
     device.insert(valid.begin(), valid.end());
-    const auto checked = check_devices({{"p", device}});
+    auto checked = check_devices({{"p", device}});
+    if (checked) checked = check_forwards(storage::map_view{}, {}, {{"p", device}});
     BOOST_CHECK_MESSAGE(!checked && checked.error().code == errc::bad_request, changed);
   }
 }
@@ -168,6 +170,7 @@ std::string network_key_error(const std::string& type, const string_map& before,
   config[key] = value;
   auto checked = check_keys(network_noun, type, "net", config);
   if (checked) checked = check_together(network_noun, type, before, config);
+  if (const auto peers = net::parse_bgp_peers(config); checked && !peers) checked = peers.error();
   BOOST_CHECK(checked || checked.error().code == errc::bad_request);
   return checked ? "" : checked.error().detail;
 }

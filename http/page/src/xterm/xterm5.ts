@@ -10,8 +10,9 @@ export function openEmulator(screen: HTMLElement, onInput: (typed: string) => vo
   const fitter = new FitAddon();
   terminal.loadAddon(fitter);
   // Use the canvas renderer: the default renderer writes inline styles, which the
-  // Content-Security-Policy forbids.
-  terminal.loadAddon(new CanvasAddon());
+  // Content-Security-Policy forbids. The addon's own dispose() would restore that renderer, and
+  // throws while the terminal is being disposed.
+  terminal.loadAddon(Object.assign(new CanvasAddon(), { dispose() {} }));
   terminal.open(screen);
   terminal.onData(onInput);
   return { terminal, fit: () => fitter.fit(), close: () => terminal.dispose() };

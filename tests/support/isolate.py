@@ -46,7 +46,8 @@ def detach_loop_devices(directory):
     listed = subprocess.run(["losetup", "--list", "--json"], capture_output=True, text=True, check=True).stdout
     for device in json.loads(listed or "{}").get("loopdevices", []):
         if f"/{os.path.basename(directory)}/" in (device["back-file"] or ""):
-            subprocess.run(["losetup", "--detach", device["name"]], check=False)
+            if subprocess.run(["losetup", "--detach", device["name"]], check=False).returncode != 0:
+                print(f"Failed to detach {device['name']}, which the test left behind. Run losetup --detach.", file=sys.stderr)
 
 
 def clean_up(directory):

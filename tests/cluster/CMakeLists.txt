@@ -3,6 +3,7 @@
 muster_executable(muster-change-row SOURCES change_row.cpp LINKS muster_storage)
 muster_test(data_workflows_test SOURCES data_workflows_test.cpp LINKS muster_vaults muster_map_view)
 add_dependencies(data_workflows_test muster-box)
+muster_test(dhcp_reservations_test SOURCES dhcp_reservations_test.cpp LINKS muster_host_instances)
 
 # Further tests of features that CI already covers.
 set(extended acknowledged_changes forwarding identity addresses advisories advisories_images bounded changes restart_after_crash crowd data_dir

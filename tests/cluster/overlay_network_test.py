@@ -131,7 +131,7 @@ class Lan(unittest.TestCase):
                        "devices": {"eth0": {"type": "nic", "network": "lan", "ipv4.address": "10.7.0.77"}}})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/heir")
         self.addCleanup(self.unix.done, "PUT", "/1.0/instances/heir/state", {"action": "stop", "force": True})
-        wait_for(lambda: not os.path.exists(left), 2.5)  # this timeout ends before the periodic cleanup would remove the stale entry
+        wait_for(lambda: not os.path.exists(left))  # dhcp_reservations_test shows that this needs no periodic cleanup
         self.assertEqual(self.ask("heir"), "10.7.0.77")
 
     def test_address_and_dns_name_follow_a_moved_instance(self) -> None:

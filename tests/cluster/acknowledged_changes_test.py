@@ -112,12 +112,6 @@ class AcknowledgedChanges(unittest.TestCase):
         self.assertEqual(answer.status, 413)
         self.assertRegex(answer.json["error"], r"the limit is \d+ bytes")
 
-    def test_colour_escape_codes_are_accepted_in_user_keys_but_refused_in_the_raw_lxc_key(self):
-        config = {"user.motd": "\x1b[31mred\x1b[0m", "cloud-init.user-data": "#cloud-config\n# \x1b[1m\n"}
-        self.api.done("POST", "/1.0/profiles", {"name": "colours", "config": config})
-        self.assertEqual(self.api.get("/1.0/profiles/colours").metadata["config"], config)
-        self.assertEqual(self.api.ask("PATCH", "/1.0/profiles/colours", {"config": {"raw.lxc": "\x1b[1m"}}).status, 400)
-
     def test_metrics_filtered_by_project_omit_other_projects(self):
         self.api.done("POST", "/1.0/projects", {"name": "other", "config": {"features.profiles": "false"}})
         self.api.done("POST", "/1.0/instances?project=other&target=n1", {"name": "apart", "source": {"type": "none"}})

@@ -21,6 +21,7 @@ COVERED = {
     "CVE-2026-23953, the file": "cluster/private_test.py: test_what_is_read_again_holds_no_value_of_a_user",
     "CVE-2026-33542, where it lies": "cluster/image_files_test.py: test_a_damaged_file_is_not_unpacked_and_leaves_nothing",
     "CVE-2026-41685, the bound": "unit/image_test.cpp: what_is_more_than_an_image_may_hold_is_refused",
+    "CVE-2026-28384, CVE-2026-48755": "unit/server_keys_test.cpp: compression_algorithm_is_a_known_name_without_arguments",
     "GHSA-xg4h, other projects": "cluster/bounded_test.py: test_nothing_of_others_is_seen_in_lists_events_or_operations",
 }
 OCTETS = {"Content-Type": "application/octet-stream"}
@@ -417,15 +418,6 @@ class Advisories(unittest.TestCase):
                            ("/1.0/images/" + self.images["own"] + "?project=own", {"properties": {"os": "a\0b"}}),
                            ("/1.0/cluster/members/n1", {"description": "a\0b"})):
             self.refused("PATCH", path, body)
-
-    def test_cve_2026_28384_48755_compression_algorithms(self):
-        unix = self.node.unix()
-        for key in ("images.compression_algorithm", "backups.compression_algorithm"):
-            for value in ("gzip -S /x", "gzip -9 --suffix=/x", "gzip; id", "$(id)", "`id`", "gzip\n", "gzip\0", " gzip", "gzip ", "/bin/gzip",
-                          "sh -c id", "-9", "zstd -o /x", "tar2sqfs", "squashfs -f", "pigz", "xz -T0 /etc/passwd", "GZIP", "none -1", "../gzip", "*"):
-                self.refused("PATCH", "/1.0", {"config": {key: value}})
-            for value in ("none", "gzip", "zstd", "xz", "bzip2", "lz4", ""):
-                self.assertEqual(unix.ask("PATCH", "/1.0", {"config": {key: value}}).status, 200, value)
 
     # --- crash and fill ------------------------------------------------------------------------------
 

@@ -39,17 +39,6 @@ class Zones(HostsTest):
         self.n1.power_cycle()
         self.assert_served("one.good.example")
 
-    def test_a_key_name_for_tsig_that_another_zone_already_uses_is_refused(self):
-        self.zone("k.example", {"peers.a_b.key": SECRET})
-        created = self.api.ask("POST", "/1.0/network-zones", {"name": "k.example_a", "config": {"peers.b.key": SECRET}})
-        self.assertEqual(created.status, 400, created)
-        self.assertIn("k.example_a_b", created.json["error"])
-
-    def test_a_record_whose_full_name_or_ttl_is_invalid_is_refused(self):
-        address = {"type": "A", "value": "192.0.2.1"}
-        self.assertEqual(self.add_record("good.example", ".".join(["x" * 61] * 4), address).status, 400)
-        self.assertEqual(self.add_record("good.example", "ttl", {**address, "ttl": 2 ** 31}).status, 400)
-
     def test_a_zone_with_5000_entries_is_served_and_further_entries_are_refused(self):
         self.zone("large.example")
         for record in range(5):

@@ -108,14 +108,6 @@ class Targets(unittest.TestCase):
         self.assertIn("does not accept mail for gone@example.org\n", self.member.muster("notify", "test").stdout)
         self.assertEqual([mail.recipients for mail in self.mail.mails], [["ops@example.org"]])
 
-    def test_wrong_settings_are_refused_without_repeating_secrets(self):
-        for keys in ({**self.web.keys, "target.address": "file:///hunter2"}, {**self.web.keys, "target.to": "a@example.org"}, {"types": "all"},
-                     {**self.mail.keys, "target.to": "a@example.org\r\nBcc: b@example.org"}, {**self.mail.keys, "types": "logging"},
-                     {"target.password": "hunter2\n"}, {"target.type": "pager"}):
-            answer = self.api.ask("PATCH", "/1.0", {"config": target_config("x", keys)})
-            self.assertEqual(answer.status, 400, keys)
-            self.assertNotIn(b"hunter2", answer.body)
-
     def test_a_failing_heartbeat_warns_until_it_works(self):
         self.web.status = 404
         self.api.done("PATCH", "/1.0", {"config": {"notify.heartbeat.url": self.web.url, "notify.heartbeat.interval": "1"}})

@@ -221,6 +221,17 @@ BOOST_AUTO_TEST_CASE(values_that_an_older_version_took_block_nothing) {
   BOOST_TEST(!check_profile(nothing, &was, becomes).ok());
 }
 
+BOOST_AUTO_TEST_CASE(escape_codes_are_accepted_in_user_keys_but_refused_in_raw_lxc) {
+  const storage::map_view nothing;
+  profile colours;
+  colours.name = "colours";
+  colours.config = {{"user.motd", "\x1b[31mred\x1b[0m"},
+                    {"cloud-init.user-data", "#cloud-config\n# \x1b[1m\n"}};
+  BOOST_TEST(check_profile(nothing, nullptr, colours).ok());
+  colours.config["raw.lxc"] = "\x1b[1m";
+  BOOST_TEST(!check_profile(nothing, nullptr, colours).ok());
+}
+
 BOOST_AUTO_TEST_CASE(keys_of_bridges_fit_each_other) {
   const string_map before{{"ipv4.address", "10.9.8.1/24"},
                           {"ipv4.dhcp.ranges", "10.1.1.5-10.1.1.9"}};

@@ -294,4 +294,38 @@ BOOST_AUTO_TEST_CASE(backend_health_changes_only_after_enough_consecutive_result
   }
 }
 
+BOOST_AUTO_TEST_CASE(tsig_key_name_that_another_zone_uses_is_refused) {
+  net_world w;
+  const auto zone = [&](const char* name, const char* key) {
+    network_zone made;
+    made.head.project = w.common;
+    made.name = name;
+    made.config = {{key, "c2VjcmV0c2VjcmV0"}};
+    return create_object{made};
+  };
+  w.must(zone("k.example", "peers.a_b.key"));
+  const auto why = w.refused(zone("k.example_a", "peers.b.key"));
+  BOOST_TEST(why.find("k.example_a_b") != std::string::npos, why);
+}
+
+BOOST_AUTO_TEST_CASE(zone_record_whose_full_name_or_ttl_is_invalid_is_refused) {
+  net_world w;
+  network_zone zone;
+  zone.head.project = w.common;
+  zone.name = "good.example";
+  const project_id in_zone{w.must(create_object{zone}).value};
+  const auto record = [&](const std::string& name, std::uint64_t ttl) {
+    zone_record made;
+    made.head.project = in_zone;
+    made.home = w.common;
+    made.name = name;
+    made.entries = {{"A", "192.0.2.1", ttl}};
+    return create_object{made};
+  };
+  const std::string label(61, 'x');
+  w.must(record(label + "." + label, (1ULL << 31) - 1));
+  w.refused(record(label + "." + label + "." + label + "." + label, 0));
+  BOOST_TEST(w.refused(record("ttl", 1ULL << 31)).find("TTL") != std::string::npos);
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,7 +1,10 @@
 #include "http/config/server_keys.hpp"
 
 #include "actors/workflows/images/remote/web_proxy.hpp"
+#include "http/config/service_keys.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
+#include "tests/unit/state_world.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -100,6 +103,39 @@ BOOST_AUTO_TEST_CASE(expiries) {
   BOOST_TEST(*units::span_end_ms("1y 1H", noon_of_29_february_2028) ==
              noon_of_29_february_2028 + 366 * day + 3'600'000);
   BOOST_TEST(*units::span_end_ms("0d", 5) == 5U);
+}
+
+BOOST_AUTO_TEST_CASE(compression_algorithm_is_a_known_name_without_arguments) {
+  const std::string invalid[] = {"gzip -S /x", "gzip -9 --suffix=/x", "gzip; id", "$(id)", "`id`", "gzip\n", {"gzip\0", 5},
+                                 " gzip", "gzip ", "/bin/gzip", "sh -c id", "-9", "zstd -o /x", "tar2sqfs", "squashfs -f", "pigz",
+                                 "xz -T0 /etc/passwd", "GZIP", "none -1", "../gzip", "*"};
+  for (const char* key : {"images.compression_algorithm", "backups.compression_algorithm"}) {
+    for (const auto& value : invalid) BOOST_TEST(refused({{key, value}}) != "", key << "=" << value);
+    for (const char* value : {"none", "gzip", "zstd", "xz", "bzip2", "lz4", ""}) BOOST_TEST(refused({{key, value}}) == "");
+  }
+}
+
+BOOST_AUTO_TEST_CASE(invalid_logging_targets_are_refused_without_repeating_secrets) {
+  const auto cluster = cluster_of_one(levels::of_this_build);
+  const auto check = [&](string_map keys, const string_map& others) -> status {
+    keys.insert(others.begin(), others.end());
+    string_map config;
+    for (const auto& [key, value] : keys) config["logging.x." + key] = value;
+    const auto checked = http::checked_config(config);
+    return checked ? http::check_service_keys(cluster.state, checked->global, false) : checked.error();
+  };
+  const string_map web{{"target.type", "webhook"}, {"target.address", "http://192.0.2.1/hunter2"}};
+  const string_map mail{{"target.type", "mail"}, {"target.address", "smtp://192.0.2.1:25"}, {"target.from", "muster@example.org"},
+                        {"target.to", "ops@example.org"}, {"target.username", "muster"}, {"target.password", "hunter2"}};
+  BOOST_TEST((check({}, web).ok() && check({}, mail).ok()));
+  for (const auto& checked : {check({{"target.address", "file:///hunter2"}}, web), check({{"target.to", "a@example.org"}}, web),
+                              check({{"target.to", "a@example.org\r\nBcc: b@example.org"}}, mail), check({{"types", "logging"}}, mail),
+                              check({{"types", "all"}}, {}), check({{"target.password", "hunter2\n"}}, {}),
+                              check({{"target.type", "pager"}}, {})}) {
+    BOOST_REQUIRE(!checked);
+    BOOST_CHECK(checked.error().code == errc::bad_request);
+    BOOST_TEST(checked.error().detail.find("hunter2") == std::string::npos, checked.error().detail);
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()

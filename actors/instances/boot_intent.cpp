@@ -21,7 +21,8 @@ bool is_maintenance_in_progress(const state_view& s) {
 
 }  // namespace
 
-std::optional<boot_order> begin_boot(const instances_settings& with, const acting_member& me) {
+std::optional<boot_order> begin_boot(const instances_settings& with, const acting_member& me,
+                                     const std::set<object_id>& ordered) {
   std::vector<boot_wish> all;
   const auto seen = with.drivers.processes->observe();
   const auto own = me.view->row<member>({}, {me.self.value});
@@ -37,7 +38,7 @@ std::optional<boot_order> begin_boot(const instances_settings& with, const actin
     const bool must_stay_stopped =
         !was_wanted && units::is_true(value_in(config, "security.protection.start"));
     const bool is_wanted =
-        is_out || must_stay_stopped
+        is_out || must_stay_stopped || ordered.contains(row.head.id)
             ? was_wanted
             : units::flag(value_in(config, "boot.autostart")).value_or(was_wanted);
     if (is_wanted != was_wanted) {

@@ -7,7 +7,10 @@ namespace muster::instances {
 
 /// Applies `boot.autostart` to this member's instances, and returns the order in which to start
 /// them. Returns nothing if a write to the cluster state has failed; the caller then tries again.
-std::optional<boot_order> begin_boot(const instances_settings& with, const acting_member& me);
+/// @param ordered the instances that a client has created or stopped since the member started; they
+/// keep their desired power state
+std::optional<boot_order> begin_boot(const instances_settings& with, const acting_member& me,
+                                     const std::set<object_id>& ordered);
 /// Starts the instances that were stopped temporarily by a restart or an evacuation that was then
 /// interrupted.
 void resume_interrupted(const instances_settings& with, const acting_member& me,

@@ -135,6 +135,8 @@ void stop_at_once(self_pointer self, const order_ptr& what) {
 
 /// Of people.
 void take_asked(self_pointer self, const order_ptr& what) {
+  if (!self->state.boot && orders::is_one_of<orders::create, orders::stop>(what->what))
+    self->state.ordered_before_boot.insert(what->key.id);
   const auto queue = self->state.queues.find(what->key.id);
   if (queue == self->state.queues.end()) return take_order(self, what);
   const auto& first = *queue->second.front();
@@ -495,7 +497,7 @@ void look(self_pointer self) {
   auto& state = self->state;
   auto me = certain_member(state);
   if (me && !state.boot) {
-    state.boot = begin_boot(*state.with, *me);
+    state.boot = begin_boot(*state.with, *me, state.ordered_before_boot);
     if (state.boot && state.with->has_booted) state.with->has_booted();
     me = certain_member(state);  // with what was written
   }

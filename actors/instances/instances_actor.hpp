@@ -69,8 +69,10 @@ struct instances_state {
   std::uint64_t forced_ends = 0;   ///< as at the last look
   std::string shown_since;         ///< the same
   std::optional<boot_order> boot;  ///< none: the server has just come up
-  std::set<std::string> unheld;    ///< pools on which something has a size that nobody holds it to
-  std::string looked_as;           ///< cluster and member; empty: the records may be old
+  /// The instances that a client has created or stopped before `boot` was set.
+  std::set<object_id> ordered_before_boot;
+  std::set<std::string> unheld;  ///< pools on which something has a size that nobody holds it to
+  std::string looked_as;         ///< cluster and member; empty: the records may be old
   std::chrono::steady_clock::time_point swept{};
   std::shared_ptr<std::atomic<bool>> is_sweeping = std::make_shared<std::atomic<bool>>(false);
   std::chrono::steady_clock::time_point tended{};  ///< upkeep of all was looked at

@@ -23,6 +23,7 @@ struct instances_fixture {
   std::shared_ptr<fake_driver> driver = std::make_shared<fake_driver>();
   std::vector<std::function<void()>> work;  ///< jobs that have not finished yet
   std::uint64_t forced_ends = 0;            ///< how often fencing has killed the member's instances
+  bool is_acting = true;                    ///< false: the member has no cluster state yet
   instances_handle keeper;
 
   instances_fixture() {
@@ -33,6 +34,7 @@ struct instances_fixture {
     with.data_dir = data_dir;
     with.drivers = {driver, driver, driver, driver};
     with.acting = [this]() -> std::optional<acting_member> {
+      if (!is_acting) return std::nullopt;
       return acting_member{{1}, "u", std::make_unique<storage::map_view>(w.state)};
     };
     with.readable = [] { return ok(); };
@@ -217,6 +219,29 @@ BOOST_AUTO_TEST_CASE(record_file_is_written_only_after_the_instance_has_claimed_
   BOOST_REQUIRE(store_container_identity(directory, {"u", i.uuid, i.generation, layout::copy}));
   note_record(k.w.state, i, directory, noted);
   BOOST_CHECK(read_last_record(directory));
+}
+
+BOOST_AUTO_TEST_CASE(autostart_does_not_undo_a_stop_that_came_before_the_first_reconciliation) {
+  instances_fixture k;
+  k.is_acting = false;
+  k.actors.run();
+  k.is_acting = true;
+  const auto with_autostart = [&](const std::string& name) {
+    auto i = k.make(name, power::stopped);
+    i.config["boot.autostart"] = "true";
+    BOOST_REQUIRE(k.w.apply(replace_object{i, {}}).done);
+    return k.now(i);
+  };
+  const auto stopped = with_autostart("stopped");
+  const auto untouched = with_autostart("untouched");
+  for (const auto& what : {orders::any{orders::start{}}, orders::any{orders::stop{true}}}) {
+    auto answer = k.ask(stopped, what);
+    k.finish();
+    BOOST_REQUIRE(answer.get().ok());
+  }
+  k.pass(3s);
+  BOOST_TEST(!k.driver->running.contains(stopped.head.id));
+  BOOST_TEST(k.driver->running.contains(untouched.head.id));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

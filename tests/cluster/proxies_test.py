@@ -1,6 +1,8 @@
 """Proxy devices: connections that go through the border of a container, either way."""
 import os
+import resource
 import socket
+import struct
 import subprocess
 import unittest
 
@@ -116,6 +118,47 @@ class Proxies(WithImage):
             self.assertTrue(self.hear(socket.AF_INET, ("127.0.0.1", port), socket.SOCK_DGRAM, b"%d" % n))
         self.assertTrue(self.hear(socket.AF_UNIX, path))
         self.assertEqual(os.stat(path).st_mode & 0o777, 0o600)
+
+    def service(self, kind):
+        """Returns a socket of this process on the container's side of a new proxy device, and the device's address."""
+        service, address = socket.socket(type=kind), ("127.0.0.1", free_port())
+        self.addCleanup(service.close)
+        service.settimeout(60)
+        service.bind(("127.0.0.1", 0))
+        how = "udp" if kind == socket.SOCK_DGRAM else "tcp"
+        # The connection enters the container through one device, and leaves it through a second device.
+        self.put({"in": {"type": "proxy", "listen": f"{how}:127.0.0.1:{address[1]}", "connect": f"{how}:127.0.0.1:99"},
+                  "out": {"type": "proxy", "listen": f"{how}:127.0.0.1:99", "connect": f"{how}:127.0.0.1:{service.getsockname()[1]}",
+                          "bind": "instance"}})
+        return service, address
+
+    def test_more_udp_clients_than_the_table_holds_are_served_from_one_port_each(self):
+        service, address = self.service(socket.SOCK_DGRAM)
+        for number in range(17_000):
+            with socket.socket(type=socket.SOCK_DGRAM) as client:
+                client.settimeout(60)
+                client.bind((f"127.1.{number // 250}.{1 + number % 250}", 0))
+                burst = 5 if number % 500 == 0 else 1
+                for _ in range(burst):
+                    client.sendto(b"query", address)
+                [sender] = {service.recvfrom(9)[1] for _ in range(burst)}
+                service.sendto(b"answer", sender)
+                self.assertEqual(client.recv(9), b"answer")
+
+    def test_1500_tcp_connections_are_served_at_once_and_a_reset_is_passed_on(self):
+        resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+        service, address = self.service(socket.SOCK_STREAM)
+        service.listen()
+        for _ in range(1500):
+            client = socket.create_connection(address, 60)
+            accepted = service.accept()[0]
+            self.addCleanup(client.close)
+            self.addCleanup(accepted.close)
+        accepted.sendall(b"part")
+        self.assertEqual(client.recv(9), b"part")
+        accepted.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        accepted.close()
+        self.assertRaises(ConnectionResetError, client.recv, 9)
 
     def test_out_of_the_container(self):
         port = free_port()

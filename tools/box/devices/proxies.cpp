@@ -8,6 +8,7 @@
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/container_files.hpp"
+#include "tools/box/devices/proxy_loop.hpp"
 
 #include <arpa/inet.h>
 #include <array>
@@ -15,7 +16,6 @@
 #include <cstring>
 #include <memory>
 #include <netdb.h>
-#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <sstream>
@@ -25,7 +25,6 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/un.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 namespace muster::instances {
@@ -33,8 +32,6 @@ namespace muster::instances {
 namespace {
 
 using kind = proxy_address::kind;
-constexpr int connections_max = 1000;  ///< of one device; more wait
-constexpr int idle_ms = 60'000;        ///< after which datagrams have come to an end
 constexpr int end_ms = 5000;
 
 /// While one lives, sockets and paths are those of the container.
@@ -97,16 +94,10 @@ socket_name name_of(const proxy_address& a, std::size_t nth) {
   return n;
 }
 
-/// For datagrams, others with the same owner may have the port then: all of root's.
-void share_port(int fd) {
-  const int on = 1;
-  ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-  ::setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
-}
-
 int make_socket(const proxy_address& a, const socket_name& n) {
   const bool is_udp = a.how == kind::udp;
-  const int fd = ::socket(n.what.ss_family, (is_udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0);
+  const int fd = ::socket(n.what.ss_family,
+                          (is_udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   const int on = 1;
   if (!is_udp) ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
   return fd;
@@ -176,64 +167,31 @@ int listen_at(const proxy& p, const proxy_address& a, std::size_t nth, unsigned 
   const int fd = make_socket(a, n);
   if (a.how == kind::unix) set_mode(p, fd);
   if (::bind(fd, reinterpret_cast<const sockaddr*>(&n.what), n.size) != 0) return -1;
-  if (a.how == kind::udp) share_port(fd);  // with the sockets of its clients, which come later
+  constexpr int burst_bytes = 4 << 20;  // all UDP clients share this socket
+  if (a.how == kind::udp && a.ports.size() == 1)
+    ::setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &burst_bytes, sizeof burst_bytes);
   if (a.how == kind::unix && a.host[0] != '@') {
     give(p, a.host, base);
     note_made(a.host);
   }
-  constexpr int waiting = 128;
+  constexpr int waiting = 4096;
   return a.how == kind::udp || ::listen(fd, waiting) == 0 ? fd : -1;
 }
 
-/// What has come from one side and has not gone to the other yet.
-struct flow {
-  int from;
-  int to;
-  bool is_over = false;
-  std::size_t size = 0;
-  std::size_t sent = 0;
-  std::array<char, 65536> bytes{};
-
-  [[nodiscard]] bool is_empty() const { return sent == size; }
-  void read_more() {
-    const auto n = ::recv(from, bytes.data(), bytes.size(), MSG_DONTWAIT);
-    if (n < 0 && (errno == EAGAIN || errno == EINTR)) return;
-    sent = 0;
-    size = static_cast<std::size_t>(std::max<ssize_t>(n, 0));
-    if (n <= 0) is_over = true;
-  }
-  void write_more() {
-    const auto n = ::send(to, bytes.data() + sent, size - sent, MSG_DONTWAIT | MSG_NOSIGNAL);
-    if (n >= 0) sent += static_cast<std::size_t>(n);
-    if (n < 0 && errno != EAGAIN && errno != EINTR) {
-      is_over = true;
-      sent = size;
-    }
-  }
-};
-
-/// Both ways, until both have ended. Datagrams have no end.
-void relay(int a, int b, bool has_datagrams) {
-  const auto there = std::make_unique<flow>(flow{a, b});
-  const auto back = std::make_unique<flow>(flow{b, a});
-  const std::array flows{there.get(), back.get()};
-  while (!there->is_over || !back->is_over) {
-    std::array<pollfd, 4> waits{};
-    for (std::size_t i = 0; i < flows.size(); ++i) {
-      const auto& f = *flows[i];
-      waits[2 * i] = {f.is_empty() && !f.is_over ? f.from : -1, POLLIN, 0};
-      waits[2 * i + 1] = {f.is_empty() ? -1 : f.to, POLLOUT, 0};
-    }
-    if (::poll(waits.data(), waits.size(), has_datagrams ? idle_ms : -1) == 0) return;
-    for (std::size_t i = 0; i < flows.size(); ++i) {
-      auto& f = *flows[i];
-      if (waits[2 * i].revents) f.read_more();
-      if (!f.is_empty()) f.write_more();
-      if (!f.is_over || !f.is_empty()) continue;
-      if (has_datagrams) return;
-      ::shutdown(f.to, SHUT_WR);
-    }
-  }
+/// Raises the limit of open files, and returns how many flows fit into it.
+std::size_t raise_descriptor_limit(std::size_t listeners, std::size_t sockets_per_flow) {
+  constexpr std::size_t other_descriptors = 32;
+  const auto fixed = listeners + other_descriptors;
+  rlimit files{};
+  ::getrlimit(RLIMIT_NOFILE, &files);
+  const rlim_t wanted =
+      std::max<rlim_t>(files.rlim_max, fixed + sockets_per_flow * proxy_flows_max);
+  // Only a process with CAP_SYS_RESOURCE can raise the hard limit.
+  for (const rlim_t limit : {wanted, files.rlim_max})
+    if (const rlimit raised{limit, limit}; ::setrlimit(RLIMIT_NOFILE, &raised) == 0)
+      return std::clamp<std::size_t>((limit - std::min<rlim_t>(limit, fixed)) / sockets_per_flow, 1,
+                                     proxy_flows_max);
+  return 1;
 }
 
 /// First line of the PROXY protocol, version 1.
@@ -274,10 +232,12 @@ public:
     if (!from || !to) return from ? to.error() : from.error();
     from_ = *std::move(from);
     to_ = *std::move(to);
+    const auto count = std::max<std::size_t>(from_.ports.size(), 1);
+    loop_.flows_max = raise_descriptor_limit(count, from_.how == kind::udp ? 1 : 2);
     const auto side = enter(listens_inside_);
-    for (std::size_t i = 0; i < std::max<std::size_t>(from_.ports.size(), 1); ++i) {
-      listeners_.push_back({listen_at(what_, from_, i, listens_inside_ ? base_ : 0), POLLIN, 0});
-      if (listeners_.back().fd < 0)
+    for (std::size_t i = 0; i < count; ++i) {
+      loop_.listeners.push_back(listen_at(what_, from_, i, listens_inside_ ? base_ : 0));
+      if (loop_.listeners.back() < 0)
         return fail(errc::refused,
                     "cannot listen on " + what_.listen + ": " + std::strerror(errno));
     }
@@ -286,15 +246,20 @@ public:
 
   /// Until the container ends.
   void run() {
-    const auto listeners = listeners_.size();
-    listeners_.push_back({static_cast<int>(::syscall(SYS_pidfd_open, init_, 0)), POLLIN, 0});
-    if (listeners_[listeners].fd < 0) return;  // the container has already exited
-    while (::poll(listeners_.data(), listeners_.size(), idle_ms) >= 0 || errno == EINTR) {
-      while (::waitpid(-1, nullptr, children_ >= connections_max ? 0 : WNOHANG) > 0) --children_;
-      if (listeners_[listeners].revents) return;
-      for (std::size_t i = 0; i < listeners; ++i)
-        if (listeners_[i].revents) take(i);
-    }
+    loop_.ends_with = static_cast<int>(::syscall(SYS_pidfd_open, init_, 0));
+    if (loop_.ends_with < 0) return;  // the container has already exited
+    // The listeners keep their network namespace, so the process can stay in that of the service.
+    if (!listens_inside_ && to_.how != kind::unix && ::setns(loop_.ends_with, CLONE_NEWNET) != 0)
+      return;
+    loop_.listens_to_datagrams = from_.how == kind::udp;
+    loop_.connects_to_datagrams = to_.how == kind::udp;
+    loop_.connect = [this](std::size_t nth) { return connect(nth); };
+    loop_.header_for = [this](int client) -> std::string {
+      if (what_.tells.empty()) return {};
+      if (from_.how == kind::tcp) return introduction(client);
+      return to_.how == kind::tcp ? "PROXY UNKNOWN\r\n" : "";
+    };
+    run_proxy_loop(loop_);
   }
 
 private:
@@ -307,64 +272,23 @@ private:
     return side;
   }
 
-  void take(std::size_t nth) {
-    const int client = from_.how == kind::udp
-                           ? begin_datagrams(listeners_[nth].fd, nth)
-                           : ::accept4(listeners_[nth].fd, nullptr, nullptr, SOCK_CLOEXEC);
-    if (client < 0) return;
-    const auto child = ::fork();
-    if (child == 0) {
-      serve(client, nth);
-      ::_exit(0);
-    }
-    if (child > 0) ++children_;
-    ::close(client);
-  }
-
-  /// A socket for this client alone; what follows from it comes there.
-  int begin_datagrams(int listener, std::size_t nth) {
-    socket_name client;
-    client.size = sizeof client.what;
-    const auto n = ::recvfrom(listener, first_.data(), first_.size(), MSG_DONTWAIT,
-                              reinterpret_cast<sockaddr*>(&client.what), &client.size);
-    if (n < 0) return -1;
-    first_size_ = static_cast<std::size_t>(n);
-    const auto side = enter(listens_inside_);
-    const auto own = name_of(from_, nth);
-    const int fd = make_socket(from_, own);
-    share_port(fd);
-    if (::bind(fd, reinterpret_cast<const sockaddr*>(&own.what), own.size) == 0 &&
-        ::connect(fd, reinterpret_cast<const sockaddr*>(&client.what), client.size) == 0)
-      return fd;
-    ::close(fd);
-    return -1;
-  }
-
-  /// @return -1: nobody is there
+  /// See `proxy_settings::connect`.
   [[nodiscard]] int connect(std::size_t nth) const {
-    const auto side = enter(!listens_inside_);
+    auto side = enter(!listens_inside_ && to_.how == kind::unix);
     const auto n = name_of(to_, nth);
-    const int fd = make_socket(to_, n);
+    storage::descriptor service(make_socket(to_, n));
     const auto base = listens_inside_ ? 0 : base_;
     const bool is_other = !what_.as_uid.empty() || !what_.as_gid.empty();
-    if (is_other &&
-        (::setegid(id_of(what_.as_gid, base)) != 0 || ::seteuid(id_of(what_.as_uid, base)) != 0))
-      return -1;
-    const bool is_there = ::connect(fd, reinterpret_cast<const sockaddr*>(&n.what), n.size) == 0;
+    const bool has_connected =
+        service.fd >= 0 &&
+        (!is_other || (::setegid(id_of(what_.as_gid, base)) == 0 &&
+                       ::seteuid(id_of(what_.as_uid, base)) == 0)) &&
+        ::connect(service.fd, reinterpret_cast<const sockaddr*>(&n.what), n.size) == 0;
+    const int error = errno;
     if (is_other && (::seteuid(0) != 0 || ::setegid(0) != 0)) ::_exit(1);
-    return is_there ? fd : -1;
-  }
-
-  void serve(int client, std::size_t nth) {
-    for (const auto& l : listeners_) ::close(l.fd);
-    const int target = connect(nth);
-    if (target < 0) return;
-    auto first = std::string(first_.data(), first_size_);
-    if (!what_.tells.empty() && from_.how == kind::tcp) first = introduction(client);
-    if (!what_.tells.empty() && from_.how == kind::unix && to_.how == kind::tcp)
-      first = "PROXY UNKNOWN\r\n";
-    if (!first.empty()) (void)!::send(target, first.data(), first.size(), MSG_NOSIGNAL);
-    relay(client, target, from_.how == kind::udp || to_.how == kind::udp);
+    side.reset();
+    errno = error;
+    return has_connected || error == EINPROGRESS ? std::exchange(service.fd, -1) : -1;
   }
 
   const proxy& what_;
@@ -373,10 +297,7 @@ private:
   bool listens_inside_;
   proxy_address from_{};
   proxy_address to_{};
-  std::vector<pollfd> listeners_;  ///< then the container's init
-  int children_ = 0;
-  std::array<char, 65536> first_{};  ///< datagram of a new client
-  std::size_t first_size_ = 0;
+  proxy_settings loop_;
 };
 
 void end_group(int) {
@@ -392,12 +313,7 @@ void end_group(int) {
   const int nothing = ::open("/dev/null", O_RDWR);
   for (const int fd : {0, 1, 2}) ::dup2(nothing, fd);
   ::close(nothing);
-  if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0) {  // each port has a socket
-    files.rlim_cur = files.rlim_max;
-    ::setrlimit(RLIMIT_NOFILE, &files);
-  }
   ::signal(SIGTERM, end_group);
-  ::signal(SIGCHLD, SIG_DFL);
   const auto s = std::make_unique<server>(p, init, ids);
   if (auto begun = s->listen(); !begun) {
     (void)!::write(3, begun.error().detail.data(), begun.error().detail.size());

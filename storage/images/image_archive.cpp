@@ -1,7 +1,9 @@
 #include "schemas/basic/architectures.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/write_all.hpp"
+#include "storage/images/harmless_devices.hpp"
 #include "storage/images/image_files.hpp"
+#include "storage/images/parts/deferred_acls.hpp"
 #include "storage/images/parts/modest_yaml.hpp"
 #include "storage/images/tarball.hpp"
 
@@ -72,6 +74,7 @@ struct part {
   bool is_root = false;
   bool keeps_layers = false;
   bool is_disk = false;  ///< no tarball
+  bool is_backup = false;
 };
 
 constexpr std::string_view disk_mark = "QFI\xfb";
@@ -127,7 +130,9 @@ result<bool> is_wanted(const part& of, archive_entry* e) {
   // Devices come from the container's own /dev. The one without a number is none: overlayfs notes
   // so that a file was deleted.
   const bool is_deleted = of.keeps_layers && type == AE_IFCHR && archive_entry_rdev(e) == 0;
-  return is_deleted || (type != AE_IFCHR && type != AE_IFBLK);
+  const bool is_permitted =
+      of.is_backup && type == AE_IFCHR && is_harmless_device(archive_entry_rdev(e));
+  return is_deleted || is_permitted || (type != AE_IFCHR && type != AE_IFBLK);
 }
 
 struct findings {
@@ -257,7 +262,8 @@ status copy_disk(const file_part& of, pieces& room_for) {
   return ok();
 }
 
-status unpack(const part& of, archive* w, const unpack_budget& budget, pieces& room_for) {
+status unpack(const part& of, archive* w, const unpack_budget& budget, pieces& room_for,
+              deferred_acls* acls) {
   if (of.is_disk) return copy_disk(of.file, room_for);
   auto t = tarball::open(of.file, budget);
   if (!t) return t.error();
@@ -270,6 +276,7 @@ status unpack(const part& of, archive* w, const unpack_budget& budget, pieces& r
     if (!wanted) return wanted.error();
     if (!*wanted) continue;
     keep_harmless_attributes(*e, of.keeps_layers);
+    if (auto noted = acls ? acls->add(*e) : ok(); !noted) return noted;
     if (auto room = room_for.spend(entry_bytes); !room) return room;
     const std::string name = archive_entry_pathname(*e);
     if (archive_write_header(w, *e) < ARCHIVE_WARN) return write_failure(w, name);
@@ -292,12 +299,17 @@ status unpack_image(const std::string& path, bool as_root, const unpack_budget& 
   if (!parts) return parts.error();
   const auto w = begin_unpacking(as_root);
   pieces room_for(has_room);
+  deferred_acls acls;
   for (auto p : *parts) {
     p.is_root = p.is_root || budget.is_root;
     p.keeps_layers = budget.keeps_layers;
-    if (auto done = unpack(p, w.get(), budget, room_for); !done) return done;
+    p.is_backup = !budget.below.empty();
+    if (auto done = unpack(p, w.get(), budget, room_for, as_root ? &acls : nullptr); !done)
+      return done;
   }
-  return ok();
+  // This sets the modes of the directories, which would change their ACLs.
+  if (archive_write_close(w.get()) < ARCHIVE_WARN) return write_failure(w.get(), "a directory");
+  return acls.apply();
 }
 
 }  // namespace muster::storage

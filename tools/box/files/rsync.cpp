@@ -4,6 +4,7 @@
 #include "storage/disk/descriptor.hpp"
 #include "storage/driver_volumes/anchors.hpp"
 #include "storage/identity.hpp"
+#include "storage/images/harmless_devices.hpp"
 #include "storage/instances/arrivals.hpp"
 #include "storage/instances/image_texts.hpp"
 #include "tools/box/files/copy_tree.hpp"
@@ -75,8 +76,8 @@ status keep_rights_of_rsync(unsigned user) {
 /// What Incus has them keep of a file beside its content: only what a container may set itself.
 void add_agreed(std::vector<std::string>& to, const box::rsync_options& options) {
   if (options.with_attributes)
-    for (const char* one :
-         {"--xattrs", "--filter=+x user.*", "--filter=+x security.capability", "--filter=-x *"})
+    for (const char* one : {"--xattrs", "--filter=+x user.*", "--filter=+x security.capability",
+                            "--filter=+x system.posix_acl_*", "--filter=-x *"})
       to.emplace_back(one);
   if (options.with_deletions) to.emplace_back("--delete");
   if (options.is_compressed) to.insert(to.end(), {"--compress", "--compress-level=2"});  // as Incus
@@ -99,19 +100,20 @@ std::string gathered_in(const container& c) {
   return container_directory(c.data_dir, c.id) + "/" + arrived_name + ".new";
 }
 
-/// The one without a number is none: overlayfs notes so that a file was deleted.
-bool is_device(const fs::path& path) {
+/// Whiteouts of overlayfs, which have no number, are allowed.
+bool is_forbidden_device(const fs::path& path) {
   struct stat about{};
   return ::lstat(path.c_str(), &about) == 0 &&
-         (S_ISBLK(about.st_mode) || (S_ISCHR(about.st_mode) && about.st_rdev != 0));
+         (S_ISBLK(about.st_mode) || (S_ISCHR(about.st_mode) && about.st_rdev != 0 &&
+                                     !storage::is_harmless_device(about.st_rdev)));
 }
 
-/// Nobody needs them: a container has a /dev of its own.
+/// Removes the device files that a container must not own.
 status drop_devices(const std::string& below) {
   std::error_code failed;
   for (fs::recursive_directory_iterator at(below, failed), end; !failed && at != end;
        at.increment(failed)) {
-    if (is_device(at->path())) fs::remove(at->path(), failed);
+    if (is_forbidden_device(at->path())) fs::remove(at->path(), failed);
     if (failed) break;
   }
   return failed ? fail(errc::refused, "the received files cannot be read: " + failed.message())

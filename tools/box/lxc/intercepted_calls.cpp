@@ -4,6 +4,7 @@
 #include "actors/host/tree.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/images/harmless_devices.hpp"
 #include "storage/instances/container_files.hpp"
 #include "tools/box/lxc/intercepted_bpf.hpp"
 #include "tools/box/lxc/intercepted_mounts.hpp"
@@ -39,17 +40,10 @@ public:
 
   [[nodiscard]] int make_node(int directory, std::uint64_t name, std::uint64_t mode,
                               std::uint64_t number) const {
-    // A whiteout, null, zero, full, random, urandom and tty. The device 5:1 would be the host's
-    // console.
-    const dev_t safe[]{0,
-                       makedev(1, 3),
-                       makedev(1, 5),
-                       makedev(1, 7),
-                       makedev(1, 8),
-                       makedev(1, 9),
-                       makedev(5, 0)};
     const dev_t device = static_cast<std::uint32_t>(number);
-    if (!S_ISCHR(mode) || std::ranges::count(safe, device) == 0 || !call_.has(CAP_MKNOD))
+    const bool is_whiteout = device == 0;
+    if (!S_ISCHR(mode) || !(is_whiteout || storage::is_harmless_device(device)) ||
+        !call_.has(CAP_MKNOD))
       return left_to_kernel;
     const std::filesystem::path path = call_.text_at(name);
     ::umask(static_cast<mode_t>(status_number(path_, "Umask", 8).value_or(022)));

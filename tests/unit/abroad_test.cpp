@@ -35,6 +35,17 @@ BOOST_AUTO_TEST_CASE(the_offer_of_an_incus_is_read) {
   BOOST_TEST((!got->runs && got->with_attributes && got->with_deletions));
 }
 
+BOOST_AUTO_TEST_CASE(offer_whose_uids_and_gids_are_shifted_differently_is_refused) {
+  const std::string uids("\x1a\x0e\x08\x01\x10\x00\x18\xa0\x8d\x06\x20\x00\x28\x80\x80\x04", 16);
+  std::string gids("\x1a\x0e\x08\x00\x10\x01\x18\xa0\x8d\x06\x20\x00\x28\x80\x80\x04", 16);
+  const std::string features("\x42\x02\x08\x01");
+  BOOST_TEST(wire::decode_offer(uids + gids + features).ok());
+  gids[7] = '\xa1';
+  const auto refused = wire::decode_offer(uids + gids + features);
+  BOOST_REQUIRE(!refused);
+  BOOST_TEST(refused.error().detail.find("groups by 100001") != std::string::npos);
+}
+
 BOOST_AUTO_TEST_CASE(what_went_wrong_there_is_told) {
   const status bad = fail(errc::refused, "no room");
   BOOST_TEST(wire::decode_result(wire::encode(ok())).ok());

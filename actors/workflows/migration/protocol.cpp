@@ -153,15 +153,21 @@ bool read_snapshot(std::string_view message, std::vector<instance_snapshot>& all
 }
 
 /// Reads one entry of the uid/gid map with which the source stores its files. If the entry maps the
-/// container's root user, stores the host id in `first_id`. Other entries are ignored.
-bool read_ids(std::string_view message, unsigned& first_id) {
+/// container's root, stores the host id in `first_uid`, `first_gid` or both. Other entries are
+/// ignored.
+bool read_ids(std::string_view message, unsigned& first_uid, unsigned& first_gid) {
+  bool is_uid = false;
+  bool is_gid = false;
   std::uint64_t inside = 0;
   std::uint64_t outside = 0;
   const bool is_whole = each_field(message, [&](const field& f) {
+    if (f.id == 1) is_uid = f.number != 0;
+    if (f.id == 2) is_gid = f.number != 0;
     if (f.id == 3) outside = f.number;
     if (f.id == 4) inside = f.number;
   });
-  if (inside == 0) first_id = static_cast<unsigned>(outside);
+  if (inside == 0 && is_uid) first_uid = static_cast<unsigned>(outside);
+  if (inside == 0 && is_gid) first_gid = static_cast<unsigned>(outside);
   return is_whole && outside <= 0x7fffffff;
 }
 
@@ -199,14 +205,20 @@ result<offer> decode_offer(std::string_view message) {
   o.with_attributes = o.with_deletions = false;
   bool is_good = true;
   bool is_offer = false;
+  unsigned first_gid = 0;
   const bool is_whole = each_field(message, [&](const field& f) {
     if (f.id == vm_field) o.is_vm = f.number != 0;
     if (f.id == memory_field) o.has_memory = f.number != 0;
     if (f.id == 2) o.runs = f.number == running_instance_marker;
-    if (f.id == 3) is_good = read_ids(f.bytes, o.first_id) && is_good;
+    if (f.id == 3) is_good = read_ids(f.bytes, o.first_id, first_gid) && is_good;
     if (f.id == 5) is_good = read_snapshot(f.bytes, o.snapshots) && is_good;
     if (f.id == 8) is_offer = read_features(f.bytes, o);
   });
+  if (is_whole && is_good && is_offer && first_gid != o.first_id)
+    return fail(errc::bad_request,
+                "Cannot receive the files: the other server shifts their owners by " +
+                    std::to_string(o.first_id) + " but their groups by " +
+                    std::to_string(first_gid) + "; export and import them instead");
   if (is_whole && is_good && is_offer) return o;
   // The other server may have sent an error instead of the offer.
   auto end = decode_result(message);

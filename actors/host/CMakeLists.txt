@@ -10,7 +10,7 @@ muster_library(muster_scriptlet_helper SOURCES ${sources} LINKS muster_process)
 muster_sources(sources net)
 muster_library(muster_host_net SOURCES ${sources} LINKS muster_process muster_files PkgConfig::MNL)
 
-muster_library(muster_sftp SOURCES sftp/packets.cpp sftp/server.cpp LINKS muster_files)
+muster_library(muster_sftp SOURCES sftp/packets.cpp sftp/server.cpp sftp/staged_file.cpp LINKS muster_files)
 
 muster_sources(sources volume_drivers)
 muster_library(muster_volume_drivers SOURCES ${sources} LINKS muster_process muster_files muster_json)

@@ -129,6 +129,16 @@ BOOST_AUTO_TEST_CASE(a_file_is_made_written_and_read) {
   BOOST_TEST((s.st_mode & 07777) == 0640);
 }
 
+BOOST_AUTO_TEST_CASE(new_directory_gets_the_umask_and_inherits_the_setgid_bit) {
+  world w;
+  BOOST_REQUIRE(::chmod(w.at(".").c_str(), 02775) == 0);
+  auto make = asking(kind::mkdir);
+  BOOST_CHECK(w.told(make.text(w.at("d")).about({{}, {}, 0777, {}})) == outcome::ok);
+  struct stat s {};
+  BOOST_REQUIRE(::stat(w.at("d").c_str(), &s) == 0);
+  BOOST_TEST((s.st_mode & 02722) == 02700);
+}
+
 BOOST_AUTO_TEST_CASE(what_is_no_file_is_not_opened) {
   world w;
   BOOST_REQUIRE(::mkfifo(w.at("pipe").c_str(), 0600) == 0);

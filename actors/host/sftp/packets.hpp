@@ -72,6 +72,12 @@ constexpr const char* put_name = "put@muster";
 constexpr const char* set_xattr_name = "lsetxattr@muster";
 constexpr const char* remove_xattr_name = "lremovexattr@muster";
 constexpr const char* change_link_name = "lsetstat@muster";
+/// Extensions for uploads that must not leave a partial file. The first takes the arguments of
+/// `open`, and returns the handle of a temporary file, which `close` discards. The second takes
+/// that handle, and gives its content to the path.
+constexpr const char* stage_name = "stage@muster";
+constexpr const char* commit_name = "commit@muster";
+/// Leaves a user or group unchanged. A request that names an owner gets its mode without the umask.
 constexpr std::uint32_t same_owner = 0xffffffff;
 
 struct attributes {

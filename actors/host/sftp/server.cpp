@@ -34,6 +34,8 @@ constexpr std::uint64_t written_at_once = 4u << 20;  ///< then it goes to the di
 constexpr ::mode_t file_mode = 0644;
 constexpr ::mode_t folder_mode = 0755;
 constexpr ::mode_t own_bits = 07777;
+/// Clients such as OpenSSH's ask for mode 777, and rely on the server's umask.
+constexpr ::mode_t umask_bits = 022;
 
 std::string told(std::uint32_t id, outcome code, std::string_view text) {
   return packet_writer(kind::status, id)
@@ -188,7 +190,7 @@ std::string cleaned(std::string_view path) {
 server::~server() {
   for (auto& [number, f] : open_) {
     if (f.folder) ::closedir(f.folder);
-    if (f.fd >= 0) ::close(f.fd);
+    if (f.fd >= 0 && !f.staged) ::close(f.fd);
   }
 }
 
@@ -256,9 +258,10 @@ std::string server::keep(question& q, open_file f) {
 std::string server::open(question& q) {
   const auto path = q.path();
   const auto how = q.in.number();
-  const auto first = q.in.about();
+  auto first = q.in.about();
   if (!q.in.is_good()) return damaged(q.id);
   if (open_.size() >= open_max) return told(q.id, EMFILE);
+  if (first.mode && !first.owner) *first.mode &= ~umask_bits;
   const auto [fd, error] = open_regular(path, how, first);
   return error == 0 ? keep(q, {fd}) : told(q.id, error);
 }
@@ -275,7 +278,7 @@ std::string server::close(question& q) {
   const auto handle = q.in.text();
   auto* f = find(handle);
   if (!f) return damaged(q.id);
-  const int closed = f->folder ? ::closedir(f->folder) : ::close(f->fd);
+  const int closed = f->folder ? ::closedir(f->folder) : f->staged ? 0 : ::close(f->fd);
   const auto answer = told_of(q.id, closed);
   std::erase_if(open_, [f](const auto& one) { return &one.second == f; });
   return answer;
@@ -321,6 +324,25 @@ std::string server::put(question& q) {
   if (error != 0) return told(q.id, error);
   auto answer = write_whole(q.id, fd, 0, data);
   return ::close(fd) == 0 ? answer : told(q.id, errno);
+}
+
+std::string server::stage(question& q) {
+  const auto path = q.path();
+  const auto how = q.in.number();
+  const auto first = q.in.about();
+  if (!q.in.is_good()) return damaged(q.id);
+  if (open_.size() >= open_max) return told(q.id, EMFILE);
+  const std::shared_ptr<staged_file> staged = staged_file::begin(path, (how & with::append) != 0);
+  if (!staged) return told(q.id, outcome::unsupported, "Operation unsupported");
+  const attributes of_new_file{{}, first.owner, first.mode.value_or(file_mode), {}};
+  const int error = staged->is_new() ? change_file(of_new_file, staged->fd()) : 0;
+  return error == 0 ? keep(q, {.fd = staged->fd(), .staged = staged}) : told(q.id, error);
+}
+
+std::string server::commit(question& q) {
+  const auto* f = find(q.in.text());
+  if (!f || !f->staged) return damaged(q.id);
+  return told(q.id, f->lost != 0 ? f->lost : f->staged->commit());
 }
 
 std::string server::look(question& q) {
@@ -382,9 +404,10 @@ std::string server::make_folder(question& q) {
   const auto path = q.path();
   auto first = q.in.about();
   if (!q.in.is_good()) return damaged(q.id);
-  if (::mkdir(path.c_str(), 0700) != 0) return told(q.id, errno);
+  const auto mode = first.mode.value_or(folder_mode) & own_bits & ~umask_bits;
+  if (!first.owner) first.mode.reset();  // chmod would clear an inherited setgid bit
+  if (::mkdir(path.c_str(), first.mode ? 0700 : mode) != 0) return told(q.id, errno);
   first.size.reset();
-  first.mode = first.mode.value_or(folder_mode);
   return told(q.id, change_file(first, path));
 }
 
@@ -447,6 +470,8 @@ std::string change_link(std::uint32_t id, packet_reader& in, const std::string& 
 std::string server::extended(question& q) {
   const auto name = q.in.text();
   if (name == put_name) return put(q);
+  if (name == stage_name) return stage(q);
+  if (name == commit_name) return commit(q);
   const auto first = q.path();
   if (name == set_xattr_name || name == remove_xattr_name)
     return change_xattr(q.id, q.in, first, name == set_xattr_name);

@@ -1,5 +1,6 @@
 #pragma once
 #include "actors/host/sftp/packets.hpp"
+#include "actors/host/sftp/staged_file.hpp"
 
 #include <dirent.h>
 #include <map>
@@ -23,7 +24,8 @@ private:
     int fd = -1;
     DIR* folder = nullptr;
     std::uint64_t unsynced_bytes = 0;
-    int lost = 0;  ///< why the disk has not got all of it
+    int lost = 0;                           ///< why the disk has not got all of it
+    std::shared_ptr<staged_file> staged{};  ///< if set, it owns `fd`
   };
   struct question;
   using answerer = std::string (server::*)(question&);
@@ -47,6 +49,8 @@ private:
   std::string link(question& q);
   std::string extended(question& q);
   std::string put(question& q);
+  std::string stage(question& q);
+  std::string commit(question& q);
 
   std::string keep(question& q, open_file f);
   open_file* find(std::string_view handle);

@@ -22,6 +22,12 @@ failure nonsense() { return fail(errc::corrupt, "the file server sent a malforme
 
 sftp::packet_writer about(sftp::kind what) { return {what, 0}; }
 
+/// Makes the server apply the mode of a new file without its umask.
+sftp::attributes with_exact_mode(sftp::attributes first) {
+  if (first.mode && !first.owner) first.owner = {sftp::same_owner, sftp::same_owner};
+  return first;
+}
+
 }  // namespace
 
 result<std::unique_ptr<sftp_client>> sftp_client::begin(std::shared_ptr<tls::stream> on) {
@@ -166,7 +172,7 @@ result<std::vector<std::string>> sftp_client::list(const std::string& path) {
 
 status sftp_client::make_folder(const std::string& path, const sftp::attributes& first) {
   auto packet = about(sftp::kind::mkdir);
-  return order(packet.text(path).about(first));
+  return order(packet.text(path).about(with_exact_mode(first)));
 }
 
 status sftp_client::change(const std::string& path, const sftp::attributes& to) {
@@ -219,9 +225,26 @@ status sftp_client::put(const std::string& path, std::uint32_t how, const sftp::
 result<std::string> sftp_client::open(const std::string& path, std::uint32_t how,
                                       const sftp::attributes& first) {
   auto packet = about(sftp::kind::open);
-  auto body = ask(packet.text(path).number(how).about(first), sftp::kind::handle);
+  auto body = ask(packet.text(path).number(how).about(with_exact_mode(first)), sftp::kind::handle);
   if (!body) return body;
   return std::string(sftp::packet_reader(*body).text());
+}
+
+result<std::string> sftp_client::stage(const std::string& path, std::uint32_t how,
+                                       const sftp::attributes& first) {
+  auto packet = about(sftp::kind::extended);
+  told_ = sftp::outcome::ok;
+  auto body =
+      ask(packet.text(sftp::stage_name).text(path).number(how).about(first), sftp::kind::handle);
+  if (!body && told_ == sftp::outcome::unsupported) return std::string{};
+  if (!body) return body;
+  return std::string(sftp::packet_reader(*body).text());
+}
+
+status sftp_client::commit(const std::string& file) {
+  if (auto written = hear_all(); !written) return written;
+  auto packet = about(sftp::kind::extended);
+  return order(packet.text(sftp::commit_name).text(file));
 }
 
 result<std::string> sftp_client::read(const std::string& file, std::uint64_t from) {

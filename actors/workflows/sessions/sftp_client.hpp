@@ -41,6 +41,11 @@ public:
   /// Gives what names it to the calls below.
   result<std::string> open(const std::string& path, std::uint32_t how,
                            const sftp::attributes& first = {});
+  /// Like `open`, for a temporary file that `commit` moves to `path`, and `close` otherwise
+  /// discards. Returns an empty handle if the server cannot do that for this path.
+  result<std::string> stage(const std::string& path, std::uint32_t how,
+                            const sftp::attributes& first);
+  status commit(const std::string& file);
   /// Empty at its end.
   result<std::string> read(const std::string& file, std::uint64_t from);
   /// Some are on their way when the next one is sent; the error may be that of an earlier one.

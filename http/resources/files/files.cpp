@@ -209,7 +209,8 @@ result<wanted> read_headers(const request& r) {
   return w;
 }
 
-/// A small one in one packet; else it is opened when the first part is full.
+/// Writes a small file in one packet. A larger file is staged, so that an interrupted upload leaves
+/// the old file unchanged.
 status write_file(const request& r, lease& files, const std::string& path, const wanted& w) {
   namespace with = sftp::with;
   constexpr std::size_t enough_bytes = sftp::data_bytes_max / 2;
@@ -217,9 +218,12 @@ status write_file(const request& r, lease& files, const std::string& path, const
   std::string file;
   std::string part;
   std::uint64_t at = 0;
+  bool is_staged = false;
   const auto send = [&]() -> status {
     if (file.empty()) {
-      auto opened = files->open(path, how, w.first);
+      auto opened = files->stage(path, how, w.first);
+      is_staged = opened && !opened->empty();
+      if (opened && !is_staged) opened = files->open(path, how, w.first);
       if (!opened) return opened.error();
       file = *std::move(opened);
     }
@@ -235,8 +239,11 @@ status write_file(const request& r, lease& files, const std::string& path, const
   if (written && file.empty()) return files->put(path, how, w.first, part);
   if (written && !part.empty()) written = send();
   if (file.empty()) return written;
+  if (written && is_staged) written = files->commit(file);
   auto closed = files->close(file);
-  return written ? closed : written;
+  if (written || is_staged) return written ? closed : written;
+  return fail(written.error().code,
+              written.error().detail + "; " + path + " is incomplete now: upload it again");
 }
 
 status make_link(const request& r, lease& files, const std::string& path) {

@@ -7,6 +7,7 @@
 #include <linux/sockios.h>
 #include <map>
 #include <mutex>
+#include <set>
 #include <string>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
@@ -20,23 +21,17 @@ namespace muster::link {
 
 namespace {
 
-constexpr std::size_t buffer_bytes_max = 256u << 10;
-constexpr std::size_t part_bytes = 64u << 10;
-constexpr std::size_t pairs_max = 1024;
-constexpr int discarded_parts_max = 16;  ///< for each event, so that other pairs are served too
+constexpr std::size_t part_bytes = 128u << 10;
+constexpr int parts_per_turn = 16;  ///< so that other pairs are served too
 
 /// One direction: what was read and not yet written.
 struct buffer {
   std::string bytes;
   std::size_t written = 0;
-  [[nodiscard]] bool has_room() const { return bytes.size() - written < buffer_bytes_max; }
   [[nodiscard]] bool is_empty() const { return written == bytes.size(); }
   void consumed(std::size_t n) {
     written += n;
-    if (written == bytes.size() || written > buffer_bytes_max) {
-      bytes.erase(0, written);
-      written = 0;
-    }
+    if (is_empty()) *this = {};
   }
 };
 
@@ -45,8 +40,10 @@ struct side {
   std::shared_ptr<tls::stream> stream;
   buffer waiting;
   bool wants_write = false;
-  bool has_ended = false;     ///< nothing more comes from it
-  bool was_sent_end = false;  ///< all bytes of the other side were written, followed by their end
+  bool has_ended = false;  ///< nothing more comes from it
+  bool is_broken = false;  ///< it has ended, and bytes of it may be missing
+  /// All bytes of the other side were written, followed by their end unless that side is broken.
+  bool was_sent_end = false;
   bool is_closed = false;  ///< accepts no more bytes; the bytes that it has sent can still be read
   bool has_hung_up = false;  ///< reads no longer block, so epoll does not watch the socket
 
@@ -81,6 +78,8 @@ struct pump::impl {
   std::mutex lock;
   std::map<std::uint64_t, std::shared_ptr<pair>> pairs;  ///< by id
   std::uint64_t next_id = 1;
+  std::vector<char> part = std::vector<char>(part_bytes);
+  std::set<std::uint64_t> unfinished;  ///< pairs that have used up their turn
   std::thread thread;
 
   // Events carry id * 2, +1 for the second end; 0 is the wake-up.
@@ -112,44 +111,55 @@ struct pump::impl {
     }
   }
 
+  /// Fills `part` as far as the sender has bytes, and returns their number.
+  std::size_t read_part(side& from) {
+    std::size_t filled = 0;
+    while (filled < part.size()) {
+      std::size_t n = 0;
+      const auto got = from.stream->try_read(part.data() + filled, part.size() - filled, n);
+      filled += n;
+      if (got == tls::io::done) continue;
+      from.has_ended = got == tls::io::closed || from.has_hung_up;
+      from.wants_write = from.wants_write || got == tls::io::wants_write;
+      from.is_broken = from.has_ended && from.stream->is_broken();
+      if (from.is_broken) close_side(from);
+      break;
+    }
+    return filled;
+  }
+
   /// Copies bytes in one direction, and passes on the end of the stream after the last byte. Bytes
   /// for a closed side are discarded, so that their sender does not block and keeps reading.
-  static void carry(side& from, side& to) {
-    int discarded = 0;
-    while (!from.has_ended && to.waiting.has_room() && discarded < discarded_parts_max) {
-      char part[part_bytes];
-      std::size_t n = 0;
-      const auto got = from.stream->try_read(part, sizeof part, n);
-      if (got != tls::io::done) {
-        from.has_ended = got == tls::io::closed || from.has_hung_up;
-        from.wants_write = from.wants_write || got == tls::io::wants_write;
-        break;
+  /// Returns whether the turn has ended although the sender may have more bytes.
+  bool carry(side& from, side& to) {
+    for (int parts = 0; !from.has_ended && to.waiting.is_empty(); ++parts) {
+      if (parts == parts_per_turn) return true;
+      const auto bytes = read_part(from);
+      if (!to.is_closed && bytes != 0) {
+        to.waiting.bytes.assign(part.data(), bytes);
+        drain(to);
       }
-      if (to.is_closed) {
-        ++discarded;
-        continue;
-      }
-      to.waiting.bytes.append(part, n);
-      drain(to);
+      if (bytes < part.size()) break;
     }
     if (from.has_ended && to.waiting.is_empty() && !to.is_closed && !to.was_sent_end) {
-      to.stream->end_writing();
-      to.was_sent_end = true;
+      to.was_sent_end = from.is_broken || to.stream->try_end_writing();
+      to.wants_write = to.wants_write || !to.was_sent_end;
     }
+    return false;
   }
 
   /// Moves what can be moved; false: the pair is finished.
-  bool serve(pair& p) const {
+  bool serve(pair& p) {
     auto& [a, b] = p.ends;
     drain(a);
     drain(b);
-    carry(a, b);
-    carry(b, a);
+    if (carry(a, b)) unfinished.insert(p.id);
+    if (carry(b, a)) unfinished.insert(p.id);
     if (p.is_finished()) return false;
     for (std::uint64_t i = 0; i < 2; ++i) {
       auto& end = p.ends[i];
       if (end.has_hung_up) continue;
-      const bool may_read = !end.has_ended && p.ends[1 - i].waiting.has_room();
+      const bool may_read = !end.has_ended && p.ends[1 - i].waiting.is_empty();
       watch(end.stream->fd(), p.id * 2 + i,
             (may_read ? EPOLLIN : 0U) | (end.wants_write ? EPOLLOUT : 0U), EPOLL_CTL_MOD);
     }
@@ -163,7 +173,7 @@ struct pump::impl {
     p->ends[1].stream = std::move(b);
     const std::lock_guard guard(lock);
     if (pairs.size() >= pairs_max) {
-      for (auto& end : p->ends) end.stream->shutdown();
+      for (auto& end : p->ends) end.stream->reset();
       return;
     }
     p->id = next_id++;
@@ -172,7 +182,14 @@ struct pump::impl {
     watch(p->ends[1].stream->fd(), p->id * 2 + 1, EPOLLIN, EPOLL_CTL_ADD);
   }
 
-  void finish(std::uint64_t id) {
+  std::shared_ptr<pair> find(std::uint64_t id) {
+    const std::lock_guard guard(lock);
+    const auto at = pairs.find(id);
+    return at == pairs.end() ? nullptr : at->second;
+  }
+
+  /// @param is_cut_off true if called by another thread than the pump's, before the streams' end
+  void finish(std::uint64_t id, bool is_cut_off = false) {
     std::shared_ptr<pair> p;
     {
       const std::lock_guard guard(lock);
@@ -180,9 +197,13 @@ struct pump::impl {
       if (node.empty()) return;
       p = std::move(node.mapped());
     }
+    const bool is_broken = is_cut_off || p->ends[0].is_broken || p->ends[1].is_broken;
     for (auto& end : p->ends) {
       ::epoll_ctl(epoll, EPOLL_CTL_DEL, end.stream->fd(), nullptr);
-      end.stream->shutdown();
+      if (is_broken)
+        end.stream->reset();
+      else
+        end.stream->shutdown();
     }
   }
 
@@ -201,7 +222,9 @@ struct pump::impl {
     epoll_event events[64];
     auto looked = std::chrono::steady_clock::now();
     while (!stopping) {
-      const int n = ::epoll_wait(epoll, events, 64, 1000);
+      const int n = ::epoll_wait(epoll, events, 64, unfinished.empty() ? 1000 : 0);
+      for (const auto id : std::exchange(unfinished, {}))
+        if (const auto p = find(id); p && !serve(*p)) finish(id);
       if (const auto now = std::chrono::steady_clock::now();
           now - looked > std::chrono::seconds(1)) {
         looked = now;
@@ -214,11 +237,7 @@ struct pump::impl {
           (void)!::read(wake, &ignored, sizeof ignored);
           continue;
         }
-        std::shared_ptr<pair> p;
-        {
-          const std::lock_guard guard(lock);
-          if (auto at = pairs.find(tag / 2); at != pairs.end()) p = at->second;
-        }
+        const auto p = find(tag / 2);
         if (!p) continue;
         auto& end = p->ends[tag % 2];
         if ((events[i].events & (EPOLLHUP | EPOLLERR)) != 0) {  // epoll would repeat this event
@@ -247,7 +266,8 @@ pump::~pump() {
   impl_->wake_up();
   impl_->thread.join();
   for (auto& [id, p] : impl_->pairs)
-    for (auto& end : p->ends) end.stream->shutdown();
+    for (auto& end : p->ends)
+      end.stream->shutdown();  // without close_notify, so broken for members
   ::close(impl_->epoll);
   ::close(impl_->wake);
 }
@@ -265,7 +285,7 @@ void pump::cut_off(const std::string& fingerprint) {
     for (const auto& [id, p] : impl_->pairs)
       if (p->of == fingerprint) all.push_back(id);
   }
-  for (const auto id : all) impl_->finish(id);
+  for (const auto id : all) impl_->finish(id, true);
 }
 
 std::size_t pump::pairs() const {

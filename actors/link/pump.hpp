@@ -17,8 +17,11 @@ public:
   pump(const pump&) = delete;
   pump& operator=(const pump&) = delete;
 
+  static constexpr std::size_t pairs_max = 4096;
+
   /// Carries bytes between two streams. The end of a stream is passed on after its last byte,
-  /// however slowly the other side reads. @param of the certificate it is done for.
+  /// however slowly the other side reads: an orderly end as such, and a broken end as a reset.
+  /// Beyond `pairs_max`, both streams are reset. @param of the certificate it is done for.
   void join(std::shared_ptr<tls::stream> a, std::shared_ptr<tls::stream> b, std::string of);
   /// Nothing more is carried for this certificate.
   void cut_off(const std::string& fingerprint);

@@ -52,6 +52,8 @@ struct request : std::enable_shared_from_this<request> {
   const route* way = nullptr;   ///< none: no such method, or `is_nowhere`
   bool is_nowhere = false;      ///< no such path
   bool must_not_block = false;  ///< it is answered in the front's loop
+  /// The client is authenticated, so its upload and its response may be slow, and may pause.
+  bool may_pause = false;
   std::string view;  ///< "containers" or "virtual-machines": instances asked for by an old name
   /// Uploads only: gives the body in parts.
   std::function<status(const std::function<status(std::string_view)>&)> read_body;
@@ -126,8 +128,9 @@ constexpr std::size_t tasks_waiting_max = 4096;
 constexpr std::chrono::seconds handshake_time_max{3};
 constexpr std::chrono::seconds head_time_max{10};
 constexpr std::chrono::seconds idle_time_max{75};
-constexpr std::chrono::seconds body_time_min{10};  // and as long as its bytes take
-constexpr std::chrono::seconds body_time_max{30};  // without a byte
+constexpr std::chrono::seconds body_time_min{10};   // and as long as its bytes take
+constexpr std::chrono::seconds body_time_max{30};   // without a byte
+constexpr std::chrono::minutes pause_time_max{30};  // instead of both, with `request::may_pause`
 constexpr std::chrono::seconds linger_time_max{5};
 constexpr std::chrono::milliseconds accept_pause{100};  // when no descriptor is left
 constexpr std::chrono::seconds stop_time_max{5};        // for answers that others make

@@ -172,6 +172,8 @@ response api::handle(request& r) {
   const works_for its_request(r.trace);
   routes_.look_up(r);
   const auto cookies = log_in(r);
+  // Transfers between members keep their deadlines, after which they resume on a new connection.
+  r.may_pause = r.principal->may != access::none && r.path.starts_with("/1.0/");
   response answer;
   answer.content_type.clear();
   if (r.method != "OPTIONS") answer = handle_known(r);

@@ -262,6 +262,10 @@ private:
   [[nodiscard]] std::optional<response> refused(const request& r, const caller& asks) const;
   std::optional<response> forwarded_to_target(const request& r);
 
+  /// Returns whether all members end a complete stream with TLS's close_notify.
+  [[nodiscard]] bool members_announce_ends() const;
+  /// Returns the error for a stream that `splices_` has no room for.
+  [[nodiscard]] std::optional<response> relay_refusal() const;
   upgrade_answer open_events(const request& r, const caller& who);
   upgrade_answer open_operation(const request& r);
   upgrade_answer open_files(const request& r);

@@ -55,9 +55,21 @@ struct connection {
     taken_ += n;
     return n;
   }
+  [[nodiscard]] bool has_buffered_bytes() const { return taken_ < in.size(); }
+  /// Replaces the buffered bytes, which must all be taken, by up to `most` bytes that have arrived.
+  void read_ahead(std::size_t most) {
+    in.resize(most);
+    taken_ = 0;
+    std::size_t filled = 0;
+    for (std::size_t n = 0;
+         filled < most && stream->try_read(in.data() + filled, most - filled, n) == tls::io::done;)
+      filled += n;
+    in.resize(filled);
+  }
   /// What was read is gone from `in`.
   void forget_taken() {
     in.erase(0, taken_);
+    in.shrink_to_fit();
     taken_ = 0;
   }
 

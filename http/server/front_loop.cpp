@@ -369,14 +369,16 @@ bool front::impl::write_out(const connection_ptr& c) {
 void front::impl::on_socket_event(const connection_ptr& c, std::uint32_t events) {
   auto& socket = *c->socket;
   const bool is_gone = events & (EPOLLERR | EPOLLHUP);  // what it has sent before is still there
-  if ((events & EPOLLERR) && !c->peer.is_unix) socket.on_reset();  // unix sockets lose no data
   bool alive = true;
   bool has_more = true;  // no event reports the data that TLS has read ahead
   for (int i = 0; alive && (is_gone || (i < 16 && !socket.is_paused())); ++i) {
-    char part[16384];
+    char part[65536];
     std::size_t n = 0;
     const auto got = c->stream->try_read(part, sizeof part, n);
-    if (got == tls::io::closed) alive = false;
+    if (got == tls::io::closed) {
+      socket.on_end_of_input();
+      alive = false;
+    }
     has_more = got == tls::io::done;
     if (!has_more) break;
     alive = socket.receive_bytes({part, n});

@@ -3,7 +3,7 @@
 #include "actors/host/background.hpp"
 #include "http/message/envelope.hpp"
 #include "http/server/compression.hpp"
-#include "http/server/httplib_versions.hpp"
+#include "http/server/connection_stream.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -15,66 +15,6 @@
 namespace muster::http {
 
 namespace {
-
-/// httplib's view of a connection. Head and body leave in one write.
-class connection_stream final : public blocking_stream {
-public:
-  explicit connection_stream(connection& c) : c_(c), began_(clock::now()) {}
-  ssize_t read(char* to, size_t size) override {
-    if (is_handled_) return -1;
-    flush();  // "100 Continue" must go out before the body comes
-    // Who sends slowly without end is not waited for.
-    const auto due = began_ + bounds::body_time_min +
-                     std::chrono::seconds(bytes_ / bounds::body_bytes_per_second);
-    auto n = c_.read(to, size, std::min(due, clock::now() + bounds::body_time_max));
-    if (!n) return -1;
-    bytes_ += *n;
-    return static_cast<ssize_t>(*n);
-  }
-  ssize_t write(const char* from, size_t size) override {
-    out_.append(from, size);
-    const bool is_large = out_.size() > (64u << 10);
-    if (is_large) c_.stream->limit_queueing();
-    if (is_large && !flush()) return -1;
-    return static_cast<ssize_t>(size);
-  }
-  bool flush() {
-    if (!out_.empty() && !failed_)
-      failed_ = !c_.stream->write_all(out_, clock::now() + bounds::body_time_max);
-    out_.clear();
-    return !failed_;
-  }
-  void get_remote_ip_and_port(std::string& ip, int& port) const override {
-    ip = c_.peer.address;
-    port = 0;
-  }
-  void get_local_ip_and_port(std::string& ip, int& port) const override {
-    ip.clear();
-    port = 0;
-  }
-  socket_t socket() const override { return 0; }  // keeps httplib from its own select()
-  void skip(std::size_t size) {
-    char part[4096];
-    while (size > 0) {
-      const auto n = read(part, std::min(size, sizeof part));
-      if (n <= 0) return;
-      size -= static_cast<std::size_t>(n);
-    }
-  }
-  /// Ends reading. After the handler, newer versions of httplib read a body that they have not seen
-  /// being read: all of a refused upload, or the next request in place of a skipped body.
-  void end_request() { is_handled_ = true; }
-
-private:
-  bool has_failed() const override { return failed_; }
-
-  connection& c_;
-  const clock::time_point began_;
-  std::size_t bytes_ = 0;
-  std::string out_;
-  bool failed_ = false;
-  bool is_handled_ = false;
-};
 
 thread_local connection* current = nullptr;
 thread_local connection_stream* current_stream = nullptr;
@@ -205,6 +145,7 @@ struct request_server::impl final : stream_server {
       const works_for its_request(r.trace);
       auto last = waited_for(std::move(first));
       compress_for(r, last);
+      if (r.may_pause) current_stream->allow_pauses();
       to_httplib(std::move(last), out);
       if (!r.trace.empty()) out.set_header("X-Muster-Request", r.trace);
     } catch (const std::exception& e) {  // a library's; ours are results
@@ -218,13 +159,10 @@ struct request_server::impl final : stream_server {
       bool whole = false;
       r.read_body = [&](const std::function<status(std::string_view)>& take) -> status {
         const host::background quiet;
-        status taken = ok();
-        whole = (*reader)([&](const char* data, size_t size) {
-          taken = take({data, size});
-          return taken.ok();
-        });
-        if (!taken) return taken;
-        return whole ? ok() : fail(errc::bad_request, "the upload ended early");
+        if (r.may_pause) current_stream->allow_pauses();
+        auto taken = current_stream->read_upload(*reader, take);
+        whole = taken.ok();
+        return taken;
       };
       auto answer = with.handle(r);
       current->must_close = current->must_close || !whole;

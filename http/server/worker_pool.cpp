@@ -1,12 +1,14 @@
 #include "http/server/worker_pool.hpp"
 
 #include <exception>
+#include <utility>
 
 namespace muster::http {
 
 namespace {
 constexpr std::chrono::seconds idle_time_max{10};
-}
+thread_local worker_pool* counting_pool = nullptr;  ///< counts this thread as a busy worker
+}  // namespace
 
 worker_pool::worker_pool(std::size_t threads_min, std::size_t threads_max, std::size_t waiting_max)
     : min_(threads_min), max_(threads_max), waiting_max_(waiting_max) {}
@@ -21,17 +23,29 @@ bool worker_pool::post(std::function<void()> task) {
     wake_.notify_one();
     return true;
   }
-  if (threads_ >= max_) return true;
+  if (add_thread() || threads_ != 0) return true;
+  tasks_.pop_back();
+  return false;
+}
+
+/// With the lock held.
+bool worker_pool::add_thread() {
+  if (threads_ - released_ >= max_) return false;
   try {
     std::thread([this] { work(); }).detach();
-    ++threads_;
   } catch (const std::exception&) {  // too many threads on this server
-    if (threads_ == 0) {
-      tasks_.pop_back();
-      return false;
-    }
+    return false;
   }
+  ++threads_;
   return true;
+}
+
+void worker_pool::release_this_thread() {
+  auto* pool = std::exchange(counting_pool, nullptr);
+  if (!pool) return;
+  const std::lock_guard guard(pool->lock_);
+  ++pool->released_;
+  if (pool->tasks_.size() > pool->idle_) pool->add_thread();
 }
 
 void worker_pool::work() {
@@ -49,12 +63,14 @@ void worker_pool::work() {
     auto task = std::move(tasks_.front());
     tasks_.pop_front();
     guard.unlock();
+    counting_pool = this;
     try {
       task();
     } catch (const std::exception&) {  // a task that cares has caught it
     }
     task = nullptr;
     guard.lock();
+    if (!std::exchange(counting_pool, nullptr)) --released_;
   }
   --threads_;
   ended_.notify_all();

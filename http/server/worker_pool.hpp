@@ -20,8 +20,12 @@ public:
   /// False: a task was still running at the deadline.
   bool stop(std::chrono::steady_clock::time_point deadline);
   [[nodiscard]] std::size_t threads() const;
+  /// Stops counting the calling thread as a worker until its task ends, so that another thread
+  /// takes its place. For a task that waits for a client.
+  static void release_this_thread();
 
 private:
+  bool add_thread();
   void work();
   std::size_t min_, max_, waiting_max_;
   mutable std::mutex lock_;
@@ -29,6 +33,7 @@ private:
   std::deque<std::function<void()>> tasks_;
   std::size_t threads_ = 0;
   std::size_t idle_ = 0;
+  std::size_t released_ = 0;  ///< of `threads_`
   bool stopping_ = false;
 };
 

@@ -118,7 +118,7 @@ class Exec(unittest.TestCase):
             self.assertEqual(ws["1"].read()[1], b"in\n")
             ws["0"].sock.sendall(b"\x82\x88\0\0\0\0half")
             ws["0"].sock.close()
-            self.assertEqual(self.ended(op).metadata["metadata"]["return"], 137)
+            self.assertIn("input may be incomplete", self.ended(op).json["error"])
 
     def test_client_that_is_lost_between_two_messages_does_not_end_the_input(self):
         for member in self.cluster.members:
@@ -229,9 +229,9 @@ class Exec(unittest.TestCase):
             refused = self.node.unix().ask("POST", "/1.0/instances/c/exec", {"command": ["true"], "wait-for-websocket": False, **bad})
             self.assertEqual(refused.status, 400, bad)
 
-    def test_recorded_output_has_a_bound(self):
+    def test_recorded_output_is_complete_beyond_16_mib(self):
         code, (out, _) = self.recorded(["sh", "-c", "head -c 20000000 /dev/zero; exit 0"])
-        self.assertEqual((code, len(out)), (0, 16 << 20))
+        self.assertEqual((code, len(out)), (0, 20_000_000))
 
     def test_a_terminal_of_the_containers_own(self):
         op, fds = self.begin(["sh", "-c", "tty; stty size"], interactive=True, width=90, height=30)
@@ -276,7 +276,7 @@ class Exec(unittest.TestCase):
             while ws["1"].read()[0] != 8:
                 pass
             raise EOFError
-        self.assertEqual(self.ended(op).metadata["metadata"]["return"], 137)
+        self.assertIn("The command was killed", self.ended(op).json["error"])
 
     # --- waiting ---------------------------------------------------------------------------------
 

@@ -96,12 +96,36 @@ stream::~stream() {
 void stream::shutdown() { ::shutdown(fd_, SHUT_RDWR); }
 
 void stream::end_writing() {
+  if (!try_end_writing()) ::shutdown(fd_, SHUT_WR);
+}
+
+bool stream::try_end_writing() {
   const std::lock_guard guard(lock_);
   if (ssl_) {
     ERR_clear_error();
-    SSL_shutdown(ssl_);
+    if (const int code = SSL_shutdown(ssl_);
+        code < 0 && SSL_get_error(ssl_, code) == SSL_ERROR_WANT_WRITE)
+      return false;
   }
   ::shutdown(fd_, SHUT_WR);
+  return true;
+}
+
+void stream::reset() {
+  // Unlike SO_LINGER, this acts at once, although other threads still hold the descriptor.
+  const sockaddr nowhere{AF_UNSPEC, {}};
+  (void)!::connect(fd_, &nowhere, sizeof nowhere);
+  shutdown();
+}
+
+/// The kernel reports a reset only once, to a read or a write. EPIPE follows the peer's orderly
+/// close, and a unix socket loses none of the peer's bytes.
+void stream::note_socket_error(int error) {
+  int domain = 0;
+  socklen_t size = sizeof domain;
+  if (error != 0 && error != EPIPE &&
+      ::getsockopt(fd_, SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 && domain != AF_UNIX)
+    was_reset_ = true;
 }
 
 void stream::probe_while_silent() const {
@@ -125,8 +149,15 @@ void stream::push_back(std::string bytes) {
   pushed_back_.insert(0, bytes);
 }
 
-io stream::map_error(int code) const {
+io stream::map_error(int code) {
+  const int error = errno;
+  if ((SSL_get_shutdown(ssl_) & SSL_RECEIVED_SHUTDOWN) != 0 &&
+      SSL_get_error(ssl_, code) == SSL_ERROR_ZERO_RETURN)
+    has_close_notify_ = true;
   switch (SSL_get_error(ssl_, code)) {
+    case SSL_ERROR_SYSCALL:
+      note_socket_error(error);
+      return io::closed;
     case SSL_ERROR_WANT_READ:
       return io::wants_read;
     case SSL_ERROR_WANT_WRITE:
@@ -175,6 +206,7 @@ io stream::try_read(char* to, std::size_t size, std::size_t& taken) {
   }
   if (ssl_) {
     ERR_clear_error();
+    errno = 0;
     const int r = SSL_read(ssl_, to, static_cast<int>(std::min<std::size_t>(size, 1u << 30)));
     if (r <= 0) return map_error(r);
     taken = static_cast<std::size_t>(r);
@@ -185,7 +217,9 @@ io stream::try_read(char* to, std::size_t size, std::size_t& taken) {
     taken = static_cast<std::size_t>(r);
     return io::done;
   }
-  return r < 0 && (errno == EAGAIN || errno == EINTR) ? io::wants_read : io::closed;
+  if (r < 0 && (errno == EAGAIN || errno == EINTR)) return io::wants_read;
+  if (r < 0) note_socket_error(errno);
+  return io::closed;
 }
 
 io stream::try_write(const char* from, std::size_t size, std::size_t& given) {
@@ -194,6 +228,7 @@ io stream::try_write(const char* from, std::size_t size, std::size_t& given) {
   const std::lock_guard guard(lock_);
   if (ssl_) {
     ERR_clear_error();
+    errno = 0;
     const int r = SSL_write(ssl_, from, static_cast<int>(std::min<std::size_t>(size, 1u << 30)));
     const io outcome = r > 0 ? io::done : map_error(r);
     given = static_cast<std::size_t>(std::max(r, 0));
@@ -205,7 +240,9 @@ io stream::try_write(const char* from, std::size_t size, std::size_t& given) {
     given = static_cast<std::size_t>(r);
     return io::done;
   }
-  return errno == EAGAIN || errno == EINTR ? io::wants_write : io::closed;
+  if (errno == EAGAIN || errno == EINTR) return io::wants_write;
+  note_socket_error(errno);
+  return io::closed;
 }
 
 bool stream::has_pending() {

@@ -3,6 +3,7 @@
 #include "actors/link/tls/tls_identity.hpp"
 #include "schemas/basic/result.hpp"
 
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <mutex>
@@ -54,6 +55,18 @@ public:
   void shutdown();
   /// The peer reads the end of what was written; what it sends can still be read.
   void end_writing();
+  /// Like `end_writing`, but returns false if it must be repeated when the socket is writable.
+  bool try_end_writing();
+  /// Ends the connection so that the peer sees a broken stream, and discards the unsent bytes. The
+  /// peer of a unix socket sees an orderly end.
+  void reset();
+  /// Makes an end without TLS's close_notify count as broken. For streams from other members,
+  /// because the kernel also closes the sockets of a killed process in order.
+  void require_close_notify() { requires_close_notify_ = true; }
+  /// After `try_read` has returned `io::closed`, returns whether bytes of the peer may be missing.
+  [[nodiscard]] bool is_broken() const {
+    return !has_close_notify_ && (was_reset_ || requires_close_notify_);
+  }
   /// From now on a line that is cut ends the connection within 16 s, also while nothing is sent.
   void probe_while_silent() const;
   /// Between members, keeps large writes from filling the queue of a slow link: see `send_window`.
@@ -69,7 +82,8 @@ public:
 
 private:
   bool wait(io what, clock::time_point deadline) const;
-  io map_error(int code) const;
+  io map_error(int code);
+  void note_socket_error(int error);
   void learn_peer();
 
   int fd_;
@@ -80,6 +94,9 @@ private:
   std::string fingerprint_;
   std::string certificate_;
   std::optional<send_window> window_;
+  std::atomic<bool> was_reset_{false};
+  std::atomic<bool> has_close_notify_{false};
+  std::atomic<bool> requires_close_notify_{false};
 };
 
 /// What a member shows to those who connect; may be replaced while it serves.

@@ -8,6 +8,7 @@
 #include <simdjson.h>
 
 #include <algorithm>
+#include <cstring>
 
 namespace muster {
 
@@ -20,6 +21,33 @@ std::string base64_of(const unsigned char* bytes, int size) {
   unsigned char encoded[32];
   const int n = EVP_EncodeBlock(encoded, bytes, size);
   return {reinterpret_cast<const char*>(encoded), static_cast<std::size_t>(n)};
+}
+
+std::string header_of(ws_op op, std::size_t size) {
+  std::string out(1, static_cast<char>(0x80 | static_cast<unsigned char>(op)));
+  const int length_bytes = size < 126 ? 0 : size < 65536 ? 2 : 8;
+  out += static_cast<char>(length_bytes == 0 ? size : length_bytes == 2 ? 126 : 127);
+  for (int shift = 8 * length_bytes - 8; shift >= 0; shift -= 8)
+    out += static_cast<char>(size >> shift & 0xff);
+  return out;
+}
+
+bool is_control(ws_op op) { return static_cast<unsigned char>(op) >= 8; }
+
+/// Removes the mask from payload bytes that begin at `offset` in their frame.
+void unmask(char* bytes, std::size_t size, const char (&mask)[4], std::uint64_t offset) {
+  char pattern[8];
+  for (std::size_t i = 0; i < sizeof pattern; ++i) pattern[i] = mask[(offset + i) % 4];
+  std::uint64_t wide = 0;
+  std::memcpy(&wide, pattern, sizeof wide);
+  std::size_t at = 0;
+  for (; at + sizeof wide <= size; at += sizeof wide) {
+    std::uint64_t word = 0;
+    std::memcpy(&word, bytes + at, sizeof word);
+    word ^= wide;
+    std::memcpy(bytes + at, &word, sizeof word);
+  }
+  for (; at < size; ++at) bytes[at] = static_cast<char>(bytes[at] ^ pattern[at % 4]);
 }
 
 }  // namespace
@@ -64,24 +92,25 @@ bool websocket::wants_write() const {
 }
 
 std::string websocket::frame_of(ws_op op, std::string_view data) {
-  std::string out(1, static_cast<char>(0x80 | static_cast<unsigned char>(op)));
-  const int length_bytes = data.size() < 126 ? 0 : data.size() < 65536 ? 2 : 8;
-  out += static_cast<char>(length_bytes == 0 ? data.size() : length_bytes == 2 ? 126 : 127);
-  for (int shift = 8 * length_bytes - 8; shift >= 0; shift -= 8)
-    out += static_cast<char>(data.size() >> shift & 0xff);
-  out += data;
-  return out;
+  return header_of(op, data.size()).append(data);
 }
 
-bool websocket::queue(std::string_view frames) {
-  const auto waits = out_.size() - written_ + frames.size();
+std::optional<stream_end> websocket::end() const {
+  const std::lock_guard guard(lock_);
+  return ended_;
+}
+
+void websocket::require_close_notify() { on_->require_close_notify(); }
+
+bool websocket::queue(std::string_view frames, std::string_view rest) {
+  const auto waits = out_.size() - written_ + frames.size() + rest.size();
   if (waits > limits::websocket_queue_bytes_max) return false;
   if (keeps_up_ && waits > limits::listener_bytes_free &&
       backlog_of_all + frames.size() > limits::listeners_bytes_max)
     return false;
   last_sent_ = std::chrono::steady_clock::now();
   if (out_.empty()) last_taken_ = last_sent_;
-  out_ += frames;
+  out_.append(frames).append(rest);
   count_backlog();
   return true;
 }
@@ -112,14 +141,18 @@ bool websocket::flush() {
   return true;
 }
 
-bool websocket::send(ws_op op, std::string_view data) { return send_frames(frame_of(op, data)); }
+bool websocket::send(ws_op op, std::string_view data) {
+  return send_encoded(header_of(op, data.size()), data);
+}
 
-bool websocket::send_frames(std::string_view frames) {
+bool websocket::send_frames(std::string_view frames) { return send_encoded(frames, {}); }
+
+bool websocket::send_encoded(std::string_view frames, std::string_view rest) {
   bool more = false;
   {
     const std::lock_guard guard(lock_);
     if (closing_ || ended_) return false;
-    if (!queue(frames) || !flush()) {
+    if (!queue(frames, rest) || !flush()) {
       closing_ = true;
       on_->shutdown();
       return false;
@@ -151,12 +184,17 @@ void websocket::close_after_delivery() {
 }
 
 bool websocket::write_more() {
-  const std::lock_guard guard(lock_);
+  std::unique_lock guard(lock_);
+  const bool had_backlog = !out_.empty();
   if (!flush()) return false;
-  if (!closing_ || !out_.empty()) return true;
-  // The peer still answers the pings among its unread data, which fails on a closed connection.
-  if (awaits_peer_ && !std::exchange(has_sent_end_, true)) on_->end_writing();
-  return awaits_peer_;
+  if (closing_ && out_.empty()) {
+    if (!has_sent_end_) has_sent_end_ = on_->try_end_writing();
+    // The peer still answers the pings among its unread data, which fails on a closed connection.
+    return awaits_peer_ || !has_sent_end_;
+  }
+  guard.unlock();
+  if (had_backlog && on_written) on_written();
+  return true;
 }
 
 bool websocket::ping_if_idle(std::chrono::steady_clock::time_point now) {
@@ -184,60 +222,89 @@ void websocket::on_closed() {
   {
     const std::lock_guard guard(lock_);
     if (ended_) return;
-    ended_ = true;
+    ended_ = end_of_input();
   }
   if (on_close) on_close();
 }
 
+stream_end websocket::end_of_input() const {
+  if (has_protocol_error_ || !header_.empty() || frame_ || message_op_ != ws_op::more)
+    return stream_end::broken;
+  if (has_received_close_) return stream_end::complete;
+  if (!has_read_all_) return stream_end::abandoned;
+  return on_->is_broken() ? stream_end::broken : stream_end::complete;
+}
+
 bool websocket::fail_with(unsigned code) {
+  has_protocol_error_ = true;
   close(code);
   return false;
 }
 
 bool websocket::receive_bytes(std::string_view bytes) {
   last_received_ = std::chrono::steady_clock::now();
-  in_ += bytes;
-  bool whole = true;
-  while (whole)
-    if (!parse_frame(whole)) return false;
+  while (!bytes.empty()) {
+    const auto wanted = frame_ ? frame_->size - frame_->received : header_bytes() - header_.size();
+    const auto part = bytes.substr(0, static_cast<std::size_t>(wanted));
+    bytes.remove_prefix(part.size());
+    if (frame_) {
+      take_payload(part);
+    } else {
+      header_ += part;
+      // Extension bits and unmasked client frames are protocol errors.
+      if (header_.size() == 2 && ((header_[0] & 0x70) != 0 || (header_[1] & 0x80) == 0))
+        return fail_with(1002);
+      if (header_.size() == header_bytes() && !begin_frame()) return false;
+    }
+    if (frame_ && frame_->received == frame_->size && !end_frame()) return false;
+  }
   return true;
 }
 
-bool websocket::parse_frame(bool& whole) {
-  whole = false;
-  const auto byte = [this](std::size_t i) { return static_cast<unsigned char>(in_[i]); };
-  if (in_.size() < 2) return true;
-  const bool is_last = byte(0) & 0x80;
-  const auto op = static_cast<ws_op>(byte(0) & 15);
-  // Extension bits and unmasked client frames are protocol errors.
-  if ((byte(0) & 0x70) || !(byte(1) & 0x80)) return fail_with(1002);
-  std::uint64_t size = byte(1) & 127;
-  std::size_t head = 2;
-  const std::size_t length_bytes = size == 126 ? 2 : size == 127 ? 8 : 0;
-  if (length_bytes != 0) {
-    if (in_.size() < 2 + length_bytes) return true;
-    size = 0;
-    for (std::size_t i = 0; i < length_bytes; ++i) size = size << 8 | byte(2 + i);
-    head += length_bytes;
-  }
-  const bool is_control = static_cast<unsigned char>(op) >= 8;
-  if (is_control && (size > 125 || !is_last)) return fail_with(1002);
-  if (size > limits::websocket_message_bytes_max ||
-      message_.size() + size > limits::websocket_message_bytes_max)
+/// Returns the length of the next header, as far as its first bytes show it.
+std::size_t websocket::header_bytes() const {
+  if (header_.size() < 2) return 2;
+  const int size = header_[1] & 127;
+  return 2 + (size == 126 ? 2 : size == 127 ? 8 : 0) + sizeof incoming_frame::mask;
+}
+
+bool websocket::begin_frame() {
+  const auto header = std::exchange(header_, {});
+  const auto byte = [&](std::size_t i) { return static_cast<unsigned char>(header[i]); };
+  auto& frame = frame_.emplace(incoming_frame{});
+  frame.op = static_cast<ws_op>(byte(0) & 15);
+  frame.is_last = (byte(0) & 0x80) != 0;
+  const auto mask_at = header.size() - sizeof frame.mask;
+  frame.size = mask_at == 2 ? byte(1) & 127U : 0;
+  for (std::size_t i = 2; i < mask_at; ++i) frame.size = frame.size << 8 | byte(i);
+  header.copy(frame.mask, sizeof frame.mask, mask_at);
+  if (is_control(frame.op)) return (frame.size <= 125 && frame.is_last) || fail_with(1002);
+  const bool begins_message = frame.op == ws_op::text || frame.op == ws_op::binary;
+  if (message_op_ == ws_op::more ? !begins_message : frame.op != ws_op::more)
+    return fail_with(1002);
+  if (!on_data && frame.size > limits::websocket_message_bytes_max - message_.size())
     return fail_with(1009);
-  if (in_.size() < head + 4 + size) return true;
-  std::string payload = in_.substr(head + 4, static_cast<std::size_t>(size));
-  for (std::size_t i = 0; i < payload.size(); ++i)
-    payload[i] = static_cast<char>(payload[i] ^ in_[head + i % 4]);
-  in_.erase(0, head + 4 + static_cast<std::size_t>(size));
-  whole = true;
-  if (is_control) return handle_control_frame(op, std::move(payload));
-  if ((op == ws_op::more) == (message_op_ == ws_op::more)) return fail_with(1002);
-  if (op != ws_op::more && op != ws_op::text && op != ws_op::binary) return fail_with(1002);
-  if (op != ws_op::more) message_op_ = op;
-  message_ += payload;
-  if (!is_last) return true;
+  if (begins_message) message_op_ = frame.op;
+  is_message_empty_ = (begins_message || is_message_empty_) && frame.size == 0;
+  return true;
+}
+
+void websocket::take_payload(std::string_view masked) {
+  auto& to = is_control(frame_->op) ? control_ : message_;
+  to += masked;
+  unmask(to.data() + to.size() - masked.size(), masked.size(), frame_->mask, frame_->received);
+  frame_->received += masked.size();
+  if (!on_data || is_control(frame_->op)) return;
+  on_data(message_);
+  message_.clear();
+}
+
+bool websocket::end_frame() {
+  const auto frame = *std::exchange(frame_, std::nullopt);
+  if (is_control(frame.op)) return handle_control_frame(frame.op, std::exchange(control_, {}));
+  if (!frame.is_last) return true;
   const auto finished = std::exchange(message_op_, ws_op::more);
+  if (on_data && !is_message_empty_) return true;
   auto text = std::exchange(message_, {});
   if (finished == ws_op::text && !simdjson::validate_utf8(text)) return fail_with(1007);
   if (on_message) on_message(finished, std::move(text));
@@ -249,9 +316,12 @@ bool websocket::handle_control_frame(ws_op op, std::string payload) {
     send(ws_op::pong, payload);
     return true;
   }
-  if (op == ws_op::pong) return true;
+  if (op == ws_op::pong) {
+    if (on_pong) on_pong(payload);
+    return true;
+  }
   if (op != ws_op::close) return fail_with(1002);
-  was_reset_ = false;  // everything before the close frame has arrived
+  has_received_close_ = true;
   close(payload.size() >= 2 ? static_cast<unsigned>(static_cast<unsigned char>(payload[0]) << 8 |
                                                     static_cast<unsigned char>(payload[1]))
                             : 1000);

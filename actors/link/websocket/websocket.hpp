@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/link/stream_end.hpp"
 #include "schemas/basic/result.hpp"
 
 #include <atomic>
@@ -6,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -35,6 +37,12 @@ public:
   /// is handed to the event loop.
   std::function<void(ws_op, std::string)> on_message;
   std::function<void()> on_close;
+  /// If set, receives the payload of messages as it arrives, so that they may have any size.
+  /// `on_message` then receives only the empty messages.
+  std::function<void(std::string_view)> on_data;
+  std::function<void(std::string_view)> on_pong;
+  /// Is called when the event loop has written queued bytes.
+  std::function<void()> on_written;
 
   /// Queues a message. Returns false if the socket is closed. A full queue also closes the socket.
   bool send(ws_op op, std::string_view data);
@@ -47,8 +55,12 @@ public:
   /// slow peer receives every queued message.
   void close_after_delivery();
   [[nodiscard]] bool is_open() const;
-  /// Returns whether data from the peer was lost when the connection ended. Call from `on_close`.
-  [[nodiscard]] bool has_lost_input() const { return was_reset_ || is_inside_message(); }
+  /// Returns how the peer's input has ended; nothing while the connection lasts.
+  [[nodiscard]] std::optional<stream_end> end() const;
+  /// Returns whether the peer has announced its end. Call from `on_close`.
+  [[nodiscard]] bool has_received_close() const { return has_received_close_; }
+  /// See `tls::stream::require_close_notify`.
+  void require_close_notify();
   /// Returns the number of queued bytes. Bulk senders wait while it is large.
   [[nodiscard]] std::size_t backlog_bytes() const;
   /// Pauses or resumes reading, for a consumer that is slower than the peer.
@@ -60,19 +72,30 @@ public:
   bool receive_bytes(std::string_view bytes);
   bool write_more();
   [[nodiscard]] bool wants_write() const;
-  void on_reset() { was_reset_ = true; }
+  void on_end_of_input() { has_read_all_ = true; }
   void on_closed();
   /// Pings an idle peer. Returns false if the peer has not read a close frame in time.
   bool ping_if_idle(std::chrono::steady_clock::time_point now);
 
 private:
-  [[nodiscard]] bool is_inside_message() const {
-    return !in_.empty() || message_op_ != ws_op::more;
-  }
-  bool parse_frame(bool& whole);
+  /// The frame that is being received.
+  struct incoming_frame {
+    ws_op op = ws_op::more;
+    bool is_last = false;
+    std::uint64_t size = 0;
+    std::uint64_t received = 0;
+    char mask[4]{};
+  };
+
+  [[nodiscard]] std::size_t header_bytes() const;
+  bool begin_frame();
+  void take_payload(std::string_view masked);
+  bool end_frame();
+  [[nodiscard]] stream_end end_of_input() const;
   bool handle_control_frame(ws_op op, std::string payload);
   bool fail_with(unsigned code);
-  bool queue(std::string_view frames);
+  bool queue(std::string_view frames, std::string_view rest = {});
+  bool send_encoded(std::string_view frames, std::string_view rest);
   void count_backlog();
   bool flush();
 
@@ -90,13 +113,18 @@ private:
   std::size_t counted_ = 0;  ///< this socket's share of the total backlog
   bool keeps_up_ = false;
   bool closing_ = false;
-  bool ended_ = false;
+  std::optional<stream_end> ended_;
   bool has_sent_end_ = false;
-  bool was_reset_ = false;
+  bool has_read_all_ = false;
+  bool has_received_close_ = false;
+  bool has_protocol_error_ = false;
   std::atomic<bool> awaits_peer_{false};  ///< set by `close_after_delivery`
   std::atomic<bool> paused_{false};
-  std::string in_;       ///< bytes of incomplete frames
-  std::string message_;  ///< the fragments of the current message that have arrived so far
+  std::string header_;  ///< the bytes of the next frame's header that have arrived so far
+  std::optional<incoming_frame> frame_;
+  std::string control_;  ///< the payload of the current control frame
+  std::string message_;  ///< the payload of the current message, unless `on_data` has taken it
+  bool is_message_empty_ = true;
   ws_op message_op_ = ws_op::more;
 };
 

@@ -19,15 +19,10 @@ namespace muster::workflows {
 
 namespace {
 
-constexpr std::size_t input_bytes_max = 1u << 20;
-constexpr std::size_t backlog_bytes_max = 1u << 20;
-constexpr std::size_t exec_chunk_bytes = 64u << 10;
-constexpr int look_again_ms = 50;  // at a client that takes nothing
+constexpr std::size_t input_bytes_max = 512u << 10;
+constexpr int bulk_pipe_bytes = 256 << 10;
+constexpr int look_again_ms = 50;  // while a time limit is running
 constexpr auto kill_time_max = std::chrono::seconds(5);
-/// Limits how long the children of an ended command can keep the session open with their output.
-constexpr auto drain_time_max = std::chrono::minutes(10);
-/// After `drain_time_max`, this many reads queue the command's own output that is still in a pipe.
-constexpr int final_reads_max = 32;
 /// Input that closes without an end message is complete only if the client's other connections
 /// outlive it by this time. When a client or a relaying member dies, they all close together.
 constexpr auto unannounced_end_delay = std::chrono::seconds(2);
@@ -69,45 +64,61 @@ void exec_session::wake() const {
 
 void exec_session::attach(const std::string& name, const std::shared_ptr<websocket>& socket) {
   const std::weak_ptr<exec_session> weak = weak_from_this();
-  if (name == "0")
-    socket->on_message = [weak](ws_op op, std::string data) {
-      if (auto self = weak.lock()) self->take_input(op, std::move(data));
+  if (name == "0") {
+    socket->on_data = [weak](std::string_view data) {
+      if (auto self = weak.lock()) self->take_input(data);
     };
+    socket->on_message = [weak](ws_op op, const std::string&) {
+      // An empty text message is the client's end marker.
+      if (auto self = weak.lock(); self && op == ws_op::text) self->end_input();
+    };
+  }
   if (name == "control")
     socket->on_message = [weak](ws_op, const std::string& data) {
       if (auto self = weak.lock()) self->take_control(data);
     };
-  socket->on_close = [weak, name] {
-    if (auto self = weak.lock()) self->hear_close(name);
+  socket->on_written = [weak] {
+    if (auto self = weak.lock()) self->wake();
+  };
+  socket->on_close = [weak, name, closed = socket.get()] {
+    if (auto self = weak.lock()) self->hear_close(name, *closed);
   };
   const std::lock_guard guard(lock_);
+  if (name == (with_terminal_ ? "0" : "1")) stdout_ = exec_output::on(socket);
+  if (name == "2") stderr_ = exec_output::on(socket);
   sockets_[name] = socket;
   changed_.notify_all();
 }
 
 /// As Incus: a command has no use without its client.
-void exec_session::hear_close(const std::string& name) {
+void exec_session::hear_close(const std::string& name, const websocket& socket) {
+  const bool is_orderly = socket.end() == stream_end::complete;
   const std::lock_guard guard(lock_);
-  if (name == "0" && !input_ended_) {
-    // A command must not take a part of its input for the whole.
-    const auto socket = sockets_.find(name);
-    const bool is_broken = socket != sockets_.end() && socket->second->has_lost_input();
+  bool ends = name == "control" || (name == "0" && with_terminal_) ||
+              (name == "1" && !sockets_.contains("control"));
+  if (name == "0" && !with_terminal_ && !input_ended_) {
+    ends = !is_orderly;  // a command must not take a part of its input for the whole
+    input_ended_ = is_orderly && socket.has_received_close();
     input_ends_at_ = std::chrono::steady_clock::now() + unannounced_end_delay;
-    is_hung_up_ = is_hung_up_ || is_broken;
   }
-  const bool ends = name == "control" || (name == "0" && with_terminal_) ||
-                    (name == "1" && !sockets_.contains("control"));
   is_hung_up_ = is_hung_up_ || ends;
+  is_broken_ = is_broken_ || (ends && !is_orderly);
+  changed_.notify_all();
   wake();
 }
 
-void exec_session::take_input(ws_op op, std::string data) {
+void exec_session::take_input(std::string_view data) {
   const std::lock_guard guard(lock_);
-  if (op == ws_op::text && data.empty())
-    input_ended_ = true;  // the client's word for the end of its input
-  else if (!input_ended_)
-    input_ += data;
+  if (input_ended_) return;
+  if (input_.empty()) wake();
+  input_ += data;
+  has_received_input_ = true;
   if (input_.size() > input_bytes_max) sockets_["0"]->pause(true);
+}
+
+void exec_session::end_input() {
+  const std::lock_guard guard(lock_);
+  input_ended_ = true;
   wake();
 }
 
@@ -147,41 +158,20 @@ bool exec_session::is_ready() const {
   });
 }
 
-std::shared_ptr<websocket> exec_session::socket_of(const std::string& name) {
-  const std::lock_guard guard(lock_);
-  const auto at = sockets_.find(name);
-  return at == sockets_.end() ? nullptr : at->second;
-}
-
 /// False: nothing more can be written.
-bool exec_session::write_input(instances::exec_process& p) {
-  std::string data;
-  bool ended = false;
-  {
+bool exec_session::write_input(const instances::exec_process& p) {
+  if (written_ == writing_.size()) {
     const std::lock_guard guard(lock_);
-    data = std::move(input_);
-    input_.clear();
-    ended = input_ended_;
+    writing_.clear();
+    written_ = 0;
+    writing_.swap(input_);
+    sockets_["0"]->pause(false);
+    if (writing_.empty()) return !input_ended_;
+    if (writing_.size() > input_bytes_max) ::fcntl(p.in, F_SETPIPE_SZ, bulk_pipe_bytes);
   }
-  const auto n = data.empty() ? 0 : ::write(p.in, data.data(), data.size());
-  if (n < 0 && errno != EAGAIN) return false;
-  data.erase(0, n > 0 ? static_cast<std::size_t>(n) : 0);
-  const bool is_done = ended && data.empty();
-  const std::lock_guard guard(lock_);
-  input_ = data + input_;
-  if (input_.size() <= input_bytes_max / 2) sockets_["0"]->pause(false);
-  return !(is_done && input_.empty());
-}
-
-/// False: the descriptor has ended and is closed.
-bool exec_session::read_output(int& fd, const std::string& to) {
-  char part[exec_chunk_bytes];
-  const auto n = ::read(fd, part, sizeof part);
-  if (n > 0) {
-    socket_of(to)->send(ws_op::binary, {part, static_cast<std::size_t>(n)});
-    return true;
-  }
-  return n < 0 && (errno == EAGAIN || errno == EINTR);
+  const auto n = ::write(p.in, writing_.data() + written_, writing_.size() - written_);
+  if (n > 0) written_ += static_cast<std::size_t>(n);
+  return n >= 0 || errno == EAGAIN || errno == EINTR;
 }
 
 /// The command is told first; the helper, which takes it along, if that was in vain.
@@ -191,7 +181,10 @@ void exec_session::look_after_hung_up(const instances::exec_process& p) {
   const auto now = std::chrono::steady_clock::now();
   if (!hung_up_at_) {
     hung_up_at_ = now;
-    p.signal(SIGKILL);
+    // The command's children would take the closed pipe for the end of the input. They are in the
+    // helper's process group.
+    const bool has_partial_input = has_received_input_ && !input_ended_ && !with_terminal_;
+    if (!has_partial_input || ::kill(-p.helper, SIGKILL) != 0) p.signal(SIGKILL);
   } else if (now > *hung_up_at_ + kill_time_max) {
     ::kill(p.helper, SIGKILL);
   }
@@ -199,64 +192,72 @@ void exec_session::look_after_hung_up(const instances::exec_process& p) {
 
 /// One round of waiting and carrying; false once the command has ended and all output is sent.
 bool exec_session::carry(instances::exec_process& p) {
-  const std::string out_name = with_terminal_ ? "0" : "1";
-  const bool is_late = ended_at_ && std::chrono::steady_clock::now() > *ended_at_ + drain_time_max;
-  const bool out_waits =
-      !is_late && p.out >= 0 && socket_of(out_name)->backlog_bytes() > backlog_bytes_max;
-  const bool err_waits =
-      !is_late && p.err >= 0 && socket_of("2")->backlog_bytes() > backlog_bytes_max;
+  const bool out_waits = p.out >= 0 && stdout_->is_blocked();
+  const bool err_waits = p.err >= 0 && stderr_->is_blocked();
   bool has_input = false;
   bool input_end_waits = false;
   {
     const std::lock_guard guard(lock_);
     input_end_waits = input_ends_at_ && !input_ended_ && !is_hung_up_;
     if (input_end_waits) input_ended_ = std::chrono::steady_clock::now() >= *input_ends_at_;
-    has_input = !input_.empty() || (input_ended_ && !with_terminal_);
+    has_input = written_ < writing_.size() || !input_.empty() || (input_ended_ && !with_terminal_);
   }
-  if (!ended_at_) look_after_hung_up(p);
+  if (!has_exited_) look_after_hung_up(p);
   pollfd fds[5] = {{out_waits ? -1 : p.out, POLLIN, 0},
                    {err_waits ? -1 : p.err, POLLIN, 0},
                    {has_input ? p.in : -1, POLLOUT, 0},
-                   {ended_at_ ? -1 : p.exited, POLLIN, 0},
+                   {has_exited_ ? -1 : p.exited, POLLIN, 0},
                    {wake_fd_, POLLIN, 0}};
-  const bool waits = out_waits || err_waits || input_end_waits || hung_up_at_;
-  const bool had_ended = ended_at_.has_value();
-  ::poll(fds, 5, waits ? look_again_ms : ended_at_ ? 0 : -1);
+  const auto began = std::chrono::steady_clock::now();
+  ::poll(fds, 5, input_end_waits || hung_up_at_ || has_exited_ ? look_again_ms : -1);
   if (fds[4].revents) {
     std::uint64_t ignored = 0;
     (void)!::read(wake_fd_, &ignored, sizeof ignored);
   }
-  if (fds[0].revents && !read_output(p.out, out_name)) {
-    ::close(p.out);
-    p.out = -1;
-  }
-  if (fds[1].revents && !read_output(p.err, "2")) {
-    ::close(p.err);
-    p.err = -1;
-  }
+  if (fds[0].revents) stdout_->read_from(p.out);
+  if (fds[1].revents) stderr_->read_from(p.err);
   if (fds[2].revents && !write_input(p)) p.close_stdin();
-  if (fds[3].revents) ended_at_ = std::chrono::steady_clock::now();
-  if (!had_ended) return true;  // what it said last may have come behind the look at its output
-  const bool said_all = !fds[0].revents && !fds[1].revents && !out_waits && !err_waits;
-  return !said_all && (!is_late || ++final_reads_ < final_reads_max);
-}
-
-bool exec_session::finish_output(const std::string& to) {
-  auto socket = socket_of(to);
-  if (!socket) return false;
-  socket->send(ws_op::text, "");  // the client's word for the end of output
-  socket->close_after_delivery();
-  return true;
+  if (has_exited_ && !out_waits && !err_waits)
+    late_.add_wait(std::chrono::steady_clock::now() - began, fds[0].revents || fds[1].revents);
+  has_exited_ = has_exited_ || fds[3].revents;
+  return !has_exited_ || !(hung_up_at_ || late_.is_over() || (p.out < 0 && p.err < 0));
 }
 
 void exec_session::close_all() {
-  for (const auto& [name, secret] : secrets_) {
-    if (name == "control" || (name == "0" && !with_terminal_)) {
-      if (auto socket = socket_of(name)) socket->close();
-    } else {
-      finish_output(name);
-    }
+  std::unique_lock guard(lock_);
+  input_ended_ = true;
+  const auto sockets = sockets_;
+  const auto outputs = {stdout_, stderr_};
+  guard.unlock();
+  for (const auto& output : outputs)
+    if (output) output->finish();
+  for (const auto& [name, socket] : sockets) socket->close();  // the outputs are closing already
+}
+
+/// Has no deadline, because the client may pause. The wait ends with the client's connection.
+void exec_session::wait_until_output_confirmed() {
+  constexpr auto check_interval = std::chrono::milliseconds(10);
+  std::unique_lock guard(lock_);
+  for (const auto& output : {stdout_, stderr_})
+    for (int checks = 1; output && output->awaits_confirmation(); ++checks)
+      changed_.wait_for(guard, std::min(checks, 25) * check_interval);
+}
+
+status exec_session::check_streams(int code) const {
+  const std::lock_guard guard(lock_);
+  if (hung_up_at_ && is_broken_)
+    return fail(errc::refused,
+                "The command was killed, because the connection to its client broke and its input "
+                "may be incomplete: check what the command has changed before you run it again");
+  if (hung_up_at_ && code != 0) return ok();  // the exit code shows that the command was killed
+  for (const auto& output : {stdout_, stderr_}) {
+    const auto end = output ? output->end() : stream_end::complete;
+    if (end == stream_end::broken || (end == stream_end::abandoned && code == 0))
+      return fail(errc::refused,
+                  "The output of the command is incomplete, because the connection to its client "
+                  "ended early: do not use that output");
   }
+  return ok();
 }
 
 result<int> exec_session::run(const instances::instance_drivers& drivers,
@@ -291,7 +292,10 @@ result<int> exec_session::run(const instances::instance_drivers& drivers,
     running_ = nullptr;
   }
   const int code = host::wait_for_end(p->helper);
+  p->close_all();
+  if (late_.has_reached_limit()) (stderr_ ? stderr_ : stdout_)->send(late_output::limit_notice);
   close_all();
+  if (!hung_up_at_ && !what.is_console) wait_until_output_confirmed();
   return code;
 }
 

@@ -1,6 +1,8 @@
 #pragma once
 #include "actors/instances/exec.hpp"
 #include "actors/link/websocket/websocket.hpp"
+#include "actors/workflows/sessions/exec_output.hpp"
+#include "actors/workflows/sessions/late_output.hpp"
 #include "storage/threads/shared_map.hpp"
 
 #include <chrono>
@@ -38,19 +40,22 @@ public:
   result<int> run(const instances::instance_drivers& drivers, const instances::container& c,
                   const instances::exec_spec& what, unsigned columns, unsigned rows);
 
+  /// After `run` has returned the exit code `code`, fails if the command's input or output was not
+  /// transferred completely.
+  [[nodiscard]] status check_streams(int code) const;
+
 private:
   [[nodiscard]] bool is_ready() const;
-  void hear_close(const std::string& channel_name);
+  void hear_close(const std::string& channel_name, const websocket& socket);
   void look_after_hung_up(const instances::exec_process& p);
-  void take_input(ws_op op, std::string data);
+  void take_input(std::string_view data);
+  void end_input();
   void take_control(const std::string& json);
   void wake() const;
   bool carry(instances::exec_process& p);
-  bool write_input(instances::exec_process& p);
-  bool read_output(int& fd, const std::string& to);
-  bool finish_output(const std::string& to);
+  bool write_input(const instances::exec_process& p);
   void close_all();
-  std::shared_ptr<websocket> socket_of(const std::string& channel_name);
+  void wait_until_output_confirmed();
 
   const bool with_terminal_;
   std::map<std::string, std::string> secrets_;
@@ -59,18 +64,24 @@ private:
   std::condition_variable changed_;
   std::set<std::string> claimed_;
   std::map<std::string, std::shared_ptr<websocket>> sockets_;
+  std::shared_ptr<exec_output> stdout_;  ///< or the terminal; unchanged once the command runs
+  std::shared_ptr<exec_output> stderr_;  ///< null with a terminal
   std::string input_;
+  bool has_received_input_ = false;
   bool input_ended_ = false;
   /// When input that has closed without an end message counts as ended.
   std::optional<std::chrono::steady_clock::time_point> input_ends_at_;
   bool is_hung_up_ = false;  ///< the client is gone
+  bool is_broken_ = false;   ///< the client was lost, and has not left in order
   instances::exec_process* running_ = nullptr;
   int terminal_ = -1;  ///< of a console; valid while `running_` is set
 
   // Of the operation's thread.
+  std::string writing_;  ///< the input that is being written to the command
+  std::size_t written_ = 0;
   std::optional<std::chrono::steady_clock::time_point> hung_up_at_;
-  std::optional<std::chrono::steady_clock::time_point> ended_at_;
-  int final_reads_ = 0;
+  bool has_exited_ = false;
+  late_output late_;
 
 public:
   ~exec_session();

@@ -2,13 +2,17 @@
 #include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/rpc/forwarding.hpp"
+#include "actors/state/restrictions/restrictions.hpp"
 #include "actors/workflows/migration/connections.hpp"
 #include "actors/workflows/sessions/exec_recorded.hpp"
 #include "actors/workflows/sessions/exec_session.hpp"
+#include "http/message/send_file.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/screens.hpp"
 #include "http/resources/resources.hpp"
+#include "http/routing/streamed_response.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/projects.hpp"
 #include "storage/data_layout.hpp"
 
@@ -124,7 +128,9 @@ status run_alone(api& a, const instance& i, const instances::container& c, const
   const auto directory = output_directory(a, i);
   const std::vector<std::string> files{"exec_" + h.uuid() + ".stdout",
                                        "exec_" + h.uuid() + ".stderr"};
-  auto code = workflows::exec_recorded(a.drivers(), c, e.what, directory, files);
+  const auto in = a.server().local_view()->row<project>({}, {i.head.project.value});
+  auto code = workflows::exec_recorded(a.drivers(), c, e.what, directory, files,
+                                       in && state::is_restricted(*in));
   if (!code) return code.error();
   h.set_metadata(result_json(i, files, *code));
   return ok();
@@ -161,7 +167,7 @@ response begin_session(api& a, node::operation o, const instances::container& c,
         if (!code) unused_control_secrets().erase(h.uuid());
         if (!code) return code.error();
         h.set_metadata(channels_json(nullptr, e, *code));
-        return ok();
+        return session->check_streams(*code);
       });
   if (answer.status != 202) a.execs().erase(uuid);
   return answer;
@@ -208,9 +214,11 @@ response start_exec(api& a, const request& r, const std::string& name) {
 response recorded_output(api& a, const request& r, const state_view& s, const captures& c) {
   const auto i = s.by_name<instance>(api::project_of(s, r, ""), c.at("name"));
   if (!i) return error(404, "Instance not found");
+  const auto file = c.find("file");
+  if (file != c.end() && r.method == "GET" && i->owner != a.server().self())
+    return forward_for_stream(a, r, i->owner);
   if (auto there = a.passed_to_owner(r, s, *i)) return *std::move(there);
   const auto directory = output_directory(a, *i);
-  const auto file = c.find("file");
   if (file == c.end()) {
     json_writer w;
     w.begin_array();
@@ -221,12 +229,8 @@ response recorded_output(api& a, const request& r, const state_view& s, const ca
   if (r.method == "DELETE")
     return workflows::delete_recorded_output(directory, file->second) ? empty_sync()
                                                                       : error(404, "not found");
-  auto content = workflows::read_recorded_output(directory, file->second);
-  if (!content) return error(404, "not found");
-  response out;
-  out.content_type = "application/octet-stream";
-  out.body = *std::move(content);
-  return out;
+  const auto path = workflows::recorded_output_path(directory, file->second);
+  return path ? send_file(r, *path) : error(404, "not found");
 }
 
 }  // namespace
@@ -256,8 +260,10 @@ upgrade_answer api::open_operation(const request& r) {
     take_control_secret(uuid, r.parameter("secret"));
     auto channel_name = session->claim(r.parameter("secret"));
     if (channel_name)
-      answer.take_websocket = [session,
-                               name = *channel_name](const std::shared_ptr<websocket>& socket) {
+      answer.take_websocket = [session, name = *channel_name,
+                               is_strict = is_of_member(r) && members_announce_ends()](
+                                  const std::shared_ptr<websocket>& socket) {
+        if (is_strict) socket->require_close_notify();
         session->attach(name, socket);
       };
     else
@@ -275,6 +281,8 @@ upgrade_answer api::open_operation(const request& r) {
     answer.refusal = error(404, "Operation not found");
     return answer;
   }
+  answer.refusal = relay_refusal();
+  if (answer.refusal) return answer;
   auto stream = node_.dial_member(m->address, m->fingerprint, clock::now() + limits::dial_deadline);
   if (!stream) {
     answer.refusal = error(rpc::unreachable(m->name, stream.error()));
@@ -290,11 +298,23 @@ upgrade_answer api::open_operation(const request& r) {
     answer.refusal = error(up.error());
     return answer;
   }
+  if (members_announce_ends()) (*stream)->require_close_notify();
   answer.take_stream = [this, there = *stream,
                         of = session_of(r)](std::shared_ptr<tls::stream> here) {
     splices_.join(std::move(here), there, of);
   };
   return answer;
+}
+
+bool api::members_announce_ends() const {
+  return node_.local_view()->cluster_level() >= levels::seventh;
+}
+
+std::optional<response> api::relay_refusal() const {
+  if (splices_.pairs() < link::pump::pairs_max) return std::nullopt;
+  return error(503, "This member has reached its limit of " +
+                        std::to_string(link::pump::pairs_max) +
+                        " relayed streams: close some, or connect to another member");
 }
 
 std::optional<member> api::local_member(member_id id) const {

@@ -139,6 +139,8 @@ stream_result api::dial_files(const request& r, const state_view& s, const insta
 /// Opens the SFTP stream or the forwarded port for a request that is already authorized.
 upgrade_answer api::open_files(const request& r) {
   upgrade_answer answer;
+  answer.refusal = relay_refusal();
+  if (answer.refusal) return answer;
   auto state = node_.read(node::freshness::usual);
   if (!state) {
     answer.refusal = error(state.error());
@@ -162,8 +164,11 @@ upgrade_answer api::open_files(const request& r) {
   // the HTTP response.
   const std::chrono::milliseconds delay(r.way->row->path.ends_with("/nbd") && !is_of_member(r) ? 300
                                                                                                : 0);
-  answer.take_stream = [this, delay, to = *there,
+  const bool is_strict = members_announce_ends();
+  if (is_strict && (*there)->ssl()) (*there)->require_close_notify();
+  answer.take_stream = [this, delay, to = *there, is_strict = is_strict && is_of_member(r),
                         of = session_of(r)](std::shared_ptr<tls::stream> here) {
+    if (is_strict) here->require_close_notify();
     std::this_thread::sleep_for(delay);
     splices_.join(std::move(here), to, of);
   };

@@ -151,6 +151,7 @@ bool attach_command(lxc_container& lxc, command_line& line, const lxc_attach_opt
 }  // namespace
 
 int run_in_container(const box::exec& request) {
+  ::setpgid(0, 0);  // lets musterd kill the command together with its children
   auto lxc = open_container(request.target);
   if (!lxc || !lxc->is_running(lxc.get())) return report_not_runnable("Instance is not running");
   const auto who =

@@ -182,6 +182,7 @@ class Volumes(WithImage):
         os.setxattr(files + "/opt", "trusted.overlay.opaque", b"y")
         os.mknod(files + "/deleted", stat.S_IFCHR, 0)
         os.mknod(files + "/null", stat.S_IFCHR, os.makedev(1, 3))
+        os.mknod(files + "/memory", stat.S_IFCHR, os.makedev(1, 1))
         self.unix.done("POST", self.path("default", "v/backups"), {"name": "b"})
         data = self.unix.get(self.path("default", "v/backups/b/export")).body
         there = self.cluster[1].unix(60)
@@ -189,7 +190,7 @@ class Volumes(WithImage):
         self.assertEqual(there.get(begun.json["operation"] + "/wait?timeout=60").metadata["status"], "Success")
         second, = set(os.listdir(above)) - {first}
         files = os.path.join(above, second, "files")
-        self.assertEqual(sorted(os.listdir(files)), ["deleted", "opt"])
+        self.assertEqual(sorted(os.listdir(files)), ["deleted", "null", "opt"])
         self.assertEqual(os.getxattr(files + "/opt", "trusted.overlay.opaque"), b"y")
         self.assertEqual(os.stat(files + "/deleted").st_rdev, 0)
 

@@ -26,8 +26,10 @@ public:
   /// being read: all of a refused upload, or the next request in place of a skipped body.
   void end_request() { is_handled_ = true; }
 
-private:
+protected:
   [[nodiscard]] bool has_failed() const override { return failed_; }
+
+private:
   bool wait_for_client(tls::io what, clock::time_point since);
   bool send(std::string_view bytes);
 

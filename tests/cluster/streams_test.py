@@ -205,6 +205,15 @@ class Streams(unittest.TestCase):
         self.assertFalse(os.path.exists(self.root + "/root/saw-the-end"))
         self.assertIn("connection to its client", str(self.result_of(writer)))
 
+    def test_client_that_ignores_pings_may_reset_its_connection_after_the_end_marker(self):
+        with contextlib.closing(Route(self.owner, self.certificate)) as route:
+            operation, channels = route.exec("head -c 100000 /dev/zero")
+            while channels["1"].read()[0] != TEXT:
+                pass
+            channels["1"].sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            channels["1"].close()
+            self.assertEqual(self.result_of(operation), 0)
+
     def test_child_of_a_command_whose_client_has_left_gets_sigpipe(self):
         with contextlib.closing(Route(self.owner, None)) as route:
             operation, channels = route.exec("(yes; touch /root/pipe-closed); true")

@@ -67,7 +67,8 @@ bool exec_output::awaits_confirmation() const {
 
 stream_end exec_output::end() const {
   if (has_last_pong_) return stream_end::complete;
-  if (first_ping_at_ && socket_->end().value_or(stream_end::complete) != stream_end::complete)
+  // A client that ignores pings may reset its connection after it has read everything.
+  if (has_first_pong_ && socket_->end().value_or(stream_end::complete) != stream_end::complete)
     return stream_end::broken;
   return has_lost_bytes_ ? stream_end::abandoned : stream_end::complete;
 }

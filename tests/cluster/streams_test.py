@@ -114,7 +114,8 @@ class Streams(unittest.TestCase):
         self.assertEqual((read_output(channels["1"])[:32].decode(), self.result_of(operation)), (checksum(data), 0))
 
     def broken_exec_input(self, route, path, data, pause_s, draw):
-        operation, channels = route.exec(f"(cat >/dev/null; touch {path}); true")
+        operation, channels = route.exec(f"(echo started; cat >/dev/null; touch {path}); true")
+        channels["1"].read()
         channels["0"].sock.sendall(frame(BINARY, data + b"..")[:-1])
         channels["0"].sock.close()
         self.assertIn("input may be incomplete", str(self.result_of(operation)))

@@ -41,7 +41,7 @@ struct side {
   buffer waiting;
   bool wants_write = false;
   bool has_ended = false;  ///< nothing more comes from it
-  bool is_broken = false;  ///< it has ended, and bytes of it may be missing
+  bool is_broken = false;  ///< the stream has ended, and bytes may be missing
   /// All bytes of the other side were written, followed by their end unless that side is broken.
   bool was_sent_end = false;
   bool is_closed = false;  ///< accepts no more bytes; the bytes that it has sent can still be read
@@ -188,7 +188,7 @@ struct pump::impl {
     return at == pairs.end() ? nullptr : at->second;
   }
 
-  /// @param is_cut_off true if called by another thread than the pump's, before the streams' end
+  /// @param is_cut_off whether the client has lost its rights; both streams are then reset
   void finish(std::uint64_t id, bool is_cut_off = false) {
     std::shared_ptr<pair> p;
     {

@@ -215,6 +215,12 @@ class Streams(unittest.TestCase):
             channels["1"].close()
             self.assertEqual(self.result_of(operation), 0)
 
+    def test_client_that_leaves_before_the_start_is_not_reported_as_a_timeout(self):
+        begun = self.owner.unix().ask("POST", "/1.0/instances/c/exec", {"command": ["true"], "wait-for-websocket": True})
+        operation = begun.json["operation"]
+        WebSocket.unix(self.owner.socket, f"{operation}/websocket?secret={begun.metadata['metadata']['fds']['control']}").close()
+        self.assertIn("its client left", self.result_of(operation))
+
     def test_child_of_a_command_whose_client_has_left_gets_sigpipe(self):
         with contextlib.closing(Route(self.owner, None)) as route:
             operation, channels = route.exec("(yes; touch /root/pipe-closed); true")

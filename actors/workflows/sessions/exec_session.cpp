@@ -220,7 +220,8 @@ bool exec_session::carry(instances::exec_process& p) {
   if (has_exited_ && !out_waits && !err_waits)
     late_.add_wait(std::chrono::steady_clock::now() - began, fds[0].revents || fds[1].revents);
   has_exited_ = has_exited_ || fds[3].revents;
-  return !has_exited_ || !(hung_up_at_ || late_.is_over() || (p.out < 0 && p.err < 0));
+  const bool waits_for_lost_client = hung_up_at_ && (out_waits || err_waits);
+  return !has_exited_ || !(waits_for_lost_client || late_.is_over() || (p.out < 0 && p.err < 0));
 }
 
 void exec_session::close_all() {
@@ -268,10 +269,13 @@ result<int> exec_session::run(const instances::instance_drivers& drivers,
     changed_.wait_for(guard, limits::exec_connect_deadline,
                       [&] { return is_ready() || is_hung_up_; });
     const bool is_there = is_ready();
+    const char* why = is_hung_up_ ? "The command was not started, because its client left before "
+                                    "all websockets were connected"
+                                  : "Timed out waiting for websockets to connect";
     guard.unlock();
     if (!is_there) {
       close_all();
-      return fail(errc::bad_request, "Timed out waiting for websockets to connect");
+      return fail(errc::bad_request, why);
     }
   }
   auto p = instances::begin_exec(drivers, c, what, columns, rows);

@@ -342,7 +342,10 @@ std::string server::stage(question& q) {
 std::string server::commit(question& q) {
   const auto* f = find(q.in.text());
   if (!f || !f->staged) return damaged(q.id);
-  return told(q.id, f->lost != 0 ? f->lost : f->staged->commit());
+  const int error = f->lost != 0 ? f->lost : f->staged->commit();
+  if (error == 0 || !f->staged->has_changed_target()) return told(q.id, error);
+  return told(q.id, outcome::failure,
+              std::string(std::strerror(error)) + "; the file is incomplete now: upload it again");
 }
 
 std::string server::look(question& q) {

@@ -11,10 +11,32 @@
 #include <fcntl.h>
 #include <linux/limits.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
 namespace muster::sftp {
+
+namespace {
+
+/// Reserves a range of the file without changing its content. If the file system cannot reserve,
+/// checks its free space instead. Returns an errno, or 0.
+int reserve_space(int fd, const struct stat& old, off_t from, off_t bytes) {
+  if (bytes == 0 || ::fallocate(fd, FALLOC_FL_KEEP_SIZE, from, bytes) == 0) return 0;
+  if (const int error = errno; error != EOPNOTSUPP) {
+    // Truncating to the same size releases a partial reservation.
+    if (struct stat now{}; ::fstat(fd, &now) == 0 && now.st_blocks > old.st_blocks)
+      (void)!::ftruncate(fd, now.st_size);
+    return error;
+  }
+  struct statvfs space{};
+  if (::fstatvfs(fd, &space) != 0) return errno;
+  const auto growth = static_cast<double>(from + bytes - old.st_size);
+  const auto available = static_cast<double>(space.f_bavail) * static_cast<double>(space.f_frsize);
+  return space.f_blocks != 0 && growth > available ? ENOSPC : 0;  // /proc and /sys have no blocks
+}
+
+}  // namespace
 
 std::unique_ptr<staged_file> staged_file::begin(const std::string& path, bool appends) {
   struct stat about{};
@@ -69,18 +91,24 @@ bool staged_file::take_over_attributes() const {
   return ::fchmod(fd_, about.st_mode & ALLPERMS) == 0;
 }
 
-int staged_file::copy_into_target() const {
-  const storage::descriptor to(::open(target_.c_str(), O_WRONLY | O_NONBLOCK | O_NOCTTY |
-                                                           O_CLOEXEC |
-                                                           (appends_ ? O_APPEND : O_TRUNC)));
-  if (to.fd < 0) return errno;
+/// Overwrites the target without truncating it first, so that its blocks stay reserved.
+int staged_file::copy_into_target() {
+  const storage::descriptor to(::open(
+      target_.c_str(), O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC | (appends_ ? O_APPEND : 0)));
+  struct stat old{};
+  struct stat staged{};
+  if (to.fd < 0 || ::fstat(to.fd, &old) != 0 || ::fstat(fd_, &staged) != 0) return errno;
+  if (const int error = reserve_space(to.fd, old, appends_ ? old.st_size : 0, staged.st_size))
+    return error;
+  has_changed_target_ = true;
   std::string part(1U << 18, '\0');
-  for (off_t at = 0;;) {
+  for (off_t at = 0; at < staged.st_size;) {
     const auto bytes = ::pread(fd_, part.data(), part.size(), at);
-    if (bytes <= 0) return bytes == 0 ? 0 : errno;
+    if (bytes <= 0) return bytes == 0 ? EIO : errno;
     if (!storage::write_all(to.fd, {part.data(), static_cast<std::size_t>(bytes)})) return errno;
     at += bytes;
   }
+  return appends_ || ::ftruncate(to.fd, staged.st_size) == 0 ? 0 : errno;
 }
 
 int staged_file::commit() {

@@ -22,16 +22,19 @@ public:
   /// Gives the target the collected content. An existing target keeps its owner, mode, extended
   /// attributes and hard links. Returns an errno, or 0.
   int commit();
+  /// After `commit` has failed, returns whether the target was already being overwritten.
+  [[nodiscard]] bool has_changed_target() const { return has_changed_target_; }
 
 private:
   [[nodiscard]] bool take_over_attributes() const;
-  [[nodiscard]] int copy_into_target() const;
+  [[nodiscard]] int copy_into_target();
 
   const std::string target_;
   std::string temporary_;  ///< empty after the rename
   const int fd_;
   const bool appends_;
   const bool is_new_;
+  bool has_changed_target_ = false;
 };
 
 }  // namespace muster::sftp

@@ -1,5 +1,7 @@
 #include "actors/instances/exec.hpp"
 
+#include "actors/host/process/guarded_input.hpp"
+
 #include <csignal>
 #include <cstdlib>
 #include <fcntl.h>
@@ -37,13 +39,23 @@ struct child_descriptors {
   }
 };
 
-bool make_pipe(int& read_end, int& write_end, bool is_ours_read) {
+bool make_output_pipe(int& read_end, int& write_end) {
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0) return false;
   read_end = ends[0];
   write_end = ends[1];
-  ::fcntl(is_ours_read ? read_end : write_end, F_SETFL, O_NONBLOCK);
+  ::fcntl(read_end, F_SETFL, O_NONBLOCK);
   return true;
+}
+
+status make_pipes(exec_process& p, child_descriptors& child) {
+  const auto input = host::make_guarded_pipe();
+  if (!input) return input.error();
+  p.in = input->write_end;
+  p.input_guard = input->guard;
+  child.in = input->helper_end;
+  if (make_output_pipe(p.out, child.out) && make_output_pipe(p.err, child.err)) return ok();
+  return fail(errc::unavailable, "failed to create a pipe for the command's output");
 }
 
 /// Opens the container's ptmx. The container controls its root, so symbolic links and other devices
@@ -121,15 +133,23 @@ exec_process& exec_process::operator=(exec_process&& other) noexcept {
   close_all();
   helper = std::exchange(other.helper, 0);
   in = std::exchange(other.in, -1);
+  input_guard = std::exchange(other.input_guard, -1);
   out = std::exchange(other.out, -1);
   err = std::exchange(other.err, -1);
   exited = std::exchange(other.exited, -1);
   return *this;
 }
 
-void exec_process::close_stdin() { close_fd(in); }
+void exec_process::close_stdin() {
+  if (input_guard >= 0) host::confirm_input(input_guard);
+  close_fd(input_guard);
+  close_fd(in);
+}
+
+void exec_process::break_stdin() { close_fd(input_guard); }
 
 void exec_process::close_all() {
+  close_fd(input_guard);
   close_fd(in);
   close_fd(out);
   close_fd(err);
@@ -153,14 +173,13 @@ result<exec_process> begin_exec(const instance_drivers& drivers, const container
                                 const exec_spec& what, unsigned columns, unsigned rows) {
   exec_process p;
   child_descriptors child;
-  const bool made =
-      what.with_terminal
-          ? make_terminal(p, child,
-                          what.is_console || c.is_machine ? 0 : drivers.processes->pid_of(c.id),
-                          columns, rows)
-          : make_pipe(child.in, p.in, false) && make_pipe(p.out, child.out, true) &&
-                make_pipe(p.err, child.err, true);
-  if (!made) return fail(errc::unavailable, "failed to create a pipe or terminal for the command");
+  if (what.with_terminal) {
+    const pid_t init = what.is_console || c.is_machine ? 0 : drivers.processes->pid_of(c.id);
+    if (!make_terminal(p, child, init, columns, rows))
+      return fail(errc::unavailable, "failed to create a terminal for the command");
+  } else if (auto made = make_pipes(p, child); !made) {
+    return made.error();
+  }
   if (termios how{}; c.is_machine && what.with_terminal && ::tcgetattr(child.in, &how) == 0) {
     ::cfmakeraw(&how);  // line editing is done by the terminal inside the instance
     ::tcsetattr(child.in, TCSANOW, &how);

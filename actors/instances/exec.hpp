@@ -14,11 +14,16 @@ public:
 
   pid_t helper = 0;
   int in = -1;  ///< write end of the command's stdin; with a terminal, a duplicate of `out`
+  int input_guard = -1;  ///< see guarded_input.hpp; -1 with a terminal
   int out = -1;
   int err = -1;     ///< read end of the command's stderr; -1 with a terminal
   int exited = -1;  ///< pidfd of the helper process that runs the command
 
+  /// Ends the input as complete.
   void close_stdin();
+  /// Has the command and its children killed before they see an end of input. The same happens if
+  /// musterd dies before `close_stdin`.
+  void break_stdin();
   void close_all();
   void resize(unsigned columns, unsigned rows) const;
   /// Sends any signal to the command. The signal number travels as the value of a SIGRTMIN to the

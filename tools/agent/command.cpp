@@ -1,7 +1,11 @@
+#include "actors/host/process/pipe_readers.hpp"
 #include "actors/host/qemu/agent_messages.hpp"
+#include "actors/workflows/sessions/late_output.hpp"
 #include "storage/disk/write_all.hpp"
 #include "tools/agent/services.hpp"
 
+#include <algorithm>
+#include <chrono>
 #include <csignal>
 #include <cstdlib>
 #include <cstring>
@@ -112,9 +116,8 @@ public:
     int state = 0;
     while (::waitpid(child_, &state, WNOHANG) == 0)
       if (!relay(ends)) return hang_up();
-    // Limits the output that is read after the exit, since leftover children may write forever.
-    constexpr int last_parts_max = 64;
-    for (int n = 0; n < last_parts_max && (forward_output(0) || forward_output(1));) ++n;
+    child_ = 0;
+    if (!forward_late_output()) return;
     send_message(line_, message_type::ended,
                  std::to_string(WIFEXITED(state) ? WEXITSTATUS(state) : 128 + WTERMSIG(state)));
   }
@@ -144,13 +147,50 @@ private:
   }
 
   /// Ends the command after its client has disconnected, as is done for commands in containers.
-  void hang_up() const { ::kill(child_, has_terminal_ ? SIGHUP : SIGKILL); }
+  void hang_up() const { signal_with_children(has_terminal_ ? SIGHUP : SIGKILL); }
+
+  /// No reader of an unfinished input survives to take the closed pipe for the end of the input.
+  void signal_with_children(int number) const {
+    // The group does not exist until the child has called `setsid`.
+    if (::kill(-child_, number) != 0) ::kill(child_, number);
+    if (!has_terminal_ && in_ >= 0) host::kill_pipe_readers(in_);
+  }
+
+  void signal_command(int number) const {
+    if (number == SIGKILL) return signal_with_children(number);
+    ::kill(child_, number);
+  }
+
+  /// Forwards what remains in the pipes, and what the command's children still write. Returns false
+  /// if the host has disconnected.
+  bool forward_late_output() {
+    using clock = std::chrono::steady_clock;
+    constexpr int wait_ms = 50;
+    // A longer send is a wait for a slow client, which does not count towards the limit.
+    constexpr clock::duration send_time_max = std::chrono::milliseconds(10);
+    workflows::late_output late;
+    while (!late.is_over() && (out_[0] >= 0 || out_[1] >= 0)) {
+      pollfd all[]{{line_, POLLIN, 0}, {out_[0], POLLIN, 0}, {out_[1], POLLIN, 0}};
+      const auto began = clock::now();
+      ::poll(all, std::size(all), wait_ms);
+      const auto woken = clock::now();
+      if (all[0].revents != 0 && !read_message()) return false;
+      write_stdin();
+      for (int which = 0; which < 2; ++which)
+        if (all[1 + which].revents != 0) forward_output(which);
+      late.add_wait(woken - began + std::min(clock::now() - woken, send_time_max),
+                    all[1].revents != 0 || all[2].revents != 0);
+    }
+    return !late.has_reached_limit() ||
+           send_message(line_, has_terminal_ ? message_type::output : message_type::errors,
+                        workflows::late_output::limit_notice);
+  }
 
   bool read_message() {
     auto received = instances::vms::next_message(line_);
     if (!received) return false;
     if (received->what == message_type::signal && child_ > 0)
-      ::kill(child_, static_cast<int>(number_in(received->content)));
+      signal_command(static_cast<int>(number_in(received->content)));
     if (const auto both = decode_strings(received->content);
         received->what == message_type::size && both.size() == 2) {
       const winsize size{static_cast<unsigned short>(number_in(both[1])),
@@ -173,17 +213,16 @@ private:
     }
   }
 
-  /// Forwards pending standard output (`which` is 0) or standard error (1) to the host. Returns
-  /// whether any was sent.
-  bool forward_output(int which) {
+  /// Forwards pending standard output (`which` is 0) or standard error (1) to the host. The next
+  /// `read_message` notices a lost host.
+  void forward_output(int which) {
     char part[32 << 10];
     const auto n = out_[which] < 0 ? 0 : ::read(out_[which], part, sizeof part);
     if (n > 0)
-      return send_message(line_, which == 0 ? message_type::output : message_type::errors,
-                          {part, static_cast<std::size_t>(n)});
+      send_message(line_, which == 0 ? message_type::output : message_type::errors,
+                   {part, static_cast<std::size_t>(n)});
     // The descriptor is dropped but not closed, because closing a terminal would hang it up.
-    if (n == 0 || errno != EAGAIN) out_[which] = -1;
-    return false;
+    if (n == 0 || (n < 0 && errno != EAGAIN)) out_[which] = -1;
   }
 
   bool relay(int ends) {
@@ -203,7 +242,7 @@ private:
 
   const int line_;
   bool has_terminal_ = false;
-  pid_t child_ = 0;
+  pid_t child_ = 0;  ///< 0 unless the command runs
   int in_ = -1;
   int out_[2]{-1, -1};
   std::deque<std::string> input_;

@@ -1,6 +1,7 @@
 #include "actors/workflows/sessions/exec_session.hpp"
 
 #include "actors/node/secrets.hpp"
+#include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "storage/disk/descriptor.hpp"
@@ -12,6 +13,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <sys/eventfd.h>
+#include <sys/wait.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -31,6 +33,12 @@ unsigned number_of(const std::string& text) {
   unsigned n = 0;
   std::from_chars(text.data(), text.data() + text.size(), n);
   return n;
+}
+
+/// How long a client may leave the output of an ended command unread.
+std::chrono::seconds output_pause_max() {
+  const char* shorter = test_wish("MUSTER_TEST_OUTPUT_PAUSE_S");
+  return shorter ? std::chrono::seconds(number_of(shorter)) : std::chrono::minutes(30);
 }
 
 }  // namespace
@@ -175,19 +183,39 @@ bool exec_session::write_input(const instances::exec_process& p) {
 }
 
 /// The command is told first; the helper, which takes it along, if that was in vain.
-void exec_session::look_after_hung_up(const instances::exec_process& p) {
+void exec_session::look_after_hung_up(instances::exec_process& p) {
   const std::lock_guard guard(lock_);
   if (!is_hung_up_) return;
   const auto now = std::chrono::steady_clock::now();
   if (!hung_up_at_) {
     hung_up_at_ = now;
-    // The command's children would take the closed pipe for the end of the input. They are in the
-    // helper's process group.
-    const bool has_partial_input = has_received_input_ && !input_ended_ && !with_terminal_;
-    if (!has_partial_input || ::kill(-p.helper, SIGKILL) != 0) p.signal(SIGKILL);
+    // The command's children would take the closed pipe for the end of the input.
+    if (has_received_input_ && p.input_guard >= 0)
+      p.break_stdin();
+    else
+      p.signal(SIGKILL);
   } else if (now > *hung_up_at_ + kill_time_max) {
     ::kill(p.helper, SIGKILL);
   }
+}
+
+/// If the command has succeeded before the kill reached it, its exit code does not show that the
+/// client has left. Its output must then be delivered like that of any other command.
+void exec_session::note_exit(const instances::exec_process& p) {
+  has_exited_ = true;
+  last_progress_at_ = std::chrono::steady_clock::now();
+  siginfo_t ended{};
+  const bool has_succeeded =
+      ::waitid(P_PID, static_cast<id_t>(p.helper), &ended, WEXITED | WNOWAIT | WNOHANG) == 0 &&
+      ended.si_code == CLD_EXITED && ended.si_status == 0;
+  const std::lock_guard guard(lock_);
+  if (has_succeeded && !is_broken_) hung_up_at_.reset();
+}
+
+bool exec_session::has_paused_too_long() {
+  if (std::chrono::steady_clock::now() > last_progress_at_ + output_pause_max())
+    has_reached_pause_limit_ = true;
+  return has_reached_pause_limit_;
 }
 
 /// One round of waiting and carrying; false once the command has ended and all output is sent.
@@ -219,9 +247,11 @@ bool exec_session::carry(instances::exec_process& p) {
   if (fds[2].revents && !write_input(p)) p.close_stdin();
   if (has_exited_ && !out_waits && !err_waits)
     late_.add_wait(std::chrono::steady_clock::now() - began, fds[0].revents || fds[1].revents);
-  has_exited_ = has_exited_ || fds[3].revents;
-  const bool waits_for_lost_client = hung_up_at_ && (out_waits || err_waits);
-  return !has_exited_ || !(waits_for_lost_client || late_.is_over() || (p.out < 0 && p.err < 0));
+  if (fds[3].revents) note_exit(p);
+  if (!has_exited_) return true;
+  if (out_waits || err_waits) return !hung_up_at_ && !has_paused_too_long();
+  last_progress_at_ = std::chrono::steady_clock::now();
+  return !late_.is_over() && (p.out >= 0 || p.err >= 0);
 }
 
 void exec_session::close_all() {
@@ -235,12 +265,12 @@ void exec_session::close_all() {
   for (const auto& [name, socket] : sockets) socket->close();  // the outputs are closing already
 }
 
-/// Has no deadline, because the client may pause. The wait ends with the client's connection.
 void exec_session::wait_until_output_confirmed() {
   constexpr auto check_interval = std::chrono::milliseconds(10);
   std::unique_lock guard(lock_);
   for (const auto& output : {stdout_, stderr_})
-    for (int checks = 1; output && output->awaits_confirmation(); ++checks)
+    for (int checks = 1; output && output->awaits_confirmation() && !has_paused_too_long();
+         ++checks)
       changed_.wait_for(guard, std::min(checks, 25) * check_interval);
 }
 
@@ -250,6 +280,10 @@ status exec_session::check_streams(int code) const {
     return fail(errc::refused,
                 "The command was killed, because the connection to its client broke and its input "
                 "may be incomplete: check what the command has changed before you run it again");
+  if (has_reached_pause_limit_)
+    return fail(errc::timed_out,
+                "The output of the command may be incomplete, because its client has reached the "
+                "limit of 30 minutes for a pause in reading: redirect the output to a file");
   if (hung_up_at_ && code != 0) return ok();  // the exit code shows that the command was killed
   for (const auto& output : {stdout_, stderr_}) {
     const auto end = output ? output->end() : stream_end::complete;

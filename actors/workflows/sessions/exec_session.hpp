@@ -47,7 +47,9 @@ public:
 private:
   [[nodiscard]] bool is_ready() const;
   void hear_close(const std::string& channel_name, const websocket& socket);
-  void look_after_hung_up(const instances::exec_process& p);
+  void look_after_hung_up(instances::exec_process& p);
+  void note_exit(const instances::exec_process& p);
+  bool has_paused_too_long();
   void take_input(std::string_view data);
   void end_input();
   void take_control(const std::string& json);
@@ -81,7 +83,10 @@ private:
   std::size_t written_ = 0;
   std::optional<std::chrono::steady_clock::time_point> hung_up_at_;
   bool has_exited_ = false;
-  late_output late_;
+  /// After the command's end, when the client last made room for output.
+  std::chrono::steady_clock::time_point last_progress_at_;
+  bool has_reached_pause_limit_ = false;
+  late_output late_ = late_output::with_test_hook();
 
 public:
   ~exec_session();

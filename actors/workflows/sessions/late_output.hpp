@@ -1,5 +1,8 @@
 #pragma once
+#include "schemas/basic/fault_point.hpp"
+
 #include <chrono>
+#include <cstdlib>
 #include <string_view>
 
 namespace muster::workflows {
@@ -13,17 +16,24 @@ public:
       "muster: stopped reading the output of background processes, because the limit of 10 s after "
       "the end of the command was reached; redirect their output to a file\n";
 
+  /// Returns the usual limits, unless a test asks for a longer silence.
+  static late_output with_test_hook() {
+    late_output made;
+    if (const char* seconds = test_wish("MUSTER_TEST_LATE_SILENCE_S"))
+      made.silence_max_ = std::chrono::seconds(std::strtol(seconds, nullptr, 10));
+    return made;
+  }
+
   /// Accounts for one wait for output. Time spent waiting for a slow client must not be passed.
   void add_wait(std::chrono::steady_clock::duration waited, bool has_read) {
     total_ += waited;
     silence_ = has_read ? std::chrono::steady_clock::duration{} : silence_ + waited;
   }
   [[nodiscard]] bool has_reached_limit() const { return total_ >= std::chrono::seconds(10); }
-  [[nodiscard]] bool is_over() const {
-    return silence_ >= std::chrono::seconds(1) || has_reached_limit();
-  }
+  [[nodiscard]] bool is_over() const { return silence_ >= silence_max_ || has_reached_limit(); }
 
 private:
+  std::chrono::seconds silence_max_{1};
   std::chrono::steady_clock::duration total_{};
   std::chrono::steady_clock::duration silence_{};
 };

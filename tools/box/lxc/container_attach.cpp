@@ -2,6 +2,7 @@
 
 #include "actors/host/limits/oom_priority.hpp"
 #include "actors/host/limits/syscall_policy.hpp"
+#include "actors/host/process/guarded_input.hpp"
 #include "actors/host/process/process.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
@@ -18,8 +19,10 @@
 #include <cstdlib>
 #include <cstring>
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -148,10 +151,25 @@ bool attach_command(lxc_container& lxc, command_line& line, const lxc_attach_opt
   return false;
 }
 
+/// Returns when the input is complete or the command has ended. Does not return if the input
+/// breaks.
+void watch_input(host::input_guard& input) {
+  if (input.fd() < 0) return;
+  const storage::descriptor exited(static_cast<int>(::syscall(SYS_pidfd_open, attached, 0)));
+  pollfd both[]{{exited.fd, POLLIN, 0}, {input.fd(), POLLIN, 0}};
+  if (exited.fd < 0 || TEMP_FAILURE_RETRY(::poll(both, std::size(both), -1)) < 0) {
+    std::perror("muster: killed the command, because its input cannot be watched");
+    input.kill_command();
+  }
+  if (both[1].revents != 0 && !input.end_if_complete()) input.kill_command();
+}
+
 }  // namespace
 
 int run_in_container(const box::exec& request) {
-  ::setpgid(0, 0);  // lets musterd kill the command together with its children
+  ::setpgid(0, 0);  // a broken input kills the command together with its children
+  auto input = host::input_guard::take();
+  if (!input) return report_not_runnable(input.error().detail);
   auto lxc = open_container(request.target);
   if (!lxc || !lxc->is_running(lxc.get())) return report_not_runnable("Instance is not running");
   const auto who =
@@ -190,6 +208,7 @@ int run_in_container(const box::exec& request) {
   if (!attach_command(*lxc, line, how))
     return report_not_runnable("the command could not be started in the container");
   if (received_early != 0) ::kill(attached, received_early);
+  watch_input(*input);
   // Kill a health check's process group before reaping the check, while the group's id cannot be
   // reused yet.
   if (line.is_probe) {

@@ -1,5 +1,6 @@
 #include "tools/box/qemu/vm_attach.hpp"
 
+#include "actors/host/process/guarded_input.hpp"
 #include "actors/host/qemu/agent_calls.hpp"
 #include "actors/host/qemu/qmp.hpp"
 #include "storage/data_layout.hpp"
@@ -78,6 +79,8 @@ void forward_signal_to_agent(int signals, int line) {
 
 int run_in_vm(const box::exec& request) {
   const int signals = listen_to_signals();
+  auto input = host::input_guard::take();
+  if (!input) return report_to_client(input.error().detail, not_run);
   if (request.with_terminal) {
     ::setsid();
     // The process needs a controlling terminal to receive SIGWINCH.
@@ -93,10 +96,13 @@ int run_in_vm(const box::exec& request) {
   for (bool has_input = true;;) {
     pollfd all[]{{*line, POLLIN, 0},
                  {signals, POLLIN, 0},
-                 {has_input && untaken < pieces_ahead ? STDIN_FILENO : -1, POLLIN, 0}};
+                 {has_input && untaken < pieces_ahead ? STDIN_FILENO : -1, POLLIN, 0},
+                 {input->fd(), POLLIN, 0}};
     if (::poll(all, std::size(all), silence_before_ping_ms) == 0)
       if (const auto hung = check_not_hung(request.target); !hung)
         return report_to_client(hung.error().detail, end_unknown);
+    // The agent kills the command when the connection closes.
+    if (all[3].revents != 0 && !input->end_if_complete()) return 128 + SIGKILL;
     if (all[1].revents != 0) forward_signal_to_agent(signals, *line);
     if (all[2].revents != 0) {
       char part[32 << 10];

@@ -4,6 +4,7 @@ muster_executable(muster-change-row SOURCES change_row.cpp LINKS muster_storage)
 muster_test(data_workflows_test SOURCES data_workflows_test.cpp LINKS muster_vaults muster_map_view)
 add_dependencies(data_workflows_test muster-box)
 muster_test(dhcp_reservations_test SOURCES dhcp_reservations_test.cpp LINKS muster_host_instances)
+muster_test(agent_command_test SOURCES agent_command_test.cpp ${CMAKE_SOURCE_DIR}/tools/agent/command.cpp LINKS muster_host_instances)
 
 # Further tests of features that CI already covers.
 set(extended acknowledged_changes forwarding identity addresses advisories advisories_images bounded changes restart_after_crash crowd data_dir
@@ -45,9 +46,9 @@ set(core_of_uplinks Traffic.test_networks_as_incus_deploy_defines_them_carry_tra
 set(core_of_web_images WebImages.test_by_name_and_by_fingerprint)
 
 set(serial crowd failover replicas replicas_in_dir_pools snapshot)  # they measure time, or keep both cores busy
-set(busy data_dir healing joins large_cluster power quorum roles scriptlets security upgrade uplinks)
+set(busy data_dir healing joins large_cluster power quorum roles scriptlets security stream_sweep upgrade uplinks)
 set(longest advisories healing images keep kept metacharacters promotion protection remake snapshot volumes)  # they begin first
-set(with_client certificate network_extensions device_extensions server_extensions files members removal sql uplinks)
+set(with_client certificate network_extensions device_extensions server_extensions files members removal sql stream_sweep uplinks)
 
 file(GLOB tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
 list(TRANSFORM tests REPLACE "_test.py$" "")

@@ -1,5 +1,5 @@
 muster_library(muster_tls
-  SOURCES tls/resolver.cpp tls/connecting.cpp tls/tls_identity.cpp tls/tls_stream.cpp tls/https_client.cpp tls/kept_streams.cpp tls/send_window.cpp
+  SOURCES tls/resolver.cpp tls/connecting.cpp tls/tls_identity.cpp tls/tls_stream.cpp tls/https_client.cpp tls/kept_streams.cpp tls/send_window.cpp tls/record_batch.cpp
   LINKS muster_records muster_json muster_storage OpenSSL::SSL OpenSSL::Crypto)
 # It needs linux/tcp.h, which conflicts with the netinet/tcp.h of the other sources.
 set_source_files_properties(tls/send_window.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -40,6 +40,8 @@ struct side {
   std::shared_ptr<tls::stream> stream;
   buffer waiting;
   bool wants_write = false;
+  bool may_have_bytes = true;  ///< false after a read has emptied the socket, until the next event
+  std::uint32_t watched_events = EPOLLIN | EPOLLOUT;
   bool has_ended = false;  ///< nothing more comes from it
   bool is_broken = false;  ///< the stream has ended, and bytes may be missing
   /// All bytes of the other side were written, followed by their end unless that side is broken.
@@ -95,20 +97,24 @@ struct pump::impl {
     end.waiting = {};
   }
 
-  /// Writes as many waiting bytes as the socket accepts.
-  static void drain(side& to) {
+  /// Writes as many bytes as the socket accepts, and returns their number.
+  static std::size_t write_to(side& to, std::string_view bytes) {
     to.wants_write = false;
-    while (!to.waiting.is_empty()) {
+    std::size_t written = 0;
+    for (auto got = tls::io::done; got == tls::io::done && written < bytes.size();) {
       std::size_t n = 0;
-      const auto got = to.stream->try_write(to.waiting.bytes.data() + to.waiting.written,
-                                            to.waiting.bytes.size() - to.waiting.written, n);
-      if (got == tls::io::closed) return close_side(to);
-      if (got != tls::io::done) {
-        to.wants_write = got == tls::io::wants_write;
-        return;
-      }
-      to.waiting.consumed(n);
+      got = to.stream->try_write(bytes.data() + written, bytes.size() - written, n);
+      written += n;
+      to.wants_write = got == tls::io::wants_write;
+      if (got == tls::io::closed) close_side(to);
     }
+    return written;
+  }
+
+  static void drain(side& to) {
+    const auto written =
+        write_to(to, std::string_view(to.waiting.bytes).substr(to.waiting.written));
+    if (!to.is_closed) to.waiting.consumed(written);
   }
 
   /// Fills `part` as far as the sender has bytes, and returns their number.
@@ -118,7 +124,11 @@ struct pump::impl {
       std::size_t n = 0;
       const auto got = from.stream->try_read(part.data() + filled, part.size() - filled, n);
       filled += n;
-      if (got == tls::io::done) continue;
+      // A further read would usually find nothing, and epoll reports the socket again otherwise.
+      from.may_have_bytes =
+          from.has_hung_up || (got == tls::io::done && from.stream->has_pending());
+      if (got == tls::io::done && from.may_have_bytes) continue;
+      if (got == tls::io::done) break;
       from.has_ended = got == tls::io::closed || from.has_hung_up;
       from.wants_write = from.wants_write || got == tls::io::wants_write;
       from.is_broken = from.has_ended && from.stream->is_broken();
@@ -132,14 +142,11 @@ struct pump::impl {
   /// for a closed side are discarded, so that their sender does not block and keeps reading.
   /// Returns whether the turn has ended although the sender may have more bytes.
   bool carry(side& from, side& to) {
-    for (int parts = 0; !from.has_ended && to.waiting.is_empty(); ++parts) {
+    for (int parts = 0; from.may_have_bytes && !from.has_ended && to.waiting.is_empty(); ++parts) {
       if (parts == parts_per_turn) return true;
-      const auto bytes = read_part(from);
-      if (!to.is_closed && bytes != 0) {
-        to.waiting.bytes.assign(part.data(), bytes);
-        drain(to);
-      }
-      if (bytes < part.size()) break;
+      const std::string_view bytes(part.data(), read_part(from));
+      const auto written = to.is_closed || bytes.empty() ? 0 : write_to(to, bytes);
+      if (!to.is_closed) to.waiting.bytes = bytes.substr(written);
     }
     if (from.has_ended && to.waiting.is_empty() && !to.is_closed && !to.was_sent_end) {
       to.was_sent_end = from.is_broken || to.stream->try_end_writing();
@@ -160,8 +167,9 @@ struct pump::impl {
       auto& end = p.ends[i];
       if (end.has_hung_up) continue;
       const bool may_read = !end.has_ended && p.ends[1 - i].waiting.is_empty();
-      watch(end.stream->fd(), p.id * 2 + i,
-            (may_read ? EPOLLIN : 0U) | (end.wants_write ? EPOLLOUT : 0U), EPOLL_CTL_MOD);
+      const std::uint32_t events = (may_read ? EPOLLIN : 0U) | (end.wants_write ? EPOLLOUT : 0U);
+      if (std::exchange(end.watched_events, events) != events)
+        watch(end.stream->fd(), p.id * 2 + i, events, EPOLL_CTL_MOD);
     }
     return true;
   }
@@ -178,8 +186,8 @@ struct pump::impl {
     }
     p->id = next_id++;
     pairs[p->id] = p;
-    watch(p->ends[0].stream->fd(), p->id * 2, EPOLLIN | EPOLLOUT, EPOLL_CTL_ADD);  // serves at once
-    watch(p->ends[1].stream->fd(), p->id * 2 + 1, EPOLLIN, EPOLL_CTL_ADD);
+    for (std::uint64_t i = 0; i < 2; ++i)  // EPOLLOUT makes the thread serve the pair at once
+      watch(p->ends[i].stream->fd(), p->id * 2 + i, EPOLLIN | EPOLLOUT, EPOLL_CTL_ADD);
   }
 
   std::shared_ptr<pair> find(std::uint64_t id) {
@@ -240,6 +248,7 @@ struct pump::impl {
         const auto p = find(tag / 2);
         if (!p) continue;
         auto& end = p->ends[tag % 2];
+        end.may_have_bytes = true;
         if ((events[i].events & (EPOLLHUP | EPOLLERR)) != 0) {  // epoll would repeat this event
           ::epoll_ctl(epoll, EPOLL_CTL_DEL, end.stream->fd(), nullptr);
           end.has_hung_up = true;
@@ -273,8 +282,10 @@ pump::~pump() {
 }
 
 void pump::join(std::shared_ptr<tls::stream> a, std::shared_ptr<tls::stream> b, std::string of) {
-  a->limit_queueing();
-  b->limit_queueing();
+  for (const auto& end : {a, b}) {
+    end->limit_queueing();
+    end->expect_bulk_data();
+  }
   impl_->add(std::move(a), std::move(b), std::move(of));
 }
 

@@ -61,6 +61,7 @@ ssize_t connection_stream::read(char* to, size_t size) {
 status connection_stream::read_upload(const httplib::ContentReader& reader, const part_sink& take) {
   status taken = ok();
   std::string gathered;
+  if (may_pause_) c_.stream->expect_bulk_data();
   before_reading_ = [&] {
     if (taken && !gathered.empty()) taken = take(gathered);
     gathered.clear();
@@ -105,6 +106,7 @@ ssize_t connection_stream::write(const char* from, size_t size) {
     return static_cast<ssize_t>(size);
   }
   c_.stream->limit_queueing();
+  if (may_pause_) c_.stream->expect_bulk_data();
   failed_ = !flush() || !send({from, size});
   return failed_ ? -1 : static_cast<ssize_t>(size);
 }

@@ -61,6 +61,10 @@ private:
     if (!n) return n.error();
     if (*n == 0 && !end_is_fine) return fail(errc::unavailable, "the connection was closed");
     buffer_.append(part, *n);
+    // Take the other records that TLS has read ahead, so that a body is passed on in large parts.
+    for (std::size_t taken = 0; buffer_.size() < record_batch::bytes_max && on_.has_pending() &&
+                                on_.try_read(part, sizeof part, taken) == io::done;)
+      buffer_.append(part, taken);
     return ok();
   }
 
@@ -166,6 +170,7 @@ result<http_response> take_answer(stream& on, const http_request& request,
   if (!head) return after_sending(head.error(), request);
   auto r = *std::move(head);
   const bool keep = !with.take || r.status < 200 || r.status > 299;
+  if (!keep) on.expect_bulk_data();
   if (!keep && with.see_head) with.see_head(r);
   const auto give = [&](std::string_view part) -> status {
     if (!keep) return with.take(part);
@@ -192,6 +197,7 @@ result<http_response> ask(stream& on, const http_request& request, const http_op
 
 result<upload> upload::begin(stream& on, http_request request, clock::duration silence_max) {
   on.limit_queueing();
+  on.expect_bulk_data();
   request.headers[chunked_header] = "chunked";
   if (auto sent = on.write_all(head_of(request), clock::now() + silence_max); !sent)
     return sent.error();

@@ -144,6 +144,14 @@ void stream::limit_queueing() {
   if (!window_ && asked_name() == member_name) window_.emplace();
 }
 
+void stream::expect_bulk_data() {
+  const std::lock_guard guard(lock_);
+  if (!ssl_ || batch_) return;
+  batch_.emplace();
+  constexpr std::size_t read_buffer_bytes = 112U << 10;  // malloc would map larger blocks
+  SSL_set_default_read_buffer_len(ssl_, read_buffer_bytes);
+}
+
 void stream::push_back(std::string bytes) {
   const std::lock_guard guard(lock_);
   pushed_back_.insert(0, bytes);
@@ -226,23 +234,23 @@ io stream::try_write(const char* from, std::size_t size, std::size_t& given) {
   given = 0;
   if (size == 0) return io::done;
   const std::lock_guard guard(lock_);
-  if (ssl_) {
+  const bool is_batched = batch_ && (batch_->is_open() || size > record_batch::record_bytes);
+  io outcome = io::done;
+  if (ssl_ && !is_batched) {
     ERR_clear_error();
     errno = 0;
     const int r = SSL_write(ssl_, from, static_cast<int>(std::min<std::size_t>(size, 1u << 30)));
-    const io outcome = r > 0 ? io::done : map_error(r);
+    if (r <= 0) outcome = map_error(r);
     given = static_cast<std::size_t>(std::max(r, 0));
-    if (window_) window_->after_write(fd_, given, outcome == io::wants_write);
-    return outcome;
+  } else {
+    const long r = is_batched ? batch_->write(ssl_, fd_, {from, size})
+                              : ::send(fd_, from, size, MSG_NOSIGNAL | MSG_DONTWAIT);
+    if (r < 0) outcome = errno == EAGAIN || errno == EINTR ? io::wants_write : io::closed;
+    if (outcome == io::closed) note_socket_error(errno);
+    given = static_cast<std::size_t>(std::max(r, 0L));
   }
-  const auto r = ::send(fd_, from, size, MSG_NOSIGNAL | MSG_DONTWAIT);
-  if (r >= 0) {
-    given = static_cast<std::size_t>(r);
-    return io::done;
-  }
-  if (errno == EAGAIN || errno == EINTR) return io::wants_write;
-  note_socket_error(errno);
-  return io::closed;
+  if (window_) window_->after_write(fd_, given, outcome == io::wants_write);
+  return outcome;
 }
 
 bool stream::has_pending() {

@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/link/tls/record_batch.hpp"
 #include "actors/link/tls/send_window.hpp"
 #include "actors/link/tls/tls_identity.hpp"
 #include "schemas/basic/result.hpp"
@@ -71,6 +72,9 @@ public:
   void probe_while_silent() const;
   /// Between members, keeps large writes from filling the queue of a slow link: see `send_window`.
   void limit_queueing();
+  /// Reads and writes several TLS records with each system call from now on. This needs larger
+  /// buffers, so it is for the transfers of authenticated peers.
+  void expect_bulk_data();
 
   /// Bytes read too far by whoever parsed the head; the next read gives them first.
   void push_back(std::string bytes);
@@ -94,6 +98,7 @@ private:
   std::string fingerprint_;
   std::string certificate_;
   std::optional<send_window> window_;
+  std::optional<record_batch> batch_;
   std::atomic<bool> was_reset_{false};
   std::atomic<bool> has_close_notify_{false};
   std::atomic<bool> requires_close_notify_{false};

@@ -110,6 +110,8 @@ bool websocket::queue(std::string_view frames, std::string_view rest) {
     return false;
   last_sent_ = std::chrono::steady_clock::now();
   if (out_.empty()) last_taken_ = last_sent_;
+  if (written_ >= out_.size() - written_) out_.erase(0, std::exchange(written_, 0));
+  if (rest.size() > tls::record_batch::record_bytes && !keeps_up_) on_->expect_bulk_data();
   out_.append(frames).append(rest);
   count_backlog();
   return true;
@@ -133,10 +135,7 @@ bool websocket::flush() {
     if (got == tls::io::closed) return false;
     takes = got == tls::io::done;
   }
-  if (written_ > out_.size() / 2) {
-    out_.erase(0, written_);
-    written_ = 0;
-  }
+  if (written_ == out_.size()) out_.erase(0, std::exchange(written_, 0));
   count_backlog();
   return true;
 }
@@ -284,6 +283,7 @@ bool websocket::begin_frame() {
     return fail_with(1002);
   if (!on_data && frame.size > limits::websocket_message_bytes_max - message_.size())
     return fail_with(1009);
+  if (begins_message && on_data) on_->expect_bulk_data();
   if (begins_message) message_op_ = frame.op;
   is_message_empty_ = (begins_message || is_message_empty_) && frame.size == 0;
   return true;

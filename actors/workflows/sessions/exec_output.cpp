@@ -8,7 +8,7 @@ namespace muster::workflows {
 
 namespace {
 
-constexpr std::size_t output_backlog_bytes_max = 1U << 20;
+constexpr std::size_t output_backlog_bytes_max = 64U << 10;
 /// Less output fits into the client's own socket buffer. The stock client reads this much even if
 /// its standard output is a pipe that nobody reads.
 constexpr std::size_t first_ping_after_bytes = 32U << 10;

@@ -3,6 +3,8 @@
 #include "actors/link/tls/https_client.hpp"
 #include "actors/node/node.hpp"
 #include "actors/rpc/forwarding.hpp"
+#include "schemas/basic/text_rules.hpp"
+#include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/write_all.hpp"
 
@@ -52,6 +54,16 @@ private:
   storage::descriptor from_;            ///< is closed first, so that the thread's next write fails
 };
 
+/// Copies the status, and the headers that describe the body of a download.
+void copy_download_head(const tls::http_response& from, response& to) {
+  to.status = from.status;
+  if (const auto length = from.headers.find("content-length"); length != from.headers.end())
+    to.parts_bytes = units::number(length->second).value_or(0);
+  for (const char* name : {"Accept-Ranges", "Content-Range", "Last-Modified"})
+    if (const auto value = from.headers.find(text_rules::lower(name)); value != from.headers.end())
+      to.headers[name] = value->second;
+}
+
 }  // namespace
 
 response streamed_response(std::function<status(const part_sink&)> produce) {
@@ -81,23 +93,28 @@ response forward_for_stream(api& a, const request& r, member_id to) {
   ask.headers = rpc::forwarded_headers(a.for_whom(r));
   ask.headers["Content-Type"] = "application/json";
   ask.headers["Accept"] = r.header("accept");
-  const auto answered = std::make_shared<tls::http_response>();
-  auto out =
-      streamed_response([&a, ask, owner = *owner, answered](const part_sink& take) -> status {
-        auto connection = a.server().way_to(owner, clock::now() + limits::dial_deadline);
-        if (!connection) return rpc::unreachable(owner.name, connection.error());
-        const rpc::liveness_guard online(a.peers().liveness(), owner.id(),
-                                         [&] { connection->give_up(); });
-        auto answer = connection->ask(ask, {clock::now() + std::chrono::hours(24),
-                                            std::numeric_limits<std::size_t>::max() / 2, take});
-        if (!answer) return answer.error();
-        *answered = *std::move(answer);
-        return answered->status == 200 ? ok()
-                                       : fail(errc::refused, "the member has refused the request");
-      });
-  if (out.parts || answered->status == 0) return out;
-  out.status = answered->status;
-  out.body = answered->body;
+  if (const auto range = r.header("range"); !range.empty()) ask.headers["Range"] = range;
+  const auto head = std::make_shared<tls::http_response>();  // set before the first bytes
+  const auto refusal = std::make_shared<tls::http_response>();
+  auto out = streamed_response([&a, ask, owner = *owner, head, refusal](const part_sink& take) {
+    auto connection = a.server().way_to(owner, clock::now() + limits::dial_deadline);
+    if (!connection) return status(rpc::unreachable(owner.name, connection.error()));
+    const rpc::liveness_guard online(a.peers().liveness(), owner.id(),
+                                     [&] { connection->give_up(); });
+    // The stream has no deadline of its own: it ends with the client, or when the member is
+    // offline.
+    tls::http_options options{clock::now() + std::chrono::years(1), limits::answer_bytes_max, take};
+    options.see_head = [&](const tls::http_response& seen) { *head = seen; };
+    auto answer = connection->ask(ask, options);
+    if (!answer) return status(answer.error());
+    if (head->status != 0) return ok();
+    *refusal = *std::move(answer);
+    return status(fail(errc::refused, "the member has refused the request"));
+  });
+  if (out.parts) copy_download_head(*head, out);
+  if (out.parts || refusal->status == 0) return out;
+  out.status = refusal->status;
+  out.body = refusal->body;
   return out;
 }
 

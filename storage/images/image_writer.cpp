@@ -234,6 +234,8 @@ result<image_writer> image_writer::begin(int out, const std::string& compression
     return fail(errc::refused,
                 "this server does not support the compression algorithm " + compression);
   set_level(w.a_.get(), how->level);
+  archive_write_set_bytes_per_block(w.a_.get(),
+                                    read_bytes);  // the default is 10 KiB for each write
   if (archive_write_open_fd(w.a_.get(), out) != ARCHIVE_OK) return not_written(w.a_.get());
   return w;
 }

@@ -228,6 +228,7 @@ status pass_on(pid_t child, std::vector<channel>& from, std::chrono::millisecond
                bool is_silence) {
   const storage::descriptor exited(static_cast<int>(::syscall(SYS_pidfd_open, child, 0)));
   auto end = std::chrono::steady_clock::now() + deadline;
+  constexpr int bulk_pipe_bytes = 256 << 10;
   std::vector<char> part(1u << 16);
   for (;;) {
     const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(
@@ -248,6 +249,9 @@ status pass_on(pid_t child, std::vector<channel>& from, std::chrono::millisecond
       if (n <= 0) continue;
       has_read = true;
       if (auto taken = c.take({part.data(), static_cast<std::size_t>(n)}); !taken) return taken;
+      if (std::cmp_less(n, part.size()) || n == bulk_pipe_bytes) continue;
+      part.resize(bulk_pipe_bytes);  // the pipe was full, so the child writes much
+      ::fcntl(c.fd, F_SETPIPE_SZ, bulk_pipe_bytes);
     }
     if (has_read && is_silence) end = std::chrono::steady_clock::now() + deadline;
     if (!has_read && p[0].revents) return ok();

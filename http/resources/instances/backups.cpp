@@ -1,11 +1,9 @@
 #include "http/resources/instances/backups.hpp"
 
 #include "actors/instances/snapshots/upkeep.hpp"
-#include "actors/link/tls/https_client.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/pools/volumes/disk_volumes.hpp"
-#include "actors/rpc/forwarding.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules.hpp"
@@ -20,7 +18,6 @@
 #include "http/resources/resources.hpp"
 #include "http/routing/streamed_response.hpp"
 #include "schemas/attached_volumes.hpp"
-#include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
@@ -201,49 +198,6 @@ response delete_backup(api& a, const request& r) {
   });
 }
 
-constexpr std::uint64_t piece_bytes = 4u << 20;
-
-/// From the member that has the file.
-result<tls::http_response> piece_of(api& a, const request& r, const member& owner,
-                                    std::uint64_t from) {
-  const auto now = clock::now();
-  auto way = a.server().way_to(owner, now + limits::dial_deadline);
-  if (!way) return rpc::unreachable(owner.name, way.error());
-  tls::http_request ask;
-  ask.target = r.target;
-  ask.headers = rpc::forwarded_headers(a.for_whom(r));
-  ask.headers["Range"] =
-      "bytes=" + std::to_string(from) + "-" + std::to_string(from + piece_bytes - 1);
-  auto answer = way->ask(ask, {now + limits::forward_deadline, 2 * piece_bytes, {}});
-  if (answer && answer->status != 206)
-    return fail(errc::unavailable, "the backup cannot be read on \"" + owner.name + "\"");
-  return answer;
-}
-
-/// Piece by piece, as who asked takes them.
-response send_from(api& a, const request& r, const member& owner) {
-  auto first = piece_of(a, r, owner, 0);
-  if (!first) return error(first.error());
-  const auto& range = first->headers["content-range"];
-  const auto size = units::number(range.substr(range.find('/') + 1));
-  if (!size) return error(503, "the size of the backup is not known");
-  response out;
-  out.content_type = "application/octet-stream";
-  out.parts_bytes = *size;
-  out.parts = [&a, r = r.keep(), owner, size = *size, at = first->body.size(),
-               next = std::move(first->body)]() mutable -> result<std::string> {
-    if (next.empty() && at < size) {
-      auto more = piece_of(a, *r, owner, at);
-      if (!more) return more.error();
-      if (more->body.empty()) return fail(errc::unavailable, "the backup was truncated");
-      at += more->body.size();
-      next = std::move(more->body);
-    }
-    return std::exchange(next, {});
-  };
-  return out;
-}
-
 response export_backup(api& a, const request& r, const state_view& s) {
   const auto i = s.by_name<instance>(api::project_of(s, r, ""), r.found.at("name"));
   const auto one = i ? s.by_name<backup>(within(*i), r.found.at("backup")) : std::nullopt;
@@ -299,8 +253,7 @@ status check_direct_backup(const state_view& s, const json_object& body) {
 
 response send_backup(api& a, const request& r, member_id owner, const std::string& path) {
   if (owner == a.server().self()) return send_file(r, path);
-  const auto there = a.local_member(owner);
-  return there ? send_from(a, r, *there) : error(404, no_backup);
+  return a.local_member(owner) ? forward_for_stream(a, r, owner) : error(404, no_backup);
 }
 
 void add_backup_routes(router& routes, api& a) {

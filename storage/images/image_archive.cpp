@@ -5,6 +5,7 @@
 #include "storage/images/image_files.hpp"
 #include "storage/images/parts/deferred_acls.hpp"
 #include "storage/images/parts/modest_yaml.hpp"
+#include "storage/images/parts/unpacked_file.hpp"
 #include "storage/images/tarball.hpp"
 
 #include <algorithm>
@@ -242,7 +243,7 @@ writer begin_unpacking(bool as_root) {
   writer w(archive_write_disk_new());
   int flags = ARCHIVE_EXTRACT_PERM | ARCHIVE_EXTRACT_TIME | ARCHIVE_EXTRACT_SECURE_SYMLINKS |
               ARCHIVE_EXTRACT_SECURE_NODOTDOT | ARCHIVE_EXTRACT_SECURE_NOABSOLUTEPATHS |
-              ARCHIVE_EXTRACT_UNLINK | ARCHIVE_EXTRACT_SPARSE;
+              ARCHIVE_EXTRACT_UNLINK;
   if (as_root) flags |= ARCHIVE_EXTRACT_OWNER | ARCHIVE_EXTRACT_XATTR | ARCHIVE_EXTRACT_ACL;
   archive_write_disk_set_options(w.get(), flags);
   return w;
@@ -280,11 +281,10 @@ status unpack(const part& of, archive* w, const unpack_budget& budget, pieces& r
     if (auto room = room_for.spend(entry_bytes); !room) return room;
     const std::string name = archive_entry_pathname(*e);
     if (archive_write_header(w, *e) < ARCHIVE_WARN) return write_failure(w, name);
+    unpacked_file file(w, name);
     auto copied = t->blocks([&](std::string_view block, la_int64_t offset) -> status {
       if (auto room = room_for.spend(block.size()); !room) return room;
-      if (archive_write_data_block(w, block.data(), block.size(), offset) < 0)
-        return write_failure(w, name);
-      return ok();
+      return file.write(block, offset) ? ok() : write_failure(w, name);
     });
     if (!copied) return copied;
     if (archive_write_finish_entry(w) < ARCHIVE_WARN) return write_failure(w, name);

@@ -130,9 +130,16 @@ result<std::unique_ptr<image_upload>> image_upload::begin(const std::string& dat
   return std::unique_ptr<image_upload>(new image_upload(data_dir, path, fd, *std::move(use)));
 }
 
+result<std::unique_ptr<image_upload>> image_upload::begin_backup(const std::string& data_dir) {
+  auto upload = begin(data_dir);
+  if (upload) (*upload)->is_image_ = false;
+  return upload;
+}
+
 status image_upload::take(std::string_view part) {
+  if (!is_image_) return file_.append(part);
   if (size_bytes() + part.size() > image_bytes_max)
-    return fail(errc::too_large, "the image is too large");
+    return fail(errc::too_large, "the image is larger than the limit of 64 GiB");
   digest_.take(part);
   return file_.append(part);
 }

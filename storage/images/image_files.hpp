@@ -53,6 +53,8 @@ class image_upload {
 public:
   /// @errors errc::unavailable if the file cannot be made.
   static result<std::unique_ptr<image_upload>> begin(const std::string& data_dir);
+  /// Begins the upload of a backup or an ISO file, which has no fingerprint and no size limit.
+  static result<std::unique_ptr<image_upload>> begin_backup(const std::string& data_dir);
   ~image_upload();
   image_upload(const image_upload&) = delete;
   image_upload& operator=(const image_upload&) = delete;
@@ -79,6 +81,7 @@ private:
   steady_file file_;
   running_sha256 digest_;
   std::uint64_t root_at_ = 0;
+  bool is_image_ = true;
   bool is_kept_ = false;
 };
 
@@ -108,6 +111,11 @@ struct unpack_budget {
   /// a layer below was deleted.
   bool keeps_layers = false;
 };
+/// Returns the budget for a directory of a backup. An instance or a volume may have any size, so
+/// only the free space limits its bytes.
+inline unpack_budget backup_budget(const std::string& directory) {
+  return {.bytes = UINT64_MAX, .entries = 100'000'000, .below = directory + "/"};
+}
 /// Reads an image to its end: one that is cut, holds what must not be unpacked or has no root
 /// directory is refused. @param root_at where the second of two files begins, that of the root;
 /// 0: it is one. @errors errc::refused with Incus's texts, errc::too_large.

@@ -210,12 +210,11 @@ status create_imported(const workflows::context& ctx, const workflows::caller& b
 }  // namespace
 
 response import_instance(api& a, const request& asked) {
-  auto begun = storage::image_upload::begin(a.server().data_dir());
+  auto begun = storage::image_upload::begin_backup(a.server().data_dir());
   if (!begun) return error(begun.error());
   const std::shared_ptr<storage::image_upload> file = *std::move(begun);
   if (auto read = asked.read_body([&](std::string_view part) { return file->take(part); }); !read)
     return error(read.error());
-  (void)file->finish();
   auto r = asked;
   r.read_body = nullptr;
   const auto text = storage::read_backup_index(file->path());

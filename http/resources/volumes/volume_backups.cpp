@@ -323,12 +323,11 @@ result<std::vector<volume_snapshot>> read_backed_up_snapshots(const json_object&
 response import_volume(api& a, const request& asked) {
   if (const auto to = asked.parameter("target"); !to.empty() && to != a.server().name())
     return forward_volume_upload(a, asked);
-  auto begun = storage::image_upload::begin(a.server().data_dir());
+  auto begun = storage::image_upload::begin_backup(a.server().data_dir());
   if (!begun) return error(begun.error());
   const std::shared_ptr<storage::image_upload> file = *std::move(begun);
   if (auto read = asked.read_body([&](std::string_view part) { return file->take(part); }); !read)
     return error(read.error());
-  (void)file->finish();
   auto r = asked;
   r.read_body = nullptr;
   if (r.header("x-incus-type") == "iso") return import_iso(a, r, file);

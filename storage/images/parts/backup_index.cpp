@@ -13,12 +13,10 @@ namespace {
 constexpr std::size_t index_bytes_max = 4u << 20;
 
 result<tarball> open_backup(const std::string& path) {
-  unpack_budget only;
-  only.below = "backup/";
   std::error_code failed;
   const std::uint64_t bytes = std::filesystem::file_size(path, failed);
   if (failed) return fail(errc::unavailable, path + ": " + failed.message());
-  return tarball::open({path, 0, bytes}, only);
+  return tarball::open({path, 0, bytes}, backup_budget("backup"));
 }
 
 std::string quoted(const std::string& text) {

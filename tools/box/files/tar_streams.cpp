@@ -114,8 +114,7 @@ status unpack_folder(const std::string& file, const std::string& below, const st
                      const std::function<void()>& tell) {
   constexpr mode_t passage = 0711;
   if (::chdir(to.c_str()) != 0 || ::mkdir("rootfs", passage) != 0) return creation_failure(to);
-  storage::unpack_budget only;
-  only.below = below + "/";
+  auto only = storage::backup_budget(below);
   only.is_root = true;
   only.keeps_layers = true;
   bool has_entries = false;
@@ -202,8 +201,7 @@ namespace {
 status unpack_root(const std::string& file, const std::string& below, const std::string& seen,
                    const std::function<void()>& tell) {
   if (::chdir(seen.c_str()) != 0) return creation_failure(seen);
-  storage::unpack_budget only;
-  only.below = below + "/";
+  auto only = storage::backup_budget(below);
   auto done = storage::unpack_image(file, true, only, [&](std::uint64_t bytes) {
     tell();
     return storage::check_room(".", bytes);
@@ -235,6 +233,8 @@ status take_backup(const box::unpack_backup& request, layout how,
     auto unpacked = unpack_root(request.file, name, seen, tell);
     ::umount2(seen.c_str(), MNT_DETACH);
     if (!unpacked) return unpacked;
+    // After a power cut, a tree that has its name counts as complete.
+    if (auto synced = disk.sync(); !synced) return synced;
     if (auto settled = settle_root(unfinished, to); !settled) return settled;
   }
   storage::remove_tree(unfinished, failed);

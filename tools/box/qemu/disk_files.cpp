@@ -204,6 +204,8 @@ status extract_vm_backup(const box::unpack_backup& request, const progress_callb
   }
   const storage::write_error_watch disk(directory);
   if (auto taken = extract_trees(request.file, trees, report); !taken) return taken;
+  // After a power cut, a tree that has its name counts as complete.
+  if (auto synced = disk.sync(); !synced) return synced;
   // The instance's own directory is renamed last, after its snapshots.
   for (const auto& [name, tree] : request.trees) {
     const auto to = directory + tree;

@@ -22,6 +22,11 @@ la_ssize_t give(archive* to, void* from, const void** block) {
   return static_cast<la_ssize_t>(part->size());
 }
 
+la_int64_t skip_entry_data(archive*, void* from, la_int64_t bytes) {
+  return static_cast<la_int64_t>(
+      static_cast<tar_bytes*>(from)->skip(static_cast<std::uint64_t>(bytes)));
+}
+
 }  // namespace
 
 result<tarball> tarball::open(const file_part& file, const unpack_budget& budget) {
@@ -38,7 +43,8 @@ result<tarball> tarball::open(const file_part& file, const unpack_budget& budget
       return fail(errc::bad_request,
                   "libarchive was built without a required compression algorithm");
   t.budget_.bytes = std::min(budget.bytes, (std::uint64_t{1} << 30) + file.bytes * budget.times);
-  if (archive_read_open(t.a_.get(), t.bytes_.get(), nullptr, give, nullptr) != ARCHIVE_OK)
+  if (archive_read_open2(t.a_.get(), t.bytes_.get(), nullptr, give, skip_entry_data, nullptr) !=
+      ARCHIVE_OK)
     return archive_errno(t.a_.get()) == EIO ? t.damaged()
                                             : fail(errc::bad_request, "Unsupported compression");
   return t;

@@ -17,7 +17,8 @@ from report_tables import replace_table, table  # noqa: E402
 
 PAGE = ROOT / "docs/reference/performance.md"
 RESULTS = ROOT / "build/bench/report"
-SECTIONS = ("mass_failover", "idle_replicas", "replicated_database", "mass_start", "beside_etcd", "leader_loss", "beside_incus", "volume_drivers")
+SECTIONS = ("mass_failover", "idle_replicas", "replicated_database", "mass_start", "beside_etcd", "leader_loss", "beside_incus", "transfers",
+            "stream_limits", "volume_drivers")
 
 
 def describe_machine(runs):

@@ -129,6 +129,13 @@ int tar_bytes::wait_for_teller() {
 
 result<std::string_view> tar_bytes::next() { return gzip_ ? gzip_->next() : read_block(); }
 
+std::uint64_t tar_bytes::skip(std::uint64_t bytes) {
+  bytes = std::min(bytes, left_);
+  if (gzip_ || ::lseek(from_.fd, static_cast<off_t>(bytes), SEEK_CUR) < 0) return 0;
+  left_ -= bytes;
+  return bytes;
+}
+
 result<std::string_view> tar_bytes::read_block() {
   const auto most = static_cast<std::size_t>(std::min<std::uint64_t>(left_, block_.size()));
   ssize_t n = 0;

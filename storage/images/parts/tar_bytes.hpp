@@ -33,6 +33,8 @@ public:
   /// Good until the next call; empty at the end. @errors errc::unavailable, errc::bad_request if
   /// the squashfs is damaged
   result<std::string_view> next();
+  /// Passes over up to `bytes` of a plain file without reading them. Returns their number.
+  std::uint64_t skip(std::uint64_t bytes);
   /// Whether `next` decompresses, and verifies a checksum when it reaches the end.
   [[nodiscard]] bool is_gzip() const { return gzip_ != nullptr; }
 

@@ -20,11 +20,13 @@ status context::order(const caller& by, const row_key& of, instances::orders::an
       std::make_shared<instances::order>(instances::order{of, std::move(what), by.who, by.trace});
   auto answer = o->answer.get_future();
   with_.begin_order(o);
-  if (answer.wait_until(by.deadline_for(limits::order_time_max)) != std::future_status::ready)
-    return fail(errc::unknown_outcome,
-                "Timed out waiting for the operation on the instance, which is still running: "
-                "check the instance's state later");
-  return answer.get();
+  const auto deadline = by.deadline_for(limits::order_time_max);
+  if (answer.wait_until(deadline) == std::future_status::ready) return answer.get();
+  const auto limit = " (limit: " + std::to_string(limits::order_time_max.count()) + " minutes)";
+  return fail(errc::unknown_outcome,
+              "Timed out waiting for the operation on the instance" +
+                  (deadline < by.until ? limit : "") +
+                  ", which is still running: check the instance's state later");
 }
 
 result<instance> find_instance(const context& ctx, const rpc::object_ref& of) {

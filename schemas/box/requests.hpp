@@ -108,7 +108,7 @@ struct backup {
   name_pairs snapshots{};
   name_pairs directories{};  ///< paths of dependent volumes, and their names in the backup
 };
-/// Unpacks directories of a backup file, each into a tree.
+/// Unpacks directories of an uploaded backup file, each into a tree. May empty the file.
 struct unpack_backup {
   instances::container target{};
   std::string file{};

@@ -48,7 +48,7 @@ void steady_file::write_back() {
   for (;;) {
     const bool is_busy = is_log_busy();
     const auto bytes = is_busy ? small_piece_bytes : large_piece_bytes;
-    if (at_ - begun_ < bytes) return;
+    if (at_ < begun_ + bytes) return;
     if (is_busy)
       note(write_between_syncs(fd_, begun_, bytes));
     else
@@ -68,7 +68,7 @@ void steady_file::note(int error) {
 }
 
 void steady_file::begin_sync() {
-  give(begun_, at_ - begun_, SYNC_FILE_RANGE_WRITE);
+  if (at_ > begun_) give(begun_, at_ - begun_, SYNC_FILE_RANGE_WRITE);
   begun_ = at_;
 }
 

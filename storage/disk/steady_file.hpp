@@ -23,6 +23,8 @@ public:
   /// The disk is given what it has not got yet: for who has something else to do before `sync`.
   void begin_sync();
   status sync();
+  /// Starts no writeback for the first `bytes` of a new file that will be deleted soon.
+  void leave_in_page_cache(std::uint64_t bytes) { begun_ = bytes; }
   [[nodiscard]] int fd() const { return fd_; }
   [[nodiscard]] std::uint64_t size_bytes() const { return at_; }
   [[nodiscard]] const std::string& path() const { return path_; }

@@ -131,8 +131,12 @@ result<std::unique_ptr<image_upload>> image_upload::begin(const std::string& dat
 }
 
 result<std::unique_ptr<image_upload>> image_upload::begin_backup(const std::string& data_dir) {
+  constexpr std::uint64_t unwritten_bytes_max = 512U
+                                                << 20;  // more would delay the Raft log's syncs
   auto upload = begin(data_dir);
-  if (upload) (*upload)->is_image_ = false;
+  if (!upload) return upload;
+  (*upload)->is_image_ = false;
+  (*upload)->file_.leave_in_page_cache(unwritten_bytes_max);
   return upload;
 }
 

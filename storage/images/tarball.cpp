@@ -8,8 +8,10 @@ namespace muster::storage {
 
 namespace {
 
-status too_large() {
-  return fail(errc::too_large, "the contents of the image exceed the limits for an image");
+status too_large(std::uint64_t limit, const char* unit = "bytes") {
+  return fail(errc::too_large,
+              "the contents of the image exceed the limits for an image or a backup: " +
+                  std::to_string(limit) + " " + unit);
 }
 
 la_ssize_t give(archive* to, void* from, const void** block) {
@@ -58,7 +60,8 @@ failure tarball::damaged() const {
 
 status tarball::spend() {
   const auto read = archive_filter_bytes(a_.get(), 0);
-  return read > 0 && static_cast<std::uint64_t>(read) > budget_.bytes ? too_large() : ok();
+  return read > 0 && static_cast<std::uint64_t>(read) > budget_.bytes ? too_large(budget_.bytes)
+                                                                      : ok();
 }
 
 /// What an entry is called from the folder that was asked for; links, too. False: it lies
@@ -95,7 +98,7 @@ status tarball::read_to_checksum() {
     if (!part) return fail(part.error().code, "the image cannot be read: " + part.error().detail);
     if (part->empty()) break;
     read += part->size();
-    if (read > budget_.bytes) return too_large();
+    if (read > budget_.bytes) return too_large(budget_.bytes);
   }
   return ok();
 }
@@ -109,16 +112,16 @@ result<archive_entry*> tarball::next_of_all() {
   }
   if (code != ARCHIVE_OK && code != ARCHIVE_WARN) return damaged();
   if (auto within = spend(); !within) return within.error();
-  if (++entries_ > budget_.entries) return too_large().error();
+  if (++entries_ > budget_.entries) return too_large(budget_.entries, "files").error();
   return e;
 }
 
 result<std::string> tarball::content(archive_entry* e, std::size_t bytes_max) {
   const auto size = archive_entry_size(e);
-  if (size < 0 || static_cast<std::uint64_t>(size) > bytes_max) return too_large().error();
+  if (size < 0 || static_cast<std::uint64_t>(size) > bytes_max) return too_large(bytes_max).error();
   std::string all;
   auto read = blocks([&](std::string_view block, la_int64_t) -> status {
-    if (all.size() + block.size() > bytes_max) return too_large();
+    if (all.size() + block.size() > bytes_max) return too_large(bytes_max);
     all += block;
     return ok();
   });

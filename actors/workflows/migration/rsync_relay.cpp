@@ -53,6 +53,10 @@ status relay_rsync(blocking_websocket& line, int to, int from,
   }
   if (!given) line.close();  // otherwise the receiving side would wait forever
   auto done = taken.get();
+  if (!(given && done) && clock::now() >= deadline)
+    return fail(errc::timed_out, "The transfer has reached the limit of " +
+                                     std::to_string(limits::order_time_max.count()) +
+                                     " minutes: use an export and an import instead");
   return given ? done : given;
 }
 

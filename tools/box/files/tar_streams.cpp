@@ -233,6 +233,8 @@ status take_backup(const box::unpack_backup& request, layout how,
     auto unpacked = unpack_root(request.file, name, seen, tell);
     ::umount2(seen.c_str(), MNT_DETACH);
     if (!unpacked) return unpacked;
+    // The upload is not needed any more, and the sync would write it to the disk.
+    if (tree == request.trees.back().second) fs::resize_file(request.file, 0, failed);
     // After a power cut, a tree that has its name counts as complete.
     if (auto synced = disk.sync(); !synced) return synced;
     if (auto settled = settle_root(unfinished, to); !settled) return settled;

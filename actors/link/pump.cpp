@@ -24,6 +24,13 @@ namespace {
 constexpr std::size_t part_bytes = 128u << 10;
 constexpr int parts_per_turn = 16;  ///< so that other pairs are served too
 
+/// While this is on, the death of this process resets a TCP connection instead of ending it in
+/// order.
+void set_reset_on_close(const tls::stream& stream, bool on) {
+  const linger how{on ? 1 : 0, 0};
+  ::setsockopt(stream.fd(), SOL_SOCKET, SO_LINGER, &how, sizeof how);
+}
+
 /// One direction: what was read and not yet written.
 struct buffer {
   std::string bytes;
@@ -184,6 +191,7 @@ struct pump::impl {
       for (auto& end : p->ends) end.stream->reset();
       return;
     }
+    for (const auto& end : p->ends) set_reset_on_close(*end.stream, true);
     p->id = next_id++;
     pairs[p->id] = p;
     for (std::uint64_t i = 0; i < 2; ++i)  // EPOLLOUT makes the thread serve the pair at once
@@ -208,6 +216,7 @@ struct pump::impl {
     const bool is_broken = is_cut_off || p->ends[0].is_broken || p->ends[1].is_broken;
     for (auto& end : p->ends) {
       ::epoll_ctl(epoll, EPOLL_CTL_DEL, end.stream->fd(), nullptr);
+      set_reset_on_close(*end.stream, is_broken);
       if (is_broken)
         end.stream->reset();
       else
@@ -275,8 +284,7 @@ pump::~pump() {
   impl_->wake_up();
   impl_->thread.join();
   for (auto& [id, p] : impl_->pairs)
-    for (auto& end : p->ends)
-      end.stream->shutdown();  // without close_notify, so broken for members
+    for (auto& end : p->ends) end.stream->reset();
   ::close(impl_->epoll);
   ::close(impl_->wake);
 }

@@ -9,6 +9,7 @@ import ssl
 import struct
 import subprocess
 import tempfile
+import time
 
 from loopback import ROOT, TIMEOUT_S, WebSocket, tls_context
 
@@ -30,20 +31,42 @@ def frame(opcode, payload=b""):
     return bytes([0x80 | opcode]) + size + bytes(4) + payload
 
 
+def messages_of(connection):
+    """Yields the messages, and answers pings. Unlike the socket's timeout, the deadline is not extended by pings."""
+    last_data_at = time.monotonic()
+    while True:
+        opcode, payload = connection.read_any()
+        if opcode != PING:
+            last_data_at = time.monotonic()
+        elif time.monotonic() > last_data_at + connection.sock.gettimeout():
+            raise TimeoutError("the WebSocket carries only pings")
+        else:
+            connection.sock.sendall(frame(PONG, payload))
+        yield opcode, payload
+
+
 def output_parts(connection):
     """Reads like the stock client: answers pings, and takes the end marker, a close frame and a lost connection for the end."""
     try:
-        while (message := connection.read_any())[0] not in (TEXT, CLOSE):
-            if message[0] == PING:
-                connection.sock.sendall(frame(PONG, message[1]))
-            else:
-                yield message[1]
+        for opcode, payload in messages_of(connection):
+            if opcode in (TEXT, CLOSE):
+                return
+            if opcode == BINARY:
+                yield payload
     except (EOFError, ConnectionError, ssl.SSLError):
         return
 
 
 def read_output(connection):
     return b"".join(output_parts(connection))
+
+
+def answer_first_ping(connection):
+    """Returns the output before the ping, which follows the first 32 KiB."""
+    output, messages = b"", messages_of(connection)
+    while (message := next(messages))[0] != PING or len(output) < 32 << 10:
+        output += message[1] if message[0] == BINARY else b""
+    return output
 
 
 def body_of(connection):

@@ -22,7 +22,8 @@ MIDWAY_BYTES_MIN = 96 << 10  # more than any handshake or document, which must a
 PLAIN, SLOW_CLIENT, SLOW_INSTANCE, CLIENT_PAUSE, INSTANCE_PAUSE = "plain", "slow client", "slow instance", "client pause", "instance pause"
 EARLY_CLOSE, FORWARDER_KILLED, OWNER_KILLED = "early close", "forwarder killed", "owner killed"
 PAUSES, KILLS = (CLIENT_PAUSE, INSTANCE_PAUSE), (FORWARDER_KILLED, OWNER_KILLED)
-OF_CLIENT = (SLOW_CLIENT, CLIENT_PAUSE, EARLY_CLOSE, *KILLS)
+INTERRUPTIONS = (EARLY_CLOSE, *KILLS)
+OF_CLIENT = (SLOW_CLIENT, CLIENT_PAUSE, *INTERRUPTIONS)
 OF_BOTH_SIDES = (*OF_CLIENT, SLOW_INSTANCE, INSTANCE_PAUSE)
 
 
@@ -58,7 +59,7 @@ class Draw:
         self.name, self.file = f"draw-{number}-x", f"/root/draw-{number}-x"
         self.member = rig.other if disturbance == FORWARDER_KILLED else self.random.choice([rig.owner, rig.other])
         self.is_https = self.random.random() < 0.5
-        sizes = [size for size in BUFFER_SIZES if size > MIDWAY_BYTES_MIN or disturbance not in (CLIENT_PAUSE, EARLY_CLOSE, *KILLS)]
+        sizes = [size for size in BUFFER_SIZES if size > MIDWAY_BYTES_MIN or disturbance not in (CLIENT_PAUSE, *INTERRUPTIONS)]
         self.size = max(0, self.random.choice(sizes) * self.random.choice([1, 1, 3]) + self.random.randint(-1, 1))
         self.pause_s = pause_s if disturbance in PAUSES else 0
         self.timeout_s = 2 * TIMEOUT_S + self.pause_s
@@ -77,9 +78,10 @@ class Draw:
             with self.cleanups:
                 self.path.run(self)
             assert self.has_paused or self.disturbance not in PAUSES, "the draw has not paused"
-            assert self.was_interrupted or self.disturbance not in (EARLY_CLOSE, *KILLS), "the draw was not interrupted"
+            assert self.was_interrupted or self.disturbance not in INTERRUPTIONS, "the draw was not interrupted"
         except Exception as error:  # noqa: BLE001 - the sweep reports every draw
-            return f"{self}: {error!r}"[:900]
+            print(wrong := f"{self}: {error!r}"[:900], flush=True)
+            return wrong
         finally:
             self.data = b""
             if self.kill_round:
@@ -97,7 +99,7 @@ class Draw:
         return tap.address
 
     def disturb(self, tap):
-        self.was_interrupted = self.disturbance in (EARLY_CLOSE, *KILLS)
+        self.was_interrupted = self.disturbance in INTERRUPTIONS
         if self.disturbance == CLIENT_PAUSE:
             self.has_paused = True
             time.sleep(self.pause_s)

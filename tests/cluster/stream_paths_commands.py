@@ -3,8 +3,8 @@ import json
 
 from clients import run_in
 from loopback import wait_for
-from stream_clients import BINARY, CLOSE, TEXT, TransferFailed, frame, output_parts, read_output
-from stream_draw import CLIENT_PAUSE, INSTANCE_PAUSE, OF_BOTH_SIDES, OF_CLIENT, SLOW_CLIENT, SLOW_INSTANCE, path
+from stream_clients import BINARY, CLOSE, TEXT, TransferFailed, answer_first_ping, frame, output_parts, read_output
+from stream_draw import CLIENT_PAUSE, INSTANCE_PAUSE, INTERRUPTIONS, OF_BOTH_SIDES, OF_CLIENT, SLOW_CLIENT, SLOW_INSTANCE, path
 from stream_paths_archives import create_instance
 
 EXIT_CODE = 3
@@ -70,15 +70,26 @@ def stock_exec_input(draw):
     check_reader(draw)
 
 
-@path(6, OF_BOTH_SIDES)
-def exec_output(draw):
+def read_file_as_output(draw, set_up, channel, **options):
+    """muster detects lost output only once the client has answered a ping, so a draw is interrupted only after that answer."""
     draw.use_file(draw.data)
-    channel = draw.random.choice(["1", "2"])
+    awaits_pong = draw.disturbance in INTERRUPTIONS
+    first = "dd bs=40000 count=1 2>/dev/null; read line <&3;" if awaits_pong else ""
     with draw.transfer():
-        operation, channels = draw.route.exec(f"exec >&{channel}; {copy_command(draw)} <{draw.file}; exit {EXIT_CODE}")
-        output = read_output(channels[channel])
+        operation, channels = draw.route.exec(f"{set_up}; exec 3<&0 <{draw.file}; {first} {copy_command(draw)}; exit {EXIT_CODE}", **options)
+        output = b""
+        if awaits_pong:
+            output = answer_first_ping(channels[channel])
+            channels["0"].sock.sendall(frame(BINARY, b"\n"))
+        output += read_output(channels[channel])
         check_exit_code(draw, operation)
         draw.compare(output)
+
+
+@path(6, OF_BOTH_SIDES)
+def exec_output(draw):
+    channel = draw.random.choice(["1", "2"])
+    read_file_as_output(draw, f"exec >&{channel}", channel)
 
 
 @path(2, (SLOW_CLIENT, CLIENT_PAUSE))
@@ -98,12 +109,7 @@ def stock_exec_output(draw):
 
 @path(2, OF_BOTH_SIDES)
 def terminal_output(draw):
-    draw.use_file(draw.data)
-    with draw.transfer():
-        operation, channels = draw.route.exec(f"stty raw; {copy_command(draw)} <{draw.file}; exit {EXIT_CODE}", interactive=True)
-        output = read_output(channels["0"])
-        check_exit_code(draw, operation)
-        draw.compare(output)
+    read_file_as_output(draw, "stty raw -echo", "0", interactive=True)
 
 
 @path(3, OF_CLIENT)

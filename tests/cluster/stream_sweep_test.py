@@ -117,7 +117,7 @@ class Sweep(unittest.TestCase):
             errors |= run_with_kill(rig, group)
         print(summary_of(errors), flush=True)
         self.assertTrue(errors, "MUSTER_ONLY matches no draw")
-        self.assertFalse(any(errors.values()), "\n" + "\n".join(filter(None, errors.values())))
+        self.assertEqual([draw.number for draw, error in errors.items() if error], [], "these draws are wrong; their errors are printed above")
         wait_for(lambda: not [name for name in os.listdir(rig.root + "/root") if name.startswith(".muster-upload")])
 
 

@@ -89,7 +89,7 @@ class Tap:
             events = {up.source: 0, down.source: 0}
             for flow, opposite in ((up, down), (down, up)):
                 if flow.is_open and not flow.pending:
-                    self.read(flow)
+                    self.read(flow, opposite)
                 if flow.pending and not self.is_cut:
                     flow.write(opposite)
                 if not flow.is_open and flow.was_source_reset:
@@ -103,12 +103,17 @@ class Tap:
             poller.poll(1000 * CHECK_INTERVAL_S if any(events.values()) else 0)
         return not self.is_cut
 
-    def read(self, flow):
+    def read(self, flow, opposite):
         flow.read(self.slow_part_bytes or 1 << 17)
         if flow.pending and self.slow_part_bytes:
             time.sleep(0.002)
         if flow.count >= self.midway_bytes and self.pending_calls:
-            self.pending_calls.pop()()
+            if opposite.is_open and not opposite.pending:  # what the peer has already answered still arrives
+                opposite.read(1 << 17)
+            if opposite.pending:
+                opposite.write(flow)
+            with contextlib.suppress(IndexError):  # another connection was first
+                self.pending_calls.pop()()
 
     def cut(self):
         """Resets all connections. A unix socket, which has no reset, is closed."""

@@ -7,7 +7,7 @@ import struct
 import unittest
 
 from loopback import WebSocket, wait_for
-from stream_clients import BINARY, PING, PONG, TEXT, Route, checksum, frame, output_parts, read_output
+from stream_clients import BINARY, TEXT, Route, answer_first_ping, checksum, frame, output_parts, read_output
 from stream_rig import StreamRig
 
 
@@ -23,12 +23,6 @@ def host_pid_of(text):
             if file.read().startswith("sh\0-c\0" + text) and status_field(status_field(pid, "PPid"), "Name") == "muster-box":
                 return int(pid)
     return None
-
-
-def answer_first_ping(connection):
-    while (message := connection.read_any()) != (PING, b"output begun"):
-        pass
-    connection.sock.sendall(frame(PONG, message[1]))
 
 
 class WithRig(unittest.TestCase):
@@ -101,6 +95,23 @@ class Streams(WithRig):
         self.rig.kill_and_restart(self.owner)
         wait_for(lambda: not self.rig.runs("took-half"))
         self.assertFalse(self.rig.exists("/root/took-half"))
+
+    def test_input_that_begins_after_the_kill_does_not_end_for_a_surviving_child(self):
+        operation, channels = self.exec(": orphaning; setsid sh -c 'echo ready; cat; touch /root/orphan-saw-the-end'; true")
+        channels["1"].read()
+        command = host_pid_of(": orphaning")
+        channels["control"].close()
+        wait_for(lambda: not os.path.exists(f"/proc/{command}"))
+        channels["0"].sock.sendall(frame(BINARY, b"half"))
+        self.assertEqual(self.rig.result_of(operation), 137)
+        wait_for(lambda: not self.rig.runs("orphan-saw-the-end"))
+        self.assertFalse(self.rig.exists("/root/orphan-saw-the-end"))
+
+    def test_lost_output_fails_the_operation_whatever_code_the_command_chooses(self):
+        operation, channels = self.exec("yes; exit 1")
+        channels["1"].read()
+        channels["1"].close()
+        self.assertIn("output of the command is incomplete", str(self.rig.result_of(operation)))
 
     def test_command_whose_input_is_complete_survives_the_owner(self):
         _, channels = self.exec("cat >/root/whole; echo read; until [ -e /root/go-on ]; do sleep 0.1; done; touch /root/survived")

@@ -70,7 +70,9 @@ stream_end exec_output::end() const {
   // A client that ignores pings may reset its connection after it has read everything.
   if (has_first_pong_ && socket_->end().value_or(stream_end::complete) != stream_end::complete)
     return stream_end::broken;
-  return has_lost_bytes_ ? stream_end::abandoned : stream_end::complete;
+  // A client that answers pings has not read everything if it leaves without the last answer.
+  const bool has_left_early = has_first_pong_ && socket_->end();
+  return has_lost_bytes_ || has_left_early ? stream_end::abandoned : stream_end::complete;
 }
 
 }  // namespace muster::workflows

@@ -1,5 +1,6 @@
 #include "actors/workflows/sessions/exec_session.hpp"
 
+#include "actors/host/process/pipe_readers.hpp"
 #include "actors/node/secrets.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
@@ -34,6 +35,9 @@ unsigned number_of(const std::string& text) {
   std::from_chars(text.data(), text.data() + text.size(), n);
   return n;
 }
+
+/// Such an exit code already tells that the output of a command may be incomplete.
+bool is_code_of_signal(int code) { return code > 128; }
 
 /// How long a client may leave the output of an ended command unread.
 std::chrono::seconds output_pause_max() {
@@ -199,17 +203,30 @@ void exec_session::look_after_hung_up(instances::exec_process& p) {
   }
 }
 
-/// If the command has succeeded before the kill reached it, its exit code does not show that the
+/// If the command has exited before the kill reached it, its exit code does not show that the
 /// client has left. Its output must then be delivered like that of any other command.
 void exec_session::note_exit(const instances::exec_process& p) {
   has_exited_ = true;
   last_progress_at_ = std::chrono::steady_clock::now();
   siginfo_t ended{};
-  const bool has_succeeded =
+  const bool has_own_code =
       ::waitid(P_PID, static_cast<id_t>(p.helper), &ended, WEXITED | WNOWAIT | WNOHANG) == 0 &&
-      ended.si_code == CLD_EXITED && ended.si_status == 0;
+      ended.si_code == CLD_EXITED && !is_code_of_signal(ended.si_status);
   const std::lock_guard guard(lock_);
-  if (has_succeeded && !is_broken_) hung_up_at_.reset();
+  if (has_own_code && !is_broken_) hung_up_at_.reset();
+}
+
+/// The first input can arrive after the client has left and the command has ended, because it has
+/// its own connection. A surviving child must not take that input for an empty or complete one.
+void exec_session::kill_readers_of_broken_input(const instances::exec_process& p) {
+  if (pollfd unread{p.in, 0, 0}; p.input_guard < 0 || ::poll(&unread, 1, 0) != 0) return;
+  std::unique_lock guard(lock_);
+  if (!is_hung_up_) return;
+  changed_.wait_for(guard, unannounced_end_delay,
+                    [&] { return has_received_input_ || sockets_["0"]->end().has_value(); });
+  if (!has_received_input_ && !is_broken_) return;
+  guard.unlock();
+  host::kill_pipe_readers(p.in);
 }
 
 bool exec_session::has_paused_too_long() {
@@ -284,10 +301,10 @@ status exec_session::check_streams(int code) const {
     return fail(errc::timed_out,
                 "The output of the command may be incomplete, because its client has reached the "
                 "limit of 30 minutes for a pause in reading: redirect the output to a file");
-  if (hung_up_at_ && code != 0) return ok();  // the exit code shows that the command was killed
+  if (hung_up_at_) return ok();  // the exit code shows that the command was killed
   for (const auto& output : {stdout_, stderr_}) {
     const auto end = output ? output->end() : stream_end::complete;
-    if (end == stream_end::broken || (end == stream_end::abandoned && code == 0))
+    if (end == stream_end::broken || (end == stream_end::abandoned && !is_code_of_signal(code)))
       return fail(errc::refused,
                   "The output of the command is incomplete, because the connection to its client "
                   "ended early: do not use that output");
@@ -330,6 +347,7 @@ result<int> exec_session::run(const instances::instance_drivers& drivers,
     running_ = nullptr;
   }
   const int code = host::wait_for_end(p->helper);
+  kill_readers_of_broken_input(*p);
   p->close_all();
   if (late_.has_reached_limit()) (stderr_ ? stderr_ : stdout_)->send(late_output::limit_notice);
   close_all();

@@ -49,6 +49,7 @@ private:
   void hear_close(const std::string& channel_name, const websocket& socket);
   void look_after_hung_up(instances::exec_process& p);
   void note_exit(const instances::exec_process& p);
+  void kill_readers_of_broken_input(const instances::exec_process& p);
   bool has_paused_too_long();
   void take_input(std::string_view data);
   void end_input();

@@ -27,8 +27,8 @@ set(core_of_undelete Undelete.test_instances_and_volumes_are_undeleted_with_snap
 set(core_of_volumes Volumes.test_copies_are_whole_wherever_they_go Volumes.test_a_backup_becomes_a_volume_again)
 
 # Features that only CI covers, most of them with one case.
-set(ci bgp certificate fencing history host_devices images large_cluster live_devices memory_pools overlay_network peering promotion remake
-  split_images travel uplinks web_images)
+set(ci backup_transfers bgp certificate fencing history host_devices images large_cluster live_devices memory_pools overlay_network peering
+  promotion remake split_images travel uplinks web_images)
 set(core_of_bgp Bgp.test_bridge_is_announced_with_the_next_hop_of_each_member)
 set(core_of_certificate Certificate.test_it_is_replaced_and_tokens_stay)
 set(core_of_fencing Fencing.test_a_fencing_that_happened_while_musterd_was_down_is_reported_after_its_restart)

@@ -1,0 +1,60 @@
+"""Downloads of backups through another member, and imports of backups that exceed the limits of images."""
+import gzip
+import io
+import os
+import random
+import tarfile
+import unittest
+
+from holding import Holding, state
+
+
+class BackupTransfers(Holding):
+    count = 2
+
+    def backup_with(self, content):
+        root = f"/proc/{self.launch('c')}/root"
+        with open(f"{root}/data", "wb") as file:
+            file.write(content)
+        self.client().done("POST", "/1.0/instances/c/backups", {"name": "b", "compression_algorithm": "none"})
+        return self.client().get("/1.0/instances/c/backups/b/export").body
+
+    def import_and_start(self, backup):
+        self.client().done("POST", "/1.0/instances", backup, 300, {"Content-Type": "application/octet-stream", "X-Incus-name": "copy"})
+        self.assertIsNone(self.change("copy", "start"))
+        return f"/proc/{state(self.client(), 'copy')['pid']}/root/data"
+
+    def test_another_member_relays_the_length_and_ranges(self):
+        backup, path = self.backup_with(random.randbytes(9_000_000)), "/1.0/instances/c/backups/b/export"
+        whole = self.client(1).get(path)
+        self.assertEqual((whole.status, whole.headers["Content-Length"], whole.body == backup), (200, str(len(backup)), True))
+        rest = self.client(1).get(path, headers={"Range": "bytes=5000000-"})
+        self.assertEqual((rest.status, rest.body == backup[5_000_000:]), (206, True))
+        self.assertEqual(rest.headers["Content-Range"], f"bytes 5000000-{len(backup) - 1}/{len(backup)}")
+        self.assertEqual(self.client(1).get(path, headers={"Range": "bytes=99000000-"}).status, 416)
+
+    def test_written_zeros_become_holes_wherever_they_lie(self):
+        content = b"".join(bytes(zeros) + random.randbytes(5000) for zeros in (3_000_001, 4095, 4097, 262_144, 9_000_000)) + bytes(2_000_003)
+        path = self.import_and_start(self.backup_with(content))
+        with open(path, "rb") as file:
+            self.assertTrue(file.read() == content)
+        self.assertLess(os.stat(path).st_blocks * 512, 200_000)
+
+    def test_backup_with_more_than_a_million_entries_is_imported(self):
+        backup = self.backup_with(b"kept")
+        with tarfile.open(fileobj=io.BytesIO(backup)) as archive:
+            archive.getmembers()
+            end = archive.offset
+        ignored_entries = gzip.compress(tarfile.TarInfo("backup/ignored").tobuf() * 10_000)
+        with open(self.import_and_start(gzip.compress(backup[:end]) + ignored_entries * 101 + gzip.compress(bytes(1024))), "rb") as file:
+            self.assertEqual(file.read(), b"kept")
+
+    def test_truncated_backup_is_refused(self):
+        backup = self.backup_with(random.randbytes(9_000_000))
+        with self.assertRaisesRegex(AssertionError, "(?i)truncated"):
+            self.import_and_start(backup[:len(backup) - 4_000_000])
+        self.assertEqual(self.client().get("/1.0/instances/copy").status, 404)
+
+
+if __name__ == "__main__":
+    unittest.main()

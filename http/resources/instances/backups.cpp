@@ -10,6 +10,7 @@
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/volumes/stable_copy.hpp"
 #include "http/message/send_file.hpp"
+#include "http/resources/instances/backup_config.hpp"
 #include "http/resources/instances/dependent_volumes.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
@@ -37,40 +38,23 @@ std::string next_backup_name(const state_view& s, const instance& i) {
       return name;
 }
 
-/// What is restored from it: JSON is YAML.
-std::string backup_config_of(const state_view& s, const instance& i, bool with_snapshots) {
-  json_writer w;
-  w.begin_object().key("container").raw(instance_json::whole(s, i, true, std::nullopt));
-  if (with_snapshots) w.key("snapshots").raw(snapshots_json::snapshots_of(s, i));
-  describe_dependent_volumes(w, s, i, with_snapshots);
-  w.key("profiles").begin_array();
-  const auto home = home_of(s, i.head.project, "profiles");
-  for (const auto& name : i.profiles)
-    if (const auto p = s.by_name<profile>(home, name))
-      w.begin_object()
-          .field("name", p->name)
-          .field("description", p->description)
-          .field("config", p->config)
-          .field("devices", p->devices)
-          .end_object();
-  return w.end_array().end_object().take();
-}
-
-std::shared_ptr<instances::backup_request> backup_wish_of(const state_view& s, const instance& i,
-                                                          const backup& made) {
-  auto wish = std::make_shared<instances::backup_request>();
+result<instances::backup_request> backup_request_for(const state_view& s, const instance& i,
+                                                     const backup& made) {
+  instances::backup_request files;
   std::vector<std::string> names;
   if (!made.instance_only)
     for (const auto& one : s.all<instance_snapshot>(within(i))) {
       names.push_back(one.name);
-      wish->snapshots.emplace_back(one.name, instances::snapshot_tree(one));
+      files.snapshots.emplace_back(one.name, instances::snapshot_tree(one));
     }
   const auto pool = root_pool_of(expand(s, i).devices);
   const auto row = s.by_name<storage_pool>({}, pool);
-  wish->config = backup_config_of(s, i, !made.instance_only);
-  wish->index =
-      backup_index({i.name, row ? row->driver : "dir", pool, i.type, names}, wish->config);
-  return wish;
+  auto config = backup_config_of(s, i, !made.instance_only);
+  if (!config) return config.error();
+  files.config = *std::move(config);
+  files.index =
+      backup_index({i.name, row ? row->driver : "dir", pool, i.type, names}, files.config);
+  return files;
 }
 
 /// Packs the instance with stable copies of its dependent volumes.
@@ -97,7 +81,9 @@ status pack_instance(api& a, const request& r, const instance& i, instances::bac
 response begin_backup(api& a, const request& r, const state_view& s, const instance& i,
                       const backup& made, const std::string& compression,
                       const std::optional<s3_target>& target) {
-  auto files = *backup_wish_of(s, i, made);
+  auto planned = backup_request_for(s, i, made);
+  if (!planned) return error(planned.error());
+  auto files = *std::move(planned);
   files.compression = compression;
   const auto dependents = plan_dependent_backups(a, s, i, !made.instance_only);
   const auto produce = [=, &a](const part_sink& take) {

@@ -5,6 +5,7 @@
 
 #include <filesystem>
 #include <optional>
+#include <utility>
 
 namespace muster::storage {
 
@@ -51,6 +52,23 @@ std::string json_of(const YAML::Node& node) {
   return "{" + all + "}";
 }
 
+/// Moves the keys that muster has hidden from Incus back into an instance's or snapshot's `config`.
+void restore_own_keys(YAML::Node record) {
+  if (!record.IsMap() || !std::as_const(record)["muster_config"]) return;
+  if (const auto own = std::as_const(record)["muster_config"]; own.IsMap())
+    for (const auto& key : own) record["config"][key.first.Scalar()] = key.second;
+  record.remove("muster_config");
+}
+
+std::string json_of_index(const YAML::Node& index) {
+  if (const auto config = index["config"]; config && config.IsMap()) {
+    if (config["container"]) restore_own_keys(config["container"]);
+    if (const auto snapshots = config["snapshots"]; snapshots && snapshots.IsSequence())
+      for (const auto& snapshot : snapshots) restore_own_keys(snapshot);
+  }
+  return json_of(index);
+}
+
 }  // namespace
 
 result<std::string> read_backup_index(const std::string& path) try {
@@ -70,7 +88,7 @@ result<std::string> read_backup_index(const std::string& path) try {
     if (!content) return content.error();
     auto read = load_modest_yaml(*content);
     if (has_config) (*index)["config"] = read;
-    if (has_config || read["config"]) return json_of(has_config ? *index : read);
+    if (has_config || read["config"]) return json_of_index(has_config ? *index : read);
     index = read;
   }
 } catch (const YAML::Exception& e) {
@@ -94,6 +112,7 @@ result<std::map<std::string, std::string>> read_backup_templates(const std::stri
     if (archive_entry_filetype(*e) != AE_IFREG ||
         (name != "container/metadata.yaml" && !name.starts_with("container/templates/")))
       continue;
+    if (archive_entry_size(*e) > static_cast<la_int64_t>(bytes_max)) break;
     auto content = t->content(*e, bytes_max);
     if (!content) return content.error();
     bytes += name.size() + content->size();

@@ -47,6 +47,14 @@ class OciImages(unittest.TestCase):
     def pull(self, server: str, name: str, **more: object) -> None:
         self.c[0].unix(60).done("POST", "/1.0/images", {"source": {"type": "image", "protocol": "oci", "server": server, "alias": name}, **more})
 
+    def test_home_of_the_image_wins_against_the_entry_in_passwd(self) -> None:
+        for name, user, variables, home in (("named", "www", ["HOME=/data"], "/data"), ("numbered", "1001", ["HOME=/data"], "/data"),
+                                            ("homeless", "www", [], "/home/www")):
+            self.registry.make(name, [], f"--config.user={user}", *(f"--config.env={one}" for one in variables),
+                               *command('echo "HOME=$HOME."' + KEEP_RUNNING))
+            self.launch(name, name)
+            self.assertIn(f"HOME={home}.", wait_for(lambda name=name: self.log_of(name)))
+
     def test_image_settings_are_overridden_by_profiles_and_instance_keys(self) -> None:
         self.registry.make("layer", [], "--config.user=www", "--config.env=V=image", "--config.env=EMPTY=",
                            *command('echo "$(id -u) $V ${EMPTY-unset}."' + KEEP_RUNNING))

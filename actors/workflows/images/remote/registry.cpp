@@ -395,6 +395,7 @@ private:
   [[nodiscard]] std::string metadata_of(const std::string& config) const {
     const auto architecture = incus_architecture(json_at(config, "architecture").value_or(""));
     auto properties = health_check_in(config);
+    properties.merge(home_directory_in(config));
     // With the name in the metadata, each tag becomes a separate image that is updated separately.
     properties["oci.name"] = asked_as_;
     json_writer w;

@@ -62,6 +62,17 @@ result<string_map> properties_in_runtime_config(const std::string& json) {
   return said;
 }
 
+string_map home_directory_in(const std::string& json) {
+  constexpr std::string_view prefix = "HOME=";
+  const auto all = json_object::parse(json);
+  if (!all) return {};
+  string_map home;
+  for (const auto& variable : all->object("config").list("Env").value_or(config_strings{}))
+    if (variable.starts_with(prefix) && variable.size() > prefix.size())
+      home["environment.HOME"] = variable.substr(prefix.size());
+  return home;
+}
+
 string_map health_check_in(const std::string& json) {
   const auto all = json_object::parse(json);
   if (!all) return {};

@@ -9,5 +9,8 @@ namespace muster::workflows {
 result<string_map> properties_in_runtime_config(const std::string& json);
 /// Converts the Docker health check in an image's own configuration to image properties.
 string_map health_check_in(const std::string& json);
+/// Returns the property for the HOME variable of an OCI image configuration, if the image sets that
+/// variable. In config.json, umoci replaces the value by the user's entry in /etc/passwd.
+string_map home_directory_in(const std::string& json);
 
 }  // namespace muster::workflows

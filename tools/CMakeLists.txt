@@ -28,7 +28,7 @@ endif()
 muster_library(muster_adopt
   SOURCES adopt/api_server.cpp adopt/import_plan.cpp adopt/disks.cpp adopt/archives.cpp adopt/vma.cpp adopt/proxmox.cpp adopt/servers.cpp
           adopt/attributes.cpp adopt/disk_checks.cpp adopt/file_types.cpp adopt/vm_import.cpp adopt/origins.cpp adopt/ovf.cpp adopt/vmware.cpp
-          adopt/source_hardware.cpp
+          adopt/source_hardware.cpp adopt/export_profiles.cpp
   LINKS muster_http)
 add_subdirectory(doctor)
 file(GLOB commands CONFIGURE_DEPENDS commands/*.cpp)  # a file each, see commands.hpp

@@ -1,9 +1,9 @@
 #include "tools/adopt/archives.hpp"
 
-#include "schemas/basic/text_rules.hpp"
 #include "storage/images/parts/backup_index.hpp"
 #include "storage/images/tarball.hpp"
 #include "tools/adopt/attributes.hpp"
+#include "tools/adopt/export_profiles.hpp"
 
 #include <archive.h>
 #include <archive_entry.h>
@@ -155,18 +155,8 @@ status adopt_export(const adopt_context& with) {
         errc::bad_request,
         "The file is not the export of an instance. For a volume, use incus storage volume import");
   auto one = read_import_plan(shown, shown.text("type", "container"));
-  // If a profile does not exist in this cluster, its settings are copied into the instance.
-  for (const auto& p :
-       index->object("config").objects("profiles").value_or(std::vector<json_object>{})) {
-    const auto from = read_import_plan(p, "");
-    if (with.local_server.show("/1.0/profiles/" + text_rules::percent_encode(from.name) +
-                               in_project(with.project)))
-      continue;
-    std::erase(one.profiles, from.name);
-    const auto all = shown.map("expanded_config").value_or(from.config);
-    for (const auto& [key, value] : from.config) one.config.try_emplace(key, value_in(all, key));
-    one.devices.insert(from.devices.begin(), from.devices.end());
-  }
+  inherit_from_profiles(
+      with, index->object("config").objects("profiles").value_or(std::vector<json_object>{}), one);
   prepare_standalone(with, one);
   if (const auto read = survey_tarball(with.what, one.left_out); !read) return read.error();
   print(one);

@@ -142,6 +142,7 @@ status check_keys_of_kind(const string_map& config, bool of_machine) {
                                      "nvidia.",
                                      "raw.idmap",
                                      "raw.lxc",
+                                     "rootfs.",
                                      "security.guestapi.images",
                                      "security.idmap.",
                                      "security.bpffs.",

@@ -457,6 +457,10 @@ constexpr config_key instance_table[] = {
      "JSON list of QMP commands that run just before the guest starts"},
     {"raw.qemu.scriptlet", values::any, start, secret, guarded, "Starlark hook for VM starts"},
     {"raw.", values::any, refused, secret, guarded, "Raw configuration for the instance's runtime"},
+    {"rootfs.full_copy", values::flag, acts, harmless, allowed,
+     "Whether a container gets its own copy of all files of its image when it is created or "
+     "rebuilt",
+     "false"},
     {"security.agent.metrics", values::flag, acts, harmless, allowed,
      "Whether the state of a virtual machine is requested from its agent", "true"},
     {"security.bpffs.delegate_attachs", values::any, start, harmless, guarded,

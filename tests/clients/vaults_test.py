@@ -36,6 +36,20 @@ class Vaults(unittest.TestCase):
         self.addCleanup(self.c.vault, "delete", name)
         return place
 
+    def test_full_copy_of_the_image_is_restored_with_its_hard_links(self) -> None:
+        c = self.c
+        self.incus("launch", "tiny", "full", "-c", "rootfs.full_copy=true", given="")
+        c.inside("full", "ln /etc/group /root/group; rm /bin/vi")
+        self.create("fulls", "full")
+        c.vault("run", "fulls")
+        self.incus("delete", "-f", "full")
+        c.vault("restore", "fulls", "full")
+        self.addCleanup(self.incus, "delete", "-f", "full")
+        self.incus.run("start", "full")
+        # A mv that had to copy the directory would change its inode number.
+        self.assertEqual(c.inside("full", "echo new >/etc/group; cat /root/group; ! test -e /bin/vi && before=$(stat -c %i /etc/init.d) && "
+                                          "mv /etc/init.d /etc/moved && test $before = $(stat -c %i /etc/moved)"), "new\n")
+
     def test_generated_name_of_a_restored_volume_is_unused_on_all_members(self) -> None:
         c = self.c
         c.fill("twin", "n2")

@@ -6,6 +6,7 @@
 #include "actors/instances/drivers/image_volumes.hpp"
 #include "actors/instances/drivers/settling.hpp"
 #include "schemas/applications.hpp"
+#include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/folder_modes.hpp"
@@ -226,9 +227,10 @@ status directory_store::create(const container& c) {
     return kept;
   if (who->how == layout::copy) return run_long(c, box::create_root{c});
   std::filesystem::create_directory(directory + "/rootfs", ignored);  // what is mounted there later
-  if (!c.tree.empty() ||
-      (!storage::shared_pool_at(directory) && storage::root_volume_keys(c.config).empty()))
-    return ok();
+  const bool is_needed_now = storage::shared_pool_at(directory) ||
+                             !storage::root_volume_keys(c.config).empty() ||
+                             units::is_true(value_in(c.config, "rootfs.full_copy"));
+  if (!c.tree.empty() || !is_needed_now) return ok();
   auto first = c;  // other pools create the upper layer at its first use
   first.tree = tree_name(c, who->how);
   return run_long(c, box::renew_root{first, {}, {}});

@@ -41,7 +41,8 @@ bool was_free(std::string_view key, std::uint32_t level) {
 
 /// Returns whether every restricted project may set this key of an instance or profile.
 bool is_free(std::string_view key, std::uint32_t level) {
-  const auto* row = level >= levels::sixth ? find_key(instance_key_table(), key) : nullptr;
+  const auto known_from = key == "rootfs.full_copy" ? levels::seventh : levels::sixth;
+  const auto* row = level >= known_from ? find_key(instance_key_table(), key) : nullptr;
   return row ? row->in_restricted_projects == tenant_access::allowed : was_free(key, level);
 }
 

@@ -142,10 +142,12 @@ status check_all_devices(const state_view& s, const instance* before, const inst
 }
 
 status check_changed_keys(const state_view& s, const string_map& config) {
-  const auto good = check_instance_config(config);
-  return !good || s.only<cluster>().value_or(cluster{}).level >= levels::sixth
-             ? good
-             : check_known_to_earlier_releases(config);
+  if (auto good = check_instance_config(config); !good) return good;
+  const auto level = s.only<cluster>().value_or(cluster{}).level;
+  if (level < levels::seventh && !value_in(config, "rootfs.full_copy").empty())
+    return fail(errc::unavailable,
+                "Members of an earlier version would ignore rootfs.full_copy: upgrade them first");
+  return level >= levels::sixth ? ok() : check_known_to_earlier_releases(config);
 }
 
 }  // namespace

@@ -1,17 +1,21 @@
 #include "tools/box/files/root.hpp"
 
 #include "actors/host/limits/disk_size.hpp"
+#include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/folder_modes.hpp"
 #include "storage/driver_pools/driver_keys.hpp"
 #include "storage/driver_volumes/anchors.hpp"
 #include "storage/identity.hpp"
+#include "storage/instances/arrivals.hpp"
 #include "tools/box/files/copy_tree.hpp"
+#include "tools/box/files/pack.hpp"
 
 #include <cstring>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 namespace muster::instances {
@@ -59,6 +63,42 @@ status copy_image(const container& c, const std::string& name, const std::functi
   storage::rename_tree(unfinished, place, failed);
   if (failed) return fail(errc::refused, "cannot create " + place + ": " + failed.message());
   return storage::sync_directory(directory);
+}
+
+/// Marks the top directories of an upper layer as opaque, so that overlayfs ignores the image
+/// below.
+status hide_image_directories(const std::string& upper) {
+  std::error_code failed;
+  for (const auto& entry : std::filesystem::directory_iterator(upper, failed))
+    if (std::filesystem::is_directory(entry.symlink_status(failed)) &&
+        ::lsetxattr(entry.path().c_str(), "trusted.overlay.opaque", "y", 1, 0) != 0)
+      return fail(errc::refused, "Failed to mark " + entry.path().string() + " as opaque: " +
+                                     std::strerror(errno) + ". Unset rootfs.full_copy");
+  return failed ? fail(errc::refused, "Failed to list " + upper + ": " + failed.message()) : ok();
+}
+
+/// Creates an upper layer that holds a copy of every file of the image. A program in the container
+/// could produce the same layer, so everything that stores or transfers upper layers keeps it.
+status copy_image_to_upper(const container& c, const std::function<void()>& tell) {
+  if (::geteuid() != 0)
+    return fail(errc::refused, "rootfs.full_copy needs a server that runs as root: unset the key");
+  const auto ids = begin_alone(c);
+  if (!ids) return ids.error();
+  const auto directory = container_directory(c.data_dir, c.id);
+  const auto unfinished = directory + "/" + arrived_name + ".new";
+  const auto unshifted = directory + "/lower";
+  const storage::write_error_watch disk(directory);
+  std::error_code failed;
+  storage::remove_tree(unfinished, failed);
+  if (auto begun = begin_staging(unfinished, ids->base); !begun) return begun;
+  if (::mkdir(unshifted.c_str(), 0755) != 0 && errno != EEXIST) return creation_failure(unshifted);
+  if (auto bound = bind_unshifted(unfinished, unshifted, *ids); !bound) return bound;
+  auto done = copy_tree(lower_of(c), unshifted + "/rootfs", tell);
+  ::umount2(unshifted.c_str(), MNT_DETACH);
+  if (done) done = hide_image_directories(unfinished + "/rootfs");
+  if (done) done = storage::write_error_watch(unfinished).sync();
+  if (done) done = settle_root(unfinished, directory + "/" + c.tree);
+  return done ? disk.sync() : done;
 }
 
 }  // namespace
@@ -123,6 +163,9 @@ status copy_files(const container& c, const std::function<void()>& tell) {
 status begin_tree(const container& c, layout how, const std::function<void()>& tell) {
   if (how == layout::copy) return copy_image(c, c.tree, tell);
   const auto directory = container_directory(c.data_dir, c.id);
+  if (units::is_true(value_in(c.config, "rootfs.full_copy")) &&
+      ::access((directory + "/" + c.tree).c_str(), F_OK) != 0)
+    return copy_image_to_upper(c, tell);
   if (auto begun = begin_upper(c, directory + "/" + c.tree); !begun) return begun;
   return storage::sync_directory(directory);
 }

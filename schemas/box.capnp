@@ -27,7 +27,8 @@ struct Instance { dataDir @0 :Text; id @1 :UInt64; cluster @2 :Text; uuid @3 :Te
   isMachine @21 :Bool; drives @22 :List(Records.Device); bootPriorities @23 :List(Records.Pair); hostDevices @24 :List(Records.Device);
   nicModels @25 :List(Records.Pair); tpm @26 :Text; generationId @27 :Text; cpuModel @28 :Text; isCpuModelConfigured @29 :Bool;
   hasOldMembers @30 :Bool; }
-struct RsyncOptions { firstId @0 :UInt32; withAttributes @1 :Bool; withDeletions @2 :Bool; isCompressed @3 :Bool; isSeeded @4 :Bool; }
+struct RsyncOptions { firstId @0 :UInt32; withAttributes @1 :Bool; withDeletions @2 :Bool; isCompressed @3 :Bool; isSeeded @4 :Bool;
+  withHardLinks @5 :Bool; }
 
 struct OnInstance { target @0 :Instance; }
 struct Stop { target @0 :Instance; force @1 :Bool; timeoutS @2 :UInt32; }

@@ -38,7 +38,8 @@ MUSTER_STRUCT(instances::container, (data_dir, DataDir), (id, Id), (cluster, Clu
               (generation_id, GenerationId), (cpu_model, CpuModel),
               (is_cpu_model_configured, IsCpuModelConfigured), (has_old_members, HasOldMembers))
 MUSTER_STRUCT(box::rsync_options, (first_id, FirstId), (with_attributes, WithAttributes),
-              (with_deletions, WithDeletions), (is_compressed, IsCompressed), (is_seeded, IsSeeded))
+              (with_deletions, WithDeletions), (is_compressed, IsCompressed), (is_seeded, IsSeeded),
+              (with_hard_links, WithHardLinks))
 
 MUSTER_ALTERNATIVE(box::start, Start, (target, Target))
 MUSTER_ALTERNATIVE(box::stop, Stop, (target, Target), (force, Force), (timeout_s, TimeoutS))

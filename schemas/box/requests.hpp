@@ -17,6 +17,7 @@ struct rsync_options {
   bool with_deletions = false;
   bool is_compressed = false;
   bool is_seeded = false;  ///< the receiver starts from a copy of other files
+  bool with_hard_links = false;
 };
 
 /// The exit code of `probe_overlay` on a file system without overlays.

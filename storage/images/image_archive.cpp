@@ -3,6 +3,7 @@
 #include "storage/disk/write_all.hpp"
 #include "storage/images/harmless_devices.hpp"
 #include "storage/images/image_files.hpp"
+#include "storage/images/left_out.hpp"
 #include "storage/images/parts/deferred_acls.hpp"
 #include "storage/images/parts/modest_yaml.hpp"
 #include "storage/images/parts/unpacked_file.hpp"
@@ -76,6 +77,8 @@ struct part {
   bool keeps_layers = false;
   bool is_disk = false;  ///< no tarball
   bool is_backup = false;
+  left_out_report* left_out = nullptr;
+  bool may_create_devices = false;
 };
 
 constexpr std::string_view disk_mark = "QFI\xfb";
@@ -131,8 +134,10 @@ result<bool> is_wanted(const part& of, archive_entry* e) {
   // Devices come from the container's own /dev. The one without a number is none: overlayfs notes
   // so that a file was deleted.
   const bool is_deleted = of.keeps_layers && type == AE_IFCHR && archive_entry_rdev(e) == 0;
+  const bool is_visible =
+      of.may_create_devices && name->starts_with("rootfs/") && !name->starts_with("rootfs/dev/");
   const bool is_permitted =
-      of.is_backup && type == AE_IFCHR && is_harmless_device(archive_entry_rdev(e));
+      (of.is_backup || is_visible) && type == AE_IFCHR && is_harmless_device(archive_entry_rdev(e));
   return is_deleted || is_permitted || (type != AE_IFCHR && type != AE_IFBLK);
 }
 
@@ -263,8 +268,19 @@ status copy_disk(const file_part& of, pieces& room_for) {
   return ok();
 }
 
+/// Reports a file of a root file system that is not unpacked, or that has lost attributes.
+/// @param attributes the number of the file's extended attributes in the archive
+status report_losses(const part& of, archive_entry* e, bool is_unpacked, int attributes) {
+  constexpr std::string_view root = "rootfs";
+  const char* name = archive_entry_pathname(e);
+  if (!of.left_out || !name || !std::string_view(name).starts_with("rootfs/")) return ok();
+  if (!is_unpacked) return of.left_out->add("device file", name + root.size());
+  if (archive_entry_xattr_count(e) == attributes) return ok();
+  return of.left_out->add("privileged extended attributes of", name + root.size());
+}
+
 status unpack(const part& of, archive* w, const unpack_budget& budget, pieces& room_for,
-              deferred_acls* acls) {
+              deferred_acls* acls, const shifted_owners& owners) {
   if (of.is_disk) return copy_disk(of.file, room_for);
   auto t = tarball::open(of.file, budget);
   if (!t) return t.error();
@@ -275,8 +291,11 @@ status unpack(const part& of, archive* w, const unpack_budget& budget, pieces& r
     if (!*e) return ok();
     auto wanted = is_wanted(of, *e);
     if (!wanted) return wanted.error();
-    if (!*wanted) continue;
+    const int attributes = archive_entry_xattr_count(*e);
     keep_harmless_attributes(*e, of.keeps_layers);
+    if (auto noted = report_losses(of, *e, *wanted, attributes); !noted) return noted;
+    if (!*wanted) continue;
+    owners.unshift(*e);
     if (auto noted = acls ? acls->add(*e) : ok(); !noted) return noted;
     if (auto room = room_for.spend(entry_bytes); !room) return room;
     const std::string name = archive_entry_pathname(*e);
@@ -291,10 +310,9 @@ status unpack(const part& of, archive* w, const unpack_budget& budget, pieces& r
   }
 }
 
-}  // namespace
-
-status unpack_image(const std::string& path, bool as_root, const unpack_budget& budget,
-                    const std::function<status(std::uint64_t)>& has_room, std::uint64_t root_at) {
+status unpack_parts(const std::string& path, bool as_root, const unpack_budget& budget,
+                    const std::function<status(std::uint64_t)>& has_room, std::uint64_t root_at,
+                    left_out_report* left_out, const shifted_owners& owners) {
   const auto parts = parts_of(path, root_at);
   if (!parts) return parts.error();
   const auto w = begin_unpacking(as_root);
@@ -304,12 +322,27 @@ status unpack_image(const std::string& path, bool as_root, const unpack_budget& 
     p.is_root = p.is_root || budget.is_root;
     p.keeps_layers = budget.keeps_layers;
     p.is_backup = !budget.below.empty();
-    if (auto done = unpack(p, w.get(), budget, room_for, as_root ? &acls : nullptr); !done)
+    p.left_out = left_out;
+    p.may_create_devices = as_root;
+    if (auto done = unpack(p, w.get(), budget, room_for, as_root ? &acls : nullptr, owners); !done)
       return done;
   }
   // This sets the modes of the directories, which would change their ACLs.
   if (archive_write_close(w.get()) < ARCHIVE_WARN) return write_failure(w.get(), "a directory");
   return acls.apply();
+}
+
+}  // namespace
+
+status unpack_image(const std::string& path, bool as_root, const unpack_budget& budget,
+                    const std::function<status(std::uint64_t)>& has_room, std::uint64_t root_at) {
+  return unpack_parts(path, as_root, budget, has_room, root_at, nullptr, {});
+}
+
+status unpack_backup_directory(const std::string& path, bool as_root, const unpack_budget& budget,
+                               const std::function<status(std::uint64_t)>& has_room,
+                               left_out_report& report, const shifted_owners& owners) {
+  return unpack_parts(path, as_root, budget, has_room, 0, &report, owners);
 }
 
 }  // namespace muster::storage

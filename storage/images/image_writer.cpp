@@ -11,8 +11,10 @@
 #include <cstring>
 #include <fcntl.h>
 #include <fts.h>
+#include <linux/limits.h>
 #include <optional>
 #include <sstream>
+#include <sys/xattr.h>
 #include <utility>
 #include <vector>
 
@@ -120,6 +122,24 @@ int by_name(const FTSENT** a, const FTSENT** b) {
   return std::strcmp((*a)->fts_name, (*b)->fts_name);
 }
 
+/// Replaces the ACLs of an entry by the kernel's extended attributes, because Incus unpacks
+/// archives without `tar --acls`, and would drop the ACLs.
+status store_acls_as_attributes(archive_entry* e, const FTSENT& file, const std::string& name) {
+  if (archive_entry_acl_count(e, ARCHIVE_ENTRY_ACL_TYPE_POSIX1E) == 0) return ok();
+  // Unpacking opens a file to set these attributes, which it must not do with a device.
+  if (S_ISCHR(file.fts_statp->st_mode) || S_ISBLK(file.fts_statp->st_mode)) return ok();
+  archive_entry_acl_clear(e);
+  archive_entry_set_mode(e, file.fts_statp->st_mode);  // the group's bits are the ACL's mask again
+  std::vector<char> value(XATTR_SIZE_MAX);
+  for (const char* acl : {"system.posix_acl_access", "system.posix_acl_default"}) {
+    const auto size = ::lgetxattr(file.fts_accpath, acl, value.data(), value.size());
+    if (size < 0 && errno != ENODATA) return not_read(name, std::strerror(errno));
+    if (size > 0)
+      archive_entry_xattr_add_entry(e, acl, value.data(), static_cast<std::size_t>(size));
+  }
+  return ok();
+}
+
 /// One folder on its way into an archive.
 class tree {
 public:
@@ -162,6 +182,7 @@ private:
     if (archive_read_disk_entry_from_file(disk_.get(), e.get(), file.fd, at.fts_statp) <
         ARCHIVE_WARN)
       return not_read(name, archive_error_string(disk_.get()));
+    if (auto stored = store_acls_as_attributes(e.get(), at, name); !stored) return stored;
     return write(e.get(), file.fd, name);
   }
 
@@ -199,10 +220,8 @@ private:
 
 result<std::string> changed_metadata(const std::string& before, const metadata_changes& to) try {
   auto yaml = before.empty() ? YAML::Node(YAML::NodeType::Map) : load_modest_yaml(before);
-  if (before.empty()) {
-    yaml["architecture"] = to.architecture;
-    yaml["creation_date"] = to.made_s;
-  }
+  if (before.empty()) yaml["architecture"] = to.architecture;
+  if (before.empty() || to.replaces_date) yaml["creation_date"] = to.made_s;
   if (to.expires_s != 0) yaml["expiry_date"] = to.expires_s;
   if (to.properties) yaml["properties"] = *to.properties;
   YAML::Emitter out;

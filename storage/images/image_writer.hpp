@@ -18,6 +18,7 @@ struct metadata_changes {
   std::uint64_t made_s = 0;  ///< the same
   std::optional<std::map<std::string, std::string>> properties;
   std::uint64_t expires_s = 0;
+  bool replaces_date = false;  ///< `made_s` also replaces an existing creation date
 };
 /// metadata.yaml of an image made of an instance. @param before of the image it was made of; empty:
 /// there is none. @errors errc::corrupt

@@ -4,13 +4,13 @@ muster_add_test(incus_client COMMAND ${CMAKE_SOURCE_DIR}/tools/get-incus-client 
 muster_add_test(incus_client_7 COMMAND ${CMAKE_SOURCE_DIR}/tools/get-incus-client ${CMAKE_SOURCE_DIR}/build/incus-client-7 trixie-backports
   PROPERTIES FIXTURES_SETUP incus_client)
 
-set(extended refresh rogue_registry tutorial)
+set(extended adopt_profiles refresh rogue_registry tutorial)
 set(ci abroad incusd)
 set(core_of_abroad Abroad.test_it_goes_there_and_back)
 set(core_of_incusd AsIncusd.test_interactive_init_joins_with_member_specific_values_and_again_after_a_reset)
 set(core_of_applications Applications.test_keys_of_the_instance_override_image_settings_and_survive_a_rebuild OnABridge)
 set(core_of_vaults Vaults.test_an_instance_is_restored_with_its_files_and_metadata)
-foreach(name abroad applications command_line console incus incusd journeys projects refresh rogue_registry tutorial vaults)
+foreach(name abroad adopt_profiles applications command_line console incus incusd journeys projects refresh rogue_registry tutorial vaults)
   set(tier cluster)
   set(client incus-client)
   set(properties)
@@ -52,3 +52,9 @@ set(restores python3 -W ignore ${CMAKE_SOURCE_DIR}/tests/support/run_cases.py va
 muster_add_test(clients_vault_restores_test TIER extended NEEDS test_programs COMMAND ${restores} --only Essentials PROPERTIES ${with_client})
 muster_add_test(clients_vault_restores_test_rest TIER long NEEDS test_programs COMMAND ${restores} --except Essentials
   PROPERTIES TIMEOUT 3600 ${with_client})
+
+# Transfers to and from Debian's Incus daemon, which is fetched once into the build directory.
+muster_add_test(incus_server TIER extended COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/guest/incus_server.py ${CMAKE_SOURCE_DIR}/build/incus-server
+  PROPERTIES FIXTURES_SETUP incus_server)
+muster_server_test(clients_real_incus_test real_incus_test TIER extended PROPERTIES COST 100)
+set_tests_properties(clients_real_incus_test PROPERTIES FIXTURES_REQUIRED "incus_client;incus_server")

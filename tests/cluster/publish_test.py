@@ -72,6 +72,15 @@ class Publish(unittest.TestCase):
         self.unix.done("PUT", "/1.0/instances/c1", {"restore": "early"})
         self.unix.done("DELETE", "/1.0/instances/c1/snapshots/early")
 
+    def test_unchanged_container_is_published_again_as_a_new_image(self):
+        """`incus publish --reuse` deletes the earlier image after the new one exists."""
+        fingerprints = {self.publish() for _ in range(3)}
+        self.assertEqual(len(fingerprints), 3)
+        for fingerprint in fingerprints:
+            with tarfile.open(os.path.join(self.cluster[1].dir, "images", fingerprint)) as tar:
+                self.assertEqual(tar.extractfile("rootfs/srv/f").read(), b"kept\n")
+            self.unix.done("DELETE", f"/1.0/images/{fingerprint}")
+
     def test_the_same_tree_gives_the_same_image(self):
         fingerprint = self.publish()
         self.unix.done("DELETE", f"/1.0/images/{fingerprint}")

@@ -182,7 +182,8 @@ class AdoptInputs(unittest.TestCase):
         self.assertEqual(self.cluster.shown("files")["devices"]["root"]["size"], "528MiB")
         self.incus("export", "files", os.path.join(self.cluster.folder, "files.tar"), "--compression", "none")
         with tarfile.open(os.path.join(self.cluster.folder, "files.tar")) as tar:
-            self.assertIn("user:33:rw-", tar.getmember("backup/container/rootfs/srv/shared").pax_headers["SCHILY.acl.access"])
+            stored = tar.getmember("backup/container/rootfs/srv/shared").pax_headers["SCHILY.xattr.system.posix_acl_access"]
+        self.assertIn(struct.pack("<HHI", 2, 6, 33), stored.encode(errors="surrogateescape"))  # user:33:rw-
 
     def test_the_preview_lists_settings_that_the_import_changes_or_omits(self) -> None:
         config = "name: guest\nostype: win10\nscsihw: pvscsi\nscsi0: t:d0,size=1M,ssd=1\nnet0: vmxnet3=02:00:00:00:00:07,bridge=lan\n"

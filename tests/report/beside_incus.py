@@ -1,12 +1,12 @@
 """Runs a Debian container on one muster server and on one Incus server."""
 import os
 import platform
-import re
 import shutil
 from pathlib import Path
 
 import debian
 from hosts import Hosts
+from incus_server import unpack_incus
 from loopback import ROOT, put_image, wait_for
 from report_tables import medians, seconds, table
 
@@ -19,16 +19,6 @@ def create_image(directory):
     (directory / "metadata.yaml").write_text(f"architecture: {platform.machine()}\ncreation_date: 1760000000\n")
     debian.output("tar", "--numeric-owner", "--exclude=rootfs/dev/*", "-C", directory, "-cf", directory / "image.tar", "metadata.yaml", "rootfs")
     shutil.rmtree(directory / "rootfs")
-
-
-def unpack_incus(directory):
-    """Unpacks Debian's Incus with its database libraries, without installing them."""
-    options = debian.newest_packages(directory, "main")
-    needed = debian.output("apt-cache", *options, "depends", "--recurse", "--important", "incus")
-    packages = set(re.findall(r"^(incus|incus-base|libcowsql\d+|libraft\d+)$", needed, re.M))
-    debian.output("env", "-C", directory, "apt-get", *options, "download", *packages)
-    for package in directory.glob("*.deb"):
-        debian.output("dpkg-deb", "--extract", package, directory / "root")
 
 
 def life_cycle(client, pool):

@@ -11,7 +11,11 @@ namespace muster::state {
 namespace {
 
 constexpr std::string_view advisory_warning_types[]{
-    network_not_isolated, too_few_voters, "Image could not be updated",
+    network_not_isolated,
+    too_few_voters,
+    "Image could not be updated",
+    "Import left out templates",
+    "Import or copy left out files",
     "Vault for part of the cluster holds all its secrets"};
 
 /// The types of warnings whose cause lies in the object that the warning is about: in its

@@ -9,6 +9,7 @@
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/instances/moves.hpp"
+#include "actors/workflows/left_out_warnings.hpp"
 #include "actors/workflows/networks/applied_changes.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
@@ -81,6 +82,7 @@ status create_with_files(const context& ctx, const caller& by, instance i,
   fault_point("copy.after_record");
   i.head.id = made->id;
   auto done = ctx.order(by, key_of(i), std::move(how));
+  if (done) done = warn_of_left_out_files(ctx, i);
   if (done && to.id() != i.owner)
     done = move_stopped_instance(ctx, by, i, to, start);
   else if (done && start)

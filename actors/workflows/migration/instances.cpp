@@ -8,6 +8,7 @@
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/instances/remakes.hpp"
+#include "actors/workflows/left_out_warnings.hpp"
 #include "actors/workflows/older_snapshots.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/expanded.hpp"
@@ -173,10 +174,11 @@ status receive_refreshed_files(const context& ctx, const caller& by, const insta
     known.excluded =
         older_missing_snapshots(agreed.snapshots, s->all<instance_snapshot>(within(i)));
   auto received = files_for(next, agreed, way, known);
-  return refresh_instance(
+  const auto refreshed = refresh_instance(
       ctx, by, i, next,
       wanted != wanted_snapshots::none ? std::optional(std::move(received.kept)) : std::nullopt,
       received.files);
+  return refreshed ? warn_of_left_out_files(ctx, i) : refreshed;
 }
 
 /// Sends an instance's files to the other server.

@@ -184,6 +184,7 @@ constexpr unsigned running_instance_marker = 2;
 /// muster's own fields of the header.
 constexpr unsigned vm_field = 1000;
 constexpr unsigned memory_field = 1001;
+constexpr unsigned hard_links_field = 1002;
 
 }  // namespace
 
@@ -191,6 +192,7 @@ std::string encode(const offer& what) {
   message_writer to;
   to.add(1, 0);  // transfer type 0: the files are sent by rsync
   if (what.is_vm) to.add(vm_field, 1).add(memory_field, what.has_memory ? 1 : 0);
+  if (what.with_hard_links) to.add(hard_links_field, 1);
   if (what.runs) to.add(2, running_instance_marker);
   for (const auto& s : what.snapshots) to.add(4, s.name);
   for (const auto& s : what.snapshots) to.add(5, snapshot_text(s));
@@ -202,12 +204,13 @@ std::string encode(const offer& what) {
 
 result<offer> decode_offer(std::string_view message) {
   offer o;
-  o.with_attributes = o.with_deletions = false;
+  o.with_attributes = o.with_deletions = o.with_hard_links = false;
   bool is_good = true;
   bool is_offer = false;
   unsigned first_gid = 0;
   const bool is_whole = each_field(message, [&](const field& f) {
     if (f.id == vm_field) o.is_vm = f.number != 0;
+    if (f.id == hard_links_field) o.with_hard_links = f.number != 0;
     if (f.id == memory_field) o.has_memory = f.number != 0;
     if (f.id == 2) o.runs = f.number == running_instance_marker;
     if (f.id == 3) is_good = read_ids(f.bytes, o.first_id, first_gid) && is_good;

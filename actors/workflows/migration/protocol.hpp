@@ -23,6 +23,8 @@ struct offer {
   /// field.
   bool is_vm = false;
   bool has_memory = false;  ///< the VM continues from the saved memory among its files
+  /// Whether rsync keeps hard links. Incus and earlier releases neither send nor repeat this field.
+  bool with_hard_links = true;
 };
 std::string encode(const offer& what);
 /// Decodes an offer.

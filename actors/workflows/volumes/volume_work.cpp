@@ -8,6 +8,7 @@
 #include "actors/pools/volumes/shared_volumes.hpp"
 #include "actors/pools/volumes/volume_upkeep.hpp"
 #include "actors/state/volumes.hpp"
+#include "actors/workflows/left_out_warnings.hpp"
 #include "actors/workflows/volumes/stable_copy.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/attached_volumes.hpp"
@@ -16,6 +17,7 @@
 #include "schemas/shared_pools.hpp"
 #include "schemas/witnesses.hpp"
 #include "storage/driver_volumes/volumes.hpp"
+#include "storage/images/left_out.hpp"
 #include "storage/instances/file_server_locks.hpp"
 #include "storage/instances/trash.hpp"
 
@@ -240,6 +242,9 @@ status create_volume_from_files(const context& ctx, const caller& by, const volu
   for (auto& one : to) one.config = v.config;
   auto filled = ctx.drivers().store->check_pool(to[0].pool);
   if (filled) filled = fill(to, cluster_of(*now));
+  std::set<std::string> left_out;
+  for (const auto& one : to)
+    if (filled) filled = storage::take_left_out(one.directory(), left_out);
   if (filled && !v.content.empty()) filled = accept_disks(std::get<volume>(made.value), to);
   if (filled) filled = volumes::attach_new(*now, to);
   fault_point("volume.before_filled");
@@ -257,7 +262,9 @@ status create_volume_from_files(const context& ctx, const caller& by, const volu
   // Discard the replaced files. If that fails, a later cleanup retries.
   if (settled)
     for (const auto& one : replaced) (void)volumes::throw_replaced(one).ok();
-  return settled;
+  return settled ? warn_of_left_out(ctx, files_left_out, old ? key_of(*old) : new_key(v, done),
+                                    left_out)
+                 : settled;
 }
 
 status snapshot_volume(const context& ctx, const caller& by, const volume& v,

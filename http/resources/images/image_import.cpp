@@ -196,15 +196,37 @@ struct publishing {
   }
 };
 
+/// Packs the instance into a new file, `coming->file`.
+status pack_for_publishing(const workflows::context& ctx, const workflows::caller& by,
+                           const row_key& of, const std::shared_ptr<publishing>& coming,
+                           const instances::publish_request& how) {
+  auto begun = storage::image_upload::begin(ctx.server().data_dir());
+  if (!begun) return begun.error();
+  coming->file = *std::move(begun);
+  const auto packed = ctx.order(
+      by, of, instances::orders::publish{std::make_shared<const instances::publish_request>(how)});
+  if (packed) return ok();
+  coming->is_given_up = true;  // a worker that still runs must not write any more
+  if (packed.error().code != errc::unknown_outcome) return packed;
+  return fail(errc::timed_out, "timed out while packing the instance's files");
+}
+
+/// If the project already has an image of the same files, the new image gets the current time as
+/// its creation date, and thus its own fingerprint. The existing image cannot be the result,
+/// because `incus publish --reuse` deletes that image afterwards.
 status publish(const workflows::context& ctx, const workflows::caller& by, const row_key& of,
                workflows::image_request w, const std::shared_ptr<publishing>& coming,
-               const std::shared_ptr<const instances::publish_request>& how,
-               node::operations::handle& h) {
-  const auto packed = ctx.order(by, of, instances::orders::publish{how});
-  coming->is_given_up = true;  // what has not come by now comes no more
-  if (!packed && packed.error().code == errc::unknown_outcome)
-    return fail(errc::timed_out, "timed out while packing the instance's files");
-  if (!packed) return packed;
+               instances::publish_request how, node::operations::handle& h) {
+  constexpr int attempts_max = 4;
+  for (int attempt = 1;; ++attempt) {
+    if (auto packed = pack_for_publishing(ctx, by, of, coming, how); !packed) return packed;
+    if (attempt == attempts_max ||
+        !ctx.server().local_view()->by_name<image>(w.project, coming->file->finish()))
+      break;
+    if (how.metadata.replaces_date) std::this_thread::sleep_for(std::chrono::seconds(1));
+    how.metadata.made_s = wall_ms() / 1000;
+    how.metadata.replaces_date = true;
+  }
   w.made_ms = wall_ms();
   return workflows::add_image(ctx, by, w, *coming->file, h);
 }
@@ -240,10 +262,7 @@ response publish_instance(api& a, const request& r, const json_object& body) {
     return error(400, "Invalid compression algorithm \"" + how->compression + "\"");
   how->metadata = {i->architecture, wall_ms() / 1000, body.map("properties"),
                    wanted->expires_ms / 1000};
-  auto begun = storage::image_upload::begin(a.server().data_dir());
-  if (!begun) return error(begun.error());
   const auto coming = std::make_shared<publishing>();
-  coming->file = *std::move(begun);
   how->take = [coming](std::string_view part) { return coming->take(part); };
   if (format == "split")
     how->begin_root = [coming] {
@@ -256,7 +275,7 @@ response publish_instance(api& a, const request& r, const json_object& body) {
   return a.start_operation(
       std::move(o),
       [&a, by = a.for_whom(r), of = key_of(*i), w = *std::move(wanted), coming,
-       how](node::operations::handle& h) { return publish(a.work(), by, of, w, coming, how, h); },
+       how](node::operations::handle& h) { return publish(a.work(), by, of, w, coming, *how, h); },
       [coming] { coming->is_given_up = true; });
 }
 

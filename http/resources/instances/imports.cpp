@@ -7,6 +7,7 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/instances/remakes.hpp"
+#include "actors/workflows/left_out_warnings.hpp"
 #include "http/resources/instances/creation.hpp"
 #include "http/resources/instances/dependent_volumes.hpp"
 #include "http/resources/instances/instance_json.hpp"
@@ -163,12 +164,18 @@ status add_snapshots(const json_object& config, const instance& i, std::vector<o
 }
 
 /// Stores the backup's metadata and templates in the configuration, because an imported container
-/// has no image. Those that a configuration cannot hold are left out, and do not prevent the
-/// import.
-void add_backup_templates(const std::string& file, instance& i, std::vector<object>& snapshots) {
+/// has no image. Returns descriptions of those that a configuration cannot hold.
+std::set<std::string> add_backup_templates(const std::string& file, instance& i,
+                                           std::vector<object>& snapshots) {
   constexpr std::size_t snapshot_bytes_max = 128U << 10;  // all records share one log entry
+  const auto everything = [](const failure& why) {
+    return std::set{"metadata.yaml and all templates (" + why.detail.substr(0, 200) + ")"};
+  };
   const auto texts = is_machine(i) ? string_map{} : storage::read_backup_templates(file);
-  if (!texts || !instances::metadata_as_json(value_in(*texts, "metadata.yaml"))) return;
+  if (!texts) return everything(texts.error());
+  if (const auto parsed = instances::metadata_as_json(value_in(*texts, "metadata.yaml")); !parsed)
+    return everything(parsed.error());
+  std::set<std::string> left_out;
   string_map keys;
   std::size_t bytes = 0;
   for (const auto& [path, text] : *texts) {
@@ -179,27 +186,42 @@ void add_backup_templates(const std::string& file, instance& i, std::vector<obje
                instances::is_template_name(name)) {
       keys[instances::own_templates_key] = "own";
       keys[instances::own_template_prefix + name] = text;
+    } else {
+      left_out.insert("template " + text_rules::percent_encode(name.substr(0, 60)) +
+                      " (invalid name)");
     }
   }
   auto config = i.config;
   config.insert(keys.begin(), keys.end());
-  if (!text_rules::check_config(config)) return;
+  if (const auto good = text_rules::check_config(config); !good) return everything(good.error());
   i.config = std::move(config);
-  if (bytes * snapshots.size() > snapshot_bytes_max) return;
-  for (auto& one : snapshots)
-    std::get<instance_snapshot>(one).was.config.insert(keys.begin(), keys.end());
+  if (bytes * snapshots.size() > snapshot_bytes_max)
+    left_out.insert(
+        "metadata.yaml and the templates of the snapshots (they exceed 128 KiB in total)");
+  else
+    for (auto& one : snapshots)
+      std::get<instance_snapshot>(one).was.config.insert(keys.begin(), keys.end());
+  return left_out;
+}
+
+status warn_of_templates(const workflows::context& ctx, const instance& imported,
+                         const std::set<std::string>& left_out) {
+  const auto i = ctx.server().local_view()->by_name<instance>(imported.head.project, imported.name);
+  return i ? workflows::warn_of_left_out(ctx, workflows::templates_left_out, key_of(*i), left_out)
+           : ok();
 }
 
 /// Another import of the same backup may have taken its uuid meanwhile.
 status create_imported(const workflows::context& ctx, const workflows::caller& by, instance i,
                        std::vector<object> kept, instances::backup_request files,
                        const member& to) {
-  add_backup_templates(files.file, i, kept);
+  const auto left_out = add_backup_templates(files.file, i, kept);
   for (bool is_first = true;; is_first = false) {
     files.snapshots.back().second = i.tree;
     auto done = workflows::create_with_files(
         ctx, by, i, kept, {std::make_shared<const instances::backup_request>(files)}, to, false);
-    if (done || !is_first || done.error().code != errc::changed ||
+    if (done) return warn_of_templates(ctx, i, left_out);
+    if (!is_first || done.error().code != errc::changed ||
         !ctx.server().local_view()->is_referred<instance>(by_uuid(i.uuid)))
       return done;
     i.uuid = with_mac_pattern(*ctx.server().local_view(), i.head.project, node::make_uuid({0}));

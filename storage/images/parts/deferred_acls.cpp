@@ -16,7 +16,8 @@ namespace muster::storage {
 
 status deferred_acls::add(archive_entry* entry) {
   constexpr std::size_t bytes_max = 256U << 20;
-  if (archive_entry_filetype(entry) != AE_IFREG && archive_entry_filetype(entry) != AE_IFDIR)
+  if (const auto type = archive_entry_filetype(entry);
+      type != AE_IFREG && type != AE_IFDIR && type != AE_IFIFO)
     return ok();
   const char* name = nullptr;
   const void* value = nullptr;

@@ -5,6 +5,7 @@
 #include "storage/driver_volumes/anchors.hpp"
 #include "storage/identity.hpp"
 #include "storage/images/harmless_devices.hpp"
+#include "storage/images/left_out.hpp"
 #include "storage/instances/arrivals.hpp"
 #include "storage/instances/image_texts.hpp"
 #include "tools/box/files/copy_tree.hpp"
@@ -79,6 +80,7 @@ void add_agreed(std::vector<std::string>& to, const box::rsync_options& options)
     for (const char* one : {"--xattrs", "--filter=+x user.*", "--filter=+x security.capability",
                             "--filter=+x system.posix_acl_*", "--filter=-x *"})
       to.emplace_back(one);
+  if (options.with_hard_links) to.emplace_back("--hard-links");
   if (options.with_deletions) to.emplace_back("--delete");
   if (options.is_compressed) to.insert(to.end(), {"--compress", "--compress-level=2"});  // as Incus
 }
@@ -109,11 +111,16 @@ bool is_forbidden_device(const fs::path& path) {
 }
 
 /// Removes the device files that a container must not own.
-status drop_devices(const std::string& below) {
+/// @param root the received root directory, to which the reported paths are relative
+status drop_devices(const std::string& below, const std::string& root,
+                    storage::left_out_report& left_out) {
   std::error_code failed;
   for (fs::recursive_directory_iterator at(below, failed), end; !failed && at != end;
        at.increment(failed)) {
-    if (is_forbidden_device(at->path())) fs::remove(at->path(), failed);
+    if (!is_forbidden_device(at->path())) continue;
+    const auto path = "/" + at->path().lexically_relative(root).string();
+    if (auto noted = left_out.add("device file", path); !noted) return noted;
+    fs::remove(at->path(), failed);
     if (failed) break;
   }
   return failed ? fail(errc::refused, "the received files cannot be read: " + failed.message())
@@ -121,7 +128,10 @@ status drop_devices(const std::string& below) {
 }
 
 /// @param files a mount without a place @param stage a folder that this process can do without
-status receive_into(const box::rsync_options& options, int files, const std::string& stage) {
+/// @param root where the root of the instance or volume is below `files`
+status receive_into(const box::rsync_options& options, int files, const std::string& stage,
+                    const std::string& root) {
+  storage::left_out_report left_out(stage);
   if (auto begun = mount_sandbox_root(stage); !begun) return begun;
   if (auto hidden = enter_sandbox(stage, files, "/files"); !hidden) return hidden;
   if (auto closed = remount_noexec_nodev("/files", false); !closed) return closed;
@@ -134,7 +144,7 @@ status receive_into(const box::rsync_options& options, int files, const std::str
   const storage::write_error_watch disk("/files");
   const auto child = begin_rsync(arguments, options.first_id + user_within);
   auto received = follow_writer(disk, child, "/files", [] {});
-  return received ? drop_devices("/files") : received;
+  return received ? drop_devices("/files", "/files" + root, left_out) : received;
 }
 
 /// The stage has begun, and what lies in its `files` goes too.
@@ -186,7 +196,7 @@ status take_rsync(const box::rsync_receive& request, layout how) {
   const auto files = copy_unshifted(gathered, owners, request.options.first_id);
   if (!files) return files.error();
   return receive_into(request.options, *files,
-                      container_directory(request.target.data_dir, request.target.id));
+                      container_directory(request.target.data_dir, request.target.id), "/rootfs");
 }
 
 status take_into_folder(const box::rsync_receive_directory& request) {
@@ -194,7 +204,7 @@ status take_into_folder(const box::rsync_receive_directory& request) {
   const auto& folder = request.directory;
   const auto files = copy_unshifted(folder, {}, request.options.first_id);
   if (!files) return files.error();
-  return receive_into(request.options, *files, fs::path(folder).parent_path());
+  return receive_into(request.options, *files, fs::path(folder).parent_path(), "");
 }
 
 namespace {
@@ -208,6 +218,17 @@ status copy_to_tree(const std::string& root, const std::string& to,
   if (!files) return files.error();
   if (auto copied = copy_tree(root, *files, tell); !copied) return copied;
   return storage::rename_tree(whole, to) == 0 ? ok() : not_done("cannot create " + to);
+}
+
+/// Reports the received templates, because a copy from another server has no image to hold them.
+status report_received_templates(const std::string& gathered, const std::string& directory) {
+  std::error_code failed;
+  if (!fs::is_directory(fs::symlink_status(gathered + "/templates", failed))) return ok();
+  storage::left_out_report left_out(directory);
+  for (const auto& one : fs::directory_iterator(gathered + "/templates", failed))
+    if (auto noted = left_out.add("template", one.path().filename().string()); !noted) return noted;
+  return failed ? fail(errc::refused, "Failed to list the received templates: " + failed.message())
+                : ok();
 }
 
 }  // namespace
@@ -224,6 +245,8 @@ status keep_rsynced(const box::rsync_keep& request,
   if (!fs::is_directory(fs::symlink_status(root, failed)))
     return fail(errc::bad_request, "the remote server sent no rootfs");
   if (auto clean = sanitize(root); !clean) return clean;
+  if (request.is_last)
+    if (auto noted = report_received_templates(gathered, directory); !noted) return noted;
   fs::create_directories(fs::path(to).parent_path(), failed);
   auto settled = !request.is_last ? copy_to_tree(root, to, tell) : settle_root(gathered, to);
   return settled ? disk.sync() : settled;

@@ -8,6 +8,7 @@
 #include "storage/identity.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/images/image_writer.hpp"
+#include "storage/images/left_out.hpp"
 #include "storage/instances/arrivals.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/sizes/counted_folder.hpp"
@@ -118,11 +119,16 @@ status unpack_folder(const std::string& file, const std::string& below, const st
   only.is_root = true;
   only.keeps_layers = true;
   bool has_entries = false;
-  auto done = storage::unpack_image(file, ::geteuid() == 0, only, [&](std::uint64_t bytes) {
+  const auto has_room = [&](std::uint64_t bytes) {
     has_entries = true;  // free space is first checked for the first entry
     tell();
     return storage::check_room(".", bytes);
-  });
+  };
+  const auto owners = storage::shifted_owners::of_volume(file, below);
+  if (!owners) return owners.error();
+  storage::left_out_report left_out(fs::path(to).parent_path());
+  auto done =
+      storage::unpack_backup_directory(file, ::geteuid() == 0, only, has_room, left_out, *owners);
   if (!done || has_entries) return done;
   return fail(errc::bad_request, "The backup contains no directory " + below +
                                      ": export the volume again, without --optimized-storage");
@@ -201,11 +207,13 @@ namespace {
 status unpack_root(const std::string& file, const std::string& below, const std::string& seen,
                    const std::function<void()>& tell) {
   if (::chdir(seen.c_str()) != 0) return creation_failure(seen);
-  auto only = storage::backup_budget(below);
-  auto done = storage::unpack_image(file, true, only, [&](std::uint64_t bytes) {
+  const auto only = storage::backup_budget(below);
+  const auto has_room = [&](std::uint64_t bytes) {
     tell();
     return storage::check_room(".", bytes);
-  });
+  };
+  storage::left_out_report left_out(fs::path(seen).parent_path());
+  auto done = storage::unpack_backup_directory(file, true, only, has_room, left_out);
   if (done && ::access((seen + "/rootfs").c_str(), F_OK) != 0)
     done = fail(errc::bad_request, "the backup contains no " + below + "/rootfs");
   return ::chdir("/") == 0 ? done : creation_failure("/");

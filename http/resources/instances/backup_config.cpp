@@ -53,7 +53,11 @@ status write_backup_record(json_writer& w, const std::string& json) {
       w.field(name, shown->number(name));
     else
       w.field(name, shown->text(name));
-  w.field("muster_config", keys_in(*shown, "config", true)).end_object();
+  auto own = keys_in(*shown, "config", true);
+  std::erase_if(own, [](const auto& item) {  // an import reads no other volatile keys
+    return item.first.starts_with("volatile.") && !item.first.starts_with(volume_notes);
+  });
+  w.field("muster_config", own).end_object();
   return shown->good();
 }
 

@@ -86,6 +86,14 @@ class VirtualMachines(unittest.TestCase):
         deaf.close()
         wait_for(lambda: self.inside("pidof sleep | wc -w") == "0", 30, 0.2)
 
+    def test_a_command_does_not_see_the_end_of_its_input_when_musterd_is_killed(self) -> None:
+        reader = Terminal(self.incus, "exec", "v1", "-T", "--", "sh", "-c", "(echo begun; cat; touch /saw-the-end); true")
+        self.addCleanup(reader.close)
+        wait_for(lambda: reader.shows("begun"))
+        self.cluster.restart(self.cluster[0])
+        wait_for(lambda: self.incus.run("exec", "v1", "--", "sh", "-c", "! pidof cat", given="").returncode == 0, every_s=0.2)
+        self.assertEqual(self.inside("ls / | grep -c saw-the-end; true"), "0")
+
     def test_files_pushed_to_a_vm_are_pulled_back_unchanged(self) -> None:
         content = os.urandom(1 << 20)
         with open(self.path("noise"), "wb") as f:

@@ -98,7 +98,7 @@ BOOST_AUTO_TEST_CASE(a_silent_child_does_not_keep_the_command_open) {
 
 BOOST_AUTO_TEST_CASE(children_are_killed_with_the_command) {
   for (const bool disconnects : {true, false}) {
-    agent_command command("sleep 100 & echo $!; wait");
+    const agent_command command("sleep 100 & echo $!; wait");
     const muster::storage::descriptor child(command.open_printed_process());
     if (disconnects)
       ::shutdown(command.line, SHUT_WR);
@@ -110,7 +110,7 @@ BOOST_AUTO_TEST_CASE(children_are_killed_with_the_command) {
 
 BOOST_AUTO_TEST_CASE(a_reader_in_another_session_does_not_see_the_end_of_a_broken_input) {
   const auto mark = "/tmp/muster-agent-test." + std::to_string(::getpid());
-  agent_command command("setsid sh -c 'echo $$; cat; touch " + mark + "'; true");
+  const agent_command command("setsid sh -c 'echo $$; cat; touch " + mark + "'; true");
   const muster::storage::descriptor reader(command.open_printed_process());
   ::shutdown(command.line, SHUT_WR);
   BOOST_TEST(wait_for_exit(reader));

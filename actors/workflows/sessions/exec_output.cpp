@@ -8,7 +8,10 @@ namespace muster::workflows {
 
 namespace {
 
-constexpr std::size_t output_backlog_bytes_max = 64U << 10;
+/// A client may read this much output only after the operation has ended.
+constexpr std::size_t output_backlog_bytes_max = 1U << 20;
+/// A full queue is refilled only when it is almost empty, because appending moves its unsent bytes.
+constexpr std::size_t refill_below_bytes = 64U << 10;
 /// Less output fits into the client's own socket buffer. The stock client reads this much even if
 /// its standard output is a pipe that nobody reads.
 constexpr std::size_t first_ping_after_bytes = 32U << 10;
@@ -30,7 +33,9 @@ std::shared_ptr<exec_output> exec_output::on(std::shared_ptr<websocket> socket) 
   return output;
 }
 
-bool exec_output::is_blocked() const { return socket_->backlog_bytes() > output_backlog_bytes_max; }
+bool exec_output::is_blocked() const {
+  return was_queue_full_ && socket_->backlog_bytes() > refill_below_bytes;
+}
 
 void exec_output::read_from(int& fd) {
   if (buffer_.empty()) buffer_.resize(first_ping_after_bytes / 2);
@@ -51,6 +56,7 @@ void exec_output::read_from(int& fd) {
 void exec_output::send(std::string_view bytes) {
   sent_bytes_ += bytes.size();
   if (!socket_->send(ws_op::binary, bytes)) has_lost_bytes_ = true;
+  was_queue_full_ = socket_->backlog_bytes() > output_backlog_bytes_max;
 }
 
 void exec_output::finish() {

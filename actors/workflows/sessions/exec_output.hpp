@@ -37,6 +37,7 @@ private:
   std::string buffer_;
   std::size_t sent_bytes_ = 0;
   bool has_lost_bytes_ = false;
+  bool was_queue_full_ = false;  ///< after the last send
   std::optional<std::chrono::steady_clock::time_point> first_ping_at_;
   std::atomic<bool> has_first_pong_{false};
   std::atomic<bool> has_last_pong_{false};

@@ -459,7 +459,7 @@ constexpr config_key instance_table[] = {
     {"raw.", values::any, refused, secret, guarded, "Raw configuration for the instance's runtime"},
     {"rootfs.full_copy", values::flag, acts, harmless, allowed,
      "Whether a container gets its own copy of all files of its image when it is created or "
-     "rebuilt",
+     "rebuilt. A change has no effect until the next rebuild",
      "false"},
     {"security.agent.metrics", values::flag, acts, harmless, allowed,
      "Whether the state of a virtual machine is requested from its agent", "true"},

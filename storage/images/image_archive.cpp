@@ -146,7 +146,16 @@ struct findings {
   bool has_root = false;
   std::optional<std::string> disk_head{};
   std::string runtime_config{};
+  std::set<std::string> left_out{};
 };
+
+/// Lists an entry that is not unpacked, if a container would otherwise see it.
+void list_dropped_device(std::string_view name, std::set<std::string>& left_out) {
+  constexpr std::string_view root = "rootfs";
+  if (name.starts_with("rootfs/") && !name.starts_with("rootfs/dev/") &&
+      left_out.size() < left_out_entries_max)
+    left_out.insert(left_out_entry("device file", name.substr(root.size())));
+}
 
 status inspect(const part& of, const unpack_budget& budget, findings& found) {
   if (of.is_disk) return found.disk_head = head_of(of.file), ok();
@@ -157,8 +166,10 @@ status inspect(const part& of, const unpack_budget& budget, findings& found) {
     if (!e && any) return e.error();
     if (!e || (!*e && !any)) return fail(errc::bad_request, "Unsupported compression");
     if (!*e) return ok();
-    if (auto wanted = is_wanted(of, *e); !wanted) return wanted.error();
+    const auto wanted = is_wanted(of, *e);
+    if (!wanted) return wanted.error();
     const std::string name = archive_entry_pathname(*e);
+    if (!*wanted) list_dropped_device(name, found.left_out);
     found.has_root = found.has_root || name.starts_with("rootfs/") ||
                      (name == "rootfs" && archive_entry_filetype(*e) == AE_IFDIR);
     if (const auto clean = clean_name(name.c_str()); clean && *clean == "config.json") {
@@ -205,13 +216,16 @@ status check_disk_head(std::string_view head) {
   return ok();
 }
 
-result<image_metadata> inspect_image(const std::string& path, const unpack_budget& budget,
-                                     std::uint64_t root_at) {
+namespace {
+
+result<image_metadata> inspect_parts(const std::string& path, const unpack_budget& budget,
+                                     std::uint64_t root_at, findings& found) {
   const auto parts = parts_of(path, root_at);
   if (!parts) return parts.error();
-  findings found;
-  for (const auto& p : *parts)
+  for (auto p : *parts) {
+    p.may_create_devices = true;
     if (auto good = inspect(p, budget, found); !good) return good.error();
+  }
   if (!found.metadata) return fail(errc::bad_request, "Metadata tarball is missing metadata.yaml");
   if (found.disk_head) {
     if (found.has_root)
@@ -222,6 +236,22 @@ result<image_metadata> inspect_image(const std::string& path, const unpack_budge
     return fail(errc::bad_request, "the image has no rootfs directory");
   found.metadata->runtime_config = std::move(found.runtime_config);
   return *std::move(found.metadata);
+}
+
+}  // namespace
+
+result<image_metadata> inspect_image(const std::string& path, const unpack_budget& budget,
+                                     std::uint64_t root_at) {
+  findings found;
+  return inspect_parts(path, budget, root_at, found);
+}
+
+result<image_metadata> inspect_image_for_import(const std::string& path, std::uint64_t root_at,
+                                                std::set<std::string>& left_out) {
+  findings found;
+  auto metadata = inspect_parts(path, {}, root_at, found);
+  left_out = std::move(found.left_out);
+  return metadata;
 }
 
 namespace {

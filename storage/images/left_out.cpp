@@ -12,32 +12,38 @@ namespace muster::storage {
 
 namespace {
 
-constexpr const char* left_out_name = "/left-out";
-
 failure report_failure(const char* action, const std::string& path, int code) {
   return fail(errc::refused, std::string("Failed to ") + action + " the list of omitted files " +
-                                 path + ": " + std::strerror(code) + ". Check the storage pool");
+                                 path + ": " + std::strerror(code) + ". Check that file system");
 }
 
 }  // namespace
 
-left_out_report::left_out_report(const std::string& directory)
-    : path_(directory + left_out_name),
+std::string left_out_entry(std::string_view kind, std::string_view path) {
+  constexpr std::size_t path_bytes_max = 200;
+  auto line = std::string(kind) + " " + std::string(path.substr(0, path_bytes_max));
+  std::ranges::replace_if(line, [](char c) { return c < ' ' || c > '~'; }, '?');
+  return line;
+}
+
+left_out_report::left_out_report(const std::string& directory, const std::string& name)
+    : path_(directory + name),
       file_(::open(path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600)),
       open_error_(errno) {}
 
 status left_out_report::add(std::string_view kind, std::string_view path) {
-  constexpr std::size_t entries_max = 1000;
-  constexpr std::size_t path_bytes_max = 200;
-  if (file_.fd < 0) return report_failure("create", path_, open_error_);
-  if (++entries_ > entries_max) return ok();  // the warning has room for far fewer
-  auto line = std::string(kind) + " " + std::string(path.substr(0, path_bytes_max));
-  std::ranges::replace_if(line, [](char c) { return c < ' ' || c > '~'; }, '?');
-  return write_all(file_.fd, line + "\n") ? ok() : report_failure("write", path_, errno);
+  return add(left_out_entry(kind, path));
 }
 
-status take_left_out(const std::string& directory, std::set<std::string>& entries) {
-  const auto path = directory + left_out_name;
+status left_out_report::add(const std::string& entry) {
+  if (file_.fd < 0) return report_failure("create", path_, open_error_);
+  if (++entries_ > left_out_entries_max) return ok();
+  return write_all(file_.fd, entry + "\n") ? ok() : report_failure("write", path_, errno);
+}
+
+status take_left_out(const std::string& directory, std::set<std::string>& entries,
+                     const std::string& name) {
+  const auto path = directory + name;
   std::ifstream in(path);
   if (!in) return errno == ENOENT ? ok() : report_failure("open", path, errno);
   for (std::string line; std::getline(in, line);) entries.insert(line);

@@ -145,8 +145,47 @@ class RealIncus(unittest.TestCase):
         self.incus("stop", "--force", "incus:odd")
         self.incus("config", "template", "create", "incus:odd", "motd.tpl", given="text")
         self.incus("copy", "incus:odd", "muster:odd")
-        self.assertEqual([w["last_message"].split(". Add ")[0] for w in self.incus.json("warning", "list", "muster:") if "left out" in w["type"]],
+        self.assertEqual([w["last_message"].split(". Add ")[0] for w in self.incus.json("warning", "list", "muster:")
+                          if "left out" in w["type"] and w["entity_url"]],
                          ["Left out: device file /root/unassigned, template motd.tpl"])
+
+    def take_sender_warnings(self) -> list[tuple[str, str]]:
+        """Deletes muster's warnings about copies to other servers, and returns their projects and messages."""
+        found = [w for w in self.incus.json("warning", "list", "muster:") if "left out" in w["type"] and not w["entity_url"]]
+        for warning in found:
+            self.incus("warning", "delete", f"muster:{warning['uuid']}")
+        return [(w["project"], w["last_message"]) for w in found]
+
+    def test_sender_names_separated_hard_links_and_privileged_attributes_after_a_move(self) -> None:
+        for target, links in (("incus", "hard link /srv/b to /srv/a, "), ("other", "")):
+            with self.subTest(target=target):
+                self.take_sender_warnings()
+                self.incus("launch", "muster:tiny", "muster:lossy", given="")
+                self.incus("storage", "volume", "create", "muster:default", "lossy")
+                self.incus("storage", "volume", "attach", "muster:default", "lossy", "lossy", "/mnt")
+                self.incus("exec", "muster:lossy", "--", "sh", "-c",
+                           "for d in /srv /mnt/srv; do mkdir -p $d; touch $d/a $d/kept $d/marked; ln $d/a $d/b; done", given="")
+                for top in ("srv", "mnt/srv"):
+                    for name, attribute in (("marked", "trusted.note"), ("kept", "user.note")):
+                        self.hosts["muster"].run(sys.executable, "-c", "import os, sys; os.setxattr(*sys.argv[1:], b'x')",
+                                                 f"/proc/{self.pid('muster', 'lossy')}/root/{top}/{name}", attribute)
+                self.incus("stop", "--force", "muster:lossy")
+                self.incus("config", "device", "remove", "muster:lossy", "lossy")
+                if target == "incus":  # `incus move` would pass on volatile.placement, which Incus refuses
+                    self.incus("copy", "muster:lossy", "incus:lossy")
+                    self.incus("delete", "muster:lossy")
+                else:
+                    self.incus("move", "muster:lossy", f"{target}:lossy")
+                self.incus("storage", "volume", "move", "muster:default/lossy", f"{target}:default/lossy")
+                self.assertEqual(self.take_sender_warnings(), [("default", ". ".join(
+                    f'Left out of the copy of {kind} "lossy" on another server: {links}privileged extended attributes of /srv/marked. '
+                    "Add what you need there, and delete this warning" for kind in ("volume", "instance")))])
+
+    def test_sender_raises_no_warning_if_nothing_is_lost(self) -> None:
+        self.take_sender_warnings()
+        self.incus("copy", "muster:source", "other:complete")
+        self.incus("storage", "volume", "copy", "muster:default/data", "other:default/complete")
+        self.assertEqual(self.take_sender_warnings(), [])
 
     def test_published_image_keeps_its_files(self) -> None:
         for source, target in ROUTES:

@@ -1,4 +1,5 @@
 """Tests what survives the unpacking of images and backups, and that a warning names the rest."""
+import hashlib
 import io
 import json
 import os
@@ -49,13 +50,15 @@ class ArchivedFiles(Holding):
         self.assertFalse(os.path.exists(f"{root}/memory"))
         return root
 
-    def test_image_keeps_its_acls(self):
+    def test_image_keeps_its_acls_and_names_the_device_files_that_it_leaves_out(self):
         path = os.path.join(self.cluster.folder, "acls.tar")
         with open(os.path.join(self.cluster.folder, "tiny.tar.gz"), "rb") as tiny, open(path, "wb") as image:
-            image.write(with_entries(tiny.read(), "rootfs"))
+            content = with_entries(with_entries(tiny.read(), "rootfs"), "rootfs/dev")
+            image.write(content)
         put_image(self.client(), path, "acls")
         self.launch("c", source={"type": "image", "alias": "acls"})
         self.assert_acls("c")
+        self.assertEqual(self.left_out("files"), {f"/1.0/images/{hashlib.sha256(content).hexdigest()}": "device file /memory"})
 
     def test_backup_keeps_its_acls_and_harmless_devices(self):
         self.launch("c")

@@ -57,6 +57,21 @@ class FullRoot(ProtectedCluster):
         self.api.done("POST", "/1.0/instances/thin/rebuild", {"source": {"type": "image", "alias": "links"}})
         self.assert_plain("thin", "rebuild")
 
+    def test_full_copy_in_a_btrfs_pool_survives_restore_and_move(self):
+        pool = {"name": "fast", "driver": "btrfs"}
+        for member in self.cluster.members:
+            self.api.done("POST", f"/1.0/storage-pools?target={member.name}", {**pool, "config": {"size": "400MiB"}})
+        self.api.done("POST", "/1.0/storage-pools", pool)
+        self.launch("b", "n1", FULL_COPY, image="links", devices={"root": {"type": "disk", "path": "/", "pool": "fast"}})
+        self.api.done("POST", "/1.0/instances/b/snapshots", {"name": "fresh"})
+        self.assert_plain("b", "launch")
+        self.api.done("PUT", "/1.0/instances/b", {"restore": "fresh"})
+        self.assert_plain("b", "restore")
+        self.act("b", "stop", force=True)
+        self.api.done("POST", "/1.0/instances/b?target=n2", {"name": "b", "migration": True})
+        self.assert_plain("b", "move")
+        self.remove("b")
+
     def test_full_copy_survives_restore_copy_move_export_and_failover(self):
         self.launch("c", "n2", FULL_COPY, image="links")
         self.api.done("POST", "/1.0/instances/c/snapshots", {"name": "fresh"})

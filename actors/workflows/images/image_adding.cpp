@@ -4,9 +4,11 @@
 #include "actors/images/fetcher.hpp"
 #include "actors/workflows/images/image_copies.hpp"
 #include "actors/workflows/images/remote/runtime_config.hpp"
+#include "actors/workflows/left_out_warnings.hpp"
 #include "actors/workflows/vm_level.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "storage/images/left_out.hpp"
 #include "storage/images/split_image.hpp"
 
 #include <semaphore>
@@ -18,7 +20,8 @@ namespace {
 constexpr auto inspection_wait_max = std::chrono::minutes(5);
 
 /// Reads an image's metadata. Only a few inspections run at once, since each keeps a core busy.
-result<storage::image_metadata> inspect(const storage::image_upload& file) {
+result<storage::image_metadata> inspect(const storage::image_upload& file,
+                                        std::set<std::string>& left_out) {
   static std::counting_semaphore<2> places{2};
   if (!places.try_acquire_for(inspection_wait_max))
     return fail(errc::busy, "too many images are being imported on this member; try again");
@@ -26,7 +29,7 @@ result<storage::image_metadata> inspect(const storage::image_upload& file) {
     ~place() { places.release(); }
   } const taken;
   const host::background quiet;
-  auto metadata = storage::inspect_image(file.path(), {}, file.root_at());
+  auto metadata = storage::inspect_image_for_import(file.path(), file.root_at(), left_out);
   if (!metadata) return metadata;
   if (auto exact = storage::check_image_boundary(file.path(), file.root_at()); !exact)
     return exact.error();
@@ -81,7 +84,8 @@ status add_image(const context& ctx, const caller& by, const image_request& w,
   if (!w.fingerprint.empty() && w.fingerprint != fingerprint)
     return fail(errc::refused,
                 "fingerprints don't match, got " + fingerprint + " expected " + w.fingerprint);
-  auto metadata = inspect(file);
+  std::set<std::string> left_out;
+  auto metadata = inspect(file, left_out);
   if (!metadata) return metadata.error();
   image i;
   i.head.project = w.project;
@@ -137,7 +141,7 @@ status add_image(const context& ctx, const caller& by, const image_request& w,
     for (const auto& [key, value] : more) to.field(key, value);
     h.set_metadata(to.end_object().take());
   });
-  return ok();
+  return warn_of_left_out(ctx, files_left_out, {table::image, w.project, done->id}, left_out);
 }
 
 }  // namespace muster::workflows

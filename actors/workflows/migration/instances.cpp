@@ -13,6 +13,7 @@
 #include "schemas/attached_volumes.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/relations/identities.hpp"
+#include "storage/images/left_out.hpp"
 #include "storage/instances/vm_files.hpp"
 
 namespace muster::workflows {
@@ -191,7 +192,12 @@ status send_instance_files(const context& ctx, const caller& by, const instance&
   files->snapshots.emplace_back(tree, "");
   files->rsync = way.options;
   files->talk = way.talk;
-  return ctx.order(by, key_of(i), instances::orders::back_up{std::move(files)});
+  auto sent = ctx.order(by, key_of(i), instances::orders::back_up{std::move(files)});
+  std::set<std::string> unsent;
+  auto read = storage::take_left_out(ctx.server().data_dir(), unsent,
+                                     storage::unsent_report_name(i.head.id.value));
+  if (!sent) return sent;
+  return read ? warn_of_unsent(ctx, i.head.project, "instance \"" + i.name + "\"", unsent) : read;
 }
 
 }  // namespace

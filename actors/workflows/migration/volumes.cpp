@@ -2,11 +2,13 @@
 
 #include "actors/node/secrets.hpp"
 #include "actors/state/lifecycle.hpp"
+#include "actors/workflows/left_out_warnings.hpp"
 #include "actors/workflows/older_snapshots.hpp"
 #include "actors/workflows/volumes/stable_copy.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
+#include "storage/images/unsent_metadata.hpp"
 
 #include <algorithm>
 
@@ -69,15 +71,26 @@ status receive_volume_files(const context& ctx, const caller& by, volume v,
   return create_volume_from_files(ctx, by, v, kept, fill);
 }
 
+/// Sends directories that do not change meanwhile, and warns about the metadata that is not sent.
+status send_and_warn(const context& ctx, const volume& v, const volumes::places& files,
+                     const transfer_channel& way) {
+  std::set<std::string> unsent;
+  for (const auto& one : files)
+    unsent.merge(storage::find_unsent_metadata(
+        one.files(), {way.options.with_hard_links, way.options.with_attributes}));
+  auto sent = volumes::hand_out(files, way.options, way.talk);
+  return sent ? warn_of_unsent(ctx, v.head.project, "volume \"" + v.name + "\"", unsent) : sent;
+}
+
 /// Sends a volume's files to the other server. A snapshot (`is_at_rest`) cannot change, so it is
 /// sent directly; a volume is sent from a stable copy.
 status send_volume_files(const context& ctx, const caller& by, const volume& v, bool is_at_rest,
                          volumes::places files, const transfer_channel& way) {
-  if (is_at_rest) return volumes::hand_out(files, way.options, way.talk);
+  if (is_at_rest) return send_and_warn(ctx, v, files, way);
   const auto now = stable_copy::take(ctx, by, v);
   if (!now) return now.error();
   files.back() = (*now)->files();
-  return volumes::hand_out(files, way.options, way.talk);
+  return send_and_warn(ctx, v, files, way);
 }
 
 node::operation operation_on(const context& ctx, const state_view& s, const volume& v,

@@ -6,6 +6,7 @@
 #include "storage/identity.hpp"
 #include "storage/images/harmless_devices.hpp"
 #include "storage/images/left_out.hpp"
+#include "storage/images/unsent_metadata.hpp"
 #include "storage/instances/arrivals.hpp"
 #include "storage/instances/image_texts.hpp"
 #include "tools/box/files/copy_tree.hpp"
@@ -148,8 +149,9 @@ status receive_into(const box::rsync_options& options, int files, const std::str
 }
 
 /// The stage has begun, and what lies in its `files` goes too.
+/// @param left_out receives the files whose metadata is not sent, unless it is null
 status give_from(const box::rsync_options& options, int files, const std::string& stage,
-                 const std::string& place) {
+                 const std::string& place, storage::left_out_report* left_out) {
   if (auto hidden = enter_sandbox(stage, files, place); !hidden) return hidden;
   if (auto closed = remount_noexec_nodev(place.c_str(), true); !closed) return closed;
   // Whoever begins a copy also begins the other side, by this program; it is there already.
@@ -167,7 +169,13 @@ status give_from(const box::rsync_options& options, int files, const std::string
   const auto child = begin_rsync(arguments, user_within);
   ::close(from_there);
   ::close(to_there);
-  return follow_reader(child, "/files");
+  const auto unsent = left_out ? storage::find_unsent_metadata(
+                                     place, {options.with_hard_links, options.with_attributes})
+                               : std::set<std::string>{};
+  if (auto sent = follow_reader(child, "/files"); !sent) return sent;
+  for (const auto& entry : unsent)
+    if (auto noted = left_out->add(entry); !noted) return noted;
+  return ok();
 }
 
 }  // namespace
@@ -274,11 +282,13 @@ status give_rsync(const box::rsync_send& request, layout how) {
   const auto files = copy_mount(*root, {true, true});
   if (!files) return files.error();
   const auto texts = request.target;
+  storage::left_out_report left_out(request.target.data_dir,
+                                    storage::unsent_report_name(request.target.id.value));
   const auto stage = container_directory(request.target.data_dir, request.target.id) + "/lower";
   ::mkdir(stage.c_str(), 0700);  // a start has made it, if there was one
   if (auto begun = mount_sandbox_root(stage); !begun) return begun;
   if (auto written = write_texts(texts, stage + "/files"); !written) return written;
-  return give_from(request.options, *files, stage, "/files/rootfs");
+  return give_from(request.options, *files, stage, "/files/rootfs", &left_out);
 }
 
 status give_folder(const box::rsync_send_directory& request) {
@@ -288,7 +298,7 @@ status give_folder(const box::rsync_send_directory& request) {
   if (!files) return files.error();
   const auto stage = fs::path(folder).parent_path().string();
   if (auto begun = mount_sandbox_root(stage); !begun) return begun;
-  return give_from(request.options, *files, stage, "/files");
+  return give_from(request.options, *files, stage, "/files", nullptr);  // musterd checks a volume
 }
 
 }  // namespace muster::instances

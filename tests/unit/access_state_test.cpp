@@ -139,16 +139,19 @@ BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE(tenant_keys)
 
-BOOST_AUTO_TEST_CASE(restricted_project_accepts_exactly_the_keys_that_the_key_table_allows) {
-  tenant_world w;
+/// Checks each row of the key table in a restricted project.
+/// @param too_new an allowed key that the level does not know yet
+static void check_keys_of_restricted_project(std::uint32_t level, std::string_view too_new) {
+  tenant_world w(level);
   std::string guarded;
   int count = 0;
   for (const auto& row : instance_key_table()) {
     const auto key = std::string(row.name) + (row.name.ends_with('.') ? "x" : "");
     if (key == "security.idmap.isolated") continue;  // only the value `false` can be refused
     const bool is_set = w.add_profile(w.shop, "p" + std::to_string(++count), {{key, "1"}}).done;
-    BOOST_TEST(is_set == (row.in_restricted_projects == tenant_access::allowed), key);
-    if (!is_set) guarded += key + " ";
+    BOOST_TEST(is_set == (row.in_restricted_projects == tenant_access::allowed && key != too_new),
+               key);
+    if (!is_set && key != too_new) guarded += key + " ";
   }
   // All members must agree on this list, so a change needs a new format level.
   BOOST_TEST(
@@ -169,6 +172,14 @@ BOOST_AUTO_TEST_CASE(restricted_project_accepts_exactly_the_keys_that_the_key_ta
       "security.syscalls.intercept.mount.fuse security.syscalls.intercept.mount.shift "
       "security.syscalls.intercept.sched_setscheduler security.syscalls.intercept.setxattr "
       "security.syscalls.intercept.sysinfo security.syscalls.whitelist security.syscalls.x ");
+}
+
+BOOST_AUTO_TEST_CASE(restricted_project_accepts_exactly_the_keys_that_the_key_table_allows) {
+  check_keys_of_restricted_project(levels::seventh, "");
+}
+
+BOOST_AUTO_TEST_CASE(restricted_project_refuses_a_full_copy_of_the_root_below_level_12) {
+  check_keys_of_restricted_project(levels::sixth, "rootfs.full_copy");
 }
 
 BOOST_AUTO_TEST_CASE(

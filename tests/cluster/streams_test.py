@@ -1,13 +1,14 @@
 """Particular ends of streams. stream_sweep_test.py draws the common ones."""
 import contextlib
 import os
+import select
 import signal
 import socket
 import struct
 import unittest
 
 from loopback import WebSocket, wait_for
-from stream_clients import BINARY, TEXT, Route, answer_first_ping, checksum, frame, output_parts, read_output
+from stream_clients import BINARY, CLOSE, TEXT, Route, answer_first_ping, checksum, frame, output_parts, read_output
 from stream_rig import StreamRig
 
 
@@ -67,6 +68,14 @@ class Streams(WithRig):
             channels["1"].sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             channels["1"].close()
             self.assertEqual(self.rig.result_of(operation), 0)
+
+    def test_connection_stays_open_in_both_directions_until_the_client_has_confirmed_the_output(self):
+        """A relaying member of level 11 ends both directions at a half-close, so the last pong would get lost."""
+        _operation, sockets = self.exec("head -c 100000 /dev/zero")
+        sockets["0"].sock.sendall(frame(TEXT))
+        while sockets["1"].read_any()[0] != CLOSE:
+            pass
+        self.assertEqual(select.select([sockets["1"].sock], [], [], 0.5)[0], [])
 
     def test_client_that_leaves_before_the_start_is_not_reported_as_a_timeout(self):
         begun = self.owner.unix().ask("POST", "/1.0/instances/c/exec", {"command": ["true"], "wait-for-websocket": True})

@@ -177,8 +177,12 @@ void websocket::close(unsigned code, std::string_view why) {
   want_write_();
 }
 
-void websocket::close_after_delivery() {
+void websocket::close_after_delivery(bool awaits_pong) {
   awaits_peer_ = true;
+  if (awaits_pong) {
+    const std::lock_guard guard(lock_);
+    has_sent_end_ = true;  // the close frame is the only end
+  }
   close();
 }
 

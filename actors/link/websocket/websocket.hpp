@@ -53,7 +53,9 @@ public:
   void close(unsigned code = 1000, std::string_view why = {});
   /// Sends a close frame like `close`, but keeps the connection until the peer ends it, so that a
   /// slow peer receives every queued message.
-  void close_after_delivery();
+  /// @param awaits_pong whether the peer must still answer a ping. The socket is then not
+  /// half-closed, because a relaying member of level 11 or lower would close both directions.
+  void close_after_delivery(bool awaits_pong = false);
   [[nodiscard]] bool is_open() const;
   /// Returns how the peer's input has ended; nothing while the connection lasts.
   [[nodiscard]] std::optional<stream_end> end() const;

@@ -62,7 +62,7 @@ void exec_output::send(std::string_view bytes) {
 void exec_output::finish() {
   if (first_ping_at_) socket_->send(ws_op::ping, last_ping);
   socket_->send(ws_op::text, "");
-  socket_->close_after_delivery();
+  socket_->close_after_delivery(first_ping_at_.has_value());
 }
 
 bool exec_output::awaits_confirmation() const {

@@ -35,10 +35,11 @@ struct Stop { target @0 :Instance; force @1 :Bool; timeoutS @2 :UInt32; }
 struct Exec { target @0 :Instance; command @1 :List(Text); environment @2 :List(Records.Pair); cwd @3 :Text; uid @4 :UInt32;
   gid @5 :UInt32; withTerminal @6 :Bool; isProbe @7 :Bool; }
 struct RenewRoot { target @0 :Instance; oldImage @1 :Text; oldTree @2 :Text; imageVolumes @3 :List(Text); }
-struct CopyRoot { target @0 :Instance; from @1 :Text; to @2 :Text; into @3 :Text; volumes @4 :List(Records.Pair); withMemory @5 :Bool; }
+struct CopyRoot { target @0 :Instance; from @1 :Text; to @2 :Text; into @3 :Text; volumes @4 :List(Records.Pair); withMemory @5 :Bool;
+  isTemporary @6 :Bool; }
 struct StageDiskParts { target @0 :Instance; reader @1 :Text; to @2 :Text; volumes @3 :List(Records.Pair); }
 struct ProbeCpu { accelerator @0 :Text; }
-struct DropTrees { target @0 :Instance; trees @1 :List(Text); }
+struct DropTrees { target @0 :Instance; trees @1 :List(Text); isTemporary @2 :Bool; }
 struct Publish { target @0 :Instance; compression @1 :Text; metadata @2 :Text; isSnapshot @3 :Bool; omitsRoot @4 :Bool; omitsMetadata @5 :Bool; }
 struct Backup { target @0 :Instance; tree @1 :Text; index @2 :Text; config @3 :Text; metadata @4 :Text; compression @5 :Text;
   snapshots @6 :List(Records.Pair); directories @7 :List(Records.Pair); }

@@ -58,8 +58,9 @@ MUSTER_ALTERNATIVE(box::create_root, CreateRoot, (target, Target))
 MUSTER_ALTERNATIVE(box::renew_root, RenewRoot, (target, Target), (old_image, OldImage),
                    (old_tree, OldTree), (image_volumes, ImageVolumes))
 MUSTER_ALTERNATIVE(box::copy_root, CopyRoot, (target, Target), (from, From), (to, To), (into, Into),
-                   (volumes, Volumes), (with_memory, WithMemory))
-MUSTER_ALTERNATIVE(box::drop_trees, DropTrees, (target, Target), (trees, Trees))
+                   (volumes, Volumes), (with_memory, WithMemory), (is_temporary, IsTemporary))
+MUSTER_ALTERNATIVE(box::drop_trees, DropTrees, (target, Target), (trees, Trees),
+                   (is_temporary, IsTemporary))
 MUSTER_ALTERNATIVE(box::publish, Publish, (target, Target), (compression, Compression),
                    (metadata, Metadata), (is_snapshot, IsSnapshot), (omits_root, OmitsRoot),
                    (omits_metadata, OmitsMetadata))

@@ -82,12 +82,14 @@ struct copy_root {
   std::string to{};
   std::string into{};
   name_pairs volumes{};
-  bool with_memory = false;  ///< also saves the memory of a running VM
+  bool with_memory = false;   ///< also saves the memory of a running VM
+  bool is_temporary = false;  ///< a container's copy is not synced
 };
 /// Moves trees to the trash, except the one that the instance runs from.
 struct drop_trees {
   instances::container target{};
   std::vector<std::string> trees{};
+  bool is_temporary = false;  ///< deletes the trees at once
 };
 /// Writes an image to stdout.
 struct publish {

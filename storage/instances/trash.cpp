@@ -175,12 +175,14 @@ std::vector<std::string> trees_in(const std::string& directory) {
   return all;
 }
 
-status move_tree_to_trash(const std::string& data_dir, object_id id, const std::string& name) {
+status move_tree_to_trash(const std::string& data_dir, object_id id, const std::string& name,
+                          bool deletes_now) {
   const fs::path directory = container_directory(data_dir, id);
   std::error_code failed;
   const auto trash = fs::is_symlink(directory, failed)
                          ? fs::path(data_dir) / "storage-pools" / pool_of(data_dir, id) / "trash"
                          : fs::path(data_dir) / "trash";
+  if (deletes_now) return remove_at_once(data_dir, trash, directory / name);
   auto moved = put_into(data_dir, trash, directory / name,
                         container_name(id) + "-" + fs::path(name).filename().string());
   if (!moved) return moved.error();

@@ -19,8 +19,9 @@ status move_to_trash(const std::string& data_dir, object_id id);
 /// Folders beside each other in a container's directory that hold files of its own, by its record
 /// or not: "upper", "tree-UUID", "snapshots/UUID".
 std::vector<std::string> trees_in(const std::string& directory);
-/// One of them. @errors errc::refused
-status move_tree_to_trash(const std::string& data_dir, object_id id, const std::string& name);
+/// One of them. With `deletes_now`, the tree does not wait there. @errors errc::refused
+status move_tree_to_trash(const std::string& data_dir, object_id id, const std::string& name,
+                          bool deletes_now = false);
 /// Anything, renamed into a trash folder of its file system.
 status move_into(const std::string& data_dir, const std::string& trash, const std::string& what);
 /// A file or folder below DIR/backups: into DIR/backups/trash. None there is none to move.

@@ -33,6 +33,12 @@ class BackupTransfers(Holding):
         self.assertEqual(rest.headers["Content-Range"], f"bytes 5000000-{len(backup) - 1}/{len(backup)}")
         self.assertEqual(self.client(1).get(path, headers={"Range": "bytes=99000000-"}).status, 416)
 
+    def test_backup_of_a_running_container_leaves_no_copy_of_its_files(self):
+        content = random.randbytes(100_000)
+        self.assertIn(content, self.backup_with(content))
+        copies = [os.path.join(directory, "data") for directory, _, files in os.walk(self.member.dir) if "data" in files]
+        self.assertEqual([os.path.relpath(path, self.member.dir) for path in copies if "/upper/" not in path and "/rootfs/" not in path], [])
+
     def test_written_zeros_become_holes_wherever_they_lie(self):
         content = b"".join(bytes(zeros) + random.randbytes(5000) for zeros in (3_000_001, 4095, 4097, 262_144, 9_000_000)) + bytes(2_000_003)
         path = self.import_and_start(self.backup_with(content))

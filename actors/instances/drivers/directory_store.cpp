@@ -25,6 +25,7 @@
 #include "storage/instances/vm_files.hpp"
 #include "storage/owners/provenance.hpp"
 #include "storage/sizes/counted_folder.hpp"
+#include "storage/write_error_watch.hpp"
 
 #include <charconv>
 #include <cstring>
@@ -272,6 +273,21 @@ status directory_store::copy_files(const container& c, const std::string& to,
   return source && target && source->directory == target->directory
              ? storage::separate_from_origin(into + "/" + to)
              : ok();
+}
+
+/// The copy is deleted before the file system is synced, so it seldom reaches the disk. The sync
+/// reports whether the kernel has lost a part that it did write.
+status directory_store::with_temporary_copy(const container& c, const std::string& tree,
+                                            const std::function<status()>& read) {
+  const auto directory = container_directory(data_dir_, c.id);
+  if (c.is_machine || storage::volume_pool_at(directory))
+    return instance_store::with_temporary_copy(c, tree, read);
+  if (auto there = check_pool(pool_of(data_dir_, c.id)); !there) return there;
+  const storage::write_error_watch disk(directory);
+  auto done = run_long(c, box::copy_root{.target = c, .to = tree, .is_temporary = true});
+  if (done) done = read();
+  (void)run_long(c, box::drop_trees{c, {tree}, true}).ok();  // else the instance's upkeep does
+  return done ? disk.sync() : done;
 }
 
 status directory_store::create_fresh_root(const container& c, const container& before) {

@@ -19,6 +19,8 @@ public:
   status create_fresh_root(const container& c, const container& before) override;
   status copy_files(const container& c, const std::string& to, const std::string& from,
                     const std::string& into) override;
+  status with_temporary_copy(const container& c, const std::string& tree,
+                             const std::function<status()>& read) override;
   status drop(const container& c, const std::vector<std::string>& trees) override;
   status discard_outdated_files(const container& c) override;
   status remove(const container& c) override;

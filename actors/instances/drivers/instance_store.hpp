@@ -76,6 +76,15 @@ public:
   /// @param into if not empty, `to` is created in this directory instead
   virtual status copy_files(const container& c, const std::string& to, const std::string& from = {},
                             const std::string& into = {}) = 0;
+  /// Copies the current files to the subdirectory `tree` like `copy_files`, calls `read`, and
+  /// removes the copy.
+  virtual status with_temporary_copy(const container& c, const std::string& tree,
+                                     const std::function<status()>& read) {
+    auto done = copy_files(c, tree);
+    if (done) done = read();
+    (void)drop(c, {tree}).ok();  // the instance's upkeep removes a tree that has no record
+    return done;
+  }
   /// Moves subdirectories of the instance's directory to the trash.
   virtual status drop(const container& c, const std::vector<std::string>& trees) = 0;
   /// Moves an instance's outdated files to the trash, after another member has taken the instance

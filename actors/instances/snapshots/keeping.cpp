@@ -185,11 +185,9 @@ status hand_out(const subject& of, backup_request request) {
   if (!is_snapshot) tree = of.row.tree;
   if (is_snapshot || drivers.processes->pid_of(of.row.head.id) == 0)
     return drivers.store->send_to_server(of.box, request);
-  const auto copy = tree = new_tree();
-  auto done = drivers.store->copy_files(of.box, copy);
-  if (done) done = drivers.store->send_to_server(of.box, request);
-  (void)drivers.store->drop(of.box, {copy}).ok();
-  return done;
+  tree = new_tree();
+  return drivers.store->with_temporary_copy(
+      of.box, tree, [&] { return drivers.store->send_to_server(of.box, request); });
 }
 
 /// What runs stands still only while its files are copied, not while they are packed.
@@ -200,10 +198,11 @@ status back_up(const subject& of, const orders::back_up& how) {
   archive.tree = of.row.tree;
   const bool runs = drivers.processes->pid_of(of.row.head.id) != 0;
   if (runs) archive.tree = new_tree();
-  auto packed = runs ? drivers.store->copy_files(of.box, archive.tree) : ok();
-  if (packed)
-    packed = how.made ? pack_into(of, *how.made, archive) : drivers.store->back_up(of.box, archive);
-  if (runs) (void)drivers.store->drop(of.box, {archive.tree}).ok();
+  const auto pack = [&] {
+    return how.made ? pack_into(of, *how.made, archive) : drivers.store->back_up(of.box, archive);
+  };
+  const auto packed =
+      runs ? drivers.store->with_temporary_copy(of.box, archive.tree, pack) : pack();
   if (!how.made) return packed;
   const auto& made = *how.made;
   fault_point("backup.before_record");

@@ -92,10 +92,9 @@ status end_of(pid_t child, const std::string& what) {
   return fail(errc::refused, "the files could not be written to " + what);
 }
 
-}  // namespace
-
-status follow_writer(const storage::write_error_watch& disk, pid_t child, const std::string& folder,
-                     const std::function<void()>& tell) {
+/// @param sync is called regularly while the child writes, and after its end
+status wait_for_writer(pid_t child, const std::string& folder, const std::function<void()>& tell,
+                       const std::function<status()>& sync) {
   if (child < 0)
     return fail(errc::unavailable,
                 std::string("failed to fork a process: ") + std::strerror(errno));
@@ -104,7 +103,7 @@ status follow_writer(const storage::write_error_watch& disk, pid_t child, const 
     pollfd p{ended.fd, POLLIN, 0};
     if (::poll(&p, 1, look_every_ms) > 0) break;
     auto takes_more = storage::check_room(folder, 0);
-    if (takes_more) takes_more = disk.sync();
+    if (takes_more) takes_more = sync();
     if (!takes_more) {
       ::kill(child, SIGKILL);
       (void)end_of(child, folder).ok();
@@ -116,7 +115,21 @@ status follow_writer(const storage::write_error_watch& disk, pid_t child, const 
     }
   }
   if (auto written = end_of(child, folder); !written) return written;
-  return disk.sync();
+  return sync();
+}
+
+}  // namespace
+
+status follow_writer(const storage::write_error_watch& disk, pid_t child, const std::string& folder,
+                     const std::function<void()>& tell) {
+  return wait_for_writer(child, folder, tell, [&] { return disk.sync(); });
+}
+
+status copy_tree_unsynced(const std::string& from, const std::string& to,
+                          const std::function<void()>& tell) {
+  const auto above = std::filesystem::path(to).parent_path().string();
+  if (auto room = storage::check_room(above, 0); !room) return room;
+  return wait_for_writer(begin_copy(from, to, true), above, tell, [] { return ok(); });
 }
 
 status copy_tree(const std::string& from, const std::string& to,

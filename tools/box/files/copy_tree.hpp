@@ -13,6 +13,9 @@ namespace muster::instances {
 /// is on the disk when this succeeds. For a helper process.
 /// @param tell is called while it gets on. @errors errc::unavailable: the disk takes no more
 status copy_tree(const std::string& from, const std::string& to, const std::function<void()>& tell);
+/// Like `copy_tree`, but does not sync the copy. Both paths must be on one file system.
+status copy_tree_unsynced(const std::string& from, const std::string& to,
+                          const std::function<void()>& tell);
 
 /// Waits for a child that writes much below `folder`. What it has written goes to the disk all the
 /// while: others who write there never wait for all of it. @param disk known before the child

@@ -16,6 +16,7 @@
 #include "storage/instances/file_server_locks.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/sizes/counted_folder.hpp"
+#include "storage/subvolumes/readonly_snapshot.hpp"
 #include "tools/box/devices/borrowed_interface.hpp"
 #include "tools/box/devices/disks.hpp"
 #include "tools/box/devices/fit.hpp"
@@ -348,7 +349,8 @@ status copy_container_root(const box::copy_root& request) {
   if (freezes && !lxc->freeze(lxc) && !has_ended())
     return fail(errc::refused, "the container could not be frozen while its files are copied");
   const auto files = begin_files(to);
-  auto copied = files ? copy_tree(*from, *files, report_progress) : status(files.error());
+  const auto copy = request.is_temporary ? copy_tree_unsynced : copy_tree;
+  auto copied = files ? copy(*from, *files, report_progress) : status(files.error());
   if (freezes && !lxc->unfreeze(lxc) && !has_ended())
     return fail(errc::refused, "the container could not be unfrozen after its files were copied");
   return copied;
@@ -375,10 +377,16 @@ status drop_trees(const box::drop_trees& request) {
   const auto all = trees_in(directory);
   const auto run = load_run_mark(directory);
   const auto in_use = run && life_of(*run) != life::ended ? run->tree : "";
-  for (const auto& name : request.trees)
-    if (name != in_use && std::find(all.begin(), all.end(), name) != all.end())
-      if (auto moved = move_tree_to_trash(request.target.data_dir, request.target.id, name); !moved)
-        return moved;
+  for (const auto& name : request.trees) {
+    if (name == in_use || std::find(all.begin(), all.end(), name) == all.end()) continue;
+    // A subvolume has a quota group, which only the sweep of the trash removes.
+    const bool deletes_now =
+        request.is_temporary && !storage::inspect_subvolume(directory + "/" + name);
+    if (auto moved =
+            move_tree_to_trash(request.target.data_dir, request.target.id, name, deletes_now);
+        !moved)
+      return moved;
+  }
   return ok();
 }
 

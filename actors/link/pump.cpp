@@ -1,5 +1,6 @@
 #include "actors/link/pump.hpp"
 
+#include "actors/link/tls/lost_peer.hpp"
 #include "actors/link/tls/tls_stream.hpp"
 
 #include <atomic>
@@ -204,7 +205,7 @@ struct pump::impl {
     return at == pairs.end() ? nullptr : at->second;
   }
 
-  /// @param is_cut_off whether the client has lost its rights; both streams are then reset
+  /// @param is_cut_off whether a peer is lost, or has lost its rights; both streams are then reset
   void finish(std::uint64_t id, bool is_cut_off = false) {
     std::shared_ptr<pair> p;
     {
@@ -224,14 +225,20 @@ struct pump::impl {
     }
   }
 
-  /// Removes the pairs whose last bytes have been delivered. No event reports an empty send queue.
+  /// Removes the pairs whose last bytes have been delivered, or that have lost a peer. No event
+  /// reports either.
   void remove_finished() {
     std::vector<std::uint64_t> finished;
+    std::vector<std::uint64_t> lost;
     {
       const std::lock_guard guard(lock);
       for (const auto& [id, p] : pairs)
-        if (p->is_finished()) finished.push_back(id);
+        if (p->is_finished())
+          finished.push_back(id);
+        else if (tls::has_lost_peer(*p->ends[0].stream) || tls::has_lost_peer(*p->ends[1].stream))
+          lost.push_back(id);
     }
+    for (const auto id : lost) finish(id, true);
     for (const auto id : finished) finish(id);
   }
 

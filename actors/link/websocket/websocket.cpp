@@ -1,5 +1,6 @@
 #include "actors/link/websocket/websocket.hpp"
 
+#include "actors/link/tls/lost_peer.hpp"
 #include "actors/link/tls/tls_stream.hpp"
 #include "schemas/basic/limits.hpp"
 
@@ -205,13 +206,16 @@ bool websocket::ping_if_idle(std::chrono::steady_clock::time_point now) {
   {
     const std::lock_guard guard(lock_);
     if (ended_) return false;
-    if (closing_) return awaits_peer_ || now < last_sent_ + limits::websocket_goodbye_max;
+    if (closing_)
+      return awaits_peer_ ? !tls::has_lost_peer(*on_)
+                          : now < last_sent_ + limits::websocket_goodbye_max;
     if (keeps_up_ && !out_.empty() && now > last_taken_ + limits::listener_silence_max)
       return false;
     // A peer that is sending may have closed its socket already. Its kernel would answer a ping
     // with a reset, and discard the data that it has not sent yet.
     if (paused_) last_received_ = now;
     if (now < std::max(last_sent_, last_received_) + limits::websocket_ping_period) return true;
+    if (tls::has_lost_peer(*on_)) return false;
     // If the queue is full, the connection is not idle and needs no ping.
     if (!queue(frame_of(ws_op::ping, "keepalive"))) return true;
     if (!flush()) return false;

@@ -1,4 +1,5 @@
 """Downloads of backups through another member, and imports of backups that exceed the limits of images."""
+import contextlib
 import gzip
 import io
 import os
@@ -38,6 +39,18 @@ class BackupTransfers(Holding):
         self.assertIn(content, self.backup_with(content))
         copies = [os.path.join(directory, "data") for directory, _, files in os.walk(self.member.dir) if "data" in files]
         self.assertEqual([os.path.relpath(path, self.member.dir) for path in copies if "/upper/" not in path and "/rootfs/" not in path], [])
+
+    def test_paused_export_does_not_block_its_instance(self):
+        content = random.randbytes(30_000_000)
+        self.backup_with(content)
+        for name, member in zip(("near", "far"), self.cluster.members):
+            with contextlib.closing(member.unix(60).connect()) as connection:
+                connection.request("POST", "/1.0/instances/c/backups", '{"compression_algorithm": "none"}', {"Accept": "application/octet-stream"})
+                response = connection.getresponse()
+                begun = response.read(1000)
+                self.client().done("POST", "/1.0/instances/c/snapshots", {"name": name})
+                with tarfile.open(fileobj=io.BytesIO(begun + response.read())) as archive:
+                    self.assertTrue(archive.extractfile("backup/container/rootfs/data").read() == content)
 
     def test_written_zeros_become_holes_wherever_they_lie(self):
         content = b"".join(bytes(zeros) + random.randbytes(5000) for zeros in (3_000_001, 4095, 4097, 262_144, 9_000_000)) + bytes(2_000_003)

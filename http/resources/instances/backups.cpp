@@ -96,7 +96,7 @@ response begin_backup(api& a, const request& r, const state_view& s, const insta
         a, s, i, "Backing up instance", "backups", state::path_of(s, made),
         [=, &a] { return pack_instance(a, r, i, files, dependents, made); });
   a.tell(r, "instance-backup-retrieved", r.path);
-  if (!target) return streamed_response(produce);
+  if (!target) return streamed_response(produce, a.server().data_dir());
   return begin_instance_operation(a, s, i, "Backing up instance", "backups", {},
                                   [=] { return upload_to_s3(*target, produce); });
 }

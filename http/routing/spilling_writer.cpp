@@ -1,0 +1,75 @@
+#include "http/routing/spilling_writer.hpp"
+
+#include "storage/disk/disk_room.hpp"
+#include "storage/disk/write_all.hpp"
+
+#include <cstring>
+#include <poll.h>
+#include <sys/socket.h>
+
+namespace muster::http {
+
+namespace {
+
+constexpr std::chrono::milliseconds no_time_limit{-1};
+
+}  // namespace
+
+status spilling_writer::send_some(std::string_view& bytes,
+                                  std::chrono::milliseconds patience) const {
+  pollfd writable{socket_, POLLOUT, 0};
+  if (::poll(&writable, 1, static_cast<int>(patience.count())) <= 0) return ok();
+  const auto sent = ::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+  if (sent < 0 && errno != EAGAIN && errno != EINTR)
+    return fail(errc::refused, "the client has closed the connection");
+  bytes.remove_prefix(static_cast<std::size_t>(std::max<ssize_t>(sent, 0)));
+  return ok();
+}
+
+status spilling_writer::send_spilled(bool waits) {
+  constexpr std::uint64_t part_bytes = 256U << 10;
+  while (!unsent_.empty() || loaded_bytes_ < spilled_bytes_) {
+    if (unsent_.empty()) {
+      loaded_.resize(std::min(part_bytes, spilled_bytes_ - loaded_bytes_));
+      if (storage::read_at(file_->fd, loaded_bytes_, loaded_.data(), loaded_.size()) !=
+          loaded_.size())
+        return fail(errc::unavailable, "Failed to read the buffered response in " + directory_ +
+                                           ": " + std::strerror(errno));
+      loaded_bytes_ += loaded_.size();
+      unsent_ = loaded_;
+    }
+    const auto before = unsent_.size();
+    if (auto sent = send_some(unsent_, waits ? no_time_limit : no_time_limit.zero()); !sent)
+      return sent;
+    if (!waits && unsent_.size() == before) break;
+  }
+  return ok();
+}
+
+/// Returns false if the disk cannot take the bytes.
+bool spilling_writer::spill(std::string_view bytes) {
+  if (directory_.empty() || !storage::check_room(directory_, bytes.size())) return false;
+  if (!file_) file_.emplace(::open(directory_.c_str(), O_RDWR | O_TMPFILE | O_CLOEXEC, 0600));
+  if (::lseek(file_->fd, static_cast<off_t>(spilled_bytes_), SEEK_SET) < 0 ||
+      !storage::write_all(file_->fd, bytes))
+    return false;
+  spilled_bytes_ += bytes.size();
+  return true;
+}
+
+status spilling_writer::write(std::string_view bytes) {
+  while (!bytes.empty() && patience_.count() > 0) {
+    const auto began = std::chrono::steady_clock::now();
+    if (auto sent = send_some(bytes, std::chrono::ceil<std::chrono::milliseconds>(patience_));
+        !sent)
+      return sent;
+    patience_ -= std::chrono::steady_clock::now() - began;
+  }
+  if (bytes.empty()) return ok();
+  if (spill(bytes)) return send_spilled(false);
+  auto sent = send_spilled(true);
+  while (sent && !bytes.empty()) sent = send_some(bytes, no_time_limit);
+  return sent;
+}
+
+}  // namespace muster::http

@@ -1,0 +1,42 @@
+#pragma once
+#include "schemas/basic/result.hpp"
+#include "storage/disk/descriptor.hpp"
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace muster::http {
+
+/// Writes to a socket for a producer that must not wait for the reader, because other work on its
+/// object waits for the producer. Once the reader has delayed the producer for a few seconds, the
+/// rest passes through an unnamed file. While the disk is full, the producer waits again.
+class spilling_writer {
+public:
+  /// @param directory for the file; empty: the producer always waits
+  spilling_writer(int socket, std::string directory)
+      : socket_(socket), directory_(std::move(directory)) {}
+
+  status write(std::string_view bytes);
+  /// Waits until the reader has taken everything.
+  status finish() { return send_spilled(true); }
+
+private:
+  /// Sends what the socket accepts within `patience`, which may be negative for no limit, and
+  /// removes it from `bytes`.
+  status send_some(std::string_view& bytes, std::chrono::milliseconds patience) const;
+  status send_spilled(bool waits);
+  bool spill(std::string_view bytes);
+
+  const int socket_;
+  const std::string directory_;
+  std::chrono::nanoseconds patience_ = std::chrono::seconds(5);
+  std::optional<storage::descriptor> file_;
+  std::uint64_t spilled_bytes_ = 0;
+  std::uint64_t loaded_bytes_ = 0;  ///< of the spilled bytes
+  std::string loaded_;
+  std::string_view unsent_;  ///< the end of `loaded_`
+};
+
+}  // namespace muster::http

@@ -8,7 +8,7 @@ import struct
 import unittest
 
 from loopback import WebSocket, wait_for
-from stream_clients import BINARY, CLOSE, TEXT, Route, answer_first_ping, checksum, frame, output_parts, read_output
+from stream_clients import BINARY, CLOSE, PING, PONG, TEXT, Route, answer_first_ping, checksum, frame, output_parts, read_output
 from stream_rig import StreamRig
 
 
@@ -76,6 +76,18 @@ class Streams(WithRig):
         while sockets["1"].read_any()[0] != CLOSE:
             pass
         self.assertEqual(select.select([sockets["1"].sock], [], [], 0.5)[0], [])
+
+    def test_end_marker_follows_the_answer_to_the_last_ping(self):
+        """A client closes at the end marker, and a relaying member of level 11 then drops what the client has sent last."""
+        operation, sockets = self.exec("head -c 100000 /dev/zero; read line")
+        answer_first_ping(sockets["1"])
+        sockets["0"].sock.sendall(frame(BINARY, b"\n") + frame(TEXT))
+        while (message := sockets["1"].read_any()) != (PING, b"output ended"):
+            self.assertNotEqual(message[0], TEXT)
+        sockets["1"].sock.settimeout(0.5)
+        self.assertRaises(TimeoutError, sockets["1"].read_any)
+        sockets["1"].sock.sendall(frame(PONG, message[1]))
+        self.assertEqual(self.rig.result_of(operation), 0)
 
     def test_client_that_leaves_before_the_start_is_not_reported_as_a_timeout(self):
         begun = self.owner.unix().ask("POST", "/1.0/instances/c/exec", {"command": ["true"], "wait-for-websocket": True})

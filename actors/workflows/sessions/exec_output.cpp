@@ -27,7 +27,9 @@ std::shared_ptr<exec_output> exec_output::on(std::shared_ptr<websocket> socket) 
   socket->on_pong = [weak = std::weak_ptr(output)](std::string_view payload) {
     const auto self = weak.lock();
     if (self && payload == first_ping) self->has_first_pong_ = true;
-    if (self && payload == last_ping) self->has_last_pong_ = true;
+    if (!self || payload != last_ping || !self->has_sent_last_ping_) return;
+    self->has_last_pong_ = true;
+    self->finish();
   };
   output->socket_ = std::move(socket);
   return output;
@@ -59,10 +61,16 @@ void exec_output::send(std::string_view bytes) {
   was_queue_full_ = socket_->backlog_bytes() > output_backlog_bytes_max;
 }
 
+void exec_output::ask_for_confirmation() {
+  if (!first_ping_at_) return finish();
+  has_sent_last_ping_ = true;
+  socket_->send(ws_op::ping, last_ping);
+}
+
 void exec_output::finish() {
-  if (first_ping_at_) socket_->send(ws_op::ping, last_ping);
+  if (is_finished_.exchange(true)) return;
   socket_->send(ws_op::text, "");
-  socket_->close_after_delivery(first_ping_at_.has_value());
+  socket_->close_after_delivery(first_ping_at_ && !has_last_pong_);
 }
 
 bool exec_output::awaits_confirmation() const {

@@ -25,9 +25,14 @@ public:
   /// gone, so that the writer gets SIGPIPE.
   void read_from(int& fd);
   void send(std::string_view bytes);
-  /// Sends the end marker, and closes the socket once the client has read everything.
+  /// Sends the last ping, whose answer calls `finish`; or calls `finish` if the output is short.
+  /// A client closes at the end marker, and some relays would then drop its answer.
+  void ask_for_confirmation();
+  /// Sends the end marker, and closes the socket once the client has read everything. Idempotent.
   void finish();
-  /// After `finish`, returns whether the client may still confirm that it has all output.
+  [[nodiscard]] bool is_on(const websocket& socket) const { return socket_.get() == &socket; }
+  /// After `ask_for_confirmation`, returns whether the client may still confirm that it has all
+  /// output.
   [[nodiscard]] bool awaits_confirmation() const;
   /// After `awaits_confirmation` has become false, returns how the output has ended.
   [[nodiscard]] stream_end end() const;
@@ -40,7 +45,9 @@ private:
   bool was_queue_full_ = false;  ///< after the last send
   std::optional<std::chrono::steady_clock::time_point> first_ping_at_;
   std::atomic<bool> has_first_pong_{false};
+  std::atomic<bool> has_sent_last_ping_{false};
   std::atomic<bool> has_last_pong_{false};
+  std::atomic<bool> is_finished_{false};
 };
 
 }  // namespace muster::workflows

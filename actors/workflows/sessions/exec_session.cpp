@@ -271,15 +271,22 @@ bool exec_session::carry(instances::exec_process& p) {
   return !late_.is_over() && (p.out >= 0 || p.err >= 0);
 }
 
-void exec_session::close_all() {
+void exec_session::close_all(bool confirms_output) {
   std::unique_lock guard(lock_);
   input_ended_ = true;
   const auto sockets = sockets_;
   const auto outputs = {stdout_, stderr_};
   guard.unlock();
   for (const auto& output : outputs)
+    if (output) confirms_output ? output->ask_for_confirmation() : output->finish();
+  for (const auto& entry : sockets)
+    if (std::ranges::none_of(outputs,
+                             [&](const auto& one) { return one && one->is_on(*entry.second); }))
+      entry.second->close();
+  if (!confirms_output) return;
+  wait_until_output_confirmed();
+  for (const auto& output : outputs)
     if (output) output->finish();
-  for (const auto& [name, socket] : sockets) socket->close();  // the outputs are closing already
 }
 
 void exec_session::wait_until_output_confirmed() {
@@ -350,8 +357,7 @@ result<int> exec_session::run(const instances::instance_drivers& drivers,
   kill_readers_of_broken_input(*p);
   p->close_all();
   if (late_.has_reached_limit()) (stderr_ ? stderr_ : stdout_)->send(late_output::limit_notice);
-  close_all();
-  if (!hung_up_at_ && !what.is_console) wait_until_output_confirmed();
+  close_all(!hung_up_at_ && !what.is_console);
   return code;
 }
 

@@ -57,7 +57,7 @@ private:
   void wake() const;
   bool carry(instances::exec_process& p);
   bool write_input(const instances::exec_process& p);
-  void close_all();
+  void close_all(bool confirms_output = false);
   void wait_until_output_confirmed();
 
   const bool with_terminal_;

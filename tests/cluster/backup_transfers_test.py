@@ -1,13 +1,16 @@
-"""Downloads of backups through another member, and imports of backups that exceed the limits of images."""
+"""Exports with slow peers and through another member, and imports of backups that exceed the limits of images."""
 import contextlib
 import gzip
 import io
 import os
 import random
+import signal
 import tarfile
 import unittest
 
 from holding import Holding, state
+from loopback import WebSocket, wait_for
+from stream_clients import BINARY, Route, frame
 
 
 class BackupTransfers(Holding):
@@ -51,6 +54,19 @@ class BackupTransfers(Holding):
                 self.client().done("POST", "/1.0/instances/c/snapshots", {"name": name})
                 with tarfile.open(fileobj=io.BytesIO(begun + response.read())) as archive:
                     self.assertTrue(archive.extractfile("backup/container/rootfs/data").read() == content)
+
+    def test_stalled_copy_to_another_server_gives_way_to_a_restart(self):
+        pid = self.launch("c", config={"boot.autorestart": "true"})
+        route = self.enterContext(contextlib.closing(Route(self.member)))
+        begun = self.client().ask("POST", "/1.0/instances/c", {"migration": True})
+        operation, secrets = begun.json["operation"], begun.metadata["metadata"]
+        channels = {name: WebSocket(route.connect(), f"{operation}/websocket?secret={secrets[name]}") for name in ("control", "fs")}
+        channels["control"].sock.sendall(frame(BINARY, channels["control"].read()[1]))  # accepts the offer
+        channels["fs"].read()  # rsync has started, and waits for an answer
+        os.kill(pid, signal.SIGKILL)
+        wait_for(lambda: state(self.client(), "c")["pid"] not in (pid, 0, -1), 90)
+        ended = self.client().get(operation + "/wait?timeout=50")
+        self.assertIn("the copy delayed its restart", ended.json.get("error") or ended.metadata["err"])
 
     def test_written_zeros_become_holes_wherever_they_lie(self):
         content = b"".join(bytes(zeros) + random.randbytes(5000) for zeros in (3_000_001, 4095, 4097, 262_144, 9_000_000)) + bytes(2_000_003)

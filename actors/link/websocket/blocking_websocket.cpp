@@ -77,6 +77,8 @@ status blocking_websocket::send(ws_op op, std::string_view data, deadline_at dea
   return on_->write_all(bytes, deadline);
 }
 
+void blocking_websocket::abort() { on_->reset(); }
+
 void blocking_websocket::close() {
   (void)send(ws_op::close, "\x03\xe8",
              std::chrono::steady_clock::now() + limits::websocket_goodbye_max)

@@ -152,6 +152,8 @@ public:
   status send(ws_op op, std::string_view data, std::chrono::steady_clock::time_point deadline);
   /// Sends a close frame, and wakes the threads that wait on this socket.
   void close();
+  /// Makes the pending and all further calls fail. Any thread may call this.
+  void abort();
 
 private:
   struct frame;

@@ -16,6 +16,8 @@
 #include "storage/images/left_out.hpp"
 #include "storage/instances/vm_files.hpp"
 
+#include <future>
+
 namespace muster::workflows {
 
 namespace {
@@ -182,6 +184,29 @@ status receive_refreshed_files(const context& ctx, const caller& by, const insta
   return refreshed ? warn_of_left_out_files(ctx, i) : refreshed;
 }
 
+/// Runs the order that sends the files. An instance that exits is restarted only after that order,
+/// which takes as long as the other server likes, so the transfer then gives way.
+status send_unless_instance_exits(const context& ctx, const caller& by, const instance& i,
+                                  const instances::orders::back_up& order,
+                                  const transfer_channel& way) {
+  constexpr int seconds_down_max = 10;
+  const auto runs = [&] { return ctx.drivers().processes->pid_of(i.head.id) != 0; };
+  const bool was_running = runs();
+  auto sending = std::async(std::launch::async, [&] { return ctx.order(by, key_of(i), order); });
+  int seconds_down = 0;
+  while (was_running && seconds_down < seconds_down_max &&
+         sending.wait_for(std::chrono::seconds(1)) != std::future_status::ready) {
+    const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
+    seconds_down = now && now->wanted == power::running && !runs() ? seconds_down + 1 : 0;
+  }
+  if (seconds_down < seconds_down_max) return sending.get();
+  way.abort();
+  if (sending.get()) return ok();
+  return fail(errc::unavailable,
+              "The copy was aborted, because instance \"" + i.name +
+                  "\" has exited and the copy delayed its restart: copy it again");
+}
+
 /// Sends an instance's files to the other server.
 /// @param tree the directory to send; if empty, the instance's current files are sent
 status send_instance_files(const context& ctx, const caller& by, const instance& i,
@@ -192,7 +217,7 @@ status send_instance_files(const context& ctx, const caller& by, const instance&
   files->snapshots.emplace_back(tree, "");
   files->rsync = way.options;
   files->talk = way.talk;
-  auto sent = ctx.order(by, key_of(i), instances::orders::back_up{std::move(files)});
+  auto sent = send_unless_instance_exits(ctx, by, i, {std::move(files)}, way);
   std::set<std::string> unsent;
   auto read = storage::take_left_out(ctx.server().data_dir(), unsent,
                                      storage::unsent_report_name(i.head.id.value));

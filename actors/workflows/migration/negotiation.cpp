@@ -20,7 +20,8 @@ using connection_work = std::function<status(const migration_connections&)>;
 transfer_channel channel_of(const wire::offer& agreed, const migration_connections& by) {
   return {{static_cast<std::uint32_t>(agreed.first_id), agreed.with_attributes,
            agreed.with_deletions, agreed.is_compressed, false, agreed.with_hard_links},
-          [by](int to, int from) { return relay_rsync(*by.files, to, from, by.count); }};
+          [by](int to, int from) { return relay_rsync(*by.files, to, from, by.count); },
+          [by] { by.files->abort(); }};
 }
 
 /// Answers the source's offer, and returns what was agreed.

@@ -13,6 +13,7 @@ namespace muster::workflows {
 struct transfer_channel {
   box::rsync_options options;
   talker talk;
+  std::function<void()> abort;  ///< makes `talk` fail
 };
 using file_receiver = std::function<status(const wire::offer&, const transfer_channel&)>;
 using file_sender = std::function<status(const transfer_channel&)>;

@@ -3,17 +3,32 @@
 #include "storage/disk/disk_room.hpp"
 #include "storage/disk/write_all.hpp"
 
+#include <atomic>
 #include <cstring>
 #include <poll.h>
 #include <sys/socket.h>
+#include <utility>
 
 namespace muster::http {
 
 namespace {
 
 constexpr std::chrono::milliseconds no_time_limit{-1};
+std::atomic<std::uint64_t> bytes_in_all_files{0};
 
 }  // namespace
+
+spilling_writer::~spilling_writer() { bytes_in_all_files -= spilled_bytes_ - freed_bytes_; }
+
+/// Frees the part of the file that has been read. Without hole punching, the part stays counted.
+void spilling_writer::free_loaded_part() {
+  constexpr std::uint64_t step_bytes = 4U << 20;
+  const auto end = loaded_bytes_ - loaded_bytes_ % step_bytes;
+  if (end > freed_bytes_ &&
+      ::fallocate(file_->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                  static_cast<off_t>(freed_bytes_), static_cast<off_t>(end - freed_bytes_)) == 0)
+    bytes_in_all_files -= end - std::exchange(freed_bytes_, end);
+}
 
 status spilling_writer::send_some(std::string_view& bytes,
                                   std::chrono::milliseconds patience) const {
@@ -37,6 +52,7 @@ status spilling_writer::send_spilled(bool waits) {
                                            ": " + std::strerror(errno));
       loaded_bytes_ += loaded_.size();
       unsent_ = loaded_;
+      free_loaded_part();
     }
     const auto before = unsent_.size();
     if (auto sent = send_some(unsent_, waits ? no_time_limit : no_time_limit.zero()); !sent)
@@ -46,14 +62,18 @@ status spilling_writer::send_spilled(bool waits) {
   return ok();
 }
 
-/// Returns false if the disk cannot take the bytes.
+/// Returns false if the disk cannot take the bytes. All files together take at most a quarter of
+/// the space that is available without them.
 bool spilling_writer::spill(std::string_view bytes) {
-  if (directory_.empty() || !storage::check_room(directory_, bytes.size())) return false;
+  if (directory_.empty() ||
+      !storage::check_room(directory_, 3 * bytes_in_all_files + 4 * bytes.size()))
+    return false;
   if (!file_) file_.emplace(::open(directory_.c_str(), O_RDWR | O_TMPFILE | O_CLOEXEC, 0600));
   if (::lseek(file_->fd, static_cast<off_t>(spilled_bytes_), SEEK_SET) < 0 ||
       !storage::write_all(file_->fd, bytes))
     return false;
   spilled_bytes_ += bytes.size();
+  bytes_in_all_files += bytes.size();
   return true;
 }
 

@@ -11,12 +11,15 @@ namespace muster::http {
 
 /// Writes to a socket for a producer that must not wait for the reader, because other work on its
 /// object waits for the producer. Once the reader has delayed the producer for a few seconds, the
-/// rest passes through an unnamed file. While the disk is full, the producer waits again.
+/// rest passes through an unnamed file. While the file may not grow, the producer waits again.
 class spilling_writer {
 public:
   /// @param directory for the file; empty: the producer always waits
   spilling_writer(int socket, std::string directory)
       : socket_(socket), directory_(std::move(directory)) {}
+  ~spilling_writer();
+  spilling_writer(const spilling_writer&) = delete;
+  spilling_writer& operator=(const spilling_writer&) = delete;
 
   status write(std::string_view bytes);
   /// Waits until the reader has taken everything.
@@ -28,6 +31,7 @@ private:
   status send_some(std::string_view& bytes, std::chrono::milliseconds patience) const;
   status send_spilled(bool waits);
   bool spill(std::string_view bytes);
+  void free_loaded_part();
 
   const int socket_;
   const std::string directory_;
@@ -35,6 +39,7 @@ private:
   std::optional<storage::descriptor> file_;
   std::uint64_t spilled_bytes_ = 0;
   std::uint64_t loaded_bytes_ = 0;  ///< of the spilled bytes
+  std::uint64_t freed_bytes_ = 0;   ///< of the loaded bytes
   std::string loaded_;
   std::string_view unsent_;  ///< the end of `loaded_`
 };

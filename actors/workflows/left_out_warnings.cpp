@@ -37,9 +37,9 @@ status raise_advisory(const context& ctx, const char* type, const row_key& about
 status warn_of_left_out(const context& ctx, const char* type, const row_key& about,
                         const std::set<std::string>& entries) {
   if (entries.empty()) return ok();
-  return raise_advisory(
-      ctx, type, about,
-      "Left out: " + list_of(entries) + ". Add what you need again, and delete this warning");
+  return raise_advisory(ctx, type, about,
+                        "Left out: " + list_of(entries) +
+                            ". Add what you need again. An administrator can delete this warning");
 }
 
 status warn_of_unsent(const context& ctx, project_id project, const std::string& source,
@@ -47,7 +47,7 @@ status warn_of_unsent(const context& ctx, project_id project, const std::string&
   if (entries.empty()) return ok();
   const row_key about{table::project, project, {}};  // names no object, so no deletion removes it
   auto message = "Left out of the copy of " + source + " on another server: " + list_of(entries) +
-                 ". Add what you need there, and delete this warning";
+                 ". Add what you need there. An administrator can delete this warning";
   log_line(log_part::instances, log_level::warning, message);
   const auto s = ctx.server().local_view();
   for (const auto& earlier : s->referring<warning>(by_subject(about)))

@@ -179,7 +179,7 @@ class RealIncus(unittest.TestCase):
                 self.incus("storage", "volume", "move", "muster:default/lossy", f"{target}:default/lossy")
                 self.assertEqual(self.take_sender_warnings(), [("default", ". ".join(
                     f'Left out of the copy of {kind} "lossy" on another server: {links}privileged extended attributes of /srv/marked. '
-                    "Add what you need there, and delete this warning" for kind in ("volume", "instance")))])
+                    "Add what you need there. An administrator can delete this warning" for kind in ("volume", "instance")))])
 
     def test_sender_raises_no_warning_if_nothing_is_lost(self) -> None:
         self.take_sender_warnings()

@@ -61,7 +61,9 @@ status start_again(const subject& of) {
 status end_copy(const subject& of) {
   constexpr std::uint64_t order_comes_within_ms = 20'000;
   if (!of.what.is_own || of.what.failing_for_ms < order_comes_within_ms)
-    return fail(errc::busy, "the instance's files have not been copied yet");
+    return fail(errc::busy,
+                "the instance's files have not been copied yet: if its import or copy was "
+                "interrupted, delete the instance and create it again");
   // What is on a disk that is not there now is not missing.
   if (auto there = of.with.drivers.store->check_pool(of.box.pool); !there) return there;
   auto done = of.with.write(erase_object{key_of(of.row), {}}, of.what.who, of.what.trace);

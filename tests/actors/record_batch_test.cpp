@@ -14,7 +14,8 @@ namespace {
 struct bulk_connection {
   pem_pair own = make_certificate("n1");
   std::promise<std::shared_ptr<stream>> accepted;
-  muster::tests::tls_listener listener{own, [this](auto one) { accepted.set_value(one); }};
+  muster::tests::tls_listener listener{own,
+                                       [this](auto one) { accepted.set_value(std::move(one)); }};
   std::shared_ptr<stream> writer;
   std::shared_ptr<stream> reader;
 

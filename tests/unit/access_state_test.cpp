@@ -139,9 +139,11 @@ BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE(tenant_keys)
 
+namespace {
+
 /// Checks each row of the key table in a restricted project.
 /// @param too_new an allowed key that the level does not know yet
-static void check_keys_of_restricted_project(std::uint32_t level, std::string_view too_new) {
+void check_keys_of_restricted_project(std::uint32_t level, std::string_view too_new) {
   tenant_world w(level);
   std::string guarded;
   int count = 0;
@@ -173,6 +175,8 @@ static void check_keys_of_restricted_project(std::uint32_t level, std::string_vi
       "security.syscalls.intercept.sched_setscheduler security.syscalls.intercept.setxattr "
       "security.syscalls.intercept.sysinfo security.syscalls.whitelist security.syscalls.x ");
 }
+
+}  // namespace
 
 BOOST_AUTO_TEST_CASE(restricted_project_accepts_exactly_the_keys_that_the_key_table_allows) {
   check_keys_of_restricted_project(levels::seventh, "");

@@ -13,7 +13,7 @@ namespace muster::http {
 
 namespace {
 
-constexpr std::chrono::milliseconds no_time_limit{-1};
+constexpr std::chrono::milliseconds check_interval{1000};
 std::atomic<std::uint64_t> bytes_in_all_files{0};
 
 }  // namespace
@@ -32,6 +32,8 @@ void spilling_writer::free_loaded_part() {
 
 status spilling_writer::send_some(std::string_view& bytes,
                                   std::chrono::milliseconds patience) const {
+  if (auto allowed = patience.count() > 0 && patience_.count() <= 0 ? may_wait_() : ok(); !allowed)
+    return allowed;
   pollfd writable{socket_, POLLOUT, 0};
   if (::poll(&writable, 1, static_cast<int>(patience.count())) <= 0) return ok();
   const auto sent = ::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -55,7 +57,8 @@ status spilling_writer::send_spilled(bool waits) {
       free_loaded_part();
     }
     const auto before = unsent_.size();
-    if (auto sent = send_some(unsent_, waits ? no_time_limit : no_time_limit.zero()); !sent)
+    if (auto sent = send_some(unsent_, waits ? check_interval : std::chrono::milliseconds::zero());
+        !sent)
       return sent;
     if (!waits && unsent_.size() == before) break;
   }
@@ -77,6 +80,11 @@ bool spilling_writer::spill(std::string_view bytes) {
   return true;
 }
 
+status spilling_writer::finish() {
+  may_wait_ = [] { return ok(); };  // the producer has ended, so it delays nothing
+  return send_spilled(true);
+}
+
 status spilling_writer::write(std::string_view bytes) {
   while (!bytes.empty() && patience_.count() > 0) {
     const auto began = std::chrono::steady_clock::now();
@@ -88,7 +96,7 @@ status spilling_writer::write(std::string_view bytes) {
   if (bytes.empty()) return ok();
   if (spill(bytes)) return send_spilled(false);
   auto sent = send_spilled(true);
-  while (sent && !bytes.empty()) sent = send_some(bytes, no_time_limit);
+  while (sent && !bytes.empty()) sent = send_some(bytes, check_interval);
   return sent;
 }
 

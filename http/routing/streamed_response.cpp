@@ -3,7 +3,6 @@
 #include "actors/link/tls/https_client.hpp"
 #include "actors/node/node.hpp"
 #include "actors/rpc/forwarding.hpp"
-#include "http/routing/spilling_writer.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
@@ -21,10 +20,10 @@ namespace {
 class body_producer {
 public:
   body_producer(int read_end, int write_end, std::function<status(const part_sink&)> produce,
-                const std::string& spill_directory)
+                const slow_reader_policy& policy)
       : from_(read_end) {
     const auto to = std::make_shared<storage::descriptor>(write_end);
-    const auto writer = std::make_shared<spilling_writer>(write_end, spill_directory);
+    const auto writer = std::make_shared<spilling_writer>(write_end, policy);
     // A worker whose order has timed out still holds this function.
     const auto write = [to, writer](std::string_view part) { return writer->write(part); };
     outcome_ = std::async(std::launch::async, [to, writer, write, produce = std::move(produce)] {
@@ -67,12 +66,12 @@ void copy_download_head(const tls::http_response& from, response& to) {
 }  // namespace
 
 response streamed_response(std::function<status(const part_sink&)> produce,
-                           const std::string& spill_directory) {
+                           const slow_reader_policy& policy) {
   int ends[2];
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
     return error(503, std::string("Failed to create a socket: ") + std::strerror(errno));
   const auto producer =
-      std::make_shared<body_producer>(ends[0], ends[1], std::move(produce), spill_directory);
+      std::make_shared<body_producer>(ends[0], ends[1], std::move(produce), policy);
   auto first = producer->read();
   if (!first) return error(first.error());
   response out;

@@ -1,5 +1,6 @@
 #pragma once
 #include "http/routing/api.hpp"
+#include "http/routing/spilling_writer.hpp"
 #include "schemas/basic/streams.hpp"
 
 /// Responses whose body is sent while it is produced. These functions block until its first bytes
@@ -11,10 +12,8 @@ inline bool wants_stream(const request& r) {
   return r.header("accept") == "application/octet-stream";
 }
 /// Runs `produce` on a thread of its own. A failure after the first bytes aborts the connection.
-/// @param spill_directory if not empty, `produce` does not wait for a slow client: see
-/// `spilling_writer`
 response streamed_response(std::function<status(const part_sink&)> produce,
-                           const std::string& spill_directory = {});
+                           const slow_reader_policy& policy = {});
 /// Forwards a request to a member, and relays the stream that the member responds with.
 response forward_for_stream(api& a, const request& r, member_id to);
 

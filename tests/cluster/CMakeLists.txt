@@ -10,7 +10,7 @@ muster_test(agent_command_test SOURCES agent_command_test.cpp ${CMAKE_SOURCE_DIR
 set(extended acknowledged_changes forwarding identity addresses advisories advisories_images bounded changes restart_after_crash crowd data_dir
   disks project_restrictions container_keys evacuated_joins evacuation_plans unset_keys fresh front full_root
   everyday_features host_safety ids image_files
-  joins keep link_names lost_relay metacharacters directory_syncs nic_rules overlay_members data_safety pool_files power private protection random_changes
+  export_buffer joins keep link_names lost_relay metacharacters directory_syncs nic_rules overlay_members data_safety pool_files power private protection random_changes
   replay replicas_in_dir_pools btrfs_syncs server_networks spreads states stops syncs trimmed_images vanish failover_order newer_extensions
   device_extensions server_extensions container_extensions instance_extensions network_extensions)
 

@@ -66,7 +66,7 @@ class BackupTransfers(Holding):
         os.kill(pid, signal.SIGKILL)
         wait_for(lambda: state(self.client(), "c")["pid"] not in (pid, 0, -1), 90)
         ended = self.client().get(operation + "/wait?timeout=50")
-        self.assertIn("the copy delayed its restart", ended.json.get("error") or ended.metadata["err"])
+        self.assertIn("the transfer delayed its restart", ended.json.get("error") or ended.metadata["err"])
 
     def test_written_zeros_become_holes_wherever_they_lie(self):
         content = b"".join(bytes(zeros) + random.randbytes(5000) for zeros in (3_000_001, 4095, 4097, 262_144, 9_000_000)) + bytes(2_000_003)

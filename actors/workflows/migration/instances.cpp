@@ -8,6 +8,7 @@
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/instances/remakes.hpp"
+#include "actors/workflows/instances/restart_watch.hpp"
 #include "actors/workflows/left_out_warnings.hpp"
 #include "actors/workflows/older_snapshots.hpp"
 #include "schemas/attached_volumes.hpp"
@@ -184,27 +185,18 @@ status receive_refreshed_files(const context& ctx, const caller& by, const insta
   return refreshed ? warn_of_left_out_files(ctx, i) : refreshed;
 }
 
-/// Runs the order that sends the files. An instance that exits is restarted only after that order,
-/// which takes as long as the other server likes, so the transfer then gives way.
+/// Runs the order that sends the files, and aborts the transfer if it delays a restart.
 status send_unless_instance_exits(const context& ctx, const caller& by, const instance& i,
                                   const instances::orders::back_up& order,
                                   const transfer_channel& way) {
-  constexpr int seconds_down_max = 10;
-  const auto runs = [&] { return ctx.drivers().processes->pid_of(i.head.id) != 0; };
-  const bool was_running = runs();
+  restart_watch watch(ctx, i);
   auto sending = std::async(std::launch::async, [&] { return ctx.order(by, key_of(i), order); });
-  int seconds_down = 0;
-  while (was_running && seconds_down < seconds_down_max &&
-         sending.wait_for(std::chrono::seconds(1)) != std::future_status::ready) {
-    const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
-    seconds_down = now && now->wanted == power::running && !runs() ? seconds_down + 1 : 0;
-  }
-  if (seconds_down < seconds_down_max) return sending.get();
-  way.abort();
-  if (sending.get()) return ok();
-  return fail(errc::unavailable,
-              "The copy was aborted, because instance \"" + i.name +
-                  "\" has exited and the copy delayed its restart: copy it again");
+  while (sending.wait_for(std::chrono::seconds(1)) != std::future_status::ready)
+    if (auto may_wait = watch.check(); !may_wait) {
+      way.abort();
+      return sending.get() ? ok() : may_wait;
+    }
+  return sending.get();
 }
 
 /// Sends an instance's files to the other server.

@@ -8,6 +8,7 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules.hpp"
 #include "actors/workflows/instances/creation.hpp"
+#include "actors/workflows/instances/restart_watch.hpp"
 #include "actors/workflows/volumes/stable_copy.hpp"
 #include "http/message/send_file.hpp"
 #include "http/resources/instances/backup_config.hpp"
@@ -96,7 +97,10 @@ response begin_backup(api& a, const request& r, const state_view& s, const insta
         a, s, i, "Backing up instance", "backups", state::path_of(s, made),
         [=, &a] { return pack_instance(a, r, i, files, dependents, made); });
   a.tell(r, "instance-backup-retrieved", r.path);
-  if (!target) return streamed_response(produce, a.server().data_dir());
+  if (!target) {
+    const auto watch = std::make_shared<workflows::restart_watch>(a.work(), i);
+    return streamed_response(produce, {a.server().data_dir(), [watch] { return watch->check(); }});
+  }
   return begin_instance_operation(a, s, i, "Backing up instance", "backups", {},
                                   [=] { return upload_to_s3(*target, produce); });
 }

@@ -11,7 +11,7 @@ from holding import state
 from loopback import Cluster, cgroups_matching, upload_image
 
 # Keys that do not change a running container and only affect later operations on it.
-NOT_APPLIED_LIVE = ("application.", "backups.", "boot.", "cloud-init.", "cluster.", "image.", "initial.", "oci.", "security.protection.",
+NOT_APPLIED_LIVE = ("application.", "backups.", "boot.", "cloud-init.", "cluster.", "image.", "initial.", "oci.", "rootfs.", "security.protection.",
                     "security.agent.metrics", "security.guestapi.images", "snapshots.", "systemd.", "user.", "volatile.")
 INSTANCE = {
     "limits.cpu": ("1", "0-0"), "limits.cpu.allowance": ("50%", "20ms/50ms"), "limits.cpu.nodes": ("0", "balanced"),

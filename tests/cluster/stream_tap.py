@@ -104,7 +104,8 @@ class Tap:
         return not self.is_cut
 
     def read(self, flow, opposite):
-        flow.read(self.slow_part_bytes or 1 << 17)
+        # The first part is always passed on. A unix socket that closes before its first byte is an empty stream, not a broken one.
+        flow.read(min(self.slow_part_bytes or 1 << 17, self.midway_bytes // 2))
         if flow.pending and self.slow_part_bytes:
             time.sleep(0.002)
         if flow.count >= self.midway_bytes and self.pending_calls:

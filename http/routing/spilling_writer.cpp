@@ -31,11 +31,12 @@ void spilling_writer::free_loaded_part() {
 }
 
 status spilling_writer::send_some(std::string_view& bytes,
-                                  std::chrono::milliseconds patience) const {
-  if (auto allowed = patience.count() > 0 && patience_.count() <= 0 ? may_wait_() : ok(); !allowed)
+                                  std::chrono::milliseconds timeout) const {
+  if (auto allowed = timeout.count() > 0 && wait_budget_.count() <= 0 ? may_wait_() : ok();
+      !allowed)
     return allowed;
   pollfd writable{socket_, POLLOUT, 0};
-  if (::poll(&writable, 1, static_cast<int>(patience.count())) <= 0) return ok();
+  if (::poll(&writable, 1, static_cast<int>(timeout.count())) <= 0) return ok();
   const auto sent = ::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
   if (sent < 0 && errno != EAGAIN && errno != EINTR)
     return fail(errc::refused, "the client has closed the connection");
@@ -86,12 +87,12 @@ status spilling_writer::finish() {
 }
 
 status spilling_writer::write(std::string_view bytes) {
-  while (!bytes.empty() && patience_.count() > 0) {
+  while (!bytes.empty() && wait_budget_.count() > 0) {
     const auto began = std::chrono::steady_clock::now();
-    if (auto sent = send_some(bytes, std::chrono::ceil<std::chrono::milliseconds>(patience_));
+    if (auto sent = send_some(bytes, std::chrono::ceil<std::chrono::milliseconds>(wait_budget_));
         !sent)
       return sent;
-    patience_ -= std::chrono::steady_clock::now() - began;
+    wait_budget_ -= std::chrono::steady_clock::now() - began;
   }
   if (bytes.empty()) return ok();
   if (spill(bytes)) return send_spilled(false);

@@ -35,8 +35,8 @@ public:
   status finish();
 
 private:
-  /// Sends what the socket accepts within `patience`, and removes it from `bytes`.
-  status send_some(std::string_view& bytes, std::chrono::milliseconds patience) const;
+  /// Sends what the socket accepts within `timeout`, and removes it from `bytes`.
+  status send_some(std::string_view& bytes, std::chrono::milliseconds timeout) const;
   status send_spilled(bool waits);
   bool spill(std::string_view bytes);
   void free_loaded_part();
@@ -44,7 +44,7 @@ private:
   const int socket_;
   const std::string directory_;
   std::function<status()> may_wait_;
-  std::chrono::nanoseconds patience_ = std::chrono::seconds(5);
+  std::chrono::nanoseconds wait_budget_ = std::chrono::seconds(5);
   std::optional<storage::descriptor> file_;
   std::uint64_t spilled_bytes_ = 0;
   std::uint64_t loaded_bytes_ = 0;  ///< of the spilled bytes

@@ -13,10 +13,10 @@ import (
 // The objects that scriptlets see, with the names and the order of fields that they have in Incus:
 // both are seen when one is printed. [] is a list, {} a dict with texts as keys, * may be None.
 const objects = `
-InstancePlacement architecture:string config:{}string devices:{}{}string ephemeral:bool profiles:[]string restore:string stateful:bool description:string name:string source:InstanceSource instance_type:string type:string start:bool reason:string project:string
-InstanceSource type:string certificate:string alias:string fingerprint:string properties:{}string server:string secret:string protocol:string base-image:string mode:string operation:string secrets:{}string source:string live:bool instance_only:bool refresh:bool project:string allow_inconsistent:bool
+InstancePlacement architecture:string config:{}string devices:{}{}string ephemeral:bool profiles:[]string restore:string disk_only:bool stateful:bool description:string name:string source:InstanceSource instance_type:string type:string start:bool reason:string project:string
+InstanceSource type:string certificate:string alias:string fingerprint:string properties:{}string server:string secret:string protocol:string base-image:string mode:string operation:string secrets:{}string source:string live:bool instance_only:bool refresh:bool refresh_exclude_older:bool project:string allow_inconsistent:bool
 InstanceResources cpu_cores:int memory_size:int root_disk_size:int
-Instance architecture:string config:{}string devices:{}{}string ephemeral:bool profiles:[]string restore:string stateful:bool description:string created_at:Time expanded_config:{}string expanded_devices:{}{}string name:string status:string status_code:int last_used_at:Time location:string type:string project:string
+Instance architecture:string config:{}string devices:{}{}string ephemeral:bool profiles:[]string restore:string disk_only:bool stateful:bool description:string created_at:Time expanded_config:{}string expanded_devices:{}{}string name:string status:string status_code:int last_used_at:Time location:string type:string project:string
 Time
 Project config:{}string description:string name:string used_by:[]string
 ClusterMember roles:[]string failure_domain:string description:string config:{}string groups:[]string server_name:string url:string database:bool status:string message:string architecture:string
@@ -25,11 +25,12 @@ ClusterMemberSysInfo uptime:int load_averages:[]float total_ram:int free_ram:int
 StoragePoolState space:ResourcesStoragePoolSpace inodes:ResourcesStoragePoolInodes
 ResourcesStoragePoolSpace used:int total:int
 ResourcesStoragePoolInodes used:int total:int
-Resources cpu:ResourcesCPU memory:ResourcesMemory gpu:ResourcesGPU network:ResourcesNetwork storage:ResourcesStorage usb:ResourcesUSB pci:ResourcesPCI system:ResourcesSystem load:ResourcesLoad
+Resources cpu:ResourcesCPU memory:ResourcesMemory gpu:ResourcesGPU network:ResourcesNetwork storage:ResourcesStorage usb:ResourcesUSB pci:ResourcesPCI serial:ResourcesSerial system:ResourcesSystem load:ResourcesLoad
 ResourcesCPU architecture:string sockets:[]ResourcesCPUSocket total:int
-ResourcesCPUSocket name:string vendor:string socket:int cache:[]ResourcesCPUCache cores:[]ResourcesCPUCore frequency:int frequency_minimum:int frequency_turbo:int
+ResourcesCPUSocket name:string vendor:string socket:int cache:[]ResourcesCPUCache cores:[]ResourcesCPUCore frequency:int frequency_minimum:int frequency_turbo:int address_sizes:*ResourcesCPUAddressSizes
+ResourcesCPUAddressSizes physical_bits:int virtual_bits:int
 ResourcesCPUCache level:int type:string size:int
-ResourcesCPUCore core:int die:int threads:[]ResourcesCPUThread frequency:int flags:[]string
+ResourcesCPUCore core:int die:int cluster:int threads:[]ResourcesCPUThread frequency:int flags:[]string
 ResourcesCPUThread id:int numa_node:int thread:int online:bool isolated:bool
 ResourcesMemory nodes:[]ResourcesMemoryNode hugepages_total:int hugepages_used:int hugepages_size:int used:int total:int
 ResourcesMemoryNode numa_node:int hugepages_used:int hugepages_total:int used:int total:int
@@ -51,6 +52,8 @@ ResourcesStorageDiskPartition id:string device:string read_only:bool size:int pa
 ResourcesUSB devices:[]ResourcesUSBDevice total:int
 ResourcesUSBDevice bus_address:int device_address:int serial:string interfaces:[]ResourcesUSBDeviceInterface vendor:string vendor_id:string product:string product_id:string speed:float claimed:bool host_use:string
 ResourcesUSBDeviceInterface class:string class_id:int driver:string driver_version:string number:int subclass:string subclass_id:int
+ResourcesSerial devices:[]ResourcesSerialDevice total:int
+ResourcesSerialDevice id:string device:string device_id:string device_path:string vendor:string vendor_id:string product:string product_id:string driver:string
 ResourcesPCI devices:[]ResourcesPCIDevice total:int
 ResourcesPCIDevice driver:string driver_version:string numa_node:int pci_address:string vendor:string vendor_id:string product:string product_id:string iommu_group:int vpd:ResourcesPCIVPD claimed:bool host_use:string
 ResourcesPCIVPD product_name:string entries:{}string

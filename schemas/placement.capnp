@@ -18,6 +18,7 @@ struct Bounds {
   withoutMachines @8 :List(UInt64);
   emulating @9 :List(UInt64);
   unsuitable @10 :List(UInt64);
+  tieSeed @11 :UInt64;
 }
 struct DeviceRequest { devices @0 :List(Records.Device); isExclusive @1 :Bool; }
 struct PlacementWish {
@@ -29,6 +30,7 @@ struct PlacementWish {
   isGivenUp @5 :Bool;
   devices @6 :DeviceRequest;
   willStart @7 :Bool;
+  copiedOn @8 :UInt64;
 }
 struct Verdict {
   id @0 :UInt64;

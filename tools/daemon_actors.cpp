@@ -287,6 +287,12 @@ void daemon::spawn_workflows() {
         return scheduler::request_placement(scheduler_, std::move(what), leader_cannot);
       },
       [this](bool is_urgent) { return scheduler::request_fleet(scheduler_, is_urgent); },
+      [this](scheduler::planned_move move, std::chrono::milliseconds timeout) {
+        return scheduler::request_ranking(scheduler_, std::move(move), timeout);
+      },
+      [this](scheduler::balance_request request) {
+        return scheduler::request_balance(scheduler_, std::move(request));
+      },
       *fetcher_,
       [this](std::chrono::seconds timeout) {
         return reconcile::request<bool>(images_, images::await_deletions{}, timeout).has_value();

@@ -2,7 +2,7 @@
 
 #include "actors/drills/local_drill.hpp"
 #include "actors/state/healing_conditions.hpp"
-#include "actors/workflows/failover/assessment.hpp"
+#include "actors/workflows/members/failover_targets.hpp"
 #include "schemas/drill_keys.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/replica_policy.hpp"
@@ -21,7 +21,7 @@ result<member> choose_member(const workflows::context& ctx, const instance& i,
                              calls::run_drill& request) {
   const auto s = ctx.server().local_view();
   const auto online = ctx.online();
-  const auto judged = failover::assess(ctx, *s, {i}, {});
+  const auto judged = failover::plan_failover(ctx, *s, {i}, {}, failover::stage::prediction);
   if (!judged) return fail(errc::busy, judged.error().detail);
   const auto& verdict = judged->front().outcome;
   auto on = verdict.target;

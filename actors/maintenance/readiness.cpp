@@ -74,7 +74,7 @@ result<std::vector<object_id>> freshly_replicated(const workflows::context& ctx,
   const auto judged = failover::assess_each_member(ctx, s, failover::instances_with_protection(s));
   if (!judged) return fail(errc::busy, judged.error().detail);
   std::vector<object_id> fresh;
-  for (const auto& [row, verdict] : *judged) {
+  for (const auto& [row, verdict, start] : *judged) {
     const auto age_ms_max = replica_policy_of(s, row).interval_ms + sync_time_ms;
     if (std::ranges::any_of(verdict.replicas, [&](const auto& r) {
           return r.problem().empty() && r.data == failover::replica_freshness::current &&

@@ -49,6 +49,10 @@ void fleet::forget(member_id on) {
   if (const auto at = place_of(on); at < hosts_.size()) instances_[at] = 0;
 }
 
+void fleet::forget_limits() {
+  for (auto& [id, sum] : taken_) sum = {sum.instances, 0, 0, {}};
+}
+
 const promised& fleet::taken(member_id on) const {
   static const promised nothing;
   const auto at = taken_.find(on);

@@ -69,6 +69,8 @@ public:
   void give_back(member_id on, const load& what);
   /// Nothing is taken of it any more.
   void forget(member_id on);
+  /// Clears the sums of the instances' limits. Keeps the numbers of instances.
+  void forget_limits();
 
   [[nodiscard]] const std::vector<host>& hosts() const { return hosts_; }
   /// How many instances each has, in their order: what most choices read and nothing else.

@@ -4,7 +4,9 @@ namespace muster::scheduler {
 
 void occupancy::put(object_id id, project_id project, const std::string& name, member_id on,
                     load what) {
-  settle(project, name);
+  if (const auto at = reserved_.find({project, name});
+      at != reserved_.end() && (at->second.copied_on != on || at->second.on == on))
+    settle(project, name);
   if (const auto old = instances_.find(id);
       old != instances_.end() && old->second.on == on && *old->second.what == what)
     return;
@@ -25,11 +27,11 @@ void occupancy::erase(object_id id) {
 }
 
 void occupancy::reserve(project_id project, const std::string& name, member_id on, load what,
-                        clock::time_point now) {
+                        clock::time_point now, member_id copied_on) {
   settle(project, name);
   if (reserved_.size() >= reserved_max) return;
   members_.take(on, what);
-  reserved_[{project, name}] = {on, std::move(what), now};
+  reserved_[{project, name}] = {on, std::move(what), now, copied_on};
 }
 
 void occupancy::settle(project_id project, const std::string& name) {

@@ -24,7 +24,7 @@ public:
   void put(object_id id, project_id project, const std::string& name, member_id on, load what);
   void erase(object_id id);
   void reserve(project_id project, const std::string& name, member_id on, load what,
-               clock::time_point now);
+               clock::time_point now, member_id copied_on = {});
   /// There will be no record, or it has come.
   void settle(project_id project, const std::string& name);
   void settle_old(clock::time_point now);
@@ -43,6 +43,7 @@ private:
     member_id on;
     load what;
     clock::time_point since;
+    member_id copied_on;  ///< see `placement_wish::copied_on`
   };
   using key = std::pair<project_id, std::string>;
 

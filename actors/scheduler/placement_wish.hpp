@@ -20,6 +20,9 @@ struct placement_wish {
   bool is_given_up = false;  ///< releases the reservation of an instance that will not be created
   device_request devices{};
   bool will_start = false;  ///< the host devices must be free now
+  /// The member on which a copy is made before it moves to the chosen member. The reservation lasts
+  /// while the copy's record names this member.
+  member_id copied_on{};
 };
 
 }  // namespace muster::scheduler

@@ -1,11 +1,11 @@
 #include "actors/scheduler/scheduler_actor.hpp"
 
 #include "actors/raft/guarded.hpp"
-#include "actors/reconcile/request.hpp"
 #include "actors/scheduler/device_placement.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "schemas/projects.hpp"
 
+#include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
 
 namespace muster::scheduler {
@@ -18,6 +18,31 @@ constexpr auto long_wait = std::chrono::seconds(2);          ///< of who cannot 
 
 /// What it brings into the loads of its instances.
 load part_of(const profile& p) { return load_of({}, {p.config, p.devices}); }
+
+constexpr auto answer_timeout = std::chrono::seconds(5);
+using enum caf::message_priority;
+
+/// Sends a request to the actor, and blocks the calling thread until the reply arrives.
+template <class Reply, caf::message_priority Priority, class Message>
+result<Reply> ask(const scheduler_handle& actor, Message message,
+                  std::chrono::milliseconds timeout) {
+  result<Reply> reply = fail(errc::timed_out, "the scheduler did not answer within " +
+                                                  std::to_string(timeout.count()) + " ms");
+  const caf::scoped_actor self(actor.home_system(), true);
+  self->request<Priority>(actor, timeout, std::move(message))
+      .receive([&](Reply& received) { reply = std::move(received); }, [](const caf::error&) {});
+  return reply;
+}
+
+/// Waits in the calling thread, and not in the actor, for a due measurement of the members' load.
+/// @param first_wait the longest wait if no earlier measurement exists
+status await_loads(const scheduler_handle& actor, std::chrono::milliseconds wait,
+                   std::chrono::milliseconds first_wait) {
+  const auto due = ask<measurement, high>(actor, measure_loads{}, choice_time_max);
+  if (!due) return due.error();
+  if (due->pending.valid()) due->pending.wait_for(due->is_first ? first_wait : wait);
+  return ok();
+}
 
 }  // namespace
 
@@ -58,20 +83,30 @@ void scheduler::follow() {
   }
 }
 
-void scheduler::measure(std::chrono::milliseconds waits) {
+measurement scheduler::measure() {
+  collect_measurement();
   const auto now = occupancy::clock::now();
   const bool begins = !measuring_.valid() && now - measured_at_ > measured_for;
-  if (begins) measuring_ = std::async(std::launch::async, with_.measure);
+  if (begins) {
+    measuring_ = std::async(std::launch::async, with_.measure);
+    measured_at_ = now;
+  }
   // Once for each: a member that is slow to tell holds up one choice, not all.
-  const auto patience = begins || measured_.empty() ? waits : std::chrono::milliseconds(0);
-  if (!measuring_.valid() || measuring_.wait_for(patience) != std::future_status::ready) return;
-  for (auto& [id, has] : measuring_.get())  // of who was too slow this time, the last does
-    measured_.insert_or_assign(id, std::move(has));
-  measured_at_ = now;
+  return begins || measured_.empty() ? measurement{measuring_, measured_.empty()} : measurement{};
+}
+
+void scheduler::collect_measurement() {
+  if (!measuring_.valid() ||
+      measuring_.wait_for(std::chrono::seconds(0)) != std::future_status::ready)
+    return;
+  for (const auto& [id, has] : measuring_.get())  // of who was too slow this time, the last does
+    measured_.insert_or_assign(id, has);
+  measuring_ = {};
   are_hosts_old_ = true;
 }
 
 void scheduler::look_at_hosts() {
+  collect_measurement();
   auto online = with_.online();
   if (!are_hosts_old_ && online == online_) return;
   online_ = std::move(online);
@@ -80,11 +115,17 @@ void scheduler::look_at_hosts() {
   are_hosts_old_ = false;
 }
 
-fleet scheduler::show(bool is_urgent) {
+const fleet& scheduler::show() {
   follow();
-  measure(is_urgent ? short_wait : long_wait);
   look_at_hosts();
+  taken_.settle_old(occupancy::clock::now());
   return taken_.members();
+}
+
+placement scheduler::rank(const planned_move& move) {
+  auto ranked = rank_move(show(), move);
+  ranked.coming = taken_.coming();
+  return ranked;
 }
 
 placement scheduler::place_with_devices(const placement_wish& what) {
@@ -110,7 +151,6 @@ result<placement> scheduler::choose(const place_next& order) {
     taken_.settle(what.project, what.name);
     return placement{};
   }
-  measure(what.bounds.by_resources && measured_.empty() ? long_wait : short_wait);
   look_at_hosts();
   const auto now = occupancy::clock::now();
   taken_.settle_old(now);
@@ -123,7 +163,7 @@ result<placement> scheduler::choose(const place_next& order) {
   if (what.only_look)
     placed.coming = taken_.coming();
   else if (placed.chosen)
-    taken_.reserve(what.project, what.name, placed.chosen, what.bounds.takes, now);
+    taken_.reserve(what.project, what.name, placed.chosen, what.bounds.takes, now, what.copied_on);
   return placed;
 }
 
@@ -133,7 +173,12 @@ scheduler_handle::behavior_type scheduler_actor(
   self->state.what = std::make_unique<scheduler>(std::move(with));
   return {
       [self](const place_next& m) { return placement_reply{self->state.what->choose(m)}; },
-      [self](const show_fleet& m) { return self->state.what->show(m.is_urgent); },
+      [self](const rank_next& m) { return placement_reply{self->state.what->rank(m.move)}; },
+      [self](const balance_next& m) {
+        return balance_reply{plan_shifts(self->state.what->show(), m.request)};
+      },
+      [self](measure_loads) { return self->state.what->measure(); },
+      [self](show_fleet) -> fleet { return self->state.what->show(); },
       [self](look_at_rows) { self->state.what->follow(); },
       [self](const rows_replaced&) { self->state.what->count_all(); },
   };
@@ -141,16 +186,32 @@ scheduler_handle::behavior_type scheduler_actor(
 
 result<placement> request_placement(const scheduler_handle& of, placement_wish what,
                                     bool leader_cannot) {
-  auto reply = reconcile::request<placement_reply>(of, place_next{std::move(what), leader_cannot},
-                                                   choice_time_max);
-  if (!reply) return fail(errc::timed_out, "the scheduler did not answer");
-  return std::move(reply->decision);
+  if (!what.is_given_up)
+    if (auto loads = await_loads(of, short_wait, what.bounds.by_resources ? long_wait : short_wait);
+        !loads)
+      return loads.error();
+  auto reply =
+      ask<placement_reply, normal>(of, place_next{std::move(what), leader_cannot}, choice_time_max);
+  return reply ? std::move(reply->decision) : reply.error();
 }
 
 result<fleet> request_fleet(const scheduler_handle& of, bool is_urgent) {
-  auto reply = reconcile::request<fleet>(of, show_fleet{is_urgent}, std::chrono::seconds(5));
-  if (!reply) return fail(errc::timed_out, "The scheduler did not answer within 5 s");
-  return *std::move(reply);
+  const std::chrono::milliseconds wait = is_urgent ? short_wait : long_wait;
+  if (auto loads = await_loads(of, wait, wait); !loads) return loads.error();
+  return ask<fleet, high>(of, show_fleet{}, answer_timeout);
+}
+
+result<placement> request_ranking(const scheduler_handle& of, planned_move move,
+                                  std::chrono::milliseconds timeout) {
+  auto reply = ask<placement_reply, high>(of, rank_next{std::move(move)}, timeout);
+  return reply ? std::move(reply->decision) : reply.error();
+}
+
+result<std::vector<shift>> request_balance(const scheduler_handle& of, balance_request request) {
+  if (auto loads = await_loads(of, long_wait, long_wait); !loads) return loads.error();
+  auto reply = ask<balance_reply, normal>(of, balance_next{std::move(request)}, answer_timeout);
+  if (!reply) return reply.error();
+  return std::move(reply->moves);
 }
 
 void subscribe(reconcile::subscriptions& to, const scheduler_handle& actor,

@@ -33,7 +33,10 @@ public:
   explicit scheduler(scheduler_settings with) : with_(std::move(with)) {}
   /// @errors errc::not_leader
   result<placement> choose(const place_next& order);
-  fleet show(bool is_urgent = false);
+  placement rank(const planned_move& move);
+  /// Returns the members with the latest records and the last measurement.
+  const fleet& show();
+  measurement measure();
   void follow();
   void count_all();
 
@@ -41,8 +44,7 @@ private:
   void count(const state_view& s, const instance& row);
   void look_at_hosts();
   placement place_with_devices(const placement_wish& what);
-  /// What members have and use now, if they tell it in time.
-  void measure(std::chrono::milliseconds waits);
+  void collect_measurement();
 
   scheduler_settings with_;
   occupancy taken_;
@@ -54,7 +56,7 @@ private:
   bool are_hosts_old_ = true;
   std::map<member_id, measured> measured_;
   occupancy::clock::time_point measured_at_;
-  std::future<std::map<member_id, measured>> measuring_;
+  std::shared_future<std::map<member_id, measured>> measuring_;
 };
 
 struct scheduler_state {
@@ -67,11 +69,15 @@ struct scheduler_state {
 scheduler_handle::behavior_type scheduler_actor(
     scheduler_handle::stateful_pointer<scheduler_state> self, scheduler_settings with);
 
-/// These two functions ask the actor, and block until it answers.
+/// These functions ask the actor, and block until it answers.
 /// @errors errc::timed_out
 result<placement> request_placement(const scheduler_handle& of, placement_wish what,
                                     bool leader_cannot);
 result<fleet> request_fleet(const scheduler_handle& of, bool is_urgent);
+/// The request overtakes the queued launches.
+result<placement> request_ranking(const scheduler_handle& of, planned_move move,
+                                  std::chrono::milliseconds timeout);
+result<std::vector<shift>> request_balance(const scheduler_handle& of, balance_request request);
 
 /// Subscribes the actor to the tables that it reads.
 void subscribe(reconcile::subscriptions& to, const scheduler_handle& actor,

@@ -184,7 +184,19 @@ struct ranked {
   std::uint32_t at;
 };
 
-/// The best, in order. @param all in the order of ids, which is theirs among equals
+/// Orders the members by a hash of the seed and their ids, so that a member's position among the
+/// others does not depend on which further members are candidates.
+std::vector<std::uint32_t> shuffled(std::vector<std::uint32_t> all, const fleet& members,
+                                    std::uint64_t seed) {
+  std::ranges::sort(all, {}, [&](std::uint32_t at) {
+    auto hash = seed ^ members.hosts()[at].id.value;
+    for (int round = 0; round < 3; ++round) hash = (hash ^ hash >> 32) * 0x9e3779b97f4a7c15;
+    return hash;
+  });
+  return all;
+}
+
+/// The best, in order. @param all in the order that decides among equals
 template <class F>
 std::vector<ranked> best_of(const std::vector<std::uint32_t>& all, std::size_t count, F score_of) {
   std::vector<ranked> best;
@@ -244,13 +256,14 @@ placement choose(const fleet& members, const wish& what, const short_list& from,
   const appraisal more(members, what);
   std::vector<ranked> best;
   std::vector<short_list::rejected> out;
-  if (more.is_needed()) {
+  if (more.is_needed() || what.tie_seed != 0) {
     std::vector<std::uint32_t> fit;
     for (const auto at : from.left)
       if (const auto by = more.rejections(members.hosts()[at]))
         out.push_back({at, by});
       else
         fit.push_back(at);
+    if (what.tie_seed != 0) fit = shuffled(std::move(fit), members, what.tie_seed);
     best = best_of(fit, verdicts, [&](std::uint32_t at) { return more.score(at); });
   } else {
     best = best_of(from.left, verdicts,

@@ -23,6 +23,8 @@ struct wish {
   std::vector<member_id> without_machines{};  ///< of a virtual machine: they cannot run it
   std::vector<member_id> emulating{};         ///< the same: they have no KVM, and others have
   std::vector<member_id> unsuitable{};  ///< they lack its volumes, or its ports are taken there
+  /// Shuffles the members that rank equally. With 0, the member with the lowest id wins.
+  std::uint64_t tie_seed = 0;
 };
 
 /// What was found of a member, so that the choice can be explained.
@@ -79,7 +81,7 @@ private:
 constexpr std::size_t verdicts_kept = 8;
 
 /// Of those that are left: by the placement group, then the fewest instances, or the least full,
-/// then the lowest id.
+/// then by `wish::tie_seed`.
 /// @param from of the same fleet and an equal wish
 placement choose(const fleet& members, const wish& what, const short_list& from,
                  std::size_t verdicts = verdicts_kept);

@@ -3,6 +3,8 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/witnesses.hpp"
 
+#include <numeric>
+
 namespace muster::scheduler {
 
 namespace {
@@ -52,11 +54,15 @@ wish wish_of(const state_view& s, const instance& i) {
   w.near.is_compact = value_in(of.config, "user.placement.policy") == "compact";
   w.near.over_domains = value_in(of.config, "user.placement.over") == "domain";
   w.near.is_strict = value_in(of.config, "user.placement.rigor") == "strict";
+  const auto server = s.only<server_config>().value_or(server_config{}).config;
   auto rank = value_in(bounds, "user.placement.rank");
-  if (rank.empty())
-    rank =
-        value_in(s.only<server_config>().value_or(server_config{}).config, "user.placement.rank");
+  if (rank.empty()) rank = value_in(server, "user.placement.rank");
   w.by_resources = w.must_fit = rank == "resources";
+  // The UUID is random, and gives a plan and its prediction the same order.
+  if (value_in(server, "instances.placement.tie_break") == "random")
+    w.tie_seed =
+        std::accumulate(i.uuid.begin(), i.uuid.end(), std::uint64_t{1},
+                        [](std::uint64_t seed, unsigned char c) { return seed * 131 + c; });
   return w;
 }
 

@@ -2,6 +2,7 @@
 #include "actors/networks/reconcile_scope.hpp"
 #include "actors/replicas/context.hpp"
 #include "actors/scheduler/placement_wish.hpp"
+#include "actors/scheduler/planned_moves.hpp"
 #include "actors/workflows/record_signal.hpp"
 
 namespace muster::images {
@@ -24,6 +25,11 @@ struct services {
   /// Asks this member's scheduler for the members and their load: see `scheduler::show_fleet`.
   /// Blocks.
   std::function<result<scheduler::fleet>(bool is_urgent)> fleet;
+  /// Asks this member's scheduler for a ranking: see `scheduler::rank_next`. Blocks.
+  std::function<result<scheduler::placement>(scheduler::planned_move, std::chrono::milliseconds)>
+      rank;
+  /// Asks this member's scheduler for the moves of a rebalancing. Blocks.
+  std::function<result<std::vector<scheduler::shift>>(scheduler::balance_request)> balance;
   images::fetcher& images;
 
   /// Blocks until all image files already due for deletion have been deleted. Returns false on
@@ -55,6 +61,15 @@ public:
   }
   [[nodiscard]] result<scheduler::fleet> fleet(bool is_urgent) const {
     return with_.fleet(is_urgent);
+  }
+  [[nodiscard]] result<scheduler::placement> rank(
+      scheduler::planned_move move,
+      std::chrono::milliseconds timeout = scheduler::choice_time_max) const {
+    return with_.rank(std::move(move), timeout);
+  }
+  [[nodiscard]] result<std::vector<scheduler::shift>> balance(
+      scheduler::balance_request request) const {
+    return with_.balance(std::move(request));
   }
   [[nodiscard]] bool await_image_deletions(std::chrono::seconds timeout) const {
     return with_.await_image_deletions(timeout);

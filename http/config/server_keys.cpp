@@ -133,6 +133,7 @@ verdict architecture(std::string& v) {
                     "ppc64le", "s390x", "mips", "mips64", "riscv32", "riscv64", "loongarch64"});
 }
 
+verdict tie_break(std::string& v) { return one_of(v, {"first", "random"}); }
 verdict rank(std::string& v) { return one_of(v, {"instances", "resources"}); }
 
 verdict threshold(std::string& value) {
@@ -394,6 +395,10 @@ constexpr server_key server_table[] = {
      "random"},
     {"instances.placement.scriptlet", text, "string", acts, secret, denied,
      "Starlark script that chooses members for instances", ""},
+    {"instances.placement.tie_break", tie_break, "string", acts, harmless, denied,
+     "Which of several equally suitable members gets an instance: first (the member that joined "
+     "first) or random",
+     "first"},
     {"instances.tpm.platform_cert", tpm_certificate, "string", acts, harmless, denied,
      "Certificate of the CA that signs the endorsement keys of new TPMs, as PEM", ""},
     {"instances.tpm.platform_key", tpm_key, "string", acts, secret, denied,

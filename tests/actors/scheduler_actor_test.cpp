@@ -99,4 +99,58 @@ BOOST_AUTO_TEST_CASE(created_instance_is_not_counted_twice_in_the_load_of_its_me
   BOOST_CHECK(looked->chosen != first);
 }
 
+BOOST_AUTO_TEST_CASE(copy_counts_on_its_target_while_its_record_names_the_member_of_its_source) {
+  scheduled s;
+  placement_wish copy;
+  copy.copied_on = {3};
+  const auto target = s.choose("a", copy)->chosen;
+  auto i = an_instance(s.w, "a");
+  i.owner = copy.copied_on;
+  BOOST_REQUIRE(s.w.apply(create_object{i}).done);
+  s.changes->put(s.w.last);
+  BOOST_CHECK(target == member_id{1});
+  BOOST_CHECK(s.choose("b")->chosen == member_id{2});
+}
+
+BOOST_AUTO_TEST_CASE(ranking_for_a_plan_counts_launches_and_the_earlier_instances_of_the_plan) {
+  scheduled s;
+  BOOST_CHECK(s.choose("a")->chosen == member_id{1});
+  const planned_move move{.assigned = {{member_id{2}, load{}}}};
+  BOOST_CHECK(s.actors.ask<placement_reply>(s.chooser, rank_next{move}).decision->chosen ==
+              member_id{3});
+  BOOST_CHECK(s.choose("b")->chosen == member_id{2});
+}
+
+BOOST_AUTO_TEST_CASE(only_replicas_within_one_interval_of_the_newest_are_candidates) {
+  scheduled s;
+  const planned_move move{
+      .replicas = {{{3}, 2, 4000}, {{2}, 2, 9000}, {{1}, 2, 9001}, {{4}, 1, 4000}},
+      .sync_interval_ms = 5000};
+  const auto ranked = s.actors.ask<placement_reply>(s.chooser, rank_next{move}).decision;
+  std::vector<bool> accepted;
+  for (const auto& one : ranked->verdicts) accepted.push_back(one.rejected_by.empty());
+  BOOST_CHECK(ranked->chosen == member_id{3});
+  BOOST_CHECK((accepted == std::vector{true, true, false, false}));
+}
+
+BOOST_AUTO_TEST_CASE(rebalancing_obeys_a_strict_placement_group) {
+  scheduled s;
+  placement_wish web;
+  web.bounds.takes.beside = "1/web";
+  web.bounds.near.is_strict = true;
+  balance_request request;
+  request.hosts = s.actors.ask<fleet>(s.chooser, show_fleet{}).hosts();
+  request.hosts.resize(2);
+  request.hosts[0].has = {{4, 4}, {1000, 900}, {}};
+  request.hosts[1].has = {{4, 0}, {1000, 100}, {}};
+  request.instances.push_back({.on = {1}, .memory = 100, .what = web.bounds});
+  const auto moves = [&] {
+    return s.actors.ask<balance_reply>(s.chooser, balance_next{request}).moves.size();
+  };
+  BOOST_CHECK(s.choose("a", web)->chosen == member_id{1});
+  BOOST_TEST(moves() == 1U);
+  BOOST_CHECK(s.choose("b", web)->chosen == member_id{2});
+  BOOST_TEST(moves() == 0U);
+}
+
 BOOST_AUTO_TEST_SUITE_END()

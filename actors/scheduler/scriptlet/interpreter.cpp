@@ -18,18 +18,20 @@ failure strange() { return fail(errc::corrupt, "the scriptlet helper sent an une
 
 }  // namespace
 
-result<storage::resource_lock> interpreter::take_turn() const {
+result<storage::resource_lock> interpreter::take_turn(clock::time_point deadline) {
   storage::resource_lock turn(
-      "interpreter " + std::to_string(reinterpret_cast<std::uintptr_t>(this)), turn_time_max);
+      "interpreter " + std::to_string(reinterpret_cast<std::uintptr_t>(this)),
+      std::min(deadline, clock::now() + turn_time_max));
   if (!turn)
     return fail(errc::busy, "the scriptlet is busy with other placements; nothing was done");
+  deadline_ = deadline;
   return turn;
 }
 
 /// @param patience what is left of the helper's time
 result<frame> interpreter::receive(clock::duration& patience) {
   const auto began = clock::now();
-  auto next = helper_.receive(began + patience);
+  auto next = helper_.receive(std::min(deadline_, began + patience));
   patience -= clock::now() - began;
   return next;
 }
@@ -41,7 +43,8 @@ status interpreter::load(const std::string& source) {
   for (const bool is_second : {false, true}) {
     if (!helper_.is_there())
       if (auto started = helper_.start(); !started) return started;
-    const auto sent = helper_.send(encode('P', {source}), clock::now() + send_time_max);
+    const auto sent =
+        helper_.send(encode('P', {source}), std::min(deadline_, clock::now() + send_time_max));
     if (sent) break;
     if (is_second) return sent;
   }
@@ -56,17 +59,17 @@ status interpreter::load(const std::string& source) {
 }
 
 status interpreter::check(const std::string& source) {
-  auto turn = take_turn();
+  auto turn = take_turn(clock::time_point::max());
   return turn ? load(source) : status(turn.error());
 }
 
 result<std::string> interpreter::run(const question& what) {
-  auto turn = take_turn();
+  auto turn = take_turn(what.deadline);
   if (!turn) return turn.error();
   for (const bool is_second : {false, true}) {
     if (auto loaded = load(what.source); !loaded) return loaded.error();
-    const auto sent =
-        helper_.send(encode('R', {what.request, what.candidates}), clock::now() + send_time_max);
+    const auto sent = helper_.send(encode('R', {what.request, what.candidates}),
+                                   std::min(deadline_, clock::now() + send_time_max));
     if (sent) break;
     if (is_second) return sent.error();
   }
@@ -78,7 +81,8 @@ result<std::string> interpreter::follow(const question& what) {
   const auto began = clock::now();
   clock::duration patience = work_time_max;
   for (int frames = 0;; ++frames) {
-    const auto until = began + (frames < many_frames ? run_time_max : run_time_of_many);
+    const auto until =
+        std::min(deadline_, began + (frames < many_frames ? run_time_max : run_time_of_many));
     auto next = receive(patience);
     if (!next) return fail(errc::refused, "Failed to run: " + next.error().detail);
     auto& [said, parts] = *next;
@@ -92,7 +96,7 @@ result<std::string> interpreter::follow(const question& what) {
     } else if (said == 'H' && !parts.empty() && clock::now() < until) {
       const auto answer = what.ask(parts[0], {parts.begin() + 1, parts.end()});
       const auto frame = answer ? encode('A', {*answer}) : encode('X', {answer.error().detail});
-      if (auto sent = helper_.send(frame, clock::now() + send_time_max); !sent)
+      if (auto sent = helper_.send(frame, std::min(deadline_, clock::now() + send_time_max)); !sent)
         return fail(errc::refused, "Failed to run: " + sent.error().detail);
     } else {
       helper_.end();

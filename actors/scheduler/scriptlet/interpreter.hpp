@@ -17,6 +17,8 @@ struct question {
       ask;
   /// Of what it logs. @param level info, warn or error
   std::function<void(const std::string& level, const std::string& line)> log;
+  /// Ends the wait for the interpreter and the run, if the usual limits have not ended them before.
+  clock::time_point deadline = clock::time_point::max();
 };
 
 /// Runs placement scriptlets in a process of its own, one after the other; that process is started
@@ -31,13 +33,14 @@ public:
   result<std::string> run(const question& what);
 
 private:
-  [[nodiscard]] result<storage::resource_lock> take_turn() const;
+  [[nodiscard]] result<storage::resource_lock> take_turn(clock::time_point deadline);
   status load(const std::string& source);
   result<std::string> follow(const question& what);
   result<frame> receive(clock::duration& patience);
 
   helper helper_;
-  std::string loaded_;  ///< what the helper has compiled
+  std::string loaded_;          ///< what the helper has compiled
+  clock::time_point deadline_;  ///< of the caller that holds the lock
 };
 
 }  // namespace muster::scriptlet

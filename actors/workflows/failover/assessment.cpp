@@ -70,11 +70,13 @@ std::vector<instance> instances_with_protection(const state_view& s, member_id o
 }
 
 result<std::vector<assessed>> assess(const workflows::context& ctx, const state_view& s,
-                                     const std::vector<instance>& all, const outage& assumed) {
-  const auto known = gather_facts(ctx, s, inquiry_about(s, all, assumed.lost));
+                                     const std::vector<instance>& all, const outage& assumed,
+                                     facts* gathered) {
+  auto known = gather_facts(ctx, s, inquiry_about(s, all, assumed.lost));
   if (!known) return known.error();
   std::vector<assessed> judged;
   add_verdicts(s, all, *known, assumed, judged);
+  if (gathered) *gathered = *std::move(known);
   return judged;
 }
 

@@ -1,6 +1,5 @@
 #pragma once
-#include "actors/workflows/context.hpp"
-#include "actors/workflows/failover/verdict.hpp"
+#include "actors/workflows/failover/start_planner.hpp"
 
 /// Asks the members about their replicas and hosts, and decides from the answers whether instances
 /// can fail over. These functions block the calling thread.
@@ -9,6 +8,9 @@ namespace muster::failover {
 struct assessed {
   instance row;
   verdict outcome;
+  /// The choice of the scheduler and the scriptlet; filled by the functions of
+  /// failover_targets.hpp.
+  result<planned_start> start = planned_start{};
 };
 
 /// Returns the instances that have replicas, or ask for replicas or a failover.
@@ -16,10 +18,12 @@ struct assessed {
 std::vector<instance> instances_with_protection(const state_view& s, member_id owner = {});
 /// Returns the test by which `instances_with_protection` selects. The view must outlive the test.
 std::function<bool(const instance&)> protection_test(const state_view& s);
-/// Decides for each instance whether and to which member it can fail over, assuming that all these
-/// instances are lost at the same time.
+/// Decides for each instance whether it can fail over, assuming that all these instances are lost
+/// at the same time. The targets are those that apply without a placement scriptlet.
+/// @param gathered receives the facts that the members reported
 result<std::vector<assessed>> assess(const workflows::context& ctx, const state_view& s,
-                                     const std::vector<instance>& all, const outage& assumed);
+                                     const std::vector<instance>& all, const outage& assumed,
+                                     facts* gathered = nullptr);
 /// Returns the failover verdict for each instance, assuming that only the instance's own member is
 /// lost.
 /// @param gathered receives the facts that the members reported

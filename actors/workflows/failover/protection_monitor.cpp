@@ -52,7 +52,7 @@ private:
   warnings warnings_for(const std::vector<assessed>& judged) {
     warnings wanted;
     std::map<row_key, clock::time_point> since;
-    for (const auto& [row, outcome] : judged) {
+    for (const auto& [row, outcome, start] : judged) {
       if (!outcome.is_protected || outcome.is_possible()) continue;
       const auto key = key_of(row);
       const auto known = unprotected_since_.find(key);
@@ -67,7 +67,7 @@ private:
   /// instance is on its lost member, whatever the verdict says.
   void keep_failed_failovers(const state_view& s, const std::vector<assessed>& judged,
                              warnings& wanted) const {
-    for (const auto& [row, outcome] : judged) {
+    for (const auto& [row, outcome, start] : judged) {
       if (!outcome.is_protected || known_.online.contains(row.owner)) continue;
       for (const auto& w : s.referring<warning>(by_subject(key_of(row))))
         if (w.type == state::failover_impossible && w.status != warning_status::resolved)

@@ -254,12 +254,20 @@ std::string start_obstacle(const state_view& s, const instance& i, const member&
   return resource_obstacle(s, i, on.id(), known);
 }
 
+scheduler::planned_move move_of(const state_view& s, const instance& i) {
+  scheduler::planned_move move{scheduler::wish_of(s, i)};
+  move.bounds.away_from = i.owner;
+  return move;
+}
+
 scheduler::placement rank_targets(const state_view& s, const instance& i, const facts& known,
                                   const obstacle_of_member& further) {
-  auto request = scheduler::wish_of(s, i);
-  request.away_from = i.owner;
-  auto ranked = scheduler::choose(known.fleet, request, scheduler::filter(known.fleet, request),
-                                  known.fleet.hosts().size());
+  return reject_obstructed(s, i, known, further, scheduler::rank_move(known.fleet, move_of(s, i)));
+}
+
+scheduler::placement reject_obstructed(const state_view& s, const instance& i, const facts& known,
+                                       const obstacle_of_member& further,
+                                       scheduler::placement ranked) {
   for (auto& one : ranked.verdicts) {
     if (!one.rejected_by.empty()) continue;
     const auto m = s.row<member>({}, {one.id.value});

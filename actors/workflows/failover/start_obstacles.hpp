@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/scheduler/scheduler_core.hpp"
+#include "actors/scheduler/planned_moves.hpp"
 #include "actors/workflows/failover/facts.hpp"
 #include "schemas/state_view.hpp"
 
@@ -26,8 +26,13 @@ std::string start_obstacle(const state_view& s, const instance& i, const member&
                            const facts& known);
 
 using obstacle_of_member = std::function<std::string(const member&)>;
-/// Ranks all members for the instance as the scheduler does, and rejects the members on which the
-/// instance cannot start.
+/// Rejects, in the scheduler's ranking, the members on which the instance cannot start.
+scheduler::placement reject_obstructed(const state_view& s, const instance& i, const facts& known,
+                                       const obstacle_of_member& further,
+                                       scheduler::placement ranked);
+/// Returns what the scheduler needs to rank the members for an instance that leaves its member.
+scheduler::planned_move move_of(const state_view& s, const instance& i);
+/// Predicts the scheduler's ranking from `known.fleet`, and applies `reject_obstructed`.
 scheduler::placement rank_targets(const state_view& s, const instance& i, const facts& known,
                                   const obstacle_of_member& further);
 /// Records in `known` that the instance will use resources on the member `target`, so that later

@@ -282,6 +282,24 @@ std::vector<verdict> judge_together(const state_view& s, const std::vector<insta
   return verdicts;
 }
 
+scheduler::planned_move replica_move_of(const state_view& s, const instance& i, const verdict& v) {
+  scheduler::planned_move move{.sync_interval_ms = replica_policy_of(s, i).interval_ms};
+  for (const auto& r : v.replicas)
+    if (r.problem().empty())
+      move.replicas.push_back({r.on, r.contents.generation, r.contents.age_ms});
+  return move;
+}
+
+void prefer_replica(const state_view& s, const instance& i, member_id on, verdict& v) {
+  const auto ranked = scheduler::rank_replicas(replica_move_of(s, i, v)).verdicts;
+  const auto accepted = std::ranges::find(ranked, on, &scheduler::verdict::id);
+  if (!v.is_possible() || accepted == ranked.end() || !accepted->rejected_by.empty()) return;
+  const auto chosen = std::ranges::find(v.replicas, on, &replica_status::on);
+  v.target = on;
+  v.loss_ms = chosen->loss_ms;
+  std::rotate(v.replicas.begin(), chosen, chosen + 1);
+}
+
 bool has_enough_replicas(const state_view& s, instance i, const facts& known,
                          std::vector<member_id> kept) {
   i.holders = std::move(kept);

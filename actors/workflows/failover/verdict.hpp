@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/scheduler/planned_moves.hpp"
 #include "actors/workflows/failover/facts.hpp"
 #include "schemas/state_view.hpp"
 
@@ -62,6 +63,11 @@ std::vector<verdict> judge_together(const state_view& s, const std::vector<insta
 /// automatic failover, if only the members in `kept` kept their replicas.
 bool has_enough_replicas(const state_view& s, instance i, const facts& known,
                          std::vector<member_id> kept);
+/// Returns what the scheduler needs to choose among the replicas that allow an automatic failover.
+scheduler::planned_move replica_move_of(const state_view& s, const instance& i, const verdict& v);
+/// Makes the replica on the member `on` the first replica and the target of the verdict. Does
+/// nothing unless the scheduler's rule accepts that replica.
+void prefer_replica(const state_view& s, const instance& i, member_id on, verdict& v);
 /// Returns whether a failover recreates the instance from its image, so that its verdict needs a
 /// placement instead of replicas.
 bool is_recreated(const state_view& s, const instance& i);

@@ -2,7 +2,13 @@
 
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/workflows/instances/moves.hpp"
+#include "schemas/attached_volumes.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/expanded.hpp"
 #include "schemas/relations/identities.hpp"
+#include "schemas/shared_pools.hpp"
+#include "schemas/witnesses.hpp"
 
 namespace muster::workflows {
 
@@ -31,6 +37,26 @@ void replace_source_addresses(const instance& from, const instance& to, device_m
 }
 
 }  // namespace
+
+std::vector<member_id> members_unfit_for_copy(const state_view& s, const instance& copy,
+                                              instance source) {
+  // A volume of the same name on another member holds other data.
+  const bool writes_to_local_volume =
+      std::ranges::any_of(expand(s, copy).devices, [&](const auto& named) {
+        const auto pool = value_in(named.second, "pool");
+        return !pool.empty() && !value_in(named.second, "source").empty() &&
+               !is_concurrent_pool(s, pool) && !units::is_true(value_in(named.second, "readonly"));
+      });
+  // The copies of dependent volumes do not exist yet. They can move if their originals can.
+  const bool has_dependents = !dependent_disks_in(source.devices).empty();
+  source.wanted = power::stopped;
+  std::vector<member_id> unfit;
+  for (const auto& m : hosting_members(s))
+    if (m.id() != copy.owner && (writes_to_local_volume || !check_move(s, copy, m) ||
+                                 (has_dependents && !check_move(s, source, m, true))))
+      unfit.push_back(m.id());
+  return unfit;
+}
 
 status copy_instance(const context& ctx, const caller& by, const instance& i,
                      const copy_source& from, const member& to, bool start) {

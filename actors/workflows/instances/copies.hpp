@@ -16,4 +16,8 @@ struct copy_source {
 status copy_instance(const context& ctx, const caller& by, const instance& i,
                      const copy_source& from, const member& to, bool start);
 
+/// Returns the members to which a copy cannot move from the member of its source.
+std::vector<member_id> members_unfit_for_copy(const state_view& s, const instance& copy,
+                                              instance source);
+
 }  // namespace muster::workflows

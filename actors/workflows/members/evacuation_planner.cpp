@@ -114,7 +114,7 @@ std::string evacuation_mode_of(const state_view& s, const instance& i,
 result<evacuation_plan> plan_for_member(const context& ctx, const state_view& s, const member& from,
                                         const std::string& mode) {
   const auto all = s.referring<instance>(by_id(table::member, from.id()));
-  auto planner = failover::start_planner::gather(ctx, s, all, {});
+  auto planner = failover::start_planner::gather(ctx, s, all);
   if (!planner) return planner.error();
   std::vector<string_map> configs;
   configs.reserve(all.size());
@@ -133,7 +133,7 @@ result<failover::planned_start> plan_again(const context& ctx, const state_view&
   if (i.config.contains(was_running_key))
     // The planner checks the candidate hosts only for instances that are meant to run.
     to_run.wanted = power::running;
-  auto planner = failover::start_planner::gather(ctx, s, {to_run}, {});
+  auto planner = failover::start_planner::gather(ctx, s, {to_run});
   if (!planner) return planner.error();
   return planner->choose(i, [&](const member& m) {
     return failed.contains(m.id()) ? failed.at(m.id()) : move_obstacle(s, i, m);

@@ -1,17 +1,11 @@
 #pragma once
-#include "actors/workflows/failover/assessment.hpp"
-#include "actors/workflows/failover/start_planner.hpp"
+#include "actors/workflows/context.hpp"
 
 /// Does the slow parts of a failover while the leader waits for a silent member's lease to end.
 /// Writes nothing to the cluster state and touches no instance's files, so the member may still
 /// come back.
 namespace muster::failover {
 
-/// Returns whether the scheduler chooses the target, because the failover uses no replica.
-bool needs_placement(const state_view& s, const assessed& one);
-/// Chooses the target for an instance that needs placement. Prefers the target that was prepared.
-result<planned_start> choose_failover_target(const state_view& s, const instance& i,
-                                             start_planner& planner);
 /// Chooses targets for the instances of a silent member, and makes the targets fetch and unpack the
 /// base images. Blocks the calling thread.
 /// @errors the first failure; the failover repeats every step that has failed

@@ -3,10 +3,10 @@
 #include "actors/state/healing_conditions.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
 #include "actors/workflows/completion_guard.hpp"
-#include "actors/workflows/failover/start_planner.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/members/failover_order.hpp"
 #include "actors/workflows/members/failover_preparation.hpp"
+#include "actors/workflows/members/failover_targets.hpp"
 #include "actors/workflows/members/maintenance.hpp"
 #include "actors/workflows/members/promotion.hpp"
 #include "actors/workflows/placement/placement.hpp"
@@ -110,22 +110,17 @@ public:
 
   status run(const std::vector<assessed>& all) {
     const auto s = ctx_.server().local_view();
-    std::vector<instance> placed;
     for (const auto& one : all)
-      if (!one.outcome.is_possible())
-        failures_.add(*s, one.row, one.outcome.reason);
-      else if (failover::needs_placement(*s, one))
-        placed.push_back(one.row);
+      if (one.outcome.is_possible())
+        add_task(*s, one.row, [this, &s = *s, &one] { return hand_over(s, one); });
       else
-        add_task(*s, one.row,
-                 [this, &one] { return failover::promote_replica(ctx_, by_, one, how_); });
+        failures_.add(*s, one.row, one.outcome.reason);
     if (auto marked = mark_lost(ctx_, by_, lost_); !marked) return marked;
-    auto planned = add_placed(*s, placed);
     // The limit keeps a tenant with many priorities from holding up other tenants and members.
     const std::chrono::seconds waits_max(has_other_outage(ctx_, lost_.id()) ? 5 : 30);
     failover::run_in_priority_order(ctx_, *s, std::exchange(tasks_, {}), clock::now() + waits_max);
-    if (!planned) return planned;
     if (has_come_back_) return cancel_failover();
+    failover::report_scriptlet_errors(ctx_, by_, *s, all);
     if (failures_.empty()) return ok();
     return fail(errc::unavailable,
                 "These instances stay on " + lost_.name + ": " + failures_.text());
@@ -161,19 +156,13 @@ private:
     if (!raised) ctx_.log("warning", "Instance " + i.name + ": " + text);
   }
 
-  status add_placed(const state_view& s, const std::vector<instance>& all) {
-    if (all.empty()) return ok();
-    auto planner = failover::start_planner::gather(ctx_, s, all, {lost_.id()});
-    if (!planner) return planner.error();
-    for (const auto& i : all)
-      add_task(
-          s, i, [this, &s, i, to = failover::choose_failover_target(s, i, *planner)]() -> status {
-            if (!to) return to.error();
-            return failover::is_recreated(s, i)
-                       ? recreate_elsewhere(ctx_, by_, s, i, lost_, *to)
-                       : reassign_shared(ctx_, by_, s, i, lost_, *to, how_.assumed.is_requested);
-          });
-    return ok();
+  [[nodiscard]] status hand_over(const state_view& s, const assessed& one) const {
+    if (!failover::needs_placement(s, one)) return failover::promote_replica(ctx_, by_, one, how_);
+    if (!one.start) return one.start.error();
+    return failover::is_recreated(s, one.row)
+               ? recreate_elsewhere(ctx_, by_, s, one.row, lost_, *one.start)
+               : reassign_shared(ctx_, by_, s, one.row, lost_, *one.start,
+                                 how_.assumed.is_requested);
   }
 
   /// Ends the failover of a member that has come back, and restores its state. The instances that
@@ -217,7 +206,9 @@ failover::promotion requested_promotion(const context& ctx, member_id lost) {
 status promote_one(const context& ctx, const caller& by, const instance& i, const member& owner,
                    const failover::promotion& how) {
   const auto s = ctx.server().local_view();
-  auto judged = failover::assess(ctx, *s, {i}, how.assumed);
+  auto judged = how.only
+                    ? failover::assess(ctx, *s, {i}, how.assumed)
+                    : failover::plan_failover(ctx, *s, {i}, how.assumed, failover::stage::failover);
   if (!judged) return judged.error();
   const auto& outcome = judged->front().outcome;
   const auto from = std::ranges::find_if(
@@ -236,6 +227,7 @@ status promote_one(const context& ctx, const caller& by, const instance& i, cons
     if (auto marked = mark_lost(ctx, by, owner); !marked) return marked;
   if (auto promoted = failover::promote_replica(ctx, by, judged->front(), how); !promoted)
     return promoted;
+  if (!how.only) failover::report_scriptlet_errors(ctx, by, *s, *judged);
   const auto now = ctx.server().local_view();
   const auto moved = now->row<instance>(i.head.project, i.head.id);
   const auto on = moved ? now->row<member>({}, {moved->owner.value}) : std::nullopt;
@@ -279,8 +271,9 @@ result<node::operation> heal_at_request(const context& ctx, const caller& by, co
       make_failover_operation(ctx, lost), [&ctx, by, lost](node::operations::handle&) -> status {
         const auto how = requested_promotion(ctx, lost.id());
         const auto s = ctx.server().local_view();
-        const auto judged = failover::assess(
-            ctx, *s, s->referring<instance>(by_id(table::member, lost.id())), how.assumed);
+        const auto judged = failover::plan_failover(
+            ctx, *s, s->referring<instance>(by_id(table::member, lost.id())), how.assumed,
+            failover::stage::failover);
         return judged ? member_failover(ctx, by, lost, how).run(*judged) : judged.error();
       });
 }
@@ -308,7 +301,8 @@ void heal(const context& ctx, const member& lost, const std::function<bool()>& i
       .assumed = {{lost.id()}, failover::silent_ms_of(ctx, lost.id()), true},
       .is_owner_back = is_back};
   const auto s = ctx.server().local_view();
-  const auto judged = failover::assess(ctx, *s, healable_on(*s, lost), how.assumed);
+  const auto judged = failover::plan_failover(ctx, *s, healable_on(*s, lost), how.assumed,
+                                              failover::stage::failover);
   if (!judged) return then(judged.error());
   // No warning is raised here: the protection monitor warns about each instance that cannot fail
   // over.

@@ -80,10 +80,13 @@ status open_replica_on(const context& ctx, const caller& by, const instance& i, 
 /// Makes the member that holds the replica the instance's owner in the cluster state. That member
 /// must already have prepared the replica's files for the failover.
 status commit_promotion(const context& ctx, const caller& by, const state_view& s,
-                        const instance& i, const replica_status& from, const promotion& how) {
+                        const assessed& what, const replica_status& from, const promotion& how) {
+  const auto& i = what.row;
   const auto on = s.row<member>({}, {from.on.value}).value_or(member{});
   const auto lost = s.row<member>({}, {i.owner.value}).value_or(member{});
-  string_map notes{{workflows::choice_key, on.name + ": had its newest replica"}};
+  const bool is_planned = what.start && what.start->target.id() == from.on;
+  string_map notes{{workflows::choice_key,
+                    is_planned ? what.start->reason : on.name + ": had its newest replica"}};
   if (!awaits_promotion(i)) notes[origin_key] = origin_on_leaving(s, i, lost);
   if (auto noted = workflows::edit_config(ctx, by, key_of(i), notes); !noted) return noted;
   if (how.is_owner_back()) return fail(errc::conflict, "Cluster member " + lost.name + " is back");
@@ -130,7 +133,7 @@ status promote_replica(const context& ctx, const caller& by, assessed what, cons
     if (auto may = check_level_allows(*s, i, *from); !may) return may;
     const auto on = s->row<member>({}, {from->on.value}).value_or(member{});
     const auto opened = open_replica_on(ctx, by, i, on, from->contents.sync);
-    if (opened) return commit_promotion(ctx, by, *s, i, *from, how);
+    if (opened) return commit_promotion(ctx, by, *s, what, *from, how);
     if (first_error)
       first_error = fail(opened.error().code,
                          "Cannot open the replica on " + on.name + ": " + opened.error().detail);
@@ -140,6 +143,8 @@ status promote_replica(const context& ctx, const caller& by, assessed what, cons
     auto again = assess(ctx, *s, {i}, how.assumed);
     if (!again) return first_error;
     what.outcome = std::move(again->front().outcome);
+    if (what.start && what.start->is_set_by_scriptlet)
+      prefer_replica(*s, i, what.start->target.id(), what.outcome);
   }
 }
 

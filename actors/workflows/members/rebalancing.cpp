@@ -36,9 +36,7 @@ bool is_in_cooldown(const state_view& s, const instance& i) {
   return moved_s && wall_ms() < 1000 * *moved_s + rest_ms.value_or(0);
 }
 
-}  // namespace
-
-balance_plan plan_balance(const context& ctx, const state_view& s) {
+result<balance_plan> plan_balance(const context& ctx, const state_view& s) {
   balance_plan p;
   std::map<member_id, scheduler::measured> measured;
   std::optional<vm_support_map> able;
@@ -62,32 +60,27 @@ balance_plan plan_balance(const context& ctx, const state_view& s) {
     }
   }
   p.hosts = scheduler::hosts_of(s, ctx.online(), measured);
-  scheduler::fleet members;
-  members.set_hosts(p.hosts);
-  p.moves = scheduler::balance(std::move(members), p.movable,
-                               {number_of(s, "cluster.rebalance.threshold", 20),
-                                number_of(s, "cluster.rebalance.batch", 1)});
+  auto moves = ctx.balance({p.hosts,
+                            p.movable,
+                            {number_of(s, "cluster.rebalance.threshold", 20),
+                             number_of(s, "cluster.rebalance.batch", 1)}});
+  if (!moves)
+    return fail(moves.error().code, "Cannot plan the rebalancing: " + moves.error().detail);
+  p.moves = *std::move(moves);
   return p;
 }
-
-std::string name_of_host(const balance_plan& p, member_id id) {
-  for (const auto& h : p.hosts)
-    if (h.id == id) return h.name;
-  return {};
-}
-
-namespace {
 
 /// Returns the destination of a planned move. The placement scriptlet may choose among the members
 /// that are less loaded than the source.
 result<member_id> destination_of(const context& ctx, const state_view& s, const balance_plan& p,
-                                 const scheduler::shift& move, const instance& i) {
+                                 const scheduler::shift& move, const instance& i,
+                                 scriptlet_purpose purpose) {
+  if (placement_scriptlet(s).empty()) return move.to;
   scheduler::placement_wish request{i.head.project, i.name, p.movable[move.which].what};
   request.bounds.away_from = i.owner;
-  scheduler::fleet members;
-  members.set_hosts(p.hosts);
-  auto ranked = scheduler::choose(members, request.bounds,
-                                  scheduler::filter(members, request.bounds), p.hosts.size());
+  auto all = ctx.rank({.bounds = request.bounds, .by_usage = true});
+  if (!all) return all.error();
+  auto& ranked = *all;
   const auto load_of = [&](const scheduler::verdict& one) {
     const auto host = std::ranges::find(p.hosts, one.id, &scheduler::host::id);
     return host == p.hosts.end() ? move.from_score
@@ -95,13 +88,17 @@ result<member_id> destination_of(const context& ctx, const state_view& s, const 
   };
   std::erase_if(ranked.verdicts, [&](const auto& one) { return load_of(one) >= move.from_score; });
   std::ranges::stable_sort(ranked.verdicts, {}, load_of);
-  const auto chosen = ctx.choose_by_script(s, {i, request, "rebalance", "{}", false, &ranked});
+  const auto chosen = ctx.choose_by_script(
+      s,
+      {.what = i, .wish = request, .reason = "rebalance", .ranked = &ranked, .purpose = purpose});
   return !chosen || *chosen ? chosen : move.to;
 }
 
 status run_balance_plan(const context& ctx, const caller& by, const state_view& s,
                         node::operations::handle& h) {
-  const auto p = plan_balance(ctx, s);
+  const auto planned = plan_balance(ctx, s);
+  if (!planned) return planned.error();
+  const auto& p = *planned;
   for (const auto& m : p.moves) {
     const auto& what = p.movable[m.which];
     // Read the state again, because the earlier moves took a while.
@@ -109,7 +106,7 @@ status run_balance_plan(const context& ctx, const caller& by, const state_view& 
     const auto from = there->row<member>({}, {what.on.value});
     const auto i = there->row<instance>(what.home, what.id);
     if (!from || !i || i->owner != what.on || h.is_cancelled()) continue;
-    const auto to = destination_of(ctx, *there, p, m, *i);
+    const auto to = destination_of(ctx, *there, p, m, *i, scriptlet_purpose::placement);
     if (!to) return to.error();
     json_writer w;
     w.begin_object().field("rebalance_progress",
@@ -124,6 +121,27 @@ status run_balance_plan(const context& ctx, const caller& by, const state_view& 
 }
 
 }  // namespace
+
+result<balance_plan> predict_balance(const context& ctx, const state_view& s) {
+  auto p = plan_balance(ctx, s);
+  if (!p) return p;
+  for (auto& move : p->moves) {
+    const auto& what = p->movable[move.which];
+    const auto i = s.row<instance>(what.home, what.id).value_or(instance{});
+    const auto to = destination_of(ctx, s, *p, move, i, scriptlet_purpose::prediction);
+    if (!to) return to.error();
+    if (std::exchange(move.to, *to) == *to) continue;
+    for (const auto& h : p->hosts)
+      if (h.id == *to) move.to_score = scheduler::score_of(h.has).value_or(move.to_score);
+  }
+  return p;
+}
+
+std::string name_of_host(const balance_plan& p, member_id id) {
+  for (const auto& h : p.hosts)
+    if (h.id == id) return h.name;
+  return {};
+}
 
 result<node::operation> rebalance(const context& ctx, const caller& by) {
   return ctx.begin(

@@ -11,7 +11,8 @@ struct balance_plan {
   std::vector<scheduler::movable> movable;
   std::vector<scheduler::shift> moves;
 };
-balance_plan plan_balance(const context& ctx, const state_view& s);
+/// Returns the plan with the destinations that the placement scriptlet would choose.
+result<balance_plan> predict_balance(const context& ctx, const state_view& s);
 std::string name_of_host(const balance_plan& p, member_id id);
 
 /// Starts an operation that plans a rebalancing and carries out its moves.

@@ -2,6 +2,7 @@
 
 #include "actors/host/personalities.hpp"
 #include "actors/host/qemu/qemu.hpp"
+#include "actors/node/secrets.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/scheduler/placement_wish.hpp"
 #include "actors/scheduler/wishes.hpp"
@@ -178,7 +179,68 @@ status filter_by_volumes(const context& ctx, const state_view& s, instance& what
   return ok();
 }
 
+/// Runs the placement scriptlet on the candidates, and then asks the scheduler. If the scriptlet
+/// sets a member, that member becomes the target of `asked`.
+result<scheduler::placement> choose_with_scriptlet(const context& ctx, const state_view& s,
+                                                   const instance& what,
+                                                   scheduler::placement_wish& asked,
+                                                   const placement_options& request) {
+  const auto named = asked.target;
+  const auto set = ctx.choose_by_script(s, {.what = what,
+                                            .wish = asked,
+                                            .reason = request.reason,
+                                            .source = request.source,
+                                            .start = request.start,
+                                            .instance_type = request.instance_type});
+  if (!set) return set.error();
+  if (*set) asked.target = *set;
+  if (named && asked.bounds.takes.beside.empty()) return scheduler::placement{named, {}};
+  auto placed = choose(ctx, asked);
+  if (placed && !placed->chosen && !std::exchange(asked.bounds.emulating, {}).empty())
+    return choose_with_scriptlet(ctx, s, what, asked, request);
+  if (placed) return placed;
+  return fail(errc::unavailable, "no member could be chosen: " + placed.error().detail);
+}
+
+/// Returns whether the cluster groups of the project and of the request include the member, and the
+/// member supports the instance's type and architecture.
+bool may_keep_copy(const state_view& s, const scheduler::wish& w, member_id source) {
+  const auto groups = s.row<member>({}, {source.value}).value_or(member{}).groups;
+  return source && (w.allowed_groups.empty() || contains_any(groups, w.allowed_groups)) &&
+         (w.group.empty() || contains_any(groups, {w.group})) &&
+         std::ranges::count(w.without_machines, source) == 0;
+}
+
+/// Chooses the member for a complete request, and stores the reason for the choice in `what`.
+result<member> decide(const context& ctx, const state_view& s, instance& what,
+                      scheduler::placement_wish asked, const placement_options& request) {
+  const auto named = asked.target;
+  auto placed = choose_with_scriptlet(ctx, s, what, asked, request);
+  if (!placed) return placed.error();
+  auto why = scheduler::told(*placed);
+  const bool stays =
+      !placed->chosen && !asked.target && may_keep_copy(s, asked.bounds, request.copied_on);
+  if (stays) {
+    asked.target = request.copied_on;
+    asked.bounds.must_fit = false;
+    placed = choose_with_scriptlet(ctx, s, what, asked, request);
+    if (!placed) return placed.error();
+  }
+  const auto m = s.row<member>({}, {placed->chosen.value});
+  if (!m) return fail(errc::unavailable, "no member can take the instance (" + why + ")");
+  if (asked.target)
+    why = m->name + (stays ? ": has the source, and no other member can receive the copy"
+                           : ": set by the placement scriptlet");
+  if (!named && ctx.server().is_clustered()) what.config[choice_key] = why;
+  return *m;
+}
+
 }  // namespace
+
+std::string placement_scriptlet(const state_view& s) {
+  return value_in(s.only<server_config>().value_or(server_config{}).config,
+                  "instances.placement.scriptlet");
+}
 
 status check_may_target(const state_view& s, const caller& by, project_id in) {
   const auto restrictions = s.row<project>({}, {in.value}).value_or(project{}).config;
@@ -207,6 +269,7 @@ result<strings> image_architectures_for(const context& ctx, const state_view& s,
   if (is_mixed && !named) {
     scheduler::placement_wish asked{i.head.project, i.name, scheduler::wish_of(s, i)};
     asked.bounds.architecture = configured;
+    if (asked.bounds.tie_seed != 0) asked.bounds.tie_seed = node::random_number();  // no UUID yet
     asked.bounds.group = target.starts_with("@") ? target.substr(1) : "";
     auto seen = rank_members(ctx, asked);
     if (seen && !seen->chosen && !configured.empty()) {
@@ -296,31 +359,13 @@ result<member> choose_member(const context& ctx, const caller& by, const state_v
     asked.bounds.must_fit = false;
   }
   if (auto good = check_group(s, restrictions); !good) return good.error();
-  if (!asked.target && request.reason == "new")
+  if (!asked.target && request.reason == "new" && !request.copied_on)
     if (auto good = filter_by_volumes(ctx, s, what, asked); !good) return good.error();
   if (is_machine(what))
     if (auto able = filter_by_vm_support(ctx, s, asked); !able) return able.error();
   if (auto able = filter_by_personality(ctx, s, asked); !able) return able.error();
-  const auto named = asked.target;
-  // Run the placement scriptlet on the candidates. If it sets a member, that member is the target.
-  const auto set =
-      ctx.choose_by_script(s, {what, asked, request.reason, request.source, request.start});
-  if (!set) return set.error();
-  if (*set) asked.target = *set;
-  if (named && restrictions.takes.beside.empty()) return *s.row<member>({}, {named.value});
-  auto placed = choose(ctx, asked);
-  if (placed && !placed->chosen && !std::exchange(asked.bounds.emulating, {}).empty())
-    placed = choose(ctx, asked);
-  if (!placed)
-    return fail(errc::unavailable, "no member could be chosen: " + placed.error().detail);
-  const auto m = s.row<member>({}, {placed->chosen.value});
-  if (!m)
-    return fail(errc::unavailable,
-                "no member can take the instance (" + scheduler::told(*placed) + ")");
-  if (!named && ctx.server().is_clustered())
-    note(choice_key,
-         asked.target ? m->name + ": set by the placement scriptlet" : scheduler::told(*placed));
-  return *m;
+  if (s.cluster_level() >= levels::seventh) asked.copied_on = request.copied_on;
+  return decide(ctx, s, what, std::move(asked), request);
 }
 
 void add_placement_handler(rpc::handlers& calls, const context& ctx) {

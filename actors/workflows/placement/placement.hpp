@@ -21,6 +21,17 @@ struct placement_options {
   /// Set if another member has already chosen `target`, and has then forwarded the request.
   std::optional<prior_choice> made{};
   std::vector<member_id> unsuitable{};  ///< members that must not be chosen
+  std::string instance_type{};          ///< such as "c2-m4", passed to the placement scriptlet
+  /// For a copy: the member of its source, which keeps the copy if no other member can receive it.
+  member_id copied_on{};
+};
+
+/// What a run of the placement scriptlet is for. Each purpose has its own interpreter process, so
+/// that neither launches nor predictions delay a failover.
+enum class scriptlet_purpose : unsigned char {
+  placement,
+  failover,
+  prediction,  ///< the scriptlet's messages are not logged
 };
 
 /// A placement request as it is passed to the scriptlet.
@@ -34,7 +45,13 @@ struct placement_request {
   /// destinations of the instances that were placed earlier in the plan.
   const scheduler::placement* ranked = nullptr;
   const std::map<object_id, member_id>* decided = nullptr;
+  std::string instance_type{};
+  scriptlet_purpose purpose = scriptlet_purpose::placement;
+  clock::time_point deadline = clock::time_point::max();
 };
+
+/// Returns the source of `instances.placement.scriptlet`; empty if the key is not set.
+std::string placement_scriptlet(const state_view& s);
 
 /// The instance configuration keys that record how the instance was placed.
 constexpr const char* group_key = "volatile.cluster.group";  ///< the requested cluster group
@@ -47,7 +64,7 @@ constexpr const char* choice_key = "volatile.placement";     ///< the reason for
 /// rejected
 result<member> choose_member(const context& ctx, const caller& by, const state_view& s,
                              instance& what, const placement_options& request);
-/// Chooses a member for an instance whose files are already on the member `here`. Returns `here`,
+/// Chooses a member for an imported instance, whose files are on the member `here`. Returns `here`,
 /// unless another member is requested or the project may not use `here`. Blocks the calling thread.
 /// @errors see `choose_member`
 result<member> choose_for_local_files(const context& ctx, const caller& by, const state_view& s,

@@ -11,11 +11,12 @@ MUSTER_PART(scheduler::together, (is_compact, IsCompact), (over_domains, OverDom
 MUSTER_PART(scheduler::wish, (architecture, Architecture), (group, Group),
             (allowed_groups, AllowedGroups), (takes, Takes), (near, Near),
             (by_resources, ByResources), (must_fit, MustFit), (away_from, AwayFrom),
-            (without_machines, WithoutMachines), (emulating, Emulating), (unsuitable, Unsuitable))
+            (without_machines, WithoutMachines), (emulating, Emulating), (unsuitable, Unsuitable),
+            (tie_seed, TieSeed))
 MUSTER_PART(device_request, (devices, Devices), (is_exclusive, IsExclusive))
 MUSTER_MESSAGE(scheduler::placement_wish, PlacementWish, (project, Project), (name, Name),
                (bounds, Bounds), (target, Target), (only_look, OnlyLook), (is_given_up, IsGivenUp),
-               (devices, Devices), (will_start, WillStart))
+               (devices, Devices), (will_start, WillStart), (copied_on, CopiedOn))
 MUSTER_PART(scheduler::verdict, (id, Id), (name, Name), (rejected_by, RejectedBy),
             (instances, Instances), (beside, Beside), (full, Full))
 MUSTER_PART(scheduler::pending, (project, Project), (name, Name), (on, On))

@@ -50,7 +50,7 @@ status check_no_last_replica(api& a, const state_view& s, const member& leaving)
       failover::assess(a.work(), s, stranded, {.lost = {leaving.id()}, .is_requested = true});
   if (!judged) return judged.error();
   std::string names;
-  for (const auto& [row, outcome] : *judged)
+  for (const auto& [row, outcome, start] : *judged)
     if (!outcome.is_possible() || outcome.recreates)
       names += (names.empty() ? "" : ", ") + row.name;
   if (names.empty()) return ok();

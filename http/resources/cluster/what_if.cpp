@@ -4,6 +4,7 @@
 #include "actors/scheduler/wishes.hpp"
 #include "actors/state/healing_conditions.hpp"
 #include "actors/workflows/members/evacuation_planner.hpp"
+#include "actors/workflows/members/failover_targets.hpp"
 #include "actors/workflows/placement/vm_support.hpp"
 #include "actors/workflows/rollouts/replica_steps.hpp"
 #include "http/resources/failover/failover_json.hpp"
@@ -59,25 +60,41 @@ std::vector<scheduler::stranded> stranded_on(const state_view& s, const std::set
   return all;
 }
 
-/// Writes the verdicts about the lost members' instances, and the instances that other members stop
-/// if there is no quorum.
-status write_failover_outcome(json_writer& w, api& a, const state_view& s,
-                              const std::set<member_id>& lost, bool has_quorum) {
-  std::vector<instance> stranded;
+/// Returns the instances that the remaining members stop if they have no quorum.
+std::vector<std::string> fenced_without_quorum(const state_view& s,
+                                               const std::set<member_id>& lost) {
   std::vector<std::string> fenced;
-  for (auto& i : failover::instances_with_protection(s)) {
+  for (const auto& i : failover::instances_with_protection(s)) {
     const auto owner = s.row<member>({}, {i.owner.value}).value_or(member{});
-    const bool is_fenced =
-        fence::wants_healing(s, i) && owner.own_config.contains(fence::lease_key);
-    if (lost.contains(i.owner))
-      stranded.push_back(std::move(i));
-    else if (!has_quorum && is_fenced && i.wanted != power::stopped)
+    if (!lost.contains(i.owner) && fence::wants_healing(s, i) &&
+        owner.own_config.contains(fence::lease_key) && i.wanted != power::stopped)
       fenced.push_back(project_name(s, i.head.project) + "/" + i.name);
   }
-  const auto judged = failover::assess(a.work(), s, stranded, {lost});
-  if (!judged) return judged.error();
-  write_verdicts(w.field("fenced", fenced).key("failover"), s, *judged);
-  return ok();
+  return fenced;
+}
+
+/// Writes where the instances of the lost members would fit. For an instance that would fail over,
+/// writes the target of the failover.
+void write_destinations(json_writer& w, const state_view& s,
+                        const std::vector<scheduler::resettled>& all,
+                        const std::vector<failover::assessed>& judged) {
+  const auto name = [&](member_id id) {
+    return s.row<member>({}, {id.value}).value_or(member{}).name;
+  };
+  std::map<std::string, member_id> targets;
+  for (const auto& one : judged)
+    targets[project_name(s, one.row.head.project) + "/" + one.row.name] = one.outcome.target;
+  w.begin_array();
+  for (const auto& i : all) {
+    const auto target = targets[i.name];
+    const bool differs = target && i.there.chosen && target != i.there.chosen;
+    w.begin_object().field("name", i.name).field("from", name(i.from));
+    w.field("to", name(differs ? target : i.there.chosen));
+    w.field("why",
+            differs ? name(target) + ": the target of its failover" : scheduler::told(i.there));
+    w.end_object();
+  }
+  w.end_array();
 }
 
 response show_evacuation_plan(api& a, const request& r) {
@@ -143,17 +160,16 @@ response what_if(api& a, const request& r) {
         .field("after", roles::role_name(then.after, id))
         .field("why", why)
         .end_object();
-  w.end_array().key("instances").begin_array();
-  for (const auto& i : scheduler::resettle(*members, *lost, stranded_on(s, *lost)))
-    w.begin_object()
-        .field("name", i.name)
-        .field("from", name(i.from))
-        .field("to", name(i.there.chosen))
-        .field("why", scheduler::told(i.there))
-        .end_object();
-  if (auto written = write_failover_outcome(w.end_array(), a, s, *lost, then.has_quorum());
-      !written)
-    return error(written.error());
+  auto stranded = failover::instances_with_protection(s);
+  std::erase_if(stranded, [&](const instance& i) { return !lost->contains(i.owner); });
+  const auto judged =
+      failover::plan_failover(a.work(), s, stranded, {*lost}, failover::stage::prediction);
+  if (!judged) return error(judged.error());
+  write_destinations(w.end_array().key("instances"), s,
+                     scheduler::resettle(*members, *lost, stranded_on(s, *lost)), *judged);
+  w.field("fenced",
+          then.has_quorum() ? std::vector<std::string>{} : fenced_without_quorum(s, *lost));
+  write_verdicts(w.key("failover"), s, *judged);
   return sync(w.end_object().take());
 }
 

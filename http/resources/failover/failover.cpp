@@ -1,5 +1,6 @@
 #include "actors/node/node.hpp"
 #include "actors/replicas/outgoing_syncs.hpp"
+#include "actors/workflows/members/failover_targets.hpp"
 #include "actors/workflows/members/healing.hpp"
 #include "http/resources/failover/failover_json.hpp"
 #include "http/resources/failover/selection.hpp"
@@ -28,7 +29,7 @@ response list_verdicts(api& a, const std::string& project, const std::string& na
   // for memory.
   auto all = failover::instances_with_protection(s, only ? only->owner : member_id{});
   if (only && std::ranges::count(all, *only) == 0) all.push_back(*only);
-  auto judged = failover::assess_each_member(a.work(), s, all);
+  auto judged = failover::predict_each_member(a.work(), s, all);
   if (!judged) return error(judged.error());
   if (only)
     std::erase_if(*judged, [&](const auto& one) { return one.row.head.id != only->head.id; });

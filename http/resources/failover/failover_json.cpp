@@ -32,7 +32,7 @@ void write_replica_status(json_writer& w, const state_view& s, const failover::r
 void write_verdicts(json_writer& w, const state_view& s,
                     const std::vector<failover::assessed>& all) {
   w.begin_array();
-  for (const auto& [row, outcome] : all) {
+  for (const auto& [row, outcome, start] : all) {
     w.begin_object().field("name", row.name).field("project", project_name(s, row.head.project));
     w.field("member", awaits_promotion(row) ? "" : member_name_in(s, row.owner));
     w.field("protected", outcome.is_protected).field("possible", outcome.is_possible());

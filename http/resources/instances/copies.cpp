@@ -103,11 +103,16 @@ response copy_instance(api& a, const request& r, const json_object& body) {
   for (auto& one : from->kept) dependents.redirect(one.was.devices);
   if (s.find(table::instance, i->head.project, i->name))
     return error(409, "Instance \"" + i->name + "\" already exists");
-  const auto here = s.row<member>({}, {from->of.owner.value}).value_or(member{});
   const auto by = a.for_whom(r);
-  const auto to =
-      workflows::choose_for_local_files(a.work(), by, s, *i, here, requested_placement(a, r));
+  auto asked = requested_placement(a, r);
+  asked.copied_on = i->owner;
+  if (asked.target.empty() || asked.target.starts_with('@'))
+    asked.unsuitable = workflows::members_unfit_for_copy(s, *i, from->of);
+  i->owner = {};
+  const auto to = workflows::choose_member(a.work(), by, s, *i, asked);
   if (!to) return error(to.error());
+  if (asked.is_dry_run) return explain_placement(*i, *to);
+  i->owner = from->of.owner;  // the copy is made beside its source, and then moved
   if (to->id() != from->of.owner)
     if (auto may = workflows::check_move(s, *i, *to); !may) return error(may.error());
   auto o = a.new_operation("Creating instance", project_name(s, i->head.project));
@@ -115,9 +120,11 @@ response copy_instance(api& a, const request& r, const json_object& body) {
   o.resources["instances"] = {instance_json::url(s, *i), instance_json::url(s, from->of)};
   return a.start_operation(std::move(o), [&a, by, i = *i, from = *from, to = *to, dependents,
                                           start = body.flag("start")](node::operations::handle&) {
-    return dependents.create(a.work(), by, i, [&](const instance& whole) {
+    auto copied = dependents.create(a.work(), by, i, [&](const instance& whole) {
       return workflows::copy_instance(a.work(), by, whole, from, to, start);
     });
+    if (!copied) workflows::release_reservation(a.work(), i);
+    return copied;
   });
 }
 

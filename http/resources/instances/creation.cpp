@@ -131,9 +131,18 @@ workflows::placement_options requested_placement(const api& a, const request& r)
   options.is_dry_run = r.parameter("explain") == "1";
   options.source = json_at(r.body, "source").value_or("{}");
   options.start = json_at(r.body, "start") == "true";
+  if (const auto body = json_object::parse(r.body))
+    options.instance_type = body->text("instance_type");
   if (const auto why = r.parameter("placement"); !why.empty() && a.is_of_member(r))
     options.made = {r.parameter("group"), why};
   return options;
+}
+
+response explain_placement(const instance& what, const member& to) {
+  json_writer w;
+  w.begin_object().field("location", to.name);
+  return sync(
+      w.field("placement", value_in(what.config, workflows::choice_key)).end_object().take());
 }
 
 void forward_choice(request& r, const instance& what, const member& to) {
@@ -298,12 +307,7 @@ response create_instance(api& a, const request& r) {
   const auto asked = requested_placement(a, r);
   auto target = workflows::choose_member(a.work(), by, s, *planned, asked);
   if (!target) return error(target.error());
-  if (asked.is_dry_run) {
-    json_writer w;
-    w.begin_object().field("location", target->name);
-    return sync(
-        w.field("placement", value_in(planned->config, workflows::choice_key)).end_object().take());
-  }
+  if (asked.is_dry_run) return explain_placement(*planned, *target);
   if (target->id() != a.server().self()) {
     auto there = r;
     forward_choice(there, *planned, *target);

@@ -31,6 +31,8 @@ result<workflows::image_source> image_source_of(api& a, const request& r, const 
 /// Parses the placement options of a request: `?target=`, and the parameters that a forwarding
 /// member adds when it has already chosen the target.
 workflows::placement_options requested_placement(const api& a, const request& r);
+/// Returns the response to `?explain=1`: the chosen member, and the reason.
+response explain_placement(const instance& what, const member& to);
 /// Rewrites the URL of `r` for forwarding to the chosen member `to`: adds the target, the cluster
 /// group and the reason for the choice.
 void forward_choice(request& r, const instance& what, const member& to);

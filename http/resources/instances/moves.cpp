@@ -180,7 +180,8 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
   auto chosen = next->head.project == i.head.project ? *next : without_dependent_disks(*next);
   const auto by = a.for_whom(r);
   std::optional<member> to;
-  if (has_target) {
+  const auto here = s.row<member>({}, {i.owner.value}).value_or(member{});
+  if (has_target || (next->head.project != i.head.project && !workflows::may_use(s, *next, here))) {
     auto asked = requested_placement(a, r);
     asked.reason = "relocation";
     auto found = workflows::choose_member(a.work(), by, s, chosen, asked);
@@ -192,10 +193,6 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
     if (!runs &&
         !s.all<backup>(project_id{i.head.id.value}).empty())  // Incus's clients rely on this
       return error(400, "Instances with backups cannot be moved");
-  } else if (const auto here = s.row<member>({}, {i.owner.value});
-             next->head.project != i.head.project && !workflows::may_use(s, *next, *here)) {
-    return error(403,
-                 "This project isn't allowed to use this cluster member: name one by --target");
   }
   return begin_instance_operation(
       a, s, i, "Migrating instance", "", "",

@@ -11,7 +11,9 @@ namespace {
 response show_plan(api& a) {
   auto read = a.server().read(node::freshness::usual);
   if (!read) return error(read.error());
-  const auto p = workflows::plan_balance(a.work(), *read->state);
+  const auto predicted = workflows::predict_balance(a.work(), *read->state);
+  if (!predicted) return error(predicted.error());
+  const auto& p = *predicted;
   json_writer w;
   w.begin_object().key("members").begin_array();
   for (const auto& h : p.hosts)

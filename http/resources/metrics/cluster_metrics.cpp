@@ -2,9 +2,9 @@
 
 #include "actors/networks/bgp/bird_process.hpp"
 #include "actors/node/node.hpp"
-#include "actors/workflows/failover/assessment.hpp"
 #include "actors/workflows/failover/replica_report.hpp"
 #include "actors/workflows/images/image_copies.hpp"
+#include "actors/workflows/members/failover_targets.hpp"
 #include "http/resources/cluster/member_status.hpp"
 #include "http/resources/vaults/vault_json.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -141,7 +141,7 @@ void write_failover(metric_page& page, api& a, const state_view& s,
   const auto own = failover::instances_with_protection(s, a.server().self());
   std::vector<failover::assessed> judged;
   if (!own.empty()) {
-    auto assessed = failover::assess_each_member(a.work(), s, own);
+    auto assessed = failover::predict_each_member(a.work(), s, own);
     if (!assessed)
       return a.log("warning", "Failed to compute the failover metrics: " + assessed.error().detail);
     judged = *std::move(assessed);
@@ -152,13 +152,13 @@ void write_failover(metric_page& page, api& a, const state_view& s,
     });
   page.begin({"muster_failover_possible", gauge,
               "Whether a protected instance of this member can fail over now."});
-  for (const auto& [row, outcome] : judged)
+  for (const auto& [row, outcome, start] : judged)
     if (outcome.is_protected)
       page.line({{"name", row.name}, {"project", project_name(s, row.head.project)}},
                 std::uint64_t{outcome.is_possible()});
   page.begin({"muster_failover_loss_seconds", gauge,
               "Seconds of writes that a failover of the instance would lose now."});
-  for (const auto& [row, outcome] : judged)
+  for (const auto& [row, outcome, start] : judged)
     if (outcome.is_possible() && !outcome.recreates)
       page.line({{"name", row.name}, {"project", project_name(s, row.head.project)}},
                 failover::loss_seconds(outcome.loss_ms));

@@ -4,6 +4,7 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "actors/workflows/members/failover_targets.hpp"
 #include "http/reports/calls.hpp"
 #include "http/resources/cluster/member_status.hpp"
 #include "http/resources/failover/drill_json.hpp"
@@ -160,13 +161,13 @@ private:
     const auto s = now_->view();  // its own, as it runs in another thread
     const auto all = survey_instances(*s);
     if (all.empty()) return;
-    auto judged = failover::assess_each_member(api_.work(), *s, all);
+    auto judged = failover::predict_each_member(api_.work(), *s, all);
     is_assessed_ = judged.ok();
     if (!judged)
       return found_.warnings.push_back("Cannot tell which instances can fail over: " +
                                        judged.error().detail);
     verdicts_ = *std::move(judged);
-    for (const auto& [row, outcome] : verdicts_)
+    for (const auto& [row, outcome, start] : verdicts_)
       for (const auto& r : outcome.replicas)
         replica_problems_[{project_name(*s, row.head.project), row.name,
                            s->row<member>({}, {r.on.value}).value_or(member{}).name}] = r.problem();
@@ -179,7 +180,7 @@ private:
   void write_protection(json_writer& w) {
     std::uint64_t guarded = 0;
     std::uint64_t possible = 0;
-    for (const auto& [row, outcome] : verdicts_) {
+    for (const auto& [row, outcome, start] : verdicts_) {
       guarded += outcome.is_protected ? 1 : 0;
       possible += outcome.is_protected && outcome.is_possible() ? 1 : 0;
     }

@@ -17,8 +17,11 @@ public:
 
   /// Sends `request_for(member)` in parallel to those members whose reply is not cached.
   template <class Make>
-  by_member collect(const std::vector<member>& all, const Make& request_for) {
-    const storage::resource_lock one_at_a_time("reports for scriptlets");
+  by_member collect(const std::vector<member>& all, const Make& request_for,
+                    rpc::clock::time_point deadline) {
+    // A run with a deadline does not queue behind the runs of launches.
+    std::optional<storage::resource_lock> one_at_a_time;
+    if (deadline == rpc::clock::time_point::max()) one_at_a_time.emplace("reports for scriptlets");
     const auto key_for = [&](const member& m) {
       return std::pair(m.id(), rpc::encode_call(request_for(m)).name);
     };
@@ -32,7 +35,9 @@ public:
             m.name, store(key_for(m), api_.calls().serve({}, rpc::encode_call(request_for(m)))));
       else
         asked.push_back(m);
-    const auto replies = api_.peers().query_each(asked, request_for, std::chrono::seconds(2));
+    const auto timeout = std::clamp<rpc::clock::duration>(
+        deadline - rpc::clock::now(), std::chrono::milliseconds(1), std::chrono::seconds(2));
+    const auto replies = api_.peers().query_each(asked, request_for, timeout);
     for (std::size_t n = 0; n < asked.size(); ++n) {
       const auto& name = asked[n].name;
       documents.emplace(name, replies[n] ? store(key_for(asked[n]), replies[n]->data)

@@ -10,10 +10,14 @@ namespace muster::http {
 
 result<member_id> placement_scripts::choose(const state_view& s,
                                             const workflows::placement_request& about) {
-  const auto source = value_in(s.only<server_config>().value_or(server_config{}).config,
-                               "instances.placement.scriptlet");
+  using enum workflows::scriptlet_purpose;
+  const auto source = workflows::placement_scriptlet(s);
   if (source.empty() || !api_.server().is_clustered()) return member_id{};
-  auto set = run(placing_, source, about, [](const auto& level, const auto& line) {
+  auto& interpreter = about.purpose == placement  ? placing_
+                      : about.purpose == failover ? failing_over_
+                                                  : predicting_;
+  auto set = run(interpreter, source, about, [&](const auto& level, const auto& line) {
+    if (about.purpose == prediction) return;
     log_line(log_part::scriptlet, named_in<log_level>(log_levels, level).value_or(log_level::info),
              "Instance placement scriptlet: " + line);
   });
@@ -31,13 +35,16 @@ result<placement_scripts::decision> placement_scripts::run(
   if (!seen) return seen.error();
   decision d{{}, seen->chosen};
   if (!d.otherwise) return d;  // whoever chooses says why
-  const auto now = api_.server().read(node::freshness::strict);
-  if (!now) return now.error();
-  script_functions functions(api_, reports_, *now->state, about, *seen, log);
+  // A plan was made from this member's records, so it needs no confirmation by the leader.
+  if (!about.ranked)
+    if (const auto now = api_.server().read(node::freshness::strict); !now) return now.error();
+  const auto state = api_.server().local_view();
+  script_functions functions(api_, reports_, *state, about, *seen, log);
   const auto ask = [&](const std::string& name, const std::vector<std::string>& arguments) {
     return functions.answer(name, arguments);
   };
-  const auto set = by.run({source, functions.request(), functions.candidates(), ask, log});
+  const auto set =
+      by.run({source, functions.request(), functions.candidates(), ask, log, about.deadline});
   if (!set) return set.error();
   for (const auto& v : seen->verdicts)
     if (v.name == *set && v.rejected_by.empty()) d.set = v.id;

@@ -33,6 +33,8 @@ private:
   api& api_;
   member_reports reports_;
   scriptlet::interpreter placing_;
+  scriptlet::interpreter failing_over_;
+  scriptlet::interpreter predicting_;
   scriptlet::interpreter tried_;
 };
 

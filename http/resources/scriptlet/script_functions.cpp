@@ -70,6 +70,7 @@ std::string script_functions::request() const {
       .field("profiles", i.profiles)
       .field("stateful", instances::vms::has_saved_state(i));
   w.field("description", i.description).field("name", i.name).key("source").raw(about_.source);
+  w.field("instance_type", about_.instance_type);
   w.field("type", i.type).field("start", about_.start).field("reason", about_.reason);
   return w.field("project", project_name(state_, i.head.project)).end_object().take();
 }
@@ -100,7 +101,7 @@ result<std::string> script_functions::answer(const std::string& function, string
 result<std::string> script_functions::states(const strings&) {
   json_writer w;
   w.begin_object();
-  for (const auto& [name, state] : reports_.collect(asked_, state_request)) {
+  for (const auto& [name, state] : reports_.collect(asked_, state_request, about_.deadline)) {
     if (state)
       w.key(name).raw(*state);
     else
@@ -110,7 +111,7 @@ result<std::string> script_functions::states(const strings&) {
 }
 
 result<std::string> script_functions::resources(const strings& arguments) {
-  if (resources_.empty()) resources_ = reports_.collect(asked_, resources_request);
+  if (resources_.empty()) resources_ = reports_.collect(asked_, resources_request, about_.deadline);
   const auto at = resources_.find(arguments[0]);
   if (at == resources_.end()) return fail(errc::not_found, "Invalid member name: " + arguments[0]);
   return at->second;
@@ -192,7 +193,12 @@ result<std::string> script_functions::instances_count(const strings& arguments) 
 result<std::string> script_functions::cluster_members(const strings& arguments) {
   scheduler::placement_wish any;
   any.bounds.group = arguments[0];
-  const auto placed = workflows::rank_members(api_.work(), any);
+  const auto left =
+      std::chrono::ceil<std::chrono::milliseconds>(std::clamp<workflows::clock::duration>(
+          about_.deadline - workflows::clock::now(), std::chrono::milliseconds(1),
+          scheduler::choice_time_max));
+  const auto placed = about_.ranked ? api_.work().rank({.bounds = any.bounds}, left)
+                                    : workflows::rank_members(api_.work(), any);
   if (!placed) return placed.error();
   std::vector<std::string> all;
   for (const auto& m : state_.all<member>())

@@ -217,6 +217,9 @@ status move_listeners(api& a, const request& r, const string_map& sent) {
 
 /// Members of older builds would ignore these keys.
 status check_transfer_keys(const state_view& s, const string_map& sent) {
+  if (const std::string key = "instances.placement.tie_break";
+      s.cluster_level() < levels::seventh && value_in(sent, key) == "random")
+    return fail(errc::bad_request, "Cannot set " + key + ": upgrade all cluster members first");
   if (s.only<cluster>().value_or(cluster{}).level >= levels::sixth) return ok();
   for (const std::string key :
        {"network.hwaddr_pattern", "cluster.move_bandwidth", "cluster.sync_bandwidth",

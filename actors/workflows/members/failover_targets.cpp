@@ -1,0 +1,132 @@
+#include "actors/workflows/members/failover_targets.hpp"
+
+#include "actors/state/spreads/warnings.hpp"
+#include "actors/workflows/instances/moves.hpp"
+#include "schemas/projects.hpp"
+#include "schemas/shared_pools.hpp"
+#include "storage/threads/shared_map.hpp"
+
+#include <span>
+
+namespace muster::failover {
+
+namespace {
+
+constexpr const char* scriptlet_warning = "Placement scriptlet failed in a failover";
+
+/// Returns the prepared targets, by the uuid of the instance and the version of its record.
+auto& prepared_targets() {
+  static storage::shared_map<std::pair<std::string, log_index>, planned_start> all(
+      std::chrono::seconds(90));
+  return all;
+}
+
+result<planned_start> choose_start(const state_view& s, const assessed& one, start_planner& planner,
+                                   bool uses_prepared) {
+  const auto& i = one.row;
+  const auto earlier =
+      uses_prepared ? prepared_targets().erase({i.uuid, i.head.modified}) : std::nullopt;
+  if (!needs_placement(s, one)) return planner.choose_replica(i, one.outcome, earlier);
+  const auto obstacle = [&](const member& m) {
+    if (!is_recreated(s, i)) return shared_target_obstacle(s, i, m);
+    const auto may = workflows::check_move(s, i, m);
+    return may ? std::string{} : may.error().detail;
+  };
+  return planner.choose(i, obstacle, earlier);
+}
+
+/// Chooses the start of each possible failover. Returns the first instance that has got no target
+/// after the scriptlet has set the target of an earlier instance.
+const assessed* choose_starts(const state_view& s, std::span<assessed> all, start_planner& planner,
+                              bool uses_prepared) {
+  for (auto& one : all) {
+    if (!one.outcome.is_possible()) continue;
+    one.start = choose_start(s, one, planner, uses_prepared);
+    if (!one.start && planner.has_followed_scriptlet()) return &one;
+  }
+  return nullptr;
+}
+
+void choose_targets(const workflows::context& ctx, const state_view& s, std::span<assessed> all,
+                    const facts& known, failover_budget& budget, stage at) {
+  start_planner planner(ctx, s, known, &budget);
+  if (const auto* displaced = choose_starts(s, all, planner, at == stage::failover)) {
+    start_planner without_scriptlet(ctx, s, known, &budget);
+    without_scriptlet.ignore_scriptlet("the scriptlet's choices leave no target for " +
+                                       displaced->row.name);
+    choose_starts(s, all, without_scriptlet, false);
+  }
+  for (auto& [row, outcome, start] : all) {
+    if (!outcome.is_possible() || !start) continue;
+    if (outcome.recreates || has_shared_root(s, row))
+      outcome.target = start->target.id();
+    else
+      prefer_replica(s, row, start->target.id(), outcome);
+    if (at == stage::preparation && start->scriptlet_error.empty())
+      prepared_targets().put({row.uuid, row.head.modified}, *start);
+  }
+}
+
+}  // namespace
+
+bool needs_placement(const state_view& s, const assessed& one) {
+  return one.outcome.recreates || has_shared_root(s, one.row);
+}
+
+result<std::vector<assessed>> plan_failover(const workflows::context& ctx, const state_view& s,
+                                            const std::vector<instance>& all, const outage& assumed,
+                                            stage at) {
+  facts known;
+  auto judged = assess(ctx, s, all, assumed, &known);
+  // Without a scriptlet, the verdicts already predict the scheduler's choices.
+  if (!judged || (at == stage::prediction && workflows::placement_scriptlet(s).empty()))
+    return judged;
+  for (const auto id : assumed.lost) known.online.erase(id);
+  failover_budget budget;
+  if (at == stage::prediction) budget.purpose = workflows::scriptlet_purpose::prediction;
+  choose_targets(ctx, s, *judged, known, budget, at);
+  return judged;
+}
+
+result<std::vector<assessed>> predict_each_member(const workflows::context& ctx,
+                                                  const state_view& s,
+                                                  const std::vector<instance>& all) {
+  facts known;
+  auto judged = assess_each_member(ctx, s, all, &known);
+  if (!judged || workflows::placement_scriptlet(s).empty()) return judged;
+  failover_budget budget{workflows::scriptlet_purpose::prediction};
+  // The instances of one member are adjacent.
+  for (auto first = judged->begin(); first != judged->end();) {
+    const auto last = std::find_if(first, judged->end(), [&](const assessed& one) {
+      return one.row.owner != first->row.owner;
+    });
+    choose_targets(ctx, s, {&*first, static_cast<std::size_t>(last - first)}, known, budget,
+                   stage::prediction);
+    first = last;
+  }
+  return judged;
+}
+
+void report_scriptlet_errors(const workflows::context& ctx, const workflows::caller& by,
+                             const state_view& s, const std::vector<assessed>& all) {
+  const auto has_error = [](const assessed& one) {
+    return one.start && !one.start->scriptlet_error.empty();
+  };
+  const auto first = std::ranges::find_if(all, has_error);
+  if (first == all.end() && !state::is_raised(s, scriptlet_warning, {}, {})) return;
+  command_body change = settle_warning{scriptlet_warning, {}, {}};
+  if (first != all.end()) {
+    const auto text = "The targets of " + std::to_string(std::ranges::count_if(all, has_error)) +
+                      " instance(s) were chosen without instances.placement.scriptlet. Check the "
+                      "scriptlet with: muster scriptlet try FILE --all. The error for " +
+                      project_name(s, first->row.head.project) + "/" + first->row.name +
+                      " was: " + first->start->scriptlet_error;
+    ctx.log("warning", text);
+    change = raise_warning{scriptlet_warning, {}, {}, text, severity::moderate};
+  }
+  if (const auto done = ctx.submit(by, std::move(change)); !done)
+    ctx.log("warning",
+            "Failed to update the warning about the placement scriptlet: " + done.error().detail);
+}
+
+}  // namespace muster::failover

@@ -74,13 +74,18 @@ private:
   }
 
   /// The best of those that `fits` and are not chosen: a failure domain that has none yet, then a
-  /// stand-by, then the lowest id.
+  /// stand-by, then the failure domain of a member that loses the role, then the lowest id.
   template <class F>
   const candidate* best(const chosen& among, F fits) const {
     const candidate* found = nullptr;
+    chosen losing;
+    for (const auto& c : members_)
+      if (contains(&among == &voters_ ? now_.voters : now_.standbys, c.id) && !contains(among, c))
+        losing.push_back(&c);
     const auto rank = [&](const candidate& c) {
       return std::tuple(count_in(among, c.failure_domain) != 0, c.losses > 1,
-                        !contains(now_.standbys, c.id), c.id);
+                        !contains(now_.standbys, c.id), count_in(losing, c.failure_domain) == 0,
+                        c.id);
     };
     for (const auto& c : members_)
       if (!contains(voters_, c) && !contains(standbys_, c) && fits(c) &&

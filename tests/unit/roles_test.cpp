@@ -167,6 +167,16 @@ BOOST_AUTO_TEST_CASE(voters_stand_in_different_failure_domains) {
   BOOST_TEST(domains(all, settle(crowded, all).voters).size() == 3U);
 }
 
+BOOST_AUTO_TEST_CASE(standby_in_the_domain_of_a_lost_voter_is_preferred_among_equals) {
+  std::vector all{candidate(1, true, "a"), candidate(2, true, "b"), candidate(3, false, "c"),
+                  candidate(4, true, "d"), candidate(5, true, "c")};
+  auto now = voters({{1}, {2}, {3}});
+  now.standbys = {{4}, {5}};
+  BOOST_CHECK((settle(now, all).voters == std::vector<member_id>{{1}, {2}, {5}}));
+  all[2].failure_domain = all[4].failure_domain = "b";  // a further domain counts for more
+  BOOST_CHECK((settle(now, all).voters == std::vector<member_id>{{1}, {2}, {4}}));
+}
+
 BOOST_AUTO_TEST_CASE(failure_domains_given_later_spread_the_voters) {
   const auto now = settle(voters({{1}}), members({1, 2, 3, 4, 5, 6}));
   BOOST_CHECK((now.voters == std::vector<member_id>{{1}, {2}, {3}}));
@@ -309,7 +319,8 @@ BOOST_AUTO_TEST_SUITE_END()
 BOOST_AUTO_TEST_CASE(a_witness_is_preferred_as_a_voter_but_is_never_the_only_voter) {
   auto all = members({1, 2, 3, 4});
   all.back().is_witness = true;
-  BOOST_CHECK((settle(voters({{1}, {2}, {3}}), all).voters == std::vector<member_id>{{1}, {2}, {4}}));
+  BOOST_CHECK(
+      (settle(voters({{1}, {2}, {3}}), all).voters == std::vector<member_id>{{1}, {2}, {4}}));
 
   auto pair = members({1, 2});
   pair.back().is_witness = true;

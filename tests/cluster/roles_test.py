@@ -87,6 +87,26 @@ class Roles(unittest.TestCase):
             wait_for(lambda: victim.name not in voters())
             self.assertEqual(sorted(domain[n] for n in voters()), ["a", "b", "c"])
 
+    def test_standby_in_the_domain_of_a_stopping_voter_gets_its_role(self):
+        with Cluster(5) as c:
+            wait_for(lambda: [roles_of(c[0])[m.name] for m in c.members] == [VOTER] * 3 + [STANDBY] * 2)
+            for m, rack in zip(c.members, "12343"):
+                c[0].unix().done("PATCH", f"/1.0/cluster/members/{m.name}", {"failure_domain": f"rack{rack}"})
+            c[2].kill(signal.SIGTERM)
+            wait_for(lambda: roles_of(c[0])["n3"] != VOTER)
+            self.assertEqual([name for name, roles in roles_of(c[0]).items() if roles == VOTER], ["n1", "n2", "n5"])
+
+    def test_edit_with_an_etag_from_before_a_change_of_roles_is_accepted(self):
+        with Cluster(2) as c:
+            client, url = c[0].unix(), "/1.0/cluster/members/n2"
+            read = wait_for(lambda: (answer := client.get(url)).metadata["roles"] == STANDBY and answer)
+            etag = {"If-Match": read.headers["ETag"]}
+            c.add("n3")
+            wait_for(lambda: roles_of(c[0])["n2"] == VOTER)
+            self.assertEqual(client.ask("PUT", url, {**read.metadata, "roles": STANDBY + ["database-leader"]}, etag).status, 400)
+            client.done("PUT", url, {**read.metadata, "description": "edited"}, headers=etag)
+            self.assertEqual((client.get(url).metadata["description"], roles_of(c[0])["n2"]), ("edited", VOTER))
+
     def test_a_leader_that_stops_hands_over_and_no_write_fails(self):
         with Cluster(4) as c:
             wait_for(lambda: counts(c[0]) == (3, 1, 0))

@@ -26,6 +26,10 @@ bool is_automatic_role(const std::string& role) {
   return role == "database" || role == "database-leader" || role == "database-standby";
 }
 
+constexpr std::array chosen_roles{
+    std::pair{"database-leader", "the voters elect their leader"},
+    std::pair{"database-standby", "stand-bys are chosen by the cluster (cluster.max_standby)"}};
+
 failure bad(std::string text) { return fail(errc::bad_request, std::move(text)); }
 
 status merge_config(string_map& config, const json_object& body, bool is_put,
@@ -72,11 +76,17 @@ std::optional<std::vector<std::string>> earlier_automatic_roles(const json_objec
 
 status check_asked_roles(const json_object& body, const std::vector<std::string>& automatic) {
   const auto wanted = body.list("roles").value_or(std::vector<std::string>{});
-  for (const auto& [role, why] :
-       {std::pair{"database-leader", "the voters elect their leader"},
-        {"database-standby", "stand-bys are chosen by the cluster (cluster.max_standby)"}})
+  for (const auto& [role, why] : chosen_roles)
     if (contains(wanted, role) && !contains(automatic, role))
       return bad("The \"" + std::string(role) + "\" role cannot be added: " + why);
+  return ok();
+}
+
+status check_kept_roles(const json_object& body, const std::vector<std::string>& automatic) {
+  const auto wanted = body.list("roles").value_or(automatic);
+  for (const auto& [role, why] : chosen_roles)
+    if (!contains(wanted, role) && contains(automatic, role))
+      return bad("The \"" + std::string(role) + "\" role cannot be dropped: " + why);
   return ok();
 }
 

@@ -8,6 +8,8 @@ namespace muster::http {
 /// those that it had then: nobody asks for them.
 /// @errors errc::bad_request
 status check_asked_roles(const json_object& body, const std::vector<std::string>& automatic);
+/// Refuses a list of roles that omits the member's role of leader or stand-by.
+status check_kept_roles(const json_object& body, const std::vector<std::string>& automatic);
 
 /// What a PUT (all fields) or PATCH (some) makes of a member. @param automatic roles it has from
 /// the configuration of the log; users neither give nor take them.

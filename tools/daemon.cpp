@@ -20,6 +20,7 @@
 #include "actors/workflows/members/rebalancing.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "http/legacy/legacy_routes.hpp"
+#include "http/resources/cluster/joining.hpp"
 #include "http/resources/resources.hpp"
 #include "http/routing/member_events.hpp"
 #include "http/server/listen.hpp"
@@ -277,12 +278,10 @@ bool daemon::is_joining() const { return node_->is_joining(); }
 bool daemon::has_member() const { return node_->now().ok(); }
 
 status daemon::join(const std::string& token) {
-  if (auto joined = node_->join({token, with_.name, with_.address}); !joined) return joined;
-  // Scripts create instances as soon as the member reports that it is ready. If the deadline
-  // passes, the status of the pool or network shows what is missing.
-  rows_.wait_until(node::clock::now() + limits::parts_deadline,
-                   [this] { return !owes(*node_->local_view(), node_->self()); });
-  work_->wait_for_stable_roles();
+  const auto joined =
+      http::join_cluster(*api_, {token, with_.name, with_.address, with_.member_config});
+  if (!joined) return joined.error();
+  for (const auto& text : joined->warnings) log_line(log_part::server, log_level::warning, text);
   return ok();
 }
 

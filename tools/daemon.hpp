@@ -36,8 +36,9 @@ struct daemon_settings {
   std::string address;           ///< host:port; empty: unix socket only
   std::string address_as_given;  ///< an interface or a name; followed while this server runs
   bool bootstrap = false;
-  std::uint32_t level = 1;  ///< of this build
-  std::string group;        ///< of the unix socket; empty: as the system gives it
+  std::uint32_t level = 1;                  ///< of this build
+  std::string group;                        ///< of the unix socket; empty: as the system gives it
+  std::vector<member_key> member_config{};  ///< the member-specific values for a join
 };
 
 /// One server with everything wired together: the member, its API, its listeners, its probe.

@@ -1,5 +1,6 @@
 #include "actors/host/volume_drivers/driver_table.hpp"
 #include "actors/node/member_files.hpp"
+#include "http/config/member_config.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/texts/version.hpp"
 #include "tools/daemon.hpp"
@@ -139,6 +140,27 @@ int run(muster::tools::daemon_settings with, const muster::tools::invitation& by
   end(d);
 }
 
+/// Adds --network and --pool, which are parsed into `keys`.
+void add_member_options(CLI::App& app, const muster::tools::invitation& by,
+                        std::vector<muster::member_key>& keys) {
+  const auto networks = std::make_shared<std::vector<std::string>>();
+  const auto pools = std::make_shared<std::vector<std::string>>();
+  app.add_option("--network", *networks,
+                 "Join with a member-specific key of a network, such as lan:parent=eth0")
+      ->allow_extra_args(false);
+  app.add_option("--pool", *pools,
+                 "Join with a member-specific key of a storage pool, such as data:source=/dev/sdb")
+      ->allow_extra_args(false);
+  app.callback([networks, pools, &by, &keys] {
+    auto parsed = muster::http::parse_member_options(*networks, *pools);
+    if (!parsed) throw CLI::ValidationError(parsed.error().detail);
+    if (!parsed->empty() && !by.is_there())
+      throw CLI::ValidationError(
+          "--network and --pool apply only to a join: add --join or --join-file, or remove them");
+    keys = *std::move(parsed);
+  });
+}
+
 /// For tests, which also say by the environment what they want.
 void add_test_hooks(CLI::App& app) { app.add_flag("--test-hooks", muster::obeys_tests)->group(""); }
 
@@ -269,6 +291,7 @@ int main(int argc, char** argv) {
   app.add_option("--join-file", by.file,
                  "Wait for the join token in this file, which keeps it out of the process list")
       ->excludes(bootstrap);
+  add_member_options(app, by, with.member_config);
   app.add_option("--group", with.group, "Let this group use the unix socket");
   app.add_option("--log-format", log_format, "Write the log in this format")
       ->transform(CLI::IsMember({"text", "json"}, CLI::ignore_case));

@@ -83,13 +83,19 @@ result<std::string> ask_member(const std::string& data_dir, const std::string& m
 
 status have_member_do(const std::string& data_dir, const std::string& method,
                       const std::string& target, const std::string& body) {
+  const auto done = run_operation(data_dir, method, target, body);
+  return done ? ok() : done.error();
+}
+
+result<json_object> run_operation(const std::string& data_dir, const std::string& method,
+                                  const std::string& target, const std::string& body) {
   const auto end = tls::clock::now() + operation_within;
   auto shown = ask_member(data_dir, method, target, body);
   progress_printer progress;
   while (shown) {
     const auto operation = json_object::parse(*shown);
     if (!operation) return operation.error();
-    if (operation->text("status") != "Running") return ok();
+    if (operation->text("status") != "Running") return operation->object("metadata");
     const auto id = operation->text("id");
     progress.update(operation->text("description"));
     if (tls::clock::now() > end)

@@ -38,5 +38,8 @@ result<json_object> request_object(const std::string& data_dir, const std::strin
 /// @errors errc::refused with its words; errc::unknown_outcome: it goes on
 status have_member_do(const std::string& data_dir, const std::string& method,
                       const std::string& target, const std::string& body);
+/// Like `have_member_do`, and returns the metadata of the finished operation.
+result<json_object> run_operation(const std::string& data_dir, const std::string& method,
+                                  const std::string& target, const std::string& body);
 
 }  // namespace muster::tools

@@ -14,6 +14,7 @@ namespace muster::node {
 namespace {
 
 constexpr auto join_time_max = std::chrono::seconds(30);
+constexpr std::string_view join_route = "/internal/cluster/join";
 constexpr const char* witness_needs_upgrade =
     "The cluster does not support witnesses yet: upgrade all its members first";
 
@@ -31,13 +32,17 @@ bool knows_token(const state_view& s, token_kind kind, const std::string& hash) 
 }
 
 /// The hash of the secret that a certificate has presented before; empty: none.
-std::string claimed_hash(const state_view& s, const std::string& fingerprint) {
+std::string claimed_hash(const state_view& s, const std::string& fingerprint,
+                         const std::string& name) {
   std::string hash;
   for (const auto& m : s.all<member>())
     if (m.fingerprint == fingerprint) hash = m.join_secret_hash;
   // A member that was reset keeps its certificate, so its new token outranks its earlier join.
-  for (const auto& t : s.all<token>())
-    if (t.kind == token_kind::join && t.claimed_by == fingerprint) hash = t.secret_hash;
+  for (const auto& t : s.all<token>()) {
+    if (t.kind != token_kind::join || t.claimed_by != fingerprint) continue;
+    hash = t.secret_hash;
+    if (t.name == name) break;  // the server may also have claimed a token for another name
+  }
   return hash;
 }
 
@@ -56,34 +61,42 @@ status node::expect_token(token_kind kind, const std::string& secret_hash) {
 
 // --- the cluster's side
 
-result<codec::join_accepted> node::accept_join(const codec::join_request& asked, bool is_witness,
-                                               const std::string& certificate,
-                                               const std::string& fingerprint,
-                                               const std::string& address) {
+result<std::string> node::authenticate_joiner(const codec::join_request& asked,
+                                              const std::string& fingerprint) {
   if (!local_view()->only<cluster>())  // it joins itself: another member can be asked
     return fail(errc::unavailable, "Daemon is starting up");
   if (!is_clustered()) return fail(errc::bad_request, "This server is not clustered");
   if (fingerprint.empty()) return fail(errc::forbidden, "not authorized");
-  join_member b;
+  std::string hash;
   if (!asked.secret.empty()) {
-    b.secret_hash = sha256_hex(asked.secret);
-    if (auto known = expect_token(token_kind::join, b.secret_hash); !known) return known.error();
+    hash = sha256_hex(asked.secret);
+    if (auto known = expect_token(token_kind::join, hash); !known) return known.error();
   } else {  // the client has presented the token before, for this certificate
-    b.secret_hash = claimed_hash(*local_view(), fingerprint);
-    if (b.secret_hash.empty()) {
+    hash = claimed_hash(*local_view(), fingerprint, asked.name);
+    if (hash.empty()) {
       if (!strangers_.take())
         return fail(errc::busy, "too many unknown certificates were tried; try again");
       auto state = read(freshness::strict);
       if (!state) return state.error();
-      b.secret_hash = claimed_hash(*state->state, fingerprint);
+      hash = claimed_hash(*state->state, fingerprint, asked.name);
     }
-    if (b.secret_hash.empty()) return fail(errc::forbidden, "not authorized");
+    if (hash.empty()) return fail(errc::forbidden, "not authorized");
   }
   for (const auto& m : local_view()->all<member>())
-    if (m.join_secret_hash == b.secret_hash && m.fingerprint != fingerprint)
+    if (m.join_secret_hash == hash && m.fingerprint != fingerprint)
       return fail(errc::forbidden,
                   "No matching cluster join operation found: the token was used by the member \"" +
                       m.name + "\"; create a new token (muster token NAME)");
+  return hash;
+}
+
+result<codec::join_accepted> node::accept_join(const codec::join_request& asked,
+                                               const std::string& secret_hash, bool is_witness,
+                                               const std::string& certificate,
+                                               const std::string& fingerprint,
+                                               const std::string& address) {
+  join_member b;
+  b.secret_hash = secret_hash;
   if (is_witness && local_view()->only<cluster>()->level < levels::sixth)
     return fail(errc::bad_request, witness_needs_upgrade);
   b.value.is_witness = is_witness;
@@ -171,8 +184,8 @@ status node::check_empty() const {
   return ok();
 }
 
-status node::join_alone(const join_intent& intent, bool was_asked) {
-  if (auto empty = check_empty(); !empty) return empty;
+result<join_token> node::check_intent(const join_intent& intent) const {
+  if (auto empty = check_empty(); !empty) return empty.error();
   auto token = decode_join_token(intent.token);
   if (!token) return token.error();
   if (token->server_name != intent.name)
@@ -180,7 +193,22 @@ status node::join_alone(const join_intent& intent, bool was_asked) {
                                        token->server_name + "\", not \"" + intent.name + "\"");
   if (intent.address.empty())
     return fail(errc::bad_request, "No server address provided for this member");
-  if (auto good = check_reachable(); !good) return good;
+  if (auto good = check_reachable(); !good) return good.error();
+  return token;
+}
+
+result<std::optional<std::string>> node::ask_join_requirements(const join_intent& intent) const {
+  const auto token = check_intent(intent);
+  if (!token) return token.error();
+  auto answer = send_join_request("/internal/cluster/check", intent, *token);
+  if (answer || answer.error().code != errc::unknown_outcome) return answer;
+  return fail(errc::unavailable, "The cluster has not answered the check of the join: " +
+                                     answer.error().detail + ". Nothing was changed: try again");
+}
+
+status node::join_alone(const join_intent& intent, bool was_asked) {
+  const auto token = check_intent(intent);
+  if (!token) return token.error();
   if (auto stored = store_intent(with_.data_dir, intent); !stored) return stored;
   fault_point("join.after_intent");
   auto asked = ask_to_join(intent, *token);
@@ -253,8 +281,10 @@ private:
 
 }  // namespace
 
-/// Any member of the cluster will do; the first that answers decides.
-status node::ask_to_join(const join_intent& intent, const join_token& token) {
+/// Returns the answer of the first member that answers, or nothing if that member lacks the route.
+result<std::optional<std::string>> node::send_join_request(const char* route,
+                                                           const join_intent& intent,
+                                                           const join_token& token) const {
   const auto secret = token.secret == presented_before ? std::string{} : token.secret;
   codec::join_request request{intent.name, intent.address, machine(), secret, intent.config};
   std::optional<failure> busy;
@@ -264,14 +294,12 @@ status node::ask_to_join(const join_intent& intent, const join_token& token) {
     const auto deadline = clock::now() + limits::write_deadline;
     tls::http_request ask;
     ask.method = "POST";
-    // An earlier release would ignore a new field, and admit the witness as a server.
-    ask.target = intent.is_witness ? "/internal/cluster/witness" : "/internal/cluster/join";
+    ask.target = route;
     ask.headers["Content-Type"] = "application/octet-stream";
     ask.body = std::string(codec::encode(request).bytes());
     auto answer = tls::ask(**stream, ask, {deadline, 1u << 20, {}});
     if (!answer) return answer.error();
-    if (intent.is_witness && answer->status == 404)
-      return fail(errc::refused, witness_needs_upgrade);
+    if (answer->status == 404 && route != join_route) return std::optional<std::string>{};
     if (answer->status == 504)
       return fail(errc::unknown_outcome,
                   "the cluster does not know yet whether the join was committed");
@@ -288,11 +316,20 @@ status node::ask_to_join(const join_intent& intent, const join_token& token) {
     }
     if (answer->status != 200)
       return fail(errc::refused, "Failed to join cluster: " + error_text(answer->body));
-    auto accepted = codec::decode_join_accepted(answer->body);
-    if (!accepted) return accepted.error();
-    fault_point("join.after_answer");
-    return store_accepted(with_.data_dir, *accepted);
+    return std::optional(std::move(answer->body));
   }
+}
+
+status node::ask_to_join(const join_intent& intent, const join_token& token) {
+  // An earlier release would ignore a new field, and admit the witness as a server.
+  const auto answer = send_join_request(
+      intent.is_witness ? "/internal/cluster/witness" : join_route.data(), intent, token);
+  if (!answer) return answer.error();
+  if (!*answer) return fail(errc::refused, witness_needs_upgrade);
+  auto accepted = codec::decode_join_accepted(**answer);
+  if (!accepted) return accepted.error();
+  fault_point("join.after_answer");
+  return store_accepted(with_.data_dir, *accepted);
 }
 
 /// Stops the member that runs here and waits until its stores are closed.

@@ -121,6 +121,10 @@ public:
   status enable(const std::string& name, const requestor& who, const std::string& trace);
   /// Joins the cluster of the token; blocks until this server has applied its own membership.
   status join(const join_intent& intent);
+  /// Lets the cluster check a join without making it, and returns what the cluster requires of this
+  /// server, as JSON. Returns nothing if the asked member's release cannot check a join.
+  [[nodiscard]] result<std::optional<std::string>> ask_join_requirements(
+      const join_intent& intent) const;
   /// Returns whether a crash has interrupted a join before the cluster's answer arrived.
   [[nodiscard]] bool has_interrupted_join() const { return has_interrupted_join_; }
   /// Asks the cluster again about the interrupted join. Blocks.
@@ -131,8 +135,13 @@ public:
   }
   status go_on_from(const std::string& backup_file, const std::string& member_name,
                     const std::vector<member_key>& overrides) override;
+  /// Returns the hash of the token secret that a joining server presents, or has claimed for its
+  /// certificate. @errors errc::forbidden
+  result<std::string> authenticate_joiner(const codec::join_request& asked,
+                                          const std::string& fingerprint);
   /// The other side: what a joiner may have. @param fingerprint of the joiner's certificate.
-  result<codec::join_accepted> accept_join(const codec::join_request& asked, bool is_witness,
+  result<codec::join_accepted> accept_join(const codec::join_request& asked,
+                                           const std::string& secret_hash, bool is_witness,
                                            const std::string& certificate,
                                            const std::string& fingerprint,
                                            const std::string& address);
@@ -187,6 +196,10 @@ private:
   void finish_join_if_applied();
   status join_alone(const join_intent& intent, bool was_asked);
 
+  [[nodiscard]] result<join_token> check_intent(const join_intent& intent) const;
+  [[nodiscard]] result<std::optional<std::string>> send_join_request(const char* route,
+                                                                     const join_intent& intent,
+                                                                     const join_token& token) const;
   status ask_to_join(const join_intent& intent, const join_token& token);
   status take_over(const codec::join_accepted& accepted);
   [[nodiscard]] link::links_settings link_settings();

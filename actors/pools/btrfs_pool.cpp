@@ -248,13 +248,24 @@ bool is_on_btrfs(const std::string& folder) {
          static_cast<std::uint64_t>(s.f_type) == BTRFS_SUPER_MAGIC;
 }
 
+status check_btrfs_source(const pool_request& w) {
+  const auto source = source_of(w, file_of(w));
+  std::error_code failed;
+  if (fs::is_directory(source, failed))
+    return is_on_btrfs(source)
+               ? ok()
+               : fail(errc::refused, "Provided path \"" + source + "\" isn't on btrfs");
+  if (source == file_of(w) || fs::is_block_file(source, failed)) return ok();
+  return fail(errc::refused, "Invalid \"source\" property: \"" + source +
+                                 "\" is neither a block device nor a directory on btrfs");
+}
+
 result<string_map> make_btrfs_pool(const pool_request& w) {
+  if (auto good = check_btrfs_source(w); !good) return good.error();
   const auto place = pool_place(w.data_dir, w.name);
   const auto source = source_of(w, file_of(w));
   std::error_code failed;
   if (fs::is_directory(source, failed)) {
-    if (!is_on_btrfs(source))
-      return fail(errc::refused, "Provided path \"" + source + "\" isn't on btrfs");
     if (auto claimed = claim_pool(w, source, false); !claimed) return claimed.error();
     if (auto linked = link_place(place, source); !linked) return linked.error();
     return string_map{{"source", source}};
@@ -264,9 +275,6 @@ result<string_map> make_btrfs_pool(const pool_request& w) {
         errc::refused,
         "a btrfs pool on a file or device needs root: this server runs as an ordinary user");
   if (source == file_of(w)) return make_on_file(w);
-  if (!fs::is_block_file(source, failed))
-    return fail(errc::refused, "Invalid \"source\" property: \"" + source +
-                                   "\" is neither a block device nor a directory on btrfs");
   if (mounted_at(place).empty()) {
     auto found = is_to_be_wiped(w) ? result<bool>(false) : find_pool(w, source, true);
     if (!found) return found.error();
@@ -352,6 +360,7 @@ pool_driver btrfs_driver() {
   d.volume_keys = of_volumes;
   d.programs = {"mkfs.btrfs", "btrfs"};
   d.chosen = {"source", "size"};
+  d.check_source = check_btrfs_source;
   d.make = make_btrfs_pool;
   d.remove = remove_btrfs_pool;
   d.find_damage = [](const pool_request& w) {

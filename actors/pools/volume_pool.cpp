@@ -46,8 +46,7 @@ bool is_mount_of(const std::string& place, const std::string& source) {
          device.st_rdev == root.st_dev;
 }
 
-result<storage::opened_pool> mount_volume_pool(const storage::volume_driver& of,
-                                               const pool_request& request) {
+status check_prerequisites(const storage::volume_driver& of) {
   if (::geteuid() != 0)
     return fail(errc::refused,
                 "a " + std::string(of.facts().name) + " pool needs a server that runs as root");
@@ -56,6 +55,12 @@ result<storage::opened_pool> mount_volume_pool(const storage::volume_driver& of,
     if (!host::has_program(program))
       return fail(errc::refused,
                   "the program " + program + " is missing: install the Debian package " + package);
+  return ok();
+}
+
+result<storage::opened_pool> mount_volume_pool(const storage::volume_driver& of,
+                                               const pool_request& request) {
+  if (auto able = check_prerequisites(of); !able) return able.error();
   const auto opened = of.open_pool(volume_source_of(request));
   if (!opened) return opened;
   const auto place = pool_place(request.data_dir, request.name);
@@ -172,6 +177,10 @@ pool_driver volume_pool_driver(const storage::volume_driver& of) {
         size && *size != 0 && size < units::bytes(value_in(before, "size")))
       return fail(errc::bad_request, "Pool cannot be shrunk");
     return of.check_config(before, config);
+  };
+  d.check_source = [&of](const pool_request& request) {
+    const auto able = check_prerequisites(of);
+    return able ? of.check_source(volume_source_of(request)) : able;
   };
   d.make = [&of](const pool_request& request) { return make_volume_pool(of, request); };
   d.remove = [&of](const pool_request& request) { return remove_volume_pool(of, request); };

@@ -9,5 +9,8 @@ namespace muster::http {
 std::string member_config_json(const state_view& s, member_id self);
 /// What a server that joins gives. @errors errc::bad_request
 result<std::vector<member_key>> read_member_config(const json_object& body);
+/// Parses the options --network and --pool, each NAME:KEY=VALUE. @errors errc::bad_request
+result<std::vector<member_key>> parse_member_options(const std::vector<std::string>& networks,
+                                                     const std::vector<std::string>& pools);
 
 }  // namespace muster::http

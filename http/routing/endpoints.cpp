@@ -357,6 +357,7 @@ constexpr std::array of_members{
     endpoint{"GET", "/internal/cluster/certificate", open_to::members, admin},
     endpoint{"PUT", "/internal/cluster/certificate", open_to::members, admin},
     endpoint{"DELETE", "/internal/cluster/certificate", open_to::members, admin},
+    endpoint{"POST", "/internal/cluster/check", open_to::token, none},
     endpoint{"POST", "/internal/cluster/join", open_to::token, none},
     endpoint{"POST", "/internal/cluster/witness", open_to::token, none},
     endpoint{"PUT", "/internal/cluster/shutdown", open_to::members, admin},

@@ -94,6 +94,9 @@ public:
   [[nodiscard]] virtual status check_config(const string_map& before,
                                             const string_map& config) const = 0;
 
+  /// Checks that the source of a new pool exists on this server or would be created. Creates
+  /// nothing.
+  [[nodiscard]] virtual status check_source(const pool_source& /*source*/) const { return ok(); }
   /// Creates, imports or grows the pool. Idempotent.
   [[nodiscard]] virtual result<opened_pool> open_pool(const pool_source& source) const = 0;
   /// Destroys what `open_pool` has created. Fails if the pool still holds anything else.

@@ -9,7 +9,7 @@ muster_test(agent_command_test SOURCES agent_command_test.cpp ${CMAKE_SOURCE_DIR
 # Further tests of features that CI already covers.
 set(extended acknowledged_changes forwarding identity addresses advisories advisories_images bounded changes restart_after_crash crowd data_dir disks
   project_restrictions container_keys evacuated_joins evacuation_plans unset_keys fresh front full_root everyday_features host_safety ids image_files
-  export_buffer joins keep link_names lost_relay metacharacters directory_syncs nic_rules overlay_members data_safety pool_files power private
+  export_buffer join_values joins keep link_names lost_relay metacharacters directory_syncs nic_rules overlay_members data_safety pool_files power private
   protection random_changes replay replicas_in_dir_pools btrfs_syncs server_networks spreads states stops syncs trimmed_images vanish failover_order
   newer_extensions device_extensions server_extensions container_extensions instance_extensions network_extensions)
 
@@ -48,7 +48,7 @@ set(core_of_web_images WebImages.test_by_name_and_by_fingerprint)
 set(serial crowd failover replicas replicas_in_dir_pools snapshot)  # they measure time, or keep both cores busy
 set(busy data_dir healing joins large_cluster power quorum roles scriptlets security stream_sweep upgrade uplinks)
 set(longest advisories healing images keep kept metacharacters promotion protection remake snapshot volumes)  # they begin first
-set(with_client certificate network_extensions device_extensions server_extensions files members removal sql stream_sweep uplinks)
+set(with_client certificate network_extensions device_extensions server_extensions files join_values members removal sql stream_sweep uplinks)
 
 file(GLOB tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
 list(TRANSFORM tests REPLACE "_test.py$" "")

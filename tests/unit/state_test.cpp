@@ -118,6 +118,16 @@ BOOST_AUTO_TEST_CASE(a_claimed_token_is_for_one_certificate) {
   BOOST_TEST(w.apply(join_member{"h", named("n2", "f2")}).done);
 }
 
+BOOST_AUTO_TEST_CASE(claimed_token_passes_to_another_certificate_from_level_12_on) {
+  for (const auto level : {levels::sixth, levels::seventh}) {
+    auto w = cluster_of_one(level);
+    BOOST_REQUIRE(w.apply(create_object{join_token_for("n2", "h")}).done);
+    BOOST_REQUIRE(w.apply(claim_token{"h", "f2"}).done);
+    BOOST_TEST(w.apply(claim_token{"h", "f3"}).done == (level == levels::seventh));
+    BOOST_TEST(w.apply(join_member{"h", named("n2", "f4")}).done == (level == levels::seventh));
+  }
+}
+
 BOOST_AUTO_TEST_CASE(an_expired_token_is_refused_and_dropped_by_the_stamp) {
   auto w = cluster_of_one();
   auto t = join_token_for("n2", "h");

@@ -1,4 +1,5 @@
 #include "actors/node/join_token.hpp"
+#include "http/config/member_config.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
@@ -87,21 +88,6 @@ status init(const begin_options& with) {
   return ok();
 }
 
-/// What this server has of its own for a network or pool of the cluster: NAME:KEY=VALUE.
-status write_own_keys(json_writer& w, const char* entity, const std::vector<std::string>& all) {
-  for (const auto& one : all) {
-    const auto colon = one.find(':');
-    const auto equals = one.find('=', std::min(colon, one.size()));
-    if (equals == std::string::npos || colon == 0 || equals == colon + 1)
-      return fail(errc::bad_request,
-                  "\"" + one + "\" is not NAME:KEY=VALUE, such as lan:parent=eth0");
-    w.begin_object().field("entity", entity).field("name", one.substr(0, colon));
-    w.field("key", one.substr(colon + 1, equals - colon - 1));
-    w.field("value", one.substr(equals + 1)).end_object();
-  }
-  return ok();
-}
-
 status join(const begin_options& with) {
   const auto token = node::decode_join_token(with.token);
   if (!token) return token.error();
@@ -115,7 +101,10 @@ status join(const begin_options& with) {
       .field("witness", with.is_witness);
   if (auto written = write_member_config(w, with.networks, with.pools); !written) return written;
   w.end_object();
-  if (auto joined = have_member_do(with.data_dir, "PUT", cluster, w.take()); !joined) return joined;
+  const auto joined = run_operation(with.data_dir, "PUT", cluster, w.take());
+  if (!joined) return joined.error();
+  for (const auto& text : joined->list("join/warnings").value_or(std::vector<std::string>{}))
+    std::cerr << "Warning: " << text << "\n";
   std::cout << "This server is now the " << (with.is_witness ? "witness " : "member ")
             << token->server_name << ". Next: `muster status` shows the whole cluster.\n";
   return ok();
@@ -125,9 +114,13 @@ status join(const begin_options& with) {
 
 status write_member_config(json_writer& w, const std::vector<std::string>& networks,
                            const std::vector<std::string>& pools) {
+  const auto keys = http::parse_member_options(networks, pools);
+  if (!keys) return keys.error();
   w.key("member_config").begin_array();
-  for (const auto& [entity, keys] : {std::pair{"network", &networks}, {"storage-pool", &pools}})
-    if (auto written = write_own_keys(w, entity, *keys); !written) return written;
+  for (const auto& one : *keys) {
+    w.begin_object().field("entity", one.where == table::network ? "network" : "storage-pool");
+    w.field("name", one.name).field("key", one.key).field("value", one.value).end_object();
+  }
   w.end_array();
   return ok();
 }

@@ -24,7 +24,10 @@ public:
       if (!file.IsMap() && !file.IsNull())
         throw CLI::ConfigError("expected lines of the form KEY: VALUE");
       for (const auto& line : file)
-        if (!line.second.IsNull())
+        if (line.second.IsSequence())
+          all.push_back(
+              {{}, line.first.as<std::string>(), line.second.as<std::vector<std::string>>()});
+        else if (!line.second.IsNull())
           all.push_back({{}, line.first.as<std::string>(), {line.second.as<std::string>()}});
     } catch (const YAML::Exception& e) {
       throw CLI::ConfigError("in the configuration file: " + std::string(e.what()));

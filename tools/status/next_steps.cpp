@@ -17,6 +17,11 @@ constexpr warning_remedy warning_remedies[]{
      "POOL KEY=VALUE --target MEMBER`. The pool and its instances then start by themselves"},
     {"Network unavailable",
      "Remove the cause of the network's failure. The network is retried automatically"},
+    {"Member-specific values were not used",
+     "Set the intended keys with `incus storage set` or `incus network set` and --target MEMBER; "
+     "to "
+     "change the source of a pool, remove the member and let it join again. Then delete the "
+     "warning with `incus warning delete`"},
     {"Failed to autostart instance",
      "Remove the cause of the failed start, which is retried automatically. For details: incus "
      "info --show-log NAME"},

@@ -11,7 +11,6 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/spread.hpp"
-#include "schemas/tunnel_keys.hpp"
 #include "schemas/witnesses.hpp"
 
 #include <algorithm>
@@ -60,35 +59,6 @@ void emit_cluster(transaction& tx, const requestor& who, std::string action, std
   e.source = std::move(source);
   e.who = who;
   tx.emit(std::move(e));
-}
-
-/// Returns whether a member-specific key also holds for a server that replaces the member. An order
-/// to wipe a disk does not, nor does what the old server generated or kept in its data directory.
-bool is_inherited(const object& row, const std::string& key, const std::string& value) {
-  if (key == "source.wipe" || key.starts_with("volatile.") || key == public_tunnel_key)
-    return false;
-  const std::string name(name_of(row));
-  return table_of(row) != table::storage_pool || key != "source" ||
-         !(value.ends_with("/storage-pools/" + name) || value.ends_with("/disks/" + name + ".img"));
-}
-
-/// Adds the replaced member's keys of pools and networks to those that the new server has given.
-std::vector<member_key> with_inherited_keys(const state_view& s, member_id old,
-                                            std::vector<member_key> keys) {
-  each_spread(s, [&](const object& row) {
-    const auto& parts = spread_of(row)->parts;
-    const auto own = parts.find(old);
-    if (own == parts.end()) return true;
-    for (const auto& item : own->second.config) {
-      const bool is_given = std::any_of(keys.begin(), keys.end(), [&](const member_key& k) {
-        return k.where == table_of(row) && k.name == name_of(row) && k.key == item.first;
-      });
-      if (!is_given && is_inherited(row, item.first, item.second))
-        keys.push_back({table_of(row), std::string(name_of(row)), item.first, item.second});
-    }
-    return true;
-  });
-  return keys;
 }
 
 status check_witness(const state_view& s, const join_member& b, member_id replaced) {
@@ -217,7 +187,8 @@ outcome handle(transaction& tx, const requestor& who, const join_member& b) {
   if (!ticket) return refuse(errc::forbidden, "No matching cluster join operation found");
   if (ticket->expires_ms && ticket->expires_ms <= tx.stamp_ms())
     return refuse(errc::forbidden, "Token has expired");
-  if (!ticket->claimed_by.empty() && ticket->claimed_by != b.value.fingerprint)
+  if (tx.level() < levels::seventh && !ticket->claimed_by.empty() &&
+      ticket->claimed_by != b.value.fingerprint)
     return refuse(errc::forbidden, "The join token is in use by another server");
   if (ticket->name != b.value.name)
     return refuse(errc::bad_request, "The join token was made for a member named \"" +

@@ -1,6 +1,7 @@
 #include "actors/state/cluster/outdated.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/lifecycle.hpp"
+#include "schemas/codec/levels.hpp"
 
 namespace muster::state {
 
@@ -23,7 +24,9 @@ outcome handle(transaction& tx, const requestor&, const claim_token& b) {
     return refuse(errc::forbidden, "No matching cluster join operation found");
   }
   if (is_over(*ticket, tx.stamp_ms())) return refuse(errc::forbidden, "Token has expired");
-  if (!ticket->claimed_by.empty() && ticket->claimed_by != b.fingerprint)
+  // The latest claim counts: a server that was wiped after a refused join has a new certificate.
+  if (tx.level() < levels::seventh && !ticket->claimed_by.empty() &&
+      ticket->claimed_by != b.fingerprint)
     return refuse(errc::forbidden, "The join token is in use by another server");
   ticket->claimed_by = b.fingerprint;
   tx.put(*ticket);

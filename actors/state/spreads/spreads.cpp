@@ -22,6 +22,16 @@ bool needs_parent(const object& row) {
   return table_of(row) == table::network && kind_of_network(kind_of(row)).has_parent;
 }
 
+/// Returns whether a member-specific key also holds for a server that replaces the member. An order
+/// to wipe a disk does not, nor does what the old server generated or kept in its data directory.
+bool is_inherited(const object& row, const std::string& key, const std::string& value) {
+  if (key == "source.wipe" || key.starts_with("volatile.") || key == public_tunnel_key)
+    return false;
+  const std::string name(name_of(row));
+  return table_of(row) != table::storage_pool || key != "source" ||
+         !(value.ends_with("/storage-pools/" + name) || value.ends_with("/disks/" + name + ".img"));
+}
+
 outcome report_leftover(transaction& tx, const report_part& b) {
   auto row = tx.row<leftover>({}, b.key.id);
   if (!row || row->on != b.on) return done();  // said before
@@ -72,6 +82,24 @@ void leave_over(transaction& tx, const object& row) {
     l.on = id;
     tx.put(l);
   }
+}
+
+std::vector<member_key> with_inherited_keys(const state_view& s, member_id old,
+                                            std::vector<member_key> keys) {
+  each_spread(s, [&](const object& row) {
+    const auto& parts = spread_of(row)->parts;
+    const auto own = parts.find(old);
+    if (own == parts.end()) return true;
+    for (const auto& item : own->second.config) {
+      const bool is_given = std::any_of(keys.begin(), keys.end(), [&](const member_key& k) {
+        return k.where == table_of(row) && k.name == name_of(row) && k.key == item.first;
+      });
+      if (!is_given && is_inherited(row, item.first, item.second))
+        keys.push_back({table_of(row), std::string(name_of(row)), item.first, item.second});
+    }
+    return true;
+  });
+  return keys;
 }
 
 status check_member_keys(const state_view& state, const std::vector<member_key>& config) {

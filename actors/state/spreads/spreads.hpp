@@ -14,6 +14,9 @@ void leave_over(transaction& tx, const object& row);
 /// A member is new: it owes its parts. `config` gives the keys that mean it alone.
 /// @errors errc::refused with what is missing or fits nothing.
 status spread_to(transaction& tx, member_id fresh, const std::vector<member_key>& config);
+/// Adds the replaced member's keys of pools and networks to those that the new server has given.
+std::vector<member_key> with_inherited_keys(const state_view& s, member_id old,
+                                            std::vector<member_key> keys);
 /// What `spread_to` would refuse.
 status check_member_keys(const state_view& state, const std::vector<member_key>& config);
 /// A member is gone: so are its parts, what it owes, and its warnings.

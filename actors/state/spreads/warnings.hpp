@@ -19,6 +19,7 @@ constexpr const char* log_went_back = "Cluster member has an outdated disk";
 constexpr const char* failover_drill_failed = "Failover drill failed";
 constexpr const char* restore_drill_failed = "Restore drill failed";
 constexpr const char* maintenance_failed = "Rolling maintenance failed";
+constexpr const char* unused_join_values = "Member-specific values were not used";
 constexpr const char* watchdog_unavailable = "Watchdog is unavailable";
 /// It is resolved at once: for the history.
 constexpr const char* instances_fenced = "Protected instances were stopped by the fence";

@@ -1,8 +1,8 @@
 #include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
 #include "http/config/member_config.hpp"
+#include "http/resources/cluster/joining.hpp"
 #include "http/resources/resources.hpp"
-#include "schemas/basic/limits.hpp"
 
 namespace muster::http {
 
@@ -25,21 +25,12 @@ response show_cluster(api& a, const state_view& s) {
   return answer;
 }
 
-/// A new member makes its pools and networks before it counts as online. Gives what it could not
-/// make, by name.
-std::string await_own_parts(api& a) {
-  const auto self = a.server().self();
-  a.rows().wait_until(clock::now() + limits::parts_deadline,
-                      [&] { return !owes(*a.server().local_view(), self); });
+/// Returns the metadata of a finished join. No pool or network has a slash in its name.
+std::string join_metadata(const join_report& report) {
   json_writer w;
   w.begin_object();
-  each_spread(*a.server().local_view(), [&](const object& row) {
-    const auto& parts = spread_of(row)->parts;
-    if (const auto at = parts.find(self);
-        at != parts.end() && at->second.state == part_state::errored)
-      w.field(name_of(row), at->second.reason);
-    return true;
-  });
+  for (const auto& [name, reason] : report.failed) w.field(name, reason);
+  if (!report.warnings.empty()) w.field("join/warnings", report.warnings);
   return w.end_object().take();
 }
 
@@ -88,13 +79,12 @@ response join(api& a, const json_object& body) {
       std::move(o),
       [&a, &n, intent, before, wanted = *wanted](node::operations::handle& h) -> status {
         if (auto heard = a.addresses().set(wanted); !heard) return heard;
-        auto joined = n.join(intent);
-        if (joined) {
-          h.set_metadata(await_own_parts(a));
-          a.work().wait_for_stable_roles();
-        }
+        const auto joined = join_cluster(a, intent);
         if (!joined && !n.is_clustered()) (void)a.addresses().set(before).ok();
-        return joined;
+        if (!joined) return joined.error();
+        for (const auto& text : joined->warnings) a.log("warning", text);
+        h.set_metadata(join_metadata(*joined));
+        return ok();
       });
 }
 

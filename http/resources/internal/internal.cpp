@@ -3,6 +3,7 @@
 #include "actors/node/activation.hpp"
 #include "actors/node/node.hpp"
 #include "actors/workflows/members/evacuation.hpp"
+#include "http/resources/cluster/join_admission.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
@@ -16,18 +17,6 @@
 namespace muster::http {
 
 namespace {
-
-response accept_join(api& a, const request& r, bool is_witness) {
-  auto asked = codec::decode_join_request(r.body);
-  if (!asked) return error(400, "the join request is malformed");
-  auto accepted = a.server().accept_join(*asked, is_witness, r.peer.certificate, r.peer.fingerprint,
-                                         r.peer.address);
-  if (!accepted) return error(accepted.error());
-  response out;
-  out.content_type = "application/octet-stream";
-  out.body = std::string(codec::encode(*accepted).bytes());
-  return out;
-}
 
 /// A number of the query or path; none if it is something else.
 std::optional<std::uint64_t> number_of(const std::string& text) {
@@ -248,6 +237,8 @@ void add_internal_routes(router& routes, api& a) {
              [&a](const request& r, const captures&) { return offer_snapshot(a, r); });
   routes.add("GET", "/internal/snapshot/{id}/{chunk}",
              [&a](const request&, const captures& c) { return send_chunk(a, c); });
+  routes.add("POST", "/internal/cluster/check",
+             [&a](const request& r, const captures&) { return check_join(a, r); });
   routes.add("POST", "/internal/cluster/join",
              [&a](const request& r, const captures&) { return accept_join(a, r, false); });
   routes.add("POST", "/internal/cluster/witness",

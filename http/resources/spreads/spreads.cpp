@@ -187,7 +187,8 @@ bool may_add_routes(const spread_wish& w, bool is_new) {
 
 /// A pool that the asked member cannot make stays pending: no other member begins with it.
 status check_own_source(api& a, const spread_wish& w) {
-  if (w.noun->where != table::storage_pool || !w.target.empty()) return ok();
+  // A missing device must count as a failed attempt, which uses up `source.wipe`.
+  if (w.noun->where != table::storage_pool || w.kind != "dir" || !w.target.empty()) return ok();
   const auto now = a.server().read(node::freshness::strict);
   if (!now) return now.error();
   const auto row = find_spread(*now->state, pool_noun, w.name);

@@ -37,6 +37,13 @@ std::string loop_file_size(const storage::pool_source& source) {
          "GiB";
 }
 
+status check_device_exists(const std::string& path) {
+  std::error_code failed;
+  if (std::filesystem::exists(path, failed) && !std::filesystem::is_directory(path, failed))
+    return ok();
+  return fail(errc::refused, "The block device \"" + path + "\" does not exist");
+}
+
 result<bool> holds_data(const std::string& path, bool is_file) {
   struct stat about{};
   const bool exists = ::stat(path.c_str(), &about) == 0;

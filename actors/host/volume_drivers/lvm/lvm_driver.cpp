@@ -138,6 +138,10 @@ public:
     return ok();
   }
 
+  status check_source(const storage::pool_source& source) const override {
+    return lvm::check_source(source);
+  }
+
   result<storage::opened_pool> open_pool(const storage::pool_source& source) const override {
     return lvm::open_pool(source);
   }

@@ -227,6 +227,16 @@ bool is_lvm_name(std::string_view name) {
          std::ranges::all_of(name, is_allowed);
 }
 
+status check_source(const storage::pool_source& source) {
+  const auto from = parse_source(source);
+  if (!from) return from.error();
+  if (!from->is_group) return from->is_file ? ok() : host::check_device_exists(from->text);
+  const auto tags = tags_of(from->pool.group);
+  if (!tags) return tags.error();
+  if (*tags) return ok();
+  return fail(errc::refused, "The volume group \"" + from->pool.group + "\" does not exist");
+}
+
 result<storage::opened_pool> open_pool(const storage::pool_source& source) {
   const auto from = parse_source(source);
   if (!from) return from.error();

@@ -13,6 +13,7 @@ inline constexpr double refusal_percent = 95;
 
 bool is_lvm_name(std::string_view name);
 result<storage::opened_pool> open_pool(const storage::pool_source& source);
+status check_source(const storage::pool_source& source);
 status destroy_pool(const storage::pool_source& source);
 result<std::string> find_damage(const storage::pool_source& source);
 /// Says which space of the thin pool is used to at least `percent`, and how to enlarge it; empty if

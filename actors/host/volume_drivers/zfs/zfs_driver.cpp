@@ -161,6 +161,10 @@ public:
     return ok();
   }
 
+  status check_source(const storage::pool_source& source) const override {
+    return zfs::check_source(source);
+  }
+
   result<storage::opened_pool> open_pool(const storage::pool_source& source) const override {
     return zfs::open_pool(source);
   }

@@ -241,6 +241,22 @@ bool is_dataset_name(std::string_view name) {
          std::ranges::all_of(name, is_allowed);
 }
 
+status check_source(const storage::pool_source& source) {
+  const auto from = parse_source(source);
+  if (!from) return from.error();
+  if (const auto layout = parse_vdev(from->text); layout && from->is == parsed_source::kind::device)
+    for (const auto& device : layout->devices)
+      if (auto exists = host::check_device_exists(device); !exists) return exists;
+  if (from->is != parsed_source::kind::dataset) return ok();
+  if (auto loaded = load_module(); !loaded) return loaded;
+  const auto zpool = zpool_of(from->dataset);
+  if (!state_of(zpool).empty()) return ok();               // a missing dataset is created
+  const auto importable = output_of({"zpool", "import"});  // only lists the zpools
+  if (importable && importable->find("pool: " + zpool + "\n") != std::string::npos) return ok();
+  return fail(errc::refused, "The zpool \"" + zpool + "\" is neither imported nor importable" +
+                                 (importable ? "" : " (" + importable.error().detail + ")"));
+}
+
 result<storage::opened_pool> open_pool(const storage::pool_source& source) {
   const auto from = parse_source(source);
   if (!from) return from.error();

@@ -20,6 +20,7 @@ status export_zpool(const storage::volume_pool& pool);
 inline std::string metadata_of(const std::string& location) { return location + "/metadata"; }
 
 result<storage::opened_pool> open_pool(const storage::pool_source& source);
+status check_source(const storage::pool_source& source);
 status destroy_pool(const storage::pool_source& source);
 result<std::string> find_damage(const storage::pool_source& source);
 bool is_suspended(const storage::pool_source& source);

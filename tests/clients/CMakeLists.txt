@@ -31,6 +31,10 @@ foreach(name abroad adopt_profiles applications command_line console incus incus
     ENVIRONMENT_MODIFICATION MUSTER_INCUS=set:${CMAKE_SOURCE_DIR}/build/${client}/incus)
 endforeach()
 
+# Both clients at a pseudo-terminal.
+muster_server_test(clients_dialogues_test dialogues_test TIER ci PROPERTIES FIXTURES_REQUIRED incus_client
+  CORE_CASES Client7.test_questions_bootstrap_a_cluster_and_join_it_after_refused_attempts)
+
 # Applications. The cases of the long tier wait for the offline threshold or for retries.
 set(with_client_7 FIXTURES_REQUIRED incus_client ENVIRONMENT_MODIFICATION MUSTER_INCUS=set:${CMAKE_SOURCE_DIR}/build/incus-client-7/incus)
 set(run_rollouts python3 -W ignore ${CMAKE_SOURCE_DIR}/tests/support/run_cases.py rollouts_test)

@@ -129,7 +129,7 @@ class Dialogues:
         host, source = self.new_server(), self.new_directory("disk")
         incus = self.client(host)
         incus("storage", "create", "data", "dir", f"source={source}")
-        upload_image(host.unix(), self.directory)
+        image = upload_image(host.unix(), self.directory)
         incus("init", "tiny", "web", "--storage", "data")
         host.kill()
         host.lose_data_dir()
@@ -141,7 +141,10 @@ class Dialogues:
         with open(os.path.join(source, ".muster-pool"), "w", encoding="ascii"):  # an empty marker releases the pool from its former server
             pass
         incus("storage", "create", "data", "dir", f"source={source}")
-        incus("admin", "recover", answers={"another storage pool": "no", "continue with scanning": "yes", "those to be recovered": "yes"})
+        answers = {"another storage pool": "no", "continue with scanning": "yes", "those to be recovered": "yes"}
+        self.assertIn(f"needs the image {image[:12]}", incus("admin", "recover", answers=answers, fails=True))  # the instance has never run
+        incus("image", "import", os.path.join(self.directory, "tiny.tar.gz"))
+        incus("admin", "recover", answers=answers)
         self.assertEqual(host.unix().done("GET", "/1.0/instances"), ["/1.0/instances/web"])
 
     def test_edit_commands_store_what_the_editor_has_written(self):

@@ -241,6 +241,13 @@ status recover_lost(const context& ctx, const caller& by, const state_view& s,
   if (const auto missing = missing_for(s, one); !missing.empty())
     return fail(errc::refused, missing[0] + " is missing");
   const project_id home{s.by_name<project>({}, one.was.in.name)->head.id.value};
+  if (const auto* i = std::get_if<instance>(&one.was.row);
+      i && i->tree.empty() && !i->image_fingerprint.empty() && instances::has_no_files_yet(one) &&
+      !s.by_name<image>(home_of(s, home, "images"), i->image_fingerprint))
+    return fail(errc::not_found,
+                "Image not found: the instance has no files of its own yet, and "
+                "needs the image " +
+                    i->image_fingerprint.substr(0, 12) + ". Import that image, and try again");
   return table_of(one.was.row) == table::instance ? recover_instance(ctx, by, s, one, home)
                                                   : recover_volume(ctx, by, s, one, home);
 }

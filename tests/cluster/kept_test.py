@@ -74,7 +74,7 @@ class Kept(unittest.TestCase):
             self.launch(name)
         self.sh("s1", "mkdir /srv/many; cd /srv/many; for i in $(seq 20000); do echo $i > $i; done")
         with futures.ThreadPoolExecutor(1) as beside:
-            copy = beside.submit(self.cluster[1].unix(60).done, "POST", "/1.0/instances",
+            copy = beside.submit(self.cluster[1].unix(60).done, "POST", "/1.0/instances?target=n2",
                                  {"name": "s3", "source": {"type": "copy", "source": "s1"}})
             self.addCleanup(self.delete, "s3")
             copier = int(wait_for(lambda: subprocess.run(["pgrep", "-f", f"^cp .*{self.cluster[1].dir}/"], text=True,
@@ -176,7 +176,8 @@ class Kept(unittest.TestCase):
         self.unix.done("POST", "/1.0/instances/o1/snapshots", {"name": "s"})
         self.sh("o1", "echo two > /f")
         for name, source, content in (("o2", "o1", "two\n"), ("o3", "o1/s", "one\n")):
-            self.cluster[2].unix(60).done("POST", "/1.0/instances", {"name": name, "start": True, "source": {"type": "copy", "source": source}})
+            self.cluster[2].unix(60).done("POST", "/1.0/instances?target=n2", {
+                "name": name, "start": True, "source": {"type": "copy", "source": source}})
             self.addCleanup(self.delete, name)
             self.assertEqual(self.sh(name, "cat /f; stat -c '%u %g' /f; hostname"), content + "33 44\n" + name + "\n")
             self.assertEqual(self.unix.get(f"/1.0/instances/{name}").metadata["location"], "n2")

@@ -135,7 +135,7 @@ class Remake(WithImage):
         root = {"root": {"type": "disk", "path": "/", "pool": "other"}}
         for project, source in (("own", {"source": "c1"}), ("shared", {"source": "c1/s1"}), ("default", {"source": "c1/s1"})):
             self.addCleanup(self.drop, "c2")
-            self.unix.done("POST", f"/1.0/instances?project={project}", {
+            self.unix.done("POST", f"/1.0/instances?project={project}&target=n2", {
                 "name": "c2", "devices": root, "source": {"type": "copy", "project": "default", **source}})
             now = self.shown("c2", project)
             self.assertEqual(([s["name"] for s in now["snapshots"] or []], now["location"]),
@@ -162,7 +162,7 @@ class Remake(WithImage):
     # --- refresh and rebuild ------------------------------------------------------------------------------
 
     def refresh(self, name, source, **more):
-        self.unix.done("POST", "/1.0/instances", {"name": name, "source": {"type": "copy", "source": source, "refresh": True, **more}})
+        self.unix.done("POST", "/1.0/instances?target=n2", {"name": name, "source": {"type": "copy", "source": source, "refresh": True, **more}})
 
     def test_a_copy_is_refreshed_as_a_whole(self):
         self.launch("d1")
@@ -257,7 +257,7 @@ class Remake(WithImage):
         self.filled("o1")
         for fault, is_there in (("copy.after_record", False), ("copy.between_files", False), ("copy.after_files", True)):
             with self.subTest(fault):
-                self.cut_short(fault, "POST", "/1.0/instances", {"name": "o2", "source": {"type": "copy", "source": "o1"}})
+                self.cut_short(fault, "POST", "/1.0/instances?target=n2", {"name": "o2", "source": {"type": "copy", "source": "o1"}})
                 if is_there:
                     found = wait_for(lambda: (now := self.shown("o2")) and now["status"] == "Stopped" and now)
                     self.assertEqual([s["name"] for s in found["snapshots"]], ["s1"])

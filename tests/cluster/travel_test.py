@@ -123,7 +123,7 @@ class Travel(WithImage):
         run_in(self.unix, "c1", "sh", "-c", f"mkdir /many; i=0; while [ $i -lt {many} ]; do echo >/many/$i; i=$((i+1)); done")
         self.power("c1", "stop")
         copy = {"type": "copy", "source": "c1"}
-        self.unix.done("POST", "/1.0/instances", {"name": "c2", "source": copy})
+        self.unix.done("POST", "/1.0/instances?target=n1", {"name": "c2", "source": copy})
         self.addCleanup(self.drop, "c2")
         refresh = self.begin("POST", "/1.0/instances", {"name": "c2", "source": {**copy, "refresh": True}})
         move = self.begin("POST", "/1.0/instances/c2?target=n2", {"migration": True})

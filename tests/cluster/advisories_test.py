@@ -501,6 +501,7 @@ class Advisories(unittest.TestCase):
         before = self.memory()
         for head in ("Content-Length: 10737418240", "Transfer-Encoding: chunked"):
             for method, path in (("POST", "/internal/knock"), ("POST", "/internal/cluster/address"), ("POST", "/internal/cluster/join"),
+                                 ("POST", "/internal/cluster/check"),
                                  ("POST", "/internal/sql"), ("PUT", "/internal/cluster/certificate"), ("POST", "/internal/instances/c-own/owner")):
                 taken = 0
                 with raw_tls(self.node, *own, sni="member.muster") as s:

@@ -63,6 +63,7 @@ class Roles(AccessTest):
     def test_the_table_gives_viewers_no_change_and_users_only_the_inside_of_instances(self):
         changes = {(needed, path) for method, path, needed, _ in ENDPOINTS if method != "GET" and needed in ROLES[:3]}
         self.assertEqual(changes, {("none", "/1.0/certificates"), ("none", "/internal/cluster/join"), ("none", "/internal/cluster/witness"),
+                                   ("none", "/internal/cluster/check"),
                                    ("user", "/1.0/certificates/{fingerprint}"),
                                    *(("user", "/1.0/instances/{name}/" + part) for part in ("exec", "console", "files", "port-forward"))})
 

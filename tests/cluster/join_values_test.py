@@ -7,8 +7,8 @@ import time
 import unittest
 
 from clients import make_certificate
-from hosts import Hosts
-from loopback import ROOT, Cluster, wait_for
+from hosts import LINK, Hosts
+from loopback import BIN, ROOT, Cluster, wait_for
 
 INCUS = os.path.join(ROOT, "build/incus-client/incus")
 PARENT = "--network=lan:parent=eth0"
@@ -140,6 +140,12 @@ class JoinValues(unittest.TestCase):
         self.assertEqual(join_by_command(host, token, ["--pool=data:source="])[0], 0)
         self.assertEqual(self.config("networks/lan", host)["parent"], "eth0")
 
+    def test_witness_asks_the_same_questions_as_a_server(self):
+        witness, token, _ = self.new_server()
+        self.assertEqual(join_by_command(witness, token, ["--witness"])[0], 0)
+        questions = witness.unix().done("GET", "/1.0/cluster")["member_config"]
+        self.assertEqual([(one["name"], one["key"]) for one in questions], [("lan", "parent"), ("data", "source"), ("default", "source")])
+
     def test_daemon_reads_values_from_its_configuration_file_and_only_for_a_join(self):
         host, token, disk = self.new_server()
         host.kill()
@@ -150,6 +156,24 @@ class JoinValues(unittest.TestCase):
         host.start("--config", host.dir + ".yaml").wait_ready()
         self.assertEqual(self.config("storage-pools/data", host)["source"], disk)
         self.assertEqual(self.config("networks/br0", host)["bgp.ipv4.nexthop"], "192.0.2.1")
+
+
+class Manual(unittest.TestCase):
+    def test_preseeds_of_the_manual_form_a_cluster(self):
+        with open(os.path.join(ROOT, "docs/how-to/members.md"), encoding="utf-8") as manual:
+            preseeds = re.findall(r"```yaml\n(.*?)```", manual.read(), re.S)
+        with Hosts(0) as cluster:
+            for preseed in preseeds:
+                host = cluster.add_host()
+                cluster.members.append(host)
+                host.spawn(os.path.join(BIN, "musterd"), "--data-dir", host.dir).wait_ready()
+                os.mkdir(host.dir + ".disk")
+                preseed = preseed.replace("10.0.0.", f"{LINK}.").replace("/srv/data", host.dir + ".disk")
+                if "TOKEN" in preseed:
+                    preseed = preseed.replace("TOKEN", cluster[0].muster("token", host.name).stdout.strip())
+                host.run("env", f"INCUS_DIR={host.dir}", f"HOME={cluster.folder}", INCUS, "admin", "init", "--preseed", text=preseed)
+            self.assertEqual(cluster.api.done("GET", "/1.0/storage-pools/data?target=n2")["config"]["source"], cluster[1].dir + ".disk")
+            self.assertEqual(cluster.api.done("GET", "/1.0/networks/lan")["locations"], ["n1", "n2"])
 
 
 class TokenHolder(unittest.TestCase):

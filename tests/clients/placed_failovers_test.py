@@ -46,6 +46,21 @@ class Choice(WithScriptlet):
         self.assertRegex(self.warning(), "targets of 3 instance.*not this one")
 
 
+class Displacement(WithScriptlet):
+    def test_scriptlet_cannot_take_the_only_target_of_another_instance(self):
+        self.launch("flexible", "n3", {**TWO_REPLICAS, "cluster.replicas.interval": "1H"})
+        self.launch("other", "n3", {**TWO_REPLICAS, "cluster.replicas.interval": "1H"})
+        for name in ("flexible", "other"):
+            self.wait_for_two_replicas(name)
+        for name in ("flexible", "other"):
+            self.api.done("PATCH", f"/1.0/instances/{name}", {"config": {"user.placement.group": "pair", "user.placement.rigor": "strict"}})
+        self.api.done("PATCH", "/1.0/cluster/members/n2", {"config": {"scheduler.instance": "manual"}})
+        self.set_scriptlet("  set_target(candidate_members[-1].server_name)")
+        self.power_off("n3")
+        self.assertEqual({self.wait_runs_elsewhere(name, "n3") for name in ("flexible", "other")}, {"n1", "n2"})
+        self.assertIn("leave no target for other", self.warning())
+
+
 class StaleReplica(WithScriptlet):
     def test_scriptlet_cannot_prefer_a_stale_replica(self):
         self.launch("db", "n3", {**TWO_REPLICAS, "cluster.replicas.interval": "2s"})

@@ -13,6 +13,25 @@ namespace {
 /// change needs a catch-up and two Raft configuration changes.
 constexpr auto stable_roles_timeout = std::chrono::seconds(15);
 
+/// Longer than the first retries of a connection take.
+constexpr auto sessions_timeout = std::chrono::seconds(3);
+
+/// Waits until this member has its sessions with the members that are not known to be offline. A
+/// member without that session would refuse requests that need this member, even though it has
+/// joined.
+void wait_for_sessions(const context& ctx) {
+  const auto deadline = clock::now() + sessions_timeout;
+  for (auto now = ctx.server().now(); now && clock::now() < deadline; now = ctx.server().now()) {
+    const auto facts = (*now)->facts();
+    const auto is_missing = [&](const link::peer_health& peer) {
+      const auto* known = facts->find(peer.id);
+      return !peer.is_up && !peer.is_unlinked && known && !known->is_offline;
+    };
+    if (std::ranges::none_of((*now)->peers().health(), is_missing)) return;
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  }
+}
+
 /// Sends the query to the leader, or calls `here` if this member leads, until that succeeds or the
 /// deadline passes. The leader may change between attempts. Returns false if there is no leader.
 template <class Request>
@@ -70,6 +89,7 @@ void context::wait_for_stable_roles() const {
           *this, calls::await_roles{index}, [&] { return wait_for_roles(index); },
           clock::now() + stable_roles_timeout))
     return;
+  wait_for_sessions(*this);
   // Catch up, so that this member shows the new roles too.
   (void)server().wait_readable().ok();
   wait_until_replicated();

@@ -2,9 +2,9 @@ muster_core(muster_api_extensions SOURCES extensions/extensions.cpp)
 
 muster_library(muster_http_server
   SOURCES message/message.cpp message/envelope.cpp message/filter.cpp message/head.cpp
-          server/front.cpp server/front_loop.cpp server/front_worker.cpp server/listen.cpp server/compression.cpp server/connection_stream.cpp server/proxy_header.cpp server/quick_request.cpp server/request_server.cpp server/worker_pool.cpp
+          server/front.cpp server/front_actor.cpp server/front_loop.cpp server/front_worker.cpp server/listen.cpp server/compression.cpp server/connection_stream.cpp server/proxy_header.cpp server/quick_request.cpp server/request_server.cpp server/worker_pool.cpp
           routing/router.cpp
-  LINKS muster_api_extensions muster_json muster_websocket muster_tls muster_host re2 PkgConfig::SYSTEMD PkgConfig::HTTPLIB OpenSSL::Crypto z)
+  LINKS muster_api_extensions muster_json muster_websocket muster_tls muster_host re2 PkgConfig::SYSTEMD PkgConfig::HTTPLIB OpenSSL::Crypto z CAF::core)
 
 muster_library(muster_sql
   SOURCES resources/sql/sql_tables.cpp resources/sql/sql_query.cpp

@@ -184,7 +184,8 @@ void daemon::make_front() {
   f.is_stranger = [this](const http::peer_info& peer) { return api_->is_stranger(peer); };
   f.shares_of = [this](const http::peer_info& peer) { return api_->shares_of(peer); };
   f.shares_by_token = [this](const http::request& r) { return api_->shares_by_token(r); };
-  front_ = std::make_unique<http::front>(std::move(f));
+  f.stop = stop_member;
+  front_ = std::make_unique<http::front>(system_, std::move(f));
 }
 
 /// Passes the daemon's log and the lines of the syslog socket to listeners and logging targets.

@@ -80,7 +80,8 @@ status daemon::serve_guests() {
   };
   spawn_periodic("guest events",
                  [this, events] { return events->reconcile(*node_->local_view()); });
-  guests_ = std::make_unique<http::front>(std::move(f));
+  f.stop = stop_member;
+  guests_ = std::make_unique<http::front>(system_, std::move(f));
   if (auto listening = guests_->listen_unix(directory + "/sock"); !listening) return listening;
   constexpr mode_t for_all = 0666;
   return ::chmod((directory + "/sock").c_str(), for_all) == 0

@@ -41,9 +41,10 @@ struct connection {
   std::shared_ptr<const patience> waits;  ///< of `asked`
   std::shared_ptr<websocket> socket;      ///< set once upgraded
 
-  // Under the front's lock.
-  std::shared_ptr<websocket> upgraded;  ///< for the loop to take
-  std::string acts_for;                 ///< client that a member speaks for, once upgraded
+  std::shared_ptr<websocket> upgraded;  ///< set by a worker, for the loop to take
+
+  // Admission; changed by the loop only.
+  std::string acts_for;  ///< client that a member speaks for, once upgraded
   bool is_stranger = false;
   std::shared_ptr<const void> share_ticket;  ///< holds its place in a `connection_share`
 

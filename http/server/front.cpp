@@ -1,7 +1,6 @@
-#include "http/server/front.hpp"
-
 #include "http/server/front_impl.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -44,42 +43,51 @@ response safely(const std::function<response()>& make) {
   }
 }
 
-void front::impl::add_listener(listener l) {
-  const int fd = l.fd;
-  l.held = std::make_shared<const storage::descriptor>(fd);
-  {
-    const std::lock_guard guard(lock_);
-    listeners_[fd] = std::move(l);
-  }
+void wake(const storage::descriptor& waker) {
+  const std::uint64_t one = 1;
+  (void)!::write(waker.fd, &one, sizeof one);
+}
+
+front_state::front_state(front_settings with)
+    : with_(std::move(with)),
+      server_(with_),
+      epoll_(::epoll_create1(EPOLL_CLOEXEC)),
+      waker_(std::make_shared<const storage::descriptor>(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK))),
+      spare_(::open("/dev/null", O_RDONLY | O_CLOEXEC)),
+      pool_(bounds::workers_min, bounds::workers_max, bounds::tasks_waiting_max),
+      shakers_(1, bounds::shakers_max, bounds::tasks_waiting_max) {
+  watch(waker_->fd, EPOLLIN, EPOLL_CTL_ADD);
+}
+
+front_state::~front_state() {
+  ::close(epoll_);
+  if (spare_ >= 0) ::close(spare_);
+}
+
+string_map front_state::facts() const {
+  return {{"listeners", std::to_string(listeners_.size())},
+          {"connections", std::to_string(connections_.size())},
+          {"untrusted connections", std::to_string(strangers_)},
+          {"waiting requests", std::to_string(asked_)},
+          {"workers", std::to_string(pool_.threads())}};
+}
+
+void front_state::add(listener added) {
+  const int fd = added.fd;
+  listeners_[fd] = std::move(added);
   watch(fd, EPOLLIN, EPOLL_CTL_ADD);
 }
 
-result<int> front::impl::listen_tls(const std::string& host_port,
-                                    std::shared_ptr<tls::server_contexts> shown,
-                                    listen_options with) {
-  auto opened = open_tcp(host_port, with.may_come);
-  if (!opened) return opened.error();
-  add_listener({opened->fd, std::move(shown), host_port, std::nullopt, with.only_metrics});
-  return opened->port;
-}
-
-status front::impl::listen_unix(const std::string& path) {
-  auto opened = open_unix(path);
-  if (!opened) return opened.error();
-  add_listener({opened->fd, nullptr, path, std::nullopt, false});
-  return ok();
-}
-
-void front::impl::stop_listening(const std::string& host_port) {
-  const std::lock_guard guard(lock_);
+void front_state::stop_listening(const std::string& host_port) {
   for (auto at = listeners_.begin(); at != listeners_.end(); ++at) {
     if (at->second.address != host_port) continue;
+    ::epoll_ctl(epoll_, EPOLL_CTL_DEL, at->first, nullptr);
     listeners_.erase(at);
     return;
   }
 }
 
-void front::impl::accept_all(const listener& l) {
+void front_state::accept_all(const listener& l) {
   for (int i = 0; i < 64; ++i) {
     sockaddr_storage from{};
     socklen_t size = sizeof from;
@@ -95,7 +103,7 @@ void front::impl::accept_all(const listener& l) {
 }
 
 /// Who has waited longest for its handshake; null: nobody does.
-connection_ptr front::impl::take_oldest_newcomer() {
+connection_ptr front_state::take_oldest_newcomer() {
   while (!newcomers_.empty()) {
     const auto c = newcomers_.front().lock();
     newcomers_.pop_front();
@@ -105,7 +113,7 @@ connection_ptr front::impl::take_oldest_newcomer() {
 }
 
 /// Those in front who have shaken hands or gone leave the row, which would keep their memory.
-void front::impl::add_newcomer(const connection_ptr& c) {
+void front_state::add_newcomer(const connection_ptr& c) {
   while (!newcomers_.empty()) {
     const auto first = newcomers_.front().lock();
     if (first && (first->is_busy || !first->is_shaken)) break;
@@ -116,9 +124,8 @@ void front::impl::add_newcomer(const connection_ptr& c) {
 }
 
 /// Of those who have no request under way, who takes longest.
-connection_ptr front::impl::slowest_idle() const {
+connection_ptr front_state::slowest_idle() const {
   connection_ptr slowest;
-  const std::lock_guard guard(lock_);
   for (const auto& [fd, c] : connections_) {
     const bool is_idle = !c->is_busy && !c->asked && !c->socket && c->out.empty();
     if (is_idle && (!slowest || c->deadline < slowest->deadline)) slowest = c;
@@ -128,8 +135,8 @@ connection_ptr front::impl::slowest_idle() const {
 
 /// Somebody gives way, first of all who has not shaken hands: it may be anybody. False: all have
 /// asked for something.
-bool front::impl::make_room(std::size_t most) {
-  if (connections() < most) return true;
+bool front_state::make_room(std::size_t most) {
+  if (connections_.size() < most) return true;
   auto leaves = take_oldest_newcomer();
   if (!leaves) leaves = slowest_idle();
   if (leaves) drop(leaves);
@@ -138,19 +145,16 @@ bool front::impl::make_room(std::size_t most) {
 
 /// Closes the oldest connection of the largest group if all connections for strangers at the unix
 /// socket are in use. Returns false if none could be closed.
-bool front::impl::make_room_among_groups() {
+bool front_state::make_room_among_groups() {
   connection_ptr oldest;
-  {
-    const std::lock_guard guard(lock_);
-    if (connections_.size() < local_strangers_max) return true;
-    std::map<std::string_view, std::size_t> sizes;
-    for (const auto& [fd, c] : connections_) ++sizes[c->group];
-    for (const auto& [fd, c] : connections_) {
-      if (c->is_busy) continue;
-      if (!oldest || sizes[c->group] > sizes[oldest->group] ||
-          (c->group == oldest->group && c->deadline < oldest->deadline))
-        oldest = c;
-    }
+  if (connections_.size() < local_strangers_max) return true;
+  std::map<std::string_view, std::size_t> sizes;
+  for (const auto& [fd, c] : connections_) ++sizes[c->group];
+  for (const auto& [fd, c] : connections_) {
+    if (c->is_busy) continue;
+    if (!oldest || sizes[c->group] > sizes[oldest->group] ||
+        (c->group == oldest->group && c->deadline < oldest->deadline))
+      oldest = c;
   }
   if (!oldest) return false;
   end_wait(oldest);
@@ -159,7 +163,7 @@ bool front::impl::make_room_among_groups() {
 }
 
 /// False: no more now.
-bool front::impl::add_connection(int fd, const listener& l, const sockaddr_storage& from) {
+bool front_state::add_connection(int fd, const listener& l, const sockaddr_storage& from) {
   if (l.shown) keep_alive(fd);
   auto c = std::make_shared<connection>(std::make_shared<tls::stream>(fd, nullptr));
   c->to_show = l.shown;
@@ -185,32 +189,27 @@ bool front::impl::add_connection(int fd, const listener& l, const sockaddr_stora
   }
   c->deadline = clock::now() + (l.shown ? bounds::handshake_time_max : bounds::idle_time_max);
   if (l.shown) add_newcomer(c);
-  {
-    const std::lock_guard guard(lock_);
-    connections_[fd] = c;
-  }
+  connections_[fd] = c;
   watch(fd, EPOLLIN | EPOLLRDHUP | EPOLLONESHOT, EPOLL_CTL_ADD);
   return true;
 }
 
 /// No descriptor is left: who waits first hears so, and the listener is not looked at for a moment.
-void front::impl::pause(const listener& l) {
+void front_state::pause(const listener& l) {
   if (spare_ >= 0) {
     ::close(spare_);
     const int fd = ::accept4(l.fd, nullptr, nullptr, SOCK_CLOEXEC);
     if (fd >= 0) ::close(fd);
     spare_ = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
   }
-  const std::lock_guard guard(lock_);
   if (const auto at = listeners_.find(l.fd); at != listeners_.end()) {
     at->second.pauses_until = clock::now() + bounds::accept_pause;
     watch(l.fd, 0, EPOLL_CTL_MOD);
   }
 }
 
-void front::impl::end_pauses() {
+void front_state::end_pauses() {
   const auto now = clock::now();
-  const std::lock_guard guard(lock_);
   for (auto& [fd, l] : listeners_) {
     if (!l.pauses_until || *l.pauses_until > now) continue;
     l.pauses_until.reset();
@@ -218,8 +217,58 @@ void front::impl::end_pauses() {
   }
 }
 
-void front::impl::close_connections_of(const std::string& fingerprint) {
-  const std::lock_guard guard(lock_);
+/// Counts a connection against its client's share with the most room. Returns false if all are
+/// full.
+bool front_state::take_share(const connection_ptr& c, const std::vector<connection_share>& shares) {
+  if (shares.empty()) return true;
+  for (auto& [name, tickets] : share_tickets_)
+    std::erase_if(tickets, [](const auto& ticket) { return ticket.expired(); });
+  std::erase_if(share_tickets_, [](const auto& share) { return share.second.empty(); });
+  const auto room_in = [this](const connection_share& share) {
+    const auto used = share_tickets_.find(share.name);
+    return share.most -
+           (used == share_tickets_.end() ? 0 : std::min(share.most, used->second.size()));
+  };
+  const auto& emptiest =
+      *std::max_element(shares.begin(), shares.end(),
+                        [&](const auto& a, const auto& b) { return room_in(a) < room_in(b); });
+  if (room_in(emptiest) == 0) {
+    c->refusal = emptiest.refusal;
+    return false;
+  }
+  c->share_ticket = std::make_shared<const char>();
+  share_tickets_[emptiest.name].push_back(c->share_ticket);
+  return true;
+}
+
+/// Limits the connections of untrusted clients, and those that only wait for their refusal.
+bool front_state::may_stay(const connection_ptr& c, const handshake_step& shaken) {
+  if (!shaken.is_stranger && take_share(c, shaken.shares)) return true;
+  const auto host = tls::split_address(c->peer.address).first;
+  const auto of_one = strangers_of_.find(host);
+  if (strangers_ >= bounds::strangers_max ||
+      (of_one != strangers_of_.end() && of_one->second >= bounds::strangers_of_one_max))
+    return false;
+  c->is_stranger = true;
+  ++strangers_;
+  ++strangers_of_[host];
+  return true;
+}
+
+/// Moves the connection of a client with a valid token from the untrusted connections to the
+/// client's share. Returns the refusal if that share is full.
+std::optional<response> front_state::recognize(const connection_ptr& c, const request& r) {
+  const auto shares =
+      with_.shares_by_token && !c->is_recognized ? with_.shares_by_token(r) : std::nullopt;
+  if (!shares) return std::nullopt;
+  if (!take_share(c, *shares)) return error(429, c->refusal);
+  c->is_recognized = true;
+  release_stranger(c);
+  return std::nullopt;
+}
+
+void front_state::close_connections_of(const std::string& fingerprint) {
+  take_delivered();  // handshakes and upgrades that have just been completed
   for (const auto& [fd, c] : connections_)
     if (c->is_shaken && (c->peer.fingerprint == fingerprint || c->acts_for == fingerprint)) {
       c->is_cut = true;
@@ -227,16 +276,14 @@ void front::impl::close_connections_of(const std::string& fingerprint) {
     }
 }
 
-/// With the lock held.
-void front::impl::forget(const connection_ptr& c) {
+void front_state::forget(const connection_ptr& c) {
   connections_.erase(c->stream->fd());
   ::epoll_ctl(epoll_, EPOLL_CTL_DEL, c->stream->fd(), nullptr);
   c->share_ticket.reset();
   release_stranger(c);
 }
 
-/// With the lock held.
-void front::impl::release_stranger(const connection_ptr& c) {
+void front_state::release_stranger(const connection_ptr& c) {
   if (!c->is_stranger) return;
   c->is_stranger = false;
   --strangers_;
@@ -245,55 +292,41 @@ void front::impl::release_stranger(const connection_ptr& c) {
     strangers_of_.erase(at);
 }
 
-void front::impl::drop(const connection_ptr& c) {
-  {
-    const std::lock_guard guard(lock_);
-    auto at = connections_.find(c->stream->fd());
-    if (at == connections_.end() || at->second != c) return;
-    forget(c);
-  }
+void front_state::drop(const connection_ptr& c) {
+  auto at = connections_.find(c->stream->fd());
+  if (at == connections_.end() || at->second != c) return;
+  forget(c);
   c->stream->shutdown();
   if (c->socket) c->socket->on_closed();
   if (c->upgraded) c->upgraded->on_closed();
 }
 
-void front::impl::stop() {
+void front_state::begin_stop() {
   if (stopping_.exchange(true)) return;
-  const std::uint64_t one = 1;
-  (void)!::write(wake_, &one, sizeof one);
-  loop_.join();
+  stop_by_ = clock::now() + bounds::stop_time_max;
+  answer_waiting();
+}
+
+bool front_state::is_drained() const {
+  return stopping_ && (asked_ == 0 || stop_by_ < clock::now());
+}
+
+void front_state::finish_stop() {
   std::vector<connection_ptr> all;
-  {
-    const std::lock_guard guard(lock_);
-    for (const auto& [fd, c] : connections_) all.push_back(c);
-  }
+  for (const auto& [fd, c] : connections_) all.push_back(c);
   for (const auto& c : all)
     if (!c->is_busy) drop(c);
   shakers_.stop(clock::now() + bounds::stop_time_max);
-  if (!pool_.stop(clock::now() + bounds::stop_time_max)) {
+  bool have_workers_ended = pool_.stop(clock::now() + bounds::stop_time_max);
+  if (!have_workers_ended) {
     for (const auto& c : all) c->stream->shutdown();  // who waits for their bytes
-    pool_.stop(clock::now() + bounds::stop_time_max / 2);
+    have_workers_ended = pool_.stop(clock::now() + bounds::stop_time_max / 2);
   }
   delivered_.close();
+  for (const auto& d : delivered_.take())
+    if (std::holds_alternative<stream_taken>(d.what)) forget(d.to);
+  if (!have_workers_ended) return;  // they still own their connections
   for (const auto& c : all) drop(c);
-  ::close(epoll_);
-  ::close(wake_);
-  if (spare_ >= 0) ::close(spare_);
 }
-
-front::front(front_settings with) : impl_(std::make_unique<impl>(std::move(with))) {}
-front::~front() = default;
-result<int> front::listen_tls(const std::string& host_port,
-                              std::shared_ptr<tls::server_contexts> shown, listen_options with) {
-  return impl_->listen_tls(host_port, std::move(shown), with);
-}
-status front::listen_unix(const std::string& path) { return impl_->listen_unix(path); }
-void front::stop_listening(const std::string& host_port) { impl_->stop_listening(host_port); }
-void front::close_connections_of(const std::string& fingerprint) {
-  impl_->close_connections_of(fingerprint);
-}
-std::size_t front::connections() const { return impl_->connections(); }
-std::size_t front::threads() const { return impl_->threads(); }
-void front::stop() { impl_->stop(); }
 
 }  // namespace muster::http

@@ -1,11 +1,20 @@
 #pragma once
 #include "actors/link/websocket/websocket.hpp"
 #include "http/message/message.hpp"
+#include "schemas/stop_member.hpp"
 
 #include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
+
+namespace caf {
+class actor_system;
+}
+
+namespace muster::link {
+struct inspect;
+}
 
 namespace muster::tls {
 class stream;
@@ -52,6 +61,7 @@ struct front_settings {
   /// Returns the group of a stranger at a unix socket. When all connections are in use, the group
   /// with the most gives one up.
   std::function<std::string(const peer_info&)> group_of = {};
+  raft::stop_member stop = {};
 };
 
 struct listen_options {
@@ -59,11 +69,12 @@ struct listen_options {
   bool may_come = false;      ///< the address may not be this server's yet
 };
 
-/// Listeners, connections and workers. One thread watches all sockets and answers quick requests
-/// itself; a connection holds a worker only while another request of it is answered. Thread-safe.
+/// The client of the HTTP front, the actor that owns the listeners and the connections. The actor
+/// answers quick requests itself; a connection holds a worker only while another request of it is
+/// answered. Thread-safe.
 class front {
 public:
-  explicit front(front_settings with);
+  front(caf::actor_system& system, front_settings with);
   ~front();
   front(const front&) = delete;
   front& operator=(const front&) = delete;
@@ -72,18 +83,17 @@ public:
   result<int> listen_tls(const std::string& host_port, std::shared_ptr<tls::server_contexts> shown,
                          listen_options with = {});
   status listen_unix(const std::string& path);
-  /// Of the address it was opened with. Connections go on.
+  /// Of the address it was opened with. Connections go on. Blocks until the socket is closed.
   void stop_listening(const std::string& host_port);
   /// A certificate or member is gone: whoever showed it is cut off, and who was passed on for it.
   void close_connections_of(const std::string& fingerprint);
-  [[nodiscard]] std::size_t connections() const;
-  [[nodiscard]] std::size_t threads() const;
+  void inspect(link::inspect question) const;
   /// Waits for nobody longer than bounds::stop_time_max and a little.
   void stop();
 
 private:
-  class impl;
-  std::unique_ptr<impl> impl_;
+  struct parts;
+  std::unique_ptr<parts> parts_;
 };
 
 }  // namespace muster::http

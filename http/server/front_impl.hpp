@@ -6,6 +6,7 @@
 #include "http/server/quick_request.hpp"
 #include "http/server/request_server.hpp"
 #include "http/server/worker_pool.hpp"
+#include "schemas/records.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/threads/channel.hpp"
 
@@ -15,6 +16,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include <unordered_map>
+#include <variant>
 
 namespace muster::http {
 
@@ -26,53 +28,70 @@ std::size_t connections_max();
 /// A library's exception becomes an answer; ours are results.
 response safely(const std::function<response()>& make);
 
-/// The front's inside: front.cpp listens and ends, front_loop.cpp is the loop, front_worker.cpp
-/// what workers do.
-class front::impl {
+struct listener {
+  int fd = -1;
+  std::shared_ptr<tls::server_contexts> shown{};  ///< null: unix socket
+  std::string address{};
+  std::optional<clock::time_point> pauses_until{};  ///< no descriptor was left
+  bool only_metrics = false;
+  std::shared_ptr<const storage::descriptor> held{};  ///< closes the socket
+};
+
+/// Ends the front's wait for its sockets. @param waker the result of `front_state::waker`
+void wake(const storage::descriptor& waker);
+
+/// The state of the HTTP front. Only the front's actor uses it, except for the functions that are
+/// marked for workers. A worker owns its connection while `is_busy` is set, and reports with
+/// `give`.
+///
+/// front.cpp has the listeners, the admission and the stop, front_loop.cpp the requests, and
+/// front_worker.cpp what workers do.
+class front_state {
 public:
-  explicit impl(front_settings with)
-      : with_(std::move(with)),
-        server_(with_),
-        pool_(bounds::workers_min, bounds::workers_max, bounds::tasks_waiting_max),
-        shakers_(1, bounds::shakers_max, bounds::tasks_waiting_max),
-        epoll_(::epoll_create1(EPOLL_CLOEXEC)),
-        wake_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
-    spare_ = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
-    watch(wake_, EPOLLIN, EPOLL_CTL_ADD);
-    loop_ = std::thread([this] { run(); });
-  }
+  explicit front_state(front_settings with);
+  ~front_state();
+  front_state(const front_state&) = delete;
+  front_state& operator=(const front_state&) = delete;
 
-  ~impl() { stop(); }
-
-  result<int> listen_tls(const std::string& host_port, std::shared_ptr<tls::server_contexts> shown,
-                         listen_options with);
-  status listen_unix(const std::string& path);
+  [[nodiscard]] std::shared_ptr<const storage::descriptor> waker() const { return waker_; }
+  /// Waits for sockets, workers or `wake`, and does the work that has arrived.
+  void turn();
+  void add(listener added);
   void stop_listening(const std::string& host_port);
   void close_connections_of(const std::string& fingerprint);
-  void stop();
-
-  std::size_t connections() const {
-    const std::lock_guard guard(lock_);
-    return connections_.size();
-  }
-  std::size_t threads() const { return pool_.threads(); }
+  [[nodiscard]] string_map facts() const;
+  void begin_stop();
+  /// Returns whether a stop has begun, and no client waits for an answer that may still come.
+  [[nodiscard]] bool is_drained() const;
+  /// Waits for the workers, and closes all connections.
+  void finish_stop();
 
 private:
-  struct listener {
-    int fd = -1;
-    std::shared_ptr<tls::server_contexts> shown;  ///< null: unix socket
-    std::string address;
-    std::optional<clock::time_point> pauses_until;  ///< no descriptor was left
-    bool only_metrics = false;
-    std::shared_ptr<const storage::descriptor> held{};  ///< closes it when nobody accepts by it
-  };
-
-  /// Work for the loop: an answer that has come, or (no `make`) a connection that a worker gives
-  /// back.
-  struct delivered {
-    connection_ptr to;
+  /// The answer to a quick request that had to wait.
+  struct late_answer {
     std::shared_ptr<request> of;
     std::function<response()> make;
+  };
+  /// The connection returns to the front, which continues with its next request.
+  struct handed_back {};
+  struct handshake_step {
+    tls::io progress = tls::io::done;
+    // The other fields are set when the handshake is complete.
+    peer_info peer{};
+    bool is_stranger = false;
+    std::vector<connection_share> shares{};
+  };
+  struct upgrade_accepted {
+    std::string session;  ///< the name by which `close_connections_of` finds the connection
+  };
+  /// The stream has a new owner, who speaks another protocol on it.
+  struct stream_taken {};
+  struct worker_failed {};
+  using worker_report = std::variant<late_answer, handed_back, handshake_step, upgrade_accepted,
+                                     stream_taken, worker_failed>;
+  struct delivered {
+    connection_ptr to;
+    worker_report what;
   };
 
   void watch(int fd, std::uint32_t events, int operation) const {
@@ -81,8 +100,6 @@ private:
     e.data.fd = fd;
     ::epoll_ctl(epoll_, operation, fd, &e);
   }
-  void add_listener(listener l);
-  void run();
   int stay_awake(epoll_event* events, int most);
   void on_event(int fd, std::uint32_t events);
   void greet(const connection_ptr& c, std::uint32_t events);
@@ -115,29 +132,32 @@ private:
   void wait_for(const connection_ptr& c, const std::shared_ptr<request>& r, response& answer);
   void end_wait(const connection_ptr& c);
   void take_delivered();
-  void take_one(const delivered& d);
+  void take(const connection_ptr& c, const late_answer& late);
+  void take(const connection_ptr& c, handed_back);
+  void take(const connection_ptr& c, const handshake_step& step);
+  void take(const connection_ptr& c, const upgrade_accepted& accepted);
+  void take(const connection_ptr& c, stream_taken);
+  void take(const connection_ptr& c, worker_failed);
   void be_watched(const connection_ptr& c, bool on);
-  // Any thread.
-  void give(const connection_ptr& c, std::shared_ptr<request> r, std::function<response()> make);
-  // A worker.
   void hand_over(const connection_ptr& c);
-  void advance(const connection_ptr& c);
-  bool shake(const connection_ptr& c);
+  void on_socket_event(const connection_ptr& c, std::uint32_t events);
+  // Admission.
+  bool may_stay(const connection_ptr& c, const handshake_step& shaken);
   bool take_share(const connection_ptr& c, const std::vector<connection_share>& shares);
   std::optional<response> recognize(const connection_ptr& c, const request& r);
   void release_stranger(const connection_ptr& c);
-  bool may_stay(const connection_ptr& c);
+  // Any thread.
+  void give(const connection_ptr& c, worker_report what);
+  // A worker.
+  void advance(const connection_ptr& c);
+  [[nodiscard]] handshake_step shake(const connection& c) const;
   void serve_upgrade(const connection_ptr& c);
   void become_websocket(const connection_ptr& c, const upgrade_answer& answer, request& r);
-  void on_socket_event(const connection_ptr& c, std::uint32_t events);
   void write_and_drop(const connection_ptr& c, const response& r);
 
   front_settings with_;
   request_server server_;
-  worker_pool pool_;
-  worker_pool shakers_;  ///< of their own: who is slow to answer keeps nobody from connecting
   const std::size_t connections_max_ = connections_max();
-  mutable std::mutex lock_;
   std::unordered_map<int, connection_ptr> connections_;
   std::unordered_map<int, listener> listeners_;
   std::deque<std::weak_ptr<connection>> newcomers_;  ///< as they came; for the loop
@@ -150,10 +170,14 @@ private:
   bool has_begun_read_ = false;     ///< in this turn
   clock::time_point sleeps_until_;  ///< until then it stays awake for no read
   int epoll_;
-  int wake_;
+  std::shared_ptr<const storage::descriptor> waker_;  ///< an eventfd
   int spare_ = -1;  ///< given up to refuse a connection when no other descriptor is left
   std::atomic<bool> stopping_{false};
-  std::thread loop_;
+  clock::time_point stop_by_;  ///< who has asked gets an answer until then
+  clock::time_point swept_ = clock::now();
+  // Declared last, because their threads use the other members.
+  worker_pool pool_;
+  worker_pool shakers_;  ///< of their own: who is slow to answer keeps nobody from connecting
 };
 
 }  // namespace muster::http

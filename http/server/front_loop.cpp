@@ -4,7 +4,6 @@
 #include "schemas/basic/metrics.hpp"
 
 #include <array>
-#include <pthread.h>
 #include <sched.h>
 
 namespace muster::http {
@@ -18,33 +17,23 @@ constexpr std::chrono::milliseconds awake_again_after{20};
 
 }  // namespace
 
-void front::impl::run() {
-  ::pthread_setname_np(::pthread_self(), "http");
+void front_state::turn() {
   epoll_event events[128];
-  auto swept = clock::now();
-  std::optional<clock::time_point> stop_by;  // who has asked still gets an answer
-  for (;;) {
-    if (stopping_ && !stop_by) {
-      stop_by = clock::now() + bounds::stop_time_max;
-      answer_waiting();
-    }
-    if (stop_by && (asked_ == 0 || *stop_by < clock::now())) return;
-    counts().front_turns.fetch_add(1, std::memory_order_relaxed);
-    const int usual_ms = connections() == 0 ? 1000 : 100;  // only they have deadlines
-    int n = std::exchange(has_begun_read_, false) && asked_ == 1 ? stay_awake(events, 128) : 0;
-    if (n <= 0) n = ::epoll_wait(epoll_, events, 128, stop_by ? 20 : usual_ms);
-    for (int i = 0; i < n; ++i) on_event(events[i].data.fd, events[i].events);
-    take_delivered();
-    end_pauses();
-    if (clock::now() - swept < std::chrono::milliseconds(100)) continue;
-    swept = clock::now();
-    sweep();
-  }
+  counts().front_turns.fetch_add(1, std::memory_order_relaxed);
+  const int usual_ms = connections_.empty() ? 1000 : 100;  // only they have deadlines
+  int n = std::exchange(has_begun_read_, false) && asked_ == 1 ? stay_awake(events, 128) : 0;
+  if (n <= 0) n = ::epoll_wait(epoll_, events, 128, stopping_ ? 20 : usual_ms);
+  for (int i = 0; i < n; ++i) on_event(events[i].data.fd, events[i].events);
+  take_delivered();
+  end_pauses();
+  if (clock::now() - swept_ < std::chrono::milliseconds(100)) return;
+  swept_ = clock::now();
+  sweep();
 }
 
 /// A quorum nearby confirms a lone read in less time than it takes to sleep and wake. Where it is
 /// far away, or the processors have other work, this is seldom tried.
-int front::impl::stay_awake(epoll_event* events, int most) {
+int front_state::stay_awake(epoll_event* events, int most) {
   const auto began = clock::now();
   if (began < sleeps_until_) return 0;
   for (;;) {
@@ -57,7 +46,7 @@ int front::impl::stay_awake(epoll_event* events, int most) {
 }
 
 /// What a library throws ends the connection, not the loop.
-void front::impl::guarded(const connection_ptr& c, const std::function<void()>& work) {
+void front_state::guarded(const connection_ptr& c, const std::function<void()>& work) {
   try {
     work();
   } catch (const std::exception&) {
@@ -66,28 +55,23 @@ void front::impl::guarded(const connection_ptr& c, const std::function<void()>& 
   }
 }
 
-void front::impl::on_event(int fd, std::uint32_t events) {
-  if (fd == wake_) {
+void front_state::on_event(int fd, std::uint32_t events) {
+  if (fd == waker_->fd) {
     std::uint64_t ignored = 0;
-    (void)!::read(wake_, &ignored, sizeof ignored);
+    (void)!::read(fd, &ignored, sizeof ignored);
     return;
   }
-  connection_ptr c;
-  std::optional<listener> l;
-  {
-    const std::lock_guard guard(lock_);
-    if (auto at = listeners_.find(fd); at != listeners_.end()) l = at->second;
-    if (auto at = connections_.find(fd); at != connections_.end()) c = at->second;
-  }
-  if (l) {
+  if (const auto l = listeners_.find(fd); l != listeners_.end()) {
     try {
-      accept_all(*l);
+      accept_all(l->second);
     } catch (const std::exception&) {
-      pause(*l);
+      pause(l->second);
     }
     return;
   }
-  if (!c || c->is_busy) return;
+  const auto at = connections_.find(fd);
+  if (at == connections_.end() || at->second->is_busy) return;
+  const auto c = at->second;
   guarded(c, [&] {
     if (c->socket) return on_socket_event(c, events);
     if (c->lingers) return throw_away(c);
@@ -106,7 +90,7 @@ void front::impl::on_event(int fd, std::uint32_t events) {
 }
 
 /// False: it has not said everything yet.
-bool front::impl::hear_proxy(const connection_ptr& c) const {
+bool front_state::hear_proxy(const connection_ptr& c) const {
   if (!std::exchange(c->is_named, true) && with_.is_proxy &&
       with_.is_proxy(tls::split_address(c->peer.address).first)) {
     const int fd = c->stream->fd();
@@ -124,7 +108,7 @@ bool front::impl::hear_proxy(const connection_ptr& c) const {
 }
 
 /// Until a client's first record is whole, it costs a descriptor and nothing else.
-void front::impl::greet(const connection_ptr& c, std::uint32_t events) {
+void front_state::greet(const connection_ptr& c, std::uint32_t events) {
   const int fd = c->stream->fd();
   if (c->to_show) {
     if (!hear_proxy(c) || !has_whole_record(fd)) {
@@ -137,18 +121,15 @@ void front::impl::greet(const connection_ptr& c, std::uint32_t events) {
   hand_over(c);
 }
 
-void front::impl::sweep() {
+void front_state::sweep() {
   std::vector<connection_ptr> due;
   const auto now = clock::now();
-  {
-    const std::lock_guard guard(lock_);
-    for (const auto& [fd, c] : connections_)
-      if (!c->is_busy && (c->socket || c->deadline < now || c->is_cut)) due.push_back(c);
-  }
+  for (const auto& [fd, c] : connections_)
+    if (!c->is_busy && (c->socket || c->deadline < now || c->is_cut)) due.push_back(c);
   for (const auto& c : due) guarded(c, [&] { sweep_one(c, now); });
 }
 
-void front::impl::sweep_one(const connection_ptr& c, clock::time_point now) {
+void front_state::sweep_one(const connection_ptr& c, clock::time_point now) {
   if (c->is_cut) return drop(c);
   if (c->socket) {
     if (!c->socket->ping_if_idle(now)) drop(c);
@@ -171,19 +152,16 @@ void front::impl::sweep_one(const connection_ptr& c, clock::time_point now) {
 }
 
 /// Whoever waits for something long hears how it is now.
-void front::impl::answer_waiting() {
+void front_state::answer_waiting() {
   std::vector<connection_ptr> all;
-  {
-    const std::lock_guard guard(lock_);
-    for (const auto& [fd, c] : connections_)
-      if (!c->is_busy && c->asked && c->waits) all.push_back(c);
-  }
+  for (const auto& [fd, c] : connections_)
+    if (!c->is_busy && c->asked && c->waits) all.push_back(c);
   for (const auto& c : all) guarded(c, [&] { sweep_one(c, clock::now()); });
 }
 
 /// The last answer is out. A connection with unread bytes that is closed at once is reset, and the
 /// client loses the answer.
-void front::impl::say_goodbye(const connection_ptr& c) {
+void front_state::say_goodbye(const connection_ptr& c) {
   c->lingers = true;
   c->in.clear();
   c->deadline = clock::now() + bounds::linger_time_max;
@@ -192,7 +170,7 @@ void front::impl::say_goodbye(const connection_ptr& c) {
   watch(c->stream->fd(), EPOLLIN | EPOLLRDHUP, EPOLL_CTL_MOD);
 }
 
-void front::impl::throw_away(const connection_ptr& c) {
+void front_state::throw_away(const connection_ptr& c) {
   char part[65536];
   for (int i = 0; i < 16; ++i) {
     std::size_t n = 0;
@@ -206,7 +184,7 @@ void front::impl::throw_away(const connection_ptr& c) {
 // --- quick requests
 
 /// Registered once and left so: a connection costs no call a request.
-void front::impl::be_watched(const connection_ptr& c, bool on) {
+void front_state::be_watched(const connection_ptr& c, bool on) {
   if (on && c->is_watched) return;
   c->is_watched = on;
   const std::uint32_t write = (c->out.empty() ? 0U : EPOLLOUT) | (c->waits ? EPOLLRDHUP : 0U);
@@ -214,7 +192,7 @@ void front::impl::be_watched(const connection_ptr& c, bool on) {
 }
 
 /// Answers with 429 once the client has begun its request; an earlier answer would get lost.
-void front::impl::refuse_over_share(const connection_ptr& c) {
+void front_state::refuse_over_share(const connection_ptr& c) {
   if (c->in.empty() && !read_more(c)) return;
   auto answer = error(429, c->refusal);
   answer.headers["Retry-After"] = "1";
@@ -223,7 +201,7 @@ void front::impl::refuse_over_share(const connection_ptr& c) {
 }
 
 /// Takes requests until one must be waited for, or others have waited long enough.
-void front::impl::serve(const connection_ptr& c) {
+void front_state::serve(const connection_ptr& c) {
   if (!c->refusal.empty()) return refuse_over_share(c);
   for (int answered = 0; answered < bounds::requests_a_turn;) {
     auto next = take_quick(*c, with_.is_quick, [&](request& r) {
@@ -235,6 +213,13 @@ void front::impl::serve(const connection_ptr& c) {
         c->must_close = true;
         respond(c, *next.answer);
         return;
+      case taken::upgrade:
+        if (const auto full = recognize(c, *next.whole)) {
+          c->must_close = true;
+          respond(c, *full);
+          return;
+        }
+        return hand_over(c);
       case taken::other:
         return hand_over(c);
       case taken::need_more:
@@ -248,11 +233,11 @@ void front::impl::serve(const connection_ptr& c) {
     if (c->in.empty() && !c->stream->has_pending()) return be_watched(c, true);
   }
   be_watched(c, false);
-  give(c, nullptr, nullptr);
+  give(c, handed_back{});
 }
 
 /// After an answer that has gone out.
-void front::impl::go_on(const connection_ptr& c) {
+void front_state::go_on(const connection_ptr& c) {
   if (c->in.empty() && !c->stream->has_pending())
     be_watched(c, true);
   else
@@ -260,7 +245,7 @@ void front::impl::go_on(const connection_ptr& c) {
 }
 
 /// False: nothing there now, or the connection has ended.
-bool front::impl::read_more(const connection_ptr& c) {
+bool front_state::read_more(const connection_ptr& c) {
   char part[16384];
   std::size_t n = 0;
   switch (c->stream->try_read(part, sizeof part, n)) {
@@ -280,7 +265,7 @@ bool front::impl::read_more(const connection_ptr& c) {
 }
 
 /// False: the answer comes later, or must wait for the socket.
-bool front::impl::answer_quickly(const connection_ptr& c, std::shared_ptr<request> r) {
+bool front_state::answer_quickly(const connection_ptr& c, std::shared_ptr<request> r) {
   auto answer = safely([&] { return with_.handle(*r); });
   if (!answer.later) counts().requests_took.add(clock::now() - r->arrived);
   if (!answer.later) return respond(c, answer, r->trace);
@@ -290,16 +275,17 @@ bool front::impl::answer_quickly(const connection_ptr& c, std::shared_ptr<reques
   return false;
 }
 
-void front::impl::wait_for(const connection_ptr& c, const std::shared_ptr<request>& r,
+void front_state::wait_for(const connection_ptr& c, const std::shared_ptr<request>& r,
                            response& answer) {
   c->waits = answer.waits;
   c->deadline = c->waits ? c->waits->until : clock::now() + bounds::later_time_max;
   has_begun_read_ = !c->waits && r->method == "GET";
   if (c->waits) be_watched(c, false);  // to hear of a client that goes
-  answer.later([this, c, r](std::function<response()> make) { give(c, r, std::move(make)); });
+  answer.later(
+      [this, c, r](std::function<response()> make) { give(c, late_answer{r, std::move(make)}); });
 }
 
-void front::impl::end_wait(const connection_ptr& c) {
+void front_state::end_wait(const connection_ptr& c) {
   if (!c->asked) return;
   c->asked = nullptr;
   --asked_;
@@ -307,46 +293,76 @@ void front::impl::end_wait(const connection_ptr& c) {
     waits->on_gone();
 }
 
-void front::impl::give(const connection_ptr& c, std::shared_ptr<request> r,
-                       std::function<response()> make) {
-  if (delivered_.push({c, std::move(r), std::move(make)}) != 1) return;
-  const std::uint64_t one = 1;
-  (void)!::write(wake_, &one, sizeof one);
-}
-
-void front::impl::take_delivered() {
-  for (const auto& d : delivered_.take()) guarded(d.to, [&] { take_one(d); });
-}
-
-void front::impl::take_one(const delivered& d) {
-  const auto& c = d.to;
-  if (!d.make) {
-    c->is_busy = false;
-    {
-      const std::lock_guard guard(lock_);
-      c->socket = std::exchange(c->upgraded, nullptr);
+void front_state::hand_over(const connection_ptr& c) {
+  c->is_busy = true;
+  if (c->is_watched) be_watched(c, false);
+  auto& pool = c->is_shaken ? pool_ : shakers_;
+  const auto work = [this, c] {
+    try {
+      advance(c);
+    } catch (const std::exception&) {  // a library's; the request is over
+      give(c, worker_failed{});
     }
-    if (c->socket) return on_socket_event(c, 0);
-    return c->must_close ? say_goodbye(c) : serve(c);
-  }
-  if (c->asked != d.of) return;  // answered at its deadline
-  const works_for its_request(d.of->trace);
-  auto answer = safely(d.make);
-  if (answer.later) return wait_for(c, d.of, answer);
-  if (!c->waits) counts().requests_took.add(clock::now() - d.of->arrived);
-  end_wait(c);
-  if (respond(c, answer, d.of->trace)) go_on(c);
+  };
+  if (!pool.post(work)) drop(c);
 }
+
+void front_state::give(const connection_ptr& c, worker_report what) {
+  if (delivered_.push({c, std::move(what)}) == 1) wake(*waker_);
+}
+
+void front_state::take_delivered() {
+  for (const auto& d : delivered_.take())
+    guarded(d.to, [&] { std::visit([&](const auto& what) { take(d.to, what); }, d.what); });
+}
+
+void front_state::take(const connection_ptr& c, const late_answer& late) {
+  if (c->asked != late.of) return;  // answered at its deadline
+  const works_for its_request(late.of->trace);
+  auto answer = safely(late.make);
+  if (answer.later) return wait_for(c, late.of, answer);
+  if (!c->waits) counts().requests_took.add(clock::now() - late.of->arrived);
+  end_wait(c);
+  if (respond(c, answer, late.of->trace)) go_on(c);
+}
+
+void front_state::take(const connection_ptr& c, handed_back) {
+  c->is_busy = false;
+  c->socket = std::exchange(c->upgraded, nullptr);
+  if (c->socket) return on_socket_event(c, 0);
+  return c->must_close ? say_goodbye(c) : serve(c);
+}
+
+void front_state::take(const connection_ptr& c, const handshake_step& step) {
+  c->is_busy = false;
+  if (step.progress == tls::io::closed) return drop(c);
+  if (step.progress != tls::io::done) {
+    const std::uint32_t awaited = step.progress == tls::io::wants_read ? EPOLLIN : EPOLLOUT;
+    return watch(c->stream->fd(), awaited | EPOLLRDHUP | EPOLLONESHOT, EPOLL_CTL_MOD);
+  }
+  c->deadline = clock::now() + bounds::head_time_max;
+  c->peer = step.peer;
+  c->is_shaken = true;
+  return may_stay(c, step) ? serve(c) : drop(c);
+}
+
+void front_state::take(const connection_ptr& c, const upgrade_accepted& accepted) {
+  c->acts_for = accepted.session;
+}
+
+void front_state::take(const connection_ptr& c, stream_taken) { forget(c); }
+
+void front_state::take(const connection_ptr& c, worker_failed) { drop(c); }
 
 /// False: the connection is over, or the answer waits for the socket.
-bool front::impl::respond(const connection_ptr& c, const response& r, const std::string& trace) {
+bool front_state::respond(const connection_ptr& c, const response& r, const std::string& trace) {
   c->deadline = clock::now() + bounds::body_time_max;
   c->must_close = c->must_close || stopping_;
   c->out = to_bytes(r, !c->must_close, trace);
   return write_out(c);
 }
 
-bool front::impl::write_out(const connection_ptr& c) {
+bool front_state::write_out(const connection_ptr& c) {
   std::size_t written = 0;
   while (written < c->out.size()) {
     std::size_t n = 0;
@@ -366,7 +382,7 @@ bool front::impl::write_out(const connection_ptr& c) {
   return !c->must_close;
 }
 
-void front::impl::on_socket_event(const connection_ptr& c, std::uint32_t events) {
+void front_state::on_socket_event(const connection_ptr& c, std::uint32_t events) {
   auto& socket = *c->socket;
   const bool is_gone = events & (EPOLLERR | EPOLLHUP);  // what it has sent before is still there
   bool alive = true;

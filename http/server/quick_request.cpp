@@ -91,7 +91,7 @@ take_result begin(connection& c, const quick_test& is_quick, const admit_test& a
   auto looked = look_at_head(head, r);
   if (looked.refusal) return refused(*std::move(looked.refusal));
   const auto& frame = looked.frame;
-  if (r.headers.contains("upgrade")) return {taken::other, nullptr, std::nullopt};
+  if (r.headers.contains("upgrade")) return {taken::upgrade, *std::move(parsed), std::nullopt};
   const bool has_body = frame.is_chunked || frame.body_bytes != 0;
   const bool may_have_body = r.method != "GET";
   const bool quick = r.method != "HEAD" && is_plain(r, head) &&

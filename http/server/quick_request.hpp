@@ -14,6 +14,7 @@ enum class taken : std::uint8_t {
   need_more,  ///< the head, or a body that the loop reads, is not whole
   refused,    ///< by its head; the connection ends with the answer
   other,      ///< a request for a worker; nothing was consumed, `head_bytes` is set
+  upgrade,    ///< like `other`, for a request to speak another protocol; `whole` is set
   quick       ///< a whole quick request; its bytes are consumed
 };
 struct take_result {

@@ -1,7 +1,7 @@
 #include "http/message/filter.hpp"
-#include "schemas/json/json_reader.hpp"
 #include "http/server/quick_request.hpp"
 #include "http/server/request_server.hpp"
+#include "schemas/json/json_reader.hpp"
 #include "tests/fuzz/fuzz.hpp"
 
 #include <memory>
@@ -103,7 +103,9 @@ std::optional<heard> serve(std::string_view input) {
   wired w;
   w.on->in = input;
   by_worker.reset();
-  if (take_quick(*w.on, with.is_quick).what != taken::other) return std::nullopt;
+  if (const auto what = take_quick(*w.on, with.is_quick).what;
+      what != taken::other && what != taken::upgrade)
+    return std::nullopt;
   const bool goes_on = server.serve(*w.on);
   expect(by_worker || !goes_on);  // what cpp-httplib answers by itself ends the connection
   if (by_worker) by_worker->left = w.on->in.size();

@@ -17,4 +17,12 @@ bool cluster_facts::is_large() const {
   return members.size() > limits::small_cluster_max && level >= levels::fifth;
 }
 
+std::vector<member_id> cluster_facts::event_hubs() const {
+  std::vector<member_id> hubs;
+  for (const auto& m : members)
+    if (m.is_event_hub) hubs.push_back(m.id);
+  if (hubs.size() < 2 || level < levels::seventh) hubs.clear();
+  return hubs;
+}
+
 }  // namespace muster

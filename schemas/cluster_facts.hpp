@@ -27,6 +27,7 @@ struct member_facts {
   bool is_stalled = false;       ///< there is a warning that it does not accept log entries
   bool is_witness = false;
   bool is_database_client = false;
+  bool is_event_hub = false;
   bool operator==(const member_facts&) const = default;
 };
 
@@ -44,6 +45,9 @@ struct cluster_facts {
   /// Returns whether the cluster is so large that spare members connect only to voters and
   /// stand-bys.
   [[nodiscard]] bool is_large() const;
+  /// Returns the members that pass on events, sorted by id: those with the role `event-hub`, if
+  /// there are at least two and the format level permits it.
+  [[nodiscard]] std::vector<member_id> event_hubs() const;
 };
 
 }  // namespace muster

@@ -3,6 +3,7 @@
 # mean the behavior of earlier releases.
 using Cxx = import "/capnp/c++.capnp";
 using import "records.capnp".MemberKey;
+using import "records.capnp".Pair;
 $Cxx.namespace("muster::wire");
 
 struct Configuration {
@@ -85,6 +86,17 @@ struct Presence {
   isPatient @3 :Bool;         # the sender needs only infrequent keepalives (beats)
 }
 
+# Identifies an event that the Raft log does not carry. Each run of a member has a random number,
+# and numbers its events from 1.
+struct EventPosition { origin @0 :UInt64; run @1 :UInt64; sequence @2 :UInt64; }
+struct NumberedEvent {
+  origin @0 :UInt64;
+  run @1 :UInt64;
+  sequence @2 :UInt64;
+  ageUs @3 :UInt64;           # at sending
+  event @4 :Data;             # a MemberEvent of calls/reports.capnp
+}
+
 # Any message of a session after the Hello. Messages arrive in order, and at most once.
 struct LinkMessage {
   sequence @0 :UInt64;
@@ -106,6 +118,19 @@ struct LinkMessage {
     # Replaces operationEvent and eventForAll from format level 11. `event` is a MemberEvent of
     # calls/reports.capnp.
     memberEvent :group { event @17 :Data; isForAll @18 :Bool; }
+    # The event hubs exchange the next three messages. They replace memberEvent from format level 12.
+    eventSubscription :group {
+      id @19 :UInt64;         # 0 cancels the sender's subscription
+      wantsAll @20 :Bool;     # also the events that the receiver gets from other members
+      positions @21 :List(EventPosition);  # the last events that the sender has
+    }
+    eventBatch :group {
+      subscription @22 :UInt64;
+      events @23 :List(NumberedEvent);
+      # The sorted members whose events the sender passes on, including itself; empty: unchanged.
+      origins @24 :List(UInt64);
+    }
+    eventReceipt :group { subscription @25 :UInt64; bytes @26 :UInt64; }
   }
   wallMs @14 :UInt64;         # in a beat: the sender's wall clock
 }
@@ -143,6 +168,15 @@ struct SnapshotFile {
   digests @2 :Data;           # the concatenated SHA-256 digests of the file's chunks
 }
 
+# The state of one named concern, which may consist of several actors.
+struct ActorReport {
+  name @0 :Text;
+  waitedUs @1 :UInt64;        # for the slowest answer, or so far
+  facts @2 :List(Pair);
+  stuck @3 :List(Text);       # the actors that did not answer in time
+  stopped @4 :List(Text);     # the actors that do not run
+}
+
 # A member's response to `muster probe`.
 struct ProbeReport {
   name @0 :Text;
@@ -154,4 +188,5 @@ struct ProbeReport {
   applied @6 :UInt64;
   members @7 :List(Text);
   uptimeMs @8 :UInt64;
+  actors @9 :List(ActorReport);
 }

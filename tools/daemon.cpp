@@ -26,6 +26,7 @@
 #include "http/server/listen.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/basic/wall_clock.hpp"
 #include "schemas/spread.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/forgetful_env.hpp"
@@ -108,8 +109,7 @@ void daemon::show_operation(const node::operation& o) {
 void daemon::show_member_event(const codec::link_body& body) {
   const auto e = http::decode_member_event(body);
   if (!e) return log_error("Failed to decode an event of another member: " + e.error().detail);
-  events_.say({e->operation ? events::kind::operation : events::kind::lifecycle, e->project, 0},
-              [&] { return e->json; });
+  events_.say(e->head, [&] { return e->json; });
   if (!e->operation) return;
   if (e->operation->has_ended()) api_->hear_operation_end(e->operation->uuid);
   caf::anon_send(remote_operations_, http::operation_seen{*e->operation});
@@ -188,22 +188,47 @@ void daemon::make_front() {
   front_ = std::make_unique<http::front>(system_, std::move(f));
 }
 
-/// Passes the daemon's log and the lines of the syslog socket to listeners and logging targets.
+/// Passes the daemon's log and the lines of the syslog socket to logging targets, and to the
+/// listeners on all members. Debug lines stay on this member.
 void daemon::publish_log_lines() {
+  const auto location = [this] { return is_ready_ ? node_->name() : with_.name; };
   syslog_ = std::make_unique<syslog_socket>(
-      with_.data_dir + paths::syslog_socket, [this](const std::string& text) {
-        const auto as_json = [&] { return http::render::acl_event(text, with_.name); };
+      with_.data_dir + paths::syslog_socket, [this, location](const std::string& text) {
+        const http::reports::logged_line line{wall_ms(), {}, text, location(), true};
+        const auto as_json = [&] {
+          return http::render::acl_event(text, line.location, line.time_ms);
+        };
         events_.say({events::kind::acl, {}, 0}, as_json);
         logging_targets_.offer_line("network-acl", log_level::info, as_json);
+        if (is_ready_) http::send_to_members(*node_, line);
       });
-  set_log_hearer([this](const std::string& level, const std::string& text) {
+  set_log_hearer([this, location](const std::string& level, const std::string& text) {
     const auto as_json = [&] {
-      return http::render::log_event(level, text, {}, is_ready_ ? node_->name() : with_.name);
+      return http::render::log_event(level, text, {}, location(), wall_ms());
     };
+    const auto severity = named_in<log_level>(log_levels, level).value_or(log_level::info);
     events_.say({events::kind::logging, {}, 0}, as_json);
-    logging_targets_.offer_line(
-        "logging", named_in<log_level>(log_levels, level).value_or(log_level::info), as_json);
+    logging_targets_.offer_line("logging", severity, as_json);
+    if (is_ready_ && severity > log_level::debug)
+      http::send_to_members(*node_, http::reports::logged_line{wall_ms(), level, text, location()});
   });
+}
+
+/// Runs in the probe's thread.
+codec::probe_report daemon::probe_report() {
+  std::vector<link::inspected_actor> actors;
+  if (const auto running = node_->now()) actors = (*running)->inspected_actors();
+  for (std::size_t i = 0; i < events_.hubs.size(); ++i)
+    actors.push_back({"event hub", "event writer " + std::to_string(i + 1),
+                      link::inspection_sender(events_.hubs[i])});
+  actors.push_back({"image replicator", "image replicator", link::inspection_sender(replicator_)});
+  actors.push_back({"scheduler", "scheduler", link::inspection_sender(scheduler_)});
+  actors.push_back({"HTTP front", "HTTP front",
+                    [this](link::inspect question) { front_->inspect(std::move(question)); }});
+  auto answers = inspector_.inspect_all(actors);
+  auto report = node_->report();
+  report.actors = std::move(answers);
+  return report;
 }
 
 status daemon::start() {
@@ -229,7 +254,7 @@ status daemon::start() {
             events_.say({events::kind::operation, project, 0}, [&] { return json; });
           },
           stop_member});
-  probe_ = std::make_unique<link::probe_host>([this] { return node_->report(); });
+  probe_ = std::make_unique<link::probe_host>([this] { return probe_report(); });
   make_fence();
   spawn_keepers();
   spawn_instances();

@@ -9,6 +9,7 @@
 #include "actors/images/replicator.hpp"
 #include "actors/instances/instances_actor.hpp"
 #include "actors/link/caf_system.hpp"
+#include "actors/link/inspector.hpp"
 #include "actors/link/probe.hpp"
 #include "actors/membership/membership_actor.hpp"
 #include "actors/networks/networks_actor.hpp"
@@ -93,6 +94,7 @@ private:
   void spawn_networks();
   void spawn_outside_services();
   void publish_log_lines();
+  codec::probe_report probe_report();
   void cut_off(const std::string& client);
   void spawn_periodic(const char* name, std::function<std::chrono::milliseconds()> reconcile);
   std::optional<bool> follow_networks(const networks::reconcile_scope& scope, bool reports_host);
@@ -149,6 +151,7 @@ private:
   std::unique_ptr<images::fetcher> fetcher_;
   keeper::pools_handle keeper_;
   networks::networks_handle networks_;
+  link::inspector inspector_;
   std::unique_ptr<link::probe_host> probe_;
   std::unique_ptr<workflows::context> work_;
   workflows::healer_handle healer_;

@@ -154,6 +154,9 @@ hub_handle::behavior_type event_hub(hub_handle::stateful_pointer<hub_state> self
         self->state.is_replaying = false;
         replay_all(self);
       },
+      [=](const link::inspect& m) {
+        m.answer({{"listeners", std::to_string(self->state.heard->all())}});
+      },
   };
 }
 

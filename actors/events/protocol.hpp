@@ -1,5 +1,6 @@
 #pragma once
 #include "actors/events/listener_core.hpp"
+#include "actors/link/inspection.hpp"
 
 #include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/typed_actor.hpp>
@@ -52,7 +53,7 @@ struct replay {};
 using hub_handle =
     caf::typed_actor<caf::reacts_to<listen>, caf::reacts_to<leave>, caf::reacts_to<happened>,
                      caf::reacts_to<said>, caf::reacts_to<state_replaced>, caf::reacts_to<send_out>,
-                     caf::reacts_to<replay>>;
+                     caf::reacts_to<replay>, caf::reacts_to<link::inspect>>;
 
 }  // namespace muster::events
 

@@ -200,6 +200,17 @@ void watcher::write(command_body body) {
   with_.write(std::move(body), [writing = writing_] { --*writing; });
 }
 
+string_map watcher::facts() const {
+  const auto known = with_.facts();
+  const auto board = with_.board();
+  return {{"sessions",
+           std::to_string(std::ranges::count(with_.peers(), true, &link::peer_health::is_up))},
+          {"offline",
+           std::to_string(std::ranges::count(known->members, true, &member_facts::is_offline))},
+          {"quorum contact",
+           std::to_string(ms(board.raft.ticks_since_quorum * board.tick_period)) + " ms ago"}};
+}
+
 caf::behavior health_actor(caf::stateful_actor<health_state>* self, health_settings with) {
   raft::stop_on_exception(self, "health monitor", with.stop);
   const auto pause = [facts = with.facts, id = with.self] {
@@ -214,6 +225,7 @@ caf::behavior health_actor(caf::stateful_actor<health_state>* self, health_setti
         self->state.watch->look();
         self->delayed_send(self, pause(), caf::tick_atom_v);
       },
+      [=](const link::inspect& m) { m.answer(self->state.watch->facts()); },
   };
 }
 

@@ -33,6 +33,7 @@ class watcher {
 public:
   explicit watcher(health_settings with) : with_(std::move(with)), last_look_(clock::now()) {}
   void look();
+  [[nodiscard]] string_map facts() const;
 
 private:
   [[nodiscard]] bool is_whole(const member_facts& m, bool is_up, const raft::status_view& raft);

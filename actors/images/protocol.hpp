@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/link/inspection.hpp"
 #include "schemas/records.hpp"
 
 #include <caf/allowed_unsafe_message_type.hpp>
@@ -34,7 +35,8 @@ struct look_at_copies {};
 /// Now and then.
 struct look_at_copies_again {};
 using replicator_handle =
-    caf::typed_actor<caf::reacts_to<look_at_copies>, caf::reacts_to<look_at_copies_again>>;
+    caf::typed_actor<caf::reacts_to<look_at_copies>, caf::reacts_to<look_at_copies_again>,
+                     caf::reacts_to<link::inspect>>;
 
 }  // namespace muster::images
 

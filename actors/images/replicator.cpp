@@ -261,6 +261,12 @@ replicator_settings replicator_of(node::node& server, const rpc::client& peers,
   return with;
 }
 
+string_map replicator::facts() const {
+  return {{"transfers", std::to_string(orders_.size())},
+          {"failed transfers", std::to_string(failed_.size())},
+          {"images with too few copies", std::to_string(short_since_.size())}};
+}
+
 replicator_handle::behavior_type image_replicator(
     replicator_handle::stateful_pointer<replicator_state> self, replicator_settings with) {
   raft::stop_on_exception(self, "image replicator", with.stop);
@@ -278,6 +284,7 @@ replicator_handle::behavior_type image_replicator(
         look();
         self->delayed_send(self, look_every, look_at_copies_again{});
       },
+      [=](const link::inspect& m) { m.answer(self->state.copies->facts()); },
   };
 }
 

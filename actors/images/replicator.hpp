@@ -40,6 +40,7 @@ public:
   explicit replicator(replicator_settings with) : with_(std::move(with)) {}
   /// @param wake called from another thread when a copy has ended
   void look(const std::function<void()>& wake);
+  [[nodiscard]] string_map facts() const;
 
 private:
   /// A copy under way, or one that is read before others drop theirs.

@@ -445,7 +445,7 @@ void link_driver::on_send(const codec::link_body& body) {
   m.sequence = session_->next_sequence();
   m.body = body;
   flat words{codec::encode(m)};
-  if (!session_->admit(words.words.size_bytes())) {
+  if (!session_->admit(words.words.size_bytes(), codec::is_for_event_hub(body))) {
     counts().link_messages_dropped.fetch_add(1, std::memory_order_relaxed);
     return;
   }

@@ -31,8 +31,9 @@ status check_hello(const codec::hello& own, const codec::hello& theirs, member_i
   return ok();
 }
 
-bool session_window::admit(std::size_t bytes) {
-  if (unacknowledged_ + bytes > limits::link_window_bytes && unacknowledged_ != 0) return false;
+bool session_window::admit(std::size_t bytes, bool has_own_window) {
+  const bool is_full = unacknowledged_ + bytes > limits::link_window_bytes && unacknowledged_ != 0;
+  if (is_full && !has_own_window) return false;
   in_flight_.emplace_back(++sent_, bytes);
   unacknowledged_ += bytes;
   return true;

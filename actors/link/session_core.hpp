@@ -26,7 +26,8 @@ public:
 
   [[nodiscard]] std::uint64_t next_sequence() const { return sent_ + 1; }
   /// Takes the next sequence number for a message of `bytes`; false if the window is full.
-  bool admit(std::size_t bytes);
+  /// @param has_own_window the sender bounds such messages itself, and relies on their arrival
+  bool admit(std::size_t bytes, bool has_own_window = false);
   /// False if the message is of another session, or out of order: the session is broken or old.
   bool take(const codec::link_message& m, std::size_t bytes);
   /// Whether the peer should be told now what has come (a quarter of its window is filled).

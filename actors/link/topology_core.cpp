@@ -28,8 +28,8 @@ bool topology::is_witness(member_id self) const {
 }
 
 topology large_topology(const raft::configuration& in_log, const raft::configuration& applied,
-                        member_id leader) {
-  topology made{true, {}, leader};
+                        member_id leader, std::vector<member_id> event_hubs) {
+  topology made{true, std::move(event_hubs), leader};
   for (const auto* one : {&in_log, &applied})
     for (const auto* set : {&one->voters, &one->outgoing, &one->standbys})
       made.hubs.insert(made.hubs.end(), set->begin(), set->end());

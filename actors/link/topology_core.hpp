@@ -29,9 +29,9 @@ struct topology {
 /// Returns the topology of a large cluster. The hubs, which connect to all members, are the leader
 /// and the voters and stand-bys of two Raft configurations: the newest one in the log, and the
 /// applied one. Both are needed, because a configuration counts for elections before it is applied,
-/// but may still be truncated from the log.
+/// but may still be truncated from the log. Event hubs connect to all members too.
 topology large_topology(const raft::configuration& in_log, const raft::configuration& applied,
-                        member_id leader);
+                        member_id leader, std::vector<member_id> event_hubs = {});
 
 /// Returns the topology with a few more members as hubs (members that everyone connects to). It is
 /// for a member that reaches none of the hubs it knows, because its list of hubs may be outdated.

@@ -361,7 +361,7 @@ void node::tell_others(const codec::link_body& event) const {
 }
 
 void node::hear_others() const {
-  if (auto r = now()) (*r)->peers().listen();
+  if (auto r = now()) (*r)->follow_members();
 }
 
 codec::probe_report node::report() const {

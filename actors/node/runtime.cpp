@@ -1,5 +1,6 @@
 #include "actors/node/runtime.hpp"
 
+#include "actors/events/exchange/exchange_actor.hpp"
 #include "actors/health/health_actor.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/raft/core/start.hpp"
@@ -108,6 +109,21 @@ codec::hello runtime::make_hello() const {
   return h;
 }
 
+template <class Message>
+void runtime::tell_exchange(Message message) const {
+  if (const auto exchange = exchange_.load()) caf::anon_send(*exchange, std::move(message));
+}
+
+void runtime::receive(member_id from, std::shared_ptr<const codec::link_body> body) {
+  if (codec::is_for_event_hub(*body)) return tell_exchange(raft::from_link{from, std::move(body)});
+  if (std::holds_alternative<codec::member_event>(*body) ||
+      std::holds_alternative<codec::operation_event>(*body))
+    return with_.show_member_event(*body);
+  if (const auto* h = std::get_if<codec::hand_over>(body.get()))
+    return caf::anon_send(roles_, roles::peer_hands_over{from, h->is_done});
+  caf::anon_send(raft_actor(), raft::from_link{from, std::move(body)});
+}
+
 void runtime::spawn_actors(caf::actor_system& system) {
   refresh_facts();
   is_blocked_ = facts()->level > with_.level;
@@ -117,20 +133,17 @@ void runtime::spawn_actors(caf::actor_system& system) {
   auto link_settings = with_.links;
   link_settings.hello = [this] { return make_hello(); };
   link_settings.on_message = [this](member_id from, std::shared_ptr<const codec::link_body> body) {
-    if (std::holds_alternative<codec::member_event>(*body) ||
-        std::holds_alternative<codec::operation_event>(*body))
-      return with_.show_member_event(*body);
-    if (const auto* h = std::get_if<codec::hand_over>(body.get()))
-      return caf::anon_send(roles_, roles::peer_hands_over{from, h->is_done});
-    caf::anon_send(raft_actor(), raft::from_link{from, std::move(body)});
+    receive(from, std::move(body));
   };
   link_settings.on_session = [this](member_id peer, bool is_up) {
     caf::anon_send(raft_actor(), raft::session_changed{peer, is_up});
     caf::anon_send(roles_, raft::session_changed{peer, is_up});
+    tell_exchange(raft::session_changed{peer, is_up});
   };
   links_ = std::make_unique<link::links>(system, std::move(link_settings));
   mesh_ = std::make_unique<topology_reconciler>(with_.who.member, *links_);
 
+  spawn_event_exchange(system);
   writer_ = system.spawn<caf::detached>(raft::log_writer, log_, with_.stop_member);
   spawn_roles(system);
   spawn_applier(system);
@@ -166,6 +179,49 @@ void runtime::spawn_actors(caf::actor_system& system) {
   drive.show_lost_entries = with_.show_lost_entries;
   raft_.publish(system.middleman().spawn_broker(raft::raft_actor, std::move(drive)));
   spawn_health(system);
+  inspected_.publish(std::vector<link::inspected_actor>{
+      {"Raft log", "raft", link::inspection_sender(raft_actor())},
+      {"Raft log", "log writer", link::inspection_sender(writer_)},
+      {"Raft log", "applier", link::inspection_sender(applier_)},
+      {"health monitor", "health monitor", link::inspection_sender(health_)},
+      {"role balancer", "role balancer", link::inspection_sender(roles_)},
+      {"event hub", "event exchange", link::inspection_sender(*exchange_.load())}});
+}
+
+std::vector<link::inspected_actor> runtime::inspected_actors() const {
+  const auto actors = inspected_.load();
+  return actors ? *actors : std::vector<link::inspected_actor>{};
+}
+
+void runtime::spawn_event_exchange(caf::actor_system& system) {
+  events::exchange_settings e;
+  e.self = with_.who.member;
+  e.run = random_number();
+  e.routes = [this] {
+    std::set<member_id> sessions;
+    for (const auto& peer : links_->health())
+      if (peer.is_up && peer.level >= levels::seventh) sessions.insert(peer.id);
+    return events::routes_for(with_.who.member, *facts(), board_->get().raft.leader,
+                              std::move(sessions));
+  };
+  e.name_of = [this](member_id id) {
+    const auto known = facts();
+    const auto* found = known->find(id);
+    return found ? found->name : "a removed member";
+  };
+  e.send = [this](member_id to, codec::link_body body) { links_->send(to, std::move(body)); };
+  e.deliver = [this](const blob& event) { with_.show_member_event(codec::member_event{event}); };
+  e.stop = with_.stop_member;
+  exchange_.publish(system.middleman().spawn_broker(events::exchange_actor, std::move(e)));
+}
+
+void runtime::publish_event(blob event) const {
+  if (facts()->members.size() > 1) tell_exchange(events::publish_event{std::move(event)});
+}
+
+void runtime::follow_members() {
+  links_->listen();  // below format level 12, the links carry the events themselves
+  tell_exchange(events::follow_members{clock::now()});
 }
 
 void runtime::spawn_roles(caf::actor_system& system) {
@@ -224,9 +280,11 @@ void runtime::spawn_applier(caf::actor_system& system) {
 
 void runtime::follow(const row_changes& changes) {
   if (state::decides_facts(changes)) {
-    const bool was_large = facts()->is_large();
+    const auto before = facts();
     refresh_facts();
-    if (facts()->is_large() != was_large) refresh_peers();
+    if (facts()->is_large() != before->is_large() || facts()->event_hubs() != before->event_hubs())
+      refresh_peers();
+    tell_exchange(events::update_routes{});
     caf::anon_send(roles_, roles::look_at_roles{});
   }
   with_.show_changes(changes);
@@ -303,6 +361,7 @@ void runtime::refresh_peers() {
   topology_reconciler::records known;
   known.is_large = knows_self ? facts()->is_large() : peers.size() >= limits::small_cluster_max;
   for (const auto& p : peers) known.others.push_back(p.id);
+  known.event_hubs = facts()->event_hubs();
   if (knows_self)
     known.members = holder_->get()->meta().members;
   else
@@ -469,10 +528,13 @@ void runtime::stop() {
   waiters_->close(
       fail(errc::unknown_outcome, "Incus is shutting down; the write may or may not happen"));
   links_->stop();
+  inspected_.exchange(nullptr);
+  const auto exchange = exchange_.exchange(nullptr);
   caf::scoped_actor self{*system_};
   for (const auto& actor :
-       {health_, caf::actor_cast<caf::actor>(roles_), caf::actor_cast<caf::actor>(raft_actor()),
-        caf::actor_cast<caf::actor>(applier_), caf::actor_cast<caf::actor>(writer_)}) {
+       {caf::actor_cast<caf::actor>(*exchange), health_, caf::actor_cast<caf::actor>(roles_),
+        caf::actor_cast<caf::actor>(raft_actor()), caf::actor_cast<caf::actor>(applier_),
+        caf::actor_cast<caf::actor>(writer_)}) {
     self->send_exit(actor, caf::exit_reason::user_shutdown);
     self->wait_for(actor);
   }

@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/events/exchange/protocol.hpp"
 #include "actors/link/links.hpp"
 #include "actors/node/member_files.hpp"
 #include "actors/node/topology_reconciler.hpp"
@@ -90,6 +91,12 @@ public:
   /// Hands leadership and role over to others; waits, at most limits::hand_over_deadline.
   void hand_over();
   [[nodiscard]] link::links& peers() { return *links_; }
+  /// Sends an encoded MemberEvent to the members whose clients listen.
+  void publish_event(blob event) const;
+  /// A client here listens for the events of other members. To be repeated each minute.
+  void follow_members();
+  /// Returns the actors of this run for the probe; none after the stop.
+  [[nodiscard]] std::vector<link::inspected_actor> inspected_actors() const;
   /// After a crash: waits until all is applied again that was before, then turns to the others.
   /// False: nothing was missing.
   [[nodiscard]] bool replay();
@@ -147,6 +154,10 @@ private:
   void spawn_applier(caf::actor_system& system);
   void spawn_roles(caf::actor_system& system);
   void spawn_health(caf::actor_system& system);
+  void spawn_event_exchange(caf::actor_system& system);
+  void receive(member_id from, std::shared_ptr<const codec::link_body> body);
+  template <class Message>
+  void tell_exchange(Message message) const;
   [[nodiscard]] std::optional<link::peer> find_peer(member_id id) const;
   [[nodiscard]] std::shared_ptr<storage::state_store> open_state();
   codec::hello make_hello() const;
@@ -183,6 +194,8 @@ private:
   [[nodiscard]] raft::raft_handle raft_actor() const;
 
   storage::published<const raft::raft_handle> raft_;  ///< null before the start and after the stop
+  storage::published<const events::exchange_handle> exchange_;  ///< null when `raft_` is null
+  storage::published<const std::vector<link::inspected_actor>> inspected_;
   std::unique_ptr<link::links> links_;
   std::unique_ptr<topology_reconciler> mesh_;
   std::mutex peers_lock_;  ///< held while they are looked for

@@ -29,8 +29,9 @@ void topology_reconciler::plan() {
   raft::configuration named;
   named.voters = applied_.named_first;
   named.voters.resize(std::min(named.voters.size(), first_asked));
-  auto next = named.voters.empty() ? link::large_topology(in_log_, applied_.members, leader_)
-                                   : link::large_topology(named, {}, leader_);
+  auto next = named.voters.empty()
+                  ? link::large_topology(in_log_, applied_.members, leader_, applied_.event_hubs)
+                  : link::large_topology(named, {}, leader_);
   const auto links = links_.health();
   const bool has_hub =
       next.is_hub(self_) || std::any_of(links.begin(), links.end(), [&](const auto& one) {

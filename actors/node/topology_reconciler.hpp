@@ -18,6 +18,7 @@ public:
     bool is_large = false;
     raft::configuration members;
     std::vector<member_id> others;
+    std::vector<member_id> event_hubs;
     /// The members that the cluster listed when this member joined, the leader and the voters
     /// first. The list is used until this member has applied the log entry that adds it, because
     /// the older entries describe an outdated membership.

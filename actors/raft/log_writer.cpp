@@ -33,6 +33,9 @@ log_writer_handle::behavior_type log_writer(
         if (auto done = self->state.store->compact(cut.start); !done)
           self->state.stop(done.error());
       },
+      [](const link::inspect& m) {
+        m.answer({{"syncs", std::to_string(counts().log_syncs.load())}});
+      },
   };
 }
 

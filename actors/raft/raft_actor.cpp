@@ -407,6 +407,12 @@ raft_handle::behavior_type raft_actor(raft_handle::stateful_broker_pointer<raft_
   const auto beats_left_out = [facts = with.facts, id = with.core.self, waiters = with.waiters] {
     return is_at_rest(*facts(), id) && waiters->size() == 0 ? ticks_a_beat_at_rest - 1 : 0;
   };
+  const auto facts = [board = with.board.get(), waiters = with.waiters.get()] {
+    const auto now = board->get().raft;
+    return string_map{{"first entry", std::to_string(now.first.value)},
+                      {"last entry", std::to_string(now.last.value)},
+                      {"waiting writes", std::to_string(waiters->size())}};
+  };
   self->state.drive = std::make_unique<driver>(self, std::move(with));
   const auto tick_after = [self](std::chrono::milliseconds pause) {
     caf::delayed_anon_send(caf::actor_cast<raft_handle>(self), pause, tick_now{});
@@ -430,6 +436,7 @@ raft_handle::behavior_type raft_actor(raft_handle::stateful_broker_pointer<raft_
       [=](awaited) { self->state.drive->on_awaited(); },
       [=](fetch_failed) { self->state.drive->on_fetch_failed(); },
       [=](carry_out) { self->state.drive->carry_out_now(); },
+      [=](const link::inspect& m) { m.answer(facts()); },
   };
 }
 

@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/link/inspection.hpp"
 #include "actors/raft/applied_reports.hpp"
 #include "actors/raft/desks/log_desk.hpp"
 #include "actors/raft/desks/read_desk.hpp"
@@ -78,16 +79,19 @@ using raft_handle =
                      caf::reacts_to<wish_members>,  // who shall have which role
                      caf::reacts_to<let_lead>,      // another shall lead
                      caf::reacts_to<awaited>,       // all are to apply the log at once
-                     caf::reacts_to<carry_out>>;    // carry out what was gathered
+                     caf::reacts_to<carry_out>,     // carry out what was gathered
+                     caf::reacts_to<link::inspect>>;
 
-using log_writer_handle = caf::typed_actor<caf::reacts_to<write_batch>,   // one synced write
-                                           caf::reacts_to<compact_log>>;  // drop the beginning
+using log_writer_handle = caf::typed_actor<caf::reacts_to<write_batch>,  // one synced write
+                                           caf::reacts_to<compact_log>,  // drop the beginning
+                                           caf::reacts_to<link::inspect>>;
 
 using applier_handle =
-    caf::typed_actor<caf::reacts_to<commit_batch>,    // apply in order
-                     caf::reacts_to<condemn_state>,   // apply nothing any more
-                     caf::reacts_to<flush_state>,     // make the state durable
-                     caf::reacts_to<install_state>>;  // put the downloaded snapshot in place
+    caf::typed_actor<caf::reacts_to<commit_batch>,   // apply in order
+                     caf::reacts_to<condemn_state>,  // apply nothing any more
+                     caf::reacts_to<flush_state>,    // make the state durable
+                     caf::reacts_to<install_state>,  // put the downloaded snapshot in place
+                     caf::reacts_to<link::inspect>>;
 
 }  // namespace muster::raft
 

@@ -23,9 +23,10 @@ struct leave {
   std::function<void()> done;
 };
 
-using balancer_handle = caf::typed_actor<caf::reacts_to<look_at_roles>, caf::reacts_to<look_again>,
-                                         caf::reacts_to<raft::session_changed>,
-                                         caf::reacts_to<peer_hands_over>, caf::reacts_to<leave>>;
+using balancer_handle =
+    caf::typed_actor<caf::reacts_to<look_at_roles>, caf::reacts_to<look_again>,
+                     caf::reacts_to<raft::session_changed>, caf::reacts_to<peer_hands_over>,
+                     caf::reacts_to<leave>, caf::reacts_to<link::inspect>>;
 
 }  // namespace muster::roles
 

@@ -199,6 +199,13 @@ void balancer::give_up_leading(const raft::board_view& board) {
   if (!hands_vote_over(board)) std::exchange(left_, nullptr)();
 }
 
+string_map balancer::facts() const {
+  const auto raft = with_.board->get().raft;
+  return {{"voters", std::to_string(raft.members.voters.size())},
+          {"stand-bys", std::to_string(raft.members.standbys.size())},
+          {"change under way", has_wish_ || raft.changing_members || left_ ? "yes" : "no"}};
+}
+
 balancer_handle::behavior_type role_balancer(balancer_handle::stateful_pointer<balancer_state> self,
                                              balancer_settings with) {
   raft::stop_on_exception(self, "role balancer", with.stop);
@@ -213,6 +220,7 @@ balancer_handle::behavior_type role_balancer(balancer_handle::stateful_pointer<b
       [=](const raft::session_changed& m) { self->state.balances->on_session(m.peer, m.is_up); },
       [=](const peer_hands_over& m) { self->state.balances->on_hand_over(m.peer, m.is_done); },
       [=](const leave& m) { self->state.balances->on_leave(m.done); },
+      [=](const link::inspect& m) { m.answer(self->state.balances->facts()); },
   };
 }
 

@@ -40,6 +40,7 @@ public:
   void on_hand_over(member_id peer, bool is_done);
   void on_leave(std::function<void()> done);
   [[nodiscard]] std::chrono::milliseconds period() const;
+  [[nodiscard]] string_map facts() const;
 
 private:
   [[nodiscard]] std::vector<candidate> candidates(const raft::board_view& board,

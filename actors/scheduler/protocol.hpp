@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/link/inspection.hpp"
 #include "actors/scheduler/placement_wish.hpp"
 #include "actors/scheduler/planned_moves.hpp"
 
@@ -52,7 +53,7 @@ using scheduler_handle =
                      caf::replies_to<balance_next>::with<balance_reply>,
                      caf::replies_to<measure_loads>::with<measurement>,
                      caf::replies_to<show_fleet>::with<fleet>, caf::reacts_to<look_at_rows>,
-                     caf::reacts_to<rows_replaced>>;
+                     caf::reacts_to<rows_replaced>, caf::reacts_to<link::inspect>>;
 
 }  // namespace muster::scheduler
 

@@ -167,6 +167,11 @@ result<placement> scheduler::choose(const place_next& order) {
   return placed;
 }
 
+string_map scheduler::facts() const {
+  return {{"decides", with_.leads() ? "yes" : "no"},
+          {"reservations", std::to_string(taken_.coming().size())}};
+}
+
 scheduler_handle::behavior_type scheduler_actor(
     scheduler_handle::stateful_pointer<scheduler_state> self, scheduler_settings with) {
   raft::stop_on_exception(self, "scheduler", with.stop);
@@ -181,6 +186,7 @@ scheduler_handle::behavior_type scheduler_actor(
       [self](show_fleet) -> fleet { return self->state.what->show(); },
       [self](look_at_rows) { self->state.what->follow(); },
       [self](const rows_replaced&) { self->state.what->count_all(); },
+      [self](const link::inspect& m) { m.answer(self->state.what->facts()); },
   };
 }
 

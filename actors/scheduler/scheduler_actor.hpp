@@ -39,6 +39,7 @@ public:
   measurement measure();
   void follow();
   void count_all();
+  [[nodiscard]] string_map facts() const;
 
 private:
   void count(const state_view& s, const instance& row);

@@ -195,6 +195,7 @@ raft::applier_handle::behavior_type applier(
         else
           self->send(raft_actor(), raft::fetch_failed{});
       },
+      [](const link::inspect& m) { m.answer({}); },
   };
 }
 

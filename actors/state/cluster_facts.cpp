@@ -33,6 +33,7 @@ std::vector<member_facts> members_in(const state_view& state) {
     its.failure_domain = m.failure_domain;
     its.is_witness = m.is_witness;
     its.is_database_client = std::ranges::count(m.roles, "database-client") != 0;
+    its.is_event_hub = std::ranges::count(m.roles, "event-hub") != 0;
     its.is_drained = m.state != member_state::created;
     return true;
   });

@@ -36,6 +36,8 @@ MUSTER_ALTERNATIVE(http::reports::operation_update, Operation, (uuid, Uuid), (ki
 MUSTER_ALTERNATIVE(http::reports::audited_action, Action, (time_ms, TimeMs), (action, Action),
                    (project, Project), (source, Source), (context, Context), (username, Username),
                    (protocol, Protocol), (address, Address), (location, Location))
+MUSTER_ALTERNATIVE(http::reports::logged_line, Line, (time_ms, TimeMs), (level, Level),
+                   (text, Text), (location, Location), (is_acl, IsAcl))
 }  // namespace muster::codec::detail
 MUSTER_ROOT(http::reports::member_event, MemberEvent)
 

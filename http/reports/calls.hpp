@@ -59,7 +59,14 @@ struct audited_action {
   std::string address{};
   std::string location{};
 };
-using member_event = std::variant<operation_update, audited_action>;
+struct logged_line {
+  std::uint64_t time_ms = 0;
+  std::string level{};
+  std::string text{};
+  std::string location{};
+  bool is_acl = false;  ///< a line of the syslog socket, which names its level itself
+};
+using member_event = std::variant<operation_update, audited_action, logged_line>;
 struct dhcp_lease {
   std::string hostname{};
   std::string hwaddr{};

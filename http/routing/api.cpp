@@ -255,7 +255,7 @@ void api::tell_of(const request& r) const {
                               {"protocol", who.protocol},
                               {"url", target_for_log(r)},
                               {"username", who.username}},
-                             node_.name());
+                             node_.name(), wall_ms());
   });
 }
 

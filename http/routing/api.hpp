@@ -334,9 +334,9 @@ std::string event(const muster::event& e, const std::string& location);
 std::string operation_event(const node::operation& o, const std::string& location);
 /// A line of the log. @param location name of this member
 std::string log_event(const std::string& level, const std::string& text, const string_map& context,
-                      const std::string& location);
+                      const std::string& location, std::uint64_t time_ms);
 /// What a rule of a network has done.
-std::string acl_event(const std::string& text, const std::string& location);
+std::string acl_event(const std::string& text, const std::string& location, std::uint64_t time_ms);
 /// `{space, inodes}` of this server's part of a storage pool.
 void pool_space(json_writer& w, const std::string& data_dir, const object& pool);
 std::string time(std::uint64_t ms);

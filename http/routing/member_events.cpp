@@ -1,7 +1,7 @@
 #include "http/routing/member_events.hpp"
 
 #include "actors/node/node.hpp"
-#include "http/reports/calls.hpp"
+#include "actors/node/runtime.hpp"
 #include "http/routing/api.hpp"
 #include "schemas/codec/levels.hpp"
 
@@ -14,8 +14,18 @@ bool all_members_read_typed_events(const node::node& server) {
   return running && (*running)->facts()->level >= levels::sixth;
 }
 
-codec::member_event encode_member_event(const reports::member_event& e) {
-  return {blob::copy_of(rpc::message<reports::member_event>::encode(e))};
+blob encode_member_event(const reports::member_event& e) {
+  return blob::copy_of(rpc::message<reports::member_event>::encode(e));
+}
+
+/// Below format level 12, a member may run a release whose event hub does not subscribe.
+void send_typed_event(const node::node& server, const reports::member_event& e) {
+  const auto running = server.now();
+  if (!running) return;
+  if ((*running)->facts()->level >= levels::seventh)
+    (*running)->publish_event(encode_member_event(e));
+  else
+    server.tell_others(codec::member_event{encode_member_event(e)});
 }
 
 received_event as_received(const reports::operation_update& u) {
@@ -32,7 +42,7 @@ received_event as_received(const reports::operation_update& u) {
   o.metadata_json = u.metadata_json;
   o.may_cancel = u.may_cancel;
   o.error = u.error;
-  return {u.project, render::operation_event(o, o.location), o};
+  return {{events::kind::operation, u.project}, render::operation_event(o, o.location), o};
 }
 
 received_event as_received(const reports::audited_action& a) {
@@ -43,7 +53,14 @@ received_event as_received(const reports::audited_action& a) {
   e.source = a.source;
   e.context = a.context;
   e.who = {a.username, a.protocol, a.address};
-  return {a.project, render::event(e, a.location)};
+  return {{events::kind::lifecycle, a.project}, render::event(e, a.location)};
+}
+
+received_event as_received(const reports::logged_line& line) {
+  if (line.is_acl)
+    return {{events::kind::acl, {}}, render::acl_event(line.text, line.location, line.time_ms)};
+  return {{events::kind::logging, {}},
+          render::log_event(line.level, line.text, {}, line.location, line.time_ms)};
 }
 
 }  // namespace
@@ -64,15 +81,19 @@ void send_to_members(const node::node& server, const node::operation& o) {
                                    o.may_cancel,
                                    o.error};
   for (const auto& [kind, urls] : o.resources) update.resources.push_back({kind, urls});
-  server.tell_others(encode_member_event(update));
+  send_typed_event(server, update);
 }
 
 void send_to_members(const node::node& server, const event& e, const std::string& location) {
   if (!all_members_read_typed_events(server))
     return server.tell_others(codec::operation_event{render::event(e, location)});
-  server.tell_others(encode_member_event(
-      reports::audited_action{e.head.created_ms, e.action, e.project, e.source, e.context,
-                              e.who.username, e.who.protocol, e.who.address, location}));
+  send_typed_event(
+      server, reports::audited_action{e.head.created_ms, e.action, e.project, e.source, e.context,
+                                      e.who.username, e.who.protocol, e.who.address, location});
+}
+
+void send_to_members(const node::node& server, const reports::logged_line& line) {
+  if (const auto running = server.now()) (*running)->publish_event(encode_member_event(line));
 }
 
 result<received_event> decode_member_event(const codec::link_body& body) {
@@ -85,8 +106,9 @@ result<received_event> decode_member_event(const codec::link_body& body) {
   const auto document = json_object::parse(json, json.size());
   if (!document) return document.error();
   const auto project = document->text("project");
-  if (document->text("type") == "lifecycle") return received_event{project, json};
-  return received_event{project, json, operation_in(*document, project)};
+  if (document->text("type") == "lifecycle")
+    return received_event{{events::kind::lifecycle, project}, json};
+  return received_event{{events::kind::operation, project}, json, operation_in(*document, project)};
 }
 
 node::operation operation_in(const json_object& document, const std::string& project) {

@@ -34,4 +34,5 @@ struct AuditedAction {
   timeMs @0 :UInt64; action @1 :Text; project @2 :Text; source @3 :Text; context @4 :List(Records.Pair);
   username @5 :Text; protocol @6 :Text; address @7 :Text; location @8 :Text;
 }
-struct MemberEvent { union { operation @0 :OperationUpdate; action @1 :AuditedAction; } }
+struct LoggedLine { timeMs @0 :UInt64; level @1 :Text; text @2 :Text; location @3 :Text; isAcl @4 :Bool; }
+struct MemberEvent { union { operation @0 :OperationUpdate; action @1 :AuditedAction; line @2 :LoggedLine; } }

@@ -93,20 +93,60 @@ struct member_event {
   bool is_for_all = false;  ///< the receiver passes the event on to all who listen
 };
 #define FIELDS_member_event(F) F(event, Event), F(is_for_all, IsForAll)
+// The messages of the event hubs; messages.capnp describes their fields.
+struct event_position {
+  member_id origin;
+  std::uint64_t run = 0;
+  std::uint64_t sequence = 0;
+};
+#define FIELDS_event_position(F) F(origin, Origin), F(run, Run), F(sequence, Sequence)
+struct numbered_event {
+  member_id origin;
+  std::uint64_t run = 0;
+  std::uint64_t sequence = 0;
+  std::uint64_t age_us = 0;
+  blob event;
+};
+#define FIELDS_numbered_event(F) \
+  F(origin, Origin), F(run, Run), F(sequence, Sequence), F(age_us, AgeUs), F(event, Event)
+struct event_subscription {
+  std::uint64_t id = 0;
+  bool wants_all = false;
+  std::vector<event_position> positions{};
+};
+#define FIELDS_event_subscription(F) F(id, Id), F(wants_all, WantsAll), F(positions, Positions)
+struct event_batch {
+  std::uint64_t subscription = 0;
+  std::vector<numbered_event> events{};
+  std::vector<member_id> origins{};
+};
+#define FIELDS_event_batch(F) F(subscription, Subscription), F(events, Events), F(origins, Origins)
+struct event_receipt {
+  std::uint64_t subscription = 0;
+  std::uint64_t bytes = 0;
+};
+#define FIELDS_event_receipt(F) F(subscription, Subscription), F(bytes, Bytes)
 /// All that a session carries, in the order of messages.capnp. G has a group or struct of fields
 /// there, V one field; H is written by hand in the codec.
-#define ALL_LINK_BODIES(G, V, H)     \
-  G(hello, Hello)                    \
-  H(beat, Beat)                      \
-  H(raft::message, Raft)             \
-  G(submit, Submit)                  \
-  H(submit_refused, SubmitRefused)   \
-  V(operation_event, OperationEvent) \
-  V(hand_over, HandOver)             \
-  G(presence, Presence)              \
-  V(event_for_all, EventForAll)      \
-  G(member_event, MemberEvent)
+#define ALL_LINK_BODIES(G, V, H)           \
+  G(hello, Hello)                          \
+  H(beat, Beat)                            \
+  H(raft::message, Raft)                   \
+  G(submit, Submit)                        \
+  H(submit_refused, SubmitRefused)         \
+  V(operation_event, OperationEvent)       \
+  V(hand_over, HandOver)                   \
+  G(presence, Presence)                    \
+  V(event_for_all, EventForAll)            \
+  G(member_event, MemberEvent)             \
+  G(event_subscription, EventSubscription) \
+  G(event_batch, EventBatch)               \
+  G(event_receipt, EventReceipt)
 using link_body = variant_of<void ALL_LINK_BODIES(AS_TYPE, AS_TYPE, AS_TYPE)>;
+inline bool is_for_event_hub(const link_body& body) {
+  return std::holds_alternative<event_subscription>(body) ||
+         std::holds_alternative<event_batch>(body) || std::holds_alternative<event_receipt>(body);
+}
 struct link_message {
   std::uint64_t sequence = 0;
   std::uint64_t session = 0;
@@ -177,6 +217,16 @@ struct snapshot_manifest {
 blob encode(const snapshot_manifest& m);
 result<snapshot_manifest> decode_snapshot_manifest(std::string_view bytes);
 
+struct actor_report {
+  std::string name{};
+  std::uint64_t waited_us = 0;
+  string_map facts{};
+  std::vector<std::string> stuck{};
+  std::vector<std::string> stopped{};
+  bool operator==(const actor_report&) const = default;
+};
+#define FIELDS_actor_report(F) \
+  F(name, Name), F(waited_us, WaitedUs), F(facts, Facts), F(stuck, Stuck), F(stopped, Stopped)
 /// What a probe is told of a member.
 struct probe_report {
   std::string name;
@@ -188,11 +238,13 @@ struct probe_report {
   log_index applied;
   std::vector<std::string> members;  ///< those it has a session with, and itself
   std::uint64_t uptime_ms = 0;
+  std::vector<actor_report> actors{};  ///< empty from a member of an earlier release
   bool operator==(const probe_report&) const = default;
 };
-#define FIELDS_probe_report(F)                                                         \
-  F(name, Name), F(version, Version), F(role, Role), F(term, Term), F(leader, Leader), \
-      F(commit, Commit), F(applied, Applied), F(members, Members), F(uptime_ms, UptimeMs)
+#define FIELDS_probe_report(F)                                                             \
+  F(name, Name), F(version, Version), F(role, Role), F(term, Term), F(leader, Leader),     \
+      F(commit, Commit), F(applied, Applied), F(members, Members), F(uptime_ms, UptimeMs), \
+      F(actors, Actors)
 blob encode(const probe_report& p);
 result<probe_report> decode_probe_report(const blob& bytes);
 

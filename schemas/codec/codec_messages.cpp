@@ -174,6 +174,8 @@ struct fields<submit_refused> {
     in.get(s.why.detail, from.getText());
   }
 };
+MUSTER_FIELDS(event_position)
+MUSTER_FIELDS(numbered_event)
 #define BY_HAND(...)
 ALL_LINK_BODIES(MUSTER_FIELDS, MUSTER_FIELDS, BY_HAND)
 #undef BY_HAND
@@ -215,6 +217,7 @@ MUSTER_FIELDS(known_peer)
 MUSTER_FIELDS(join_accepted)
 MUSTER_FIELDS(snapshot_file)
 MUSTER_FIELDS(snapshot_manifest)
+MUSTER_FIELDS(actor_report)
 MUSTER_FIELDS(probe_report)
 
 }  // namespace detail

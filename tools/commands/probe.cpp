@@ -29,6 +29,49 @@ result<tls::pem_pair> probe_identity(const probe_options& with) {
   return tls::pem_pair{*certificate, *key};
 }
 
+std::string comma_list(const std::vector<std::string>& parts) {
+  std::string text;
+  for (const auto& part : parts) text += (text.empty() ? "" : ", ") + part;
+  return text;
+}
+
+/// Prints a line for each actor, and fails if an actor has not answered.
+status print_actors(const codec::probe_report& report) {
+  std::vector<std::string> silent;
+  for (const auto& actor : report.actors) {
+    const auto waited_ms = static_cast<double>(actor.waited_us) / 1000;
+    const auto which = [&](const std::vector<std::string>& parts) {
+      return parts == std::vector{actor.name} ? std::string() : " (" + comma_list(parts) + ")";
+    };
+    std::printf("actor      %s: ", actor.name.c_str());
+    if (!actor.stuck.empty())
+      std::printf("STUCK%s, no answer for %.1f s", which(actor.stuck).c_str(), waited_ms / 1000);
+    else if (!actor.stopped.empty())
+      std::printf("NOT RUNNING%s", which(actor.stopped).c_str());
+    else
+      std::printf("answered in %.2f ms", waited_ms);
+    for (const auto& [name, value] : actor.facts)
+      std::printf("; %s: %s", name.c_str(), value.c_str());
+    std::printf("\n");
+    if (!actor.stuck.empty() || !actor.stopped.empty()) silent.push_back(actor.name);
+  }
+  std::fflush(stdout);
+  if (silent.empty()) return ok();
+  return fail(errc::unavailable,
+              "These actors of member \"" + report.name +
+                  "\" do not answer: " + comma_list(silent) +
+                  ". Check the member's log and disks, and restart musterd if the "
+                  "next probe shows the same");
+}
+
+/// The kernel accepts connections for a daemon that does not run, so silence has several causes.
+failure explain_silence(failure why, const std::string& address) {
+  if (why.code == errc::timed_out)
+    why.detail += ". If the server at " + address +
+                  " is reachable, its HTTP front is stuck, or all of musterd is stopped";
+  return why;
+}
+
 status probe(const probe_options& with) {
   const auto deadline = clock::now() + std::chrono::milliseconds(2800);
   auto own = probe_identity(with);
@@ -38,15 +81,15 @@ status probe(const probe_options& with) {
   to.own = &*own;
   to.deadline = deadline;
   auto stream = tls::dial(to);
-  if (!stream) return stream.error();
+  if (!stream) return explain_silence(stream.error(), with.address);
   tls::http_request ask;
   ask.target = "/internal/probe";
-  if (auto up = tls::upgrade(**stream, ask, "muster-probe", deadline); !up) return up.error();
+  if (auto up = tls::upgrade(**stream, ask, "muster-probe", deadline); !up)
+    return explain_silence(up.error(), with.address);
   auto report = link::ask_probe(
       *stream, std::chrono::duration_cast<std::chrono::milliseconds>(deadline - clock::now()));
   if (!report) return report.error();
-  std::string members;
-  for (const auto& m : report->members) members += (members.empty() ? "" : ", ") + m;
+  const auto members = comma_list(report->members);
   std::printf(
       "name       %s\nversion    %s\nrole       %s\nterm       %llu\nleader     %s\ncommit     "
       "%llu\n"
@@ -57,14 +100,15 @@ status probe(const probe_options& with) {
       static_cast<unsigned long long>(report->commit.value),
       static_cast<unsigned long long>(report->applied.value), members.c_str(),
       static_cast<double>(report->uptime_ms) / 1000);
-  return ok();
+  return print_actors(*report);
 }
 
 }  // namespace
 
 void add_probe(CLI::App& app, ended& how) {
   const auto with = std::make_shared<probe_options>();
-  auto* to = app.add_subcommand("probe", "Ask a member directly for its role and log position");
+  auto* to = app.add_subcommand(
+      "probe", "Ask a member directly for its role, its log position and its actors");
   to->add_option("ADDRESS", with->address, "Address of the member")
       ->type_name("HOST:PORT")
       ->required();

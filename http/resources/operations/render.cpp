@@ -130,15 +130,15 @@ std::string event(const muster::event& e, const std::string& location) {
 }
 
 std::string log_event(const std::string& level, const std::string& text, const string_map& context,
-                      const std::string& location) {
+                      const std::string& location, std::uint64_t time_ms) {
   json_writer w;
-  w.begin_object().field("type", "logging").field("timestamp", node::rfc3339(wall_ms()));
+  w.begin_object().field("type", "logging").field("timestamp", node::rfc3339(time_ms));
   w.key("metadata").begin_object().field("message", text).field("level", level);
   w.field("context", context).end_object().field("location", location);
   return w.end_object().take();
 }
 
-std::string acl_event(const std::string& text, const std::string& location) {
+std::string acl_event(const std::string& text, const std::string& location, std::uint64_t time_ms) {
   // Open vSwitch writes "ovs|[APPLICATION|]SEQUENCE|MODULE|LEVEL|MESSAGE".
   std::vector<std::string> fields;
   auto message = text;
@@ -155,7 +155,7 @@ std::string acl_event(const std::string& text, const std::string& location) {
       value_in({{"DBG", "debug"}, {"WARN", "warning"}, {"ERR", "error"}, {"EMER", "error"}},
                fields.empty() ? "" : fields.back());
   json_writer w;
-  w.begin_object().field("type", "network-acl").field("timestamp", node::rfc3339(wall_ms()));
+  w.begin_object().field("type", "network-acl").field("timestamp", node::rfc3339(time_ms));
   w.key("metadata")
       .begin_object()
       .field("message", message)

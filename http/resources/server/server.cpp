@@ -1,8 +1,10 @@
+#include "actors/events/exchange/event_routes.hpp"
 #include "actors/host/hardware.hpp"
 #include "actors/host/limits/host_features.hpp"
 #include "actors/host/net_interfaces.hpp"
 #include "actors/host/personalities.hpp"
 #include "actors/node/node.hpp"
+#include "actors/node/runtime.hpp"
 #include "actors/oidc/tokens.hpp"
 #include "actors/pools/pool_driver.hpp"
 #include "actors/pools/volumes/server_folders.hpp"
@@ -71,18 +73,13 @@ std::string writable(const string_map& config) {
   return w.end_object().take();
 }
 
-/// As Incus calls it, from the members with the role event-hub that are online.
-std::string event_mode(api& a, const state_view& s) {
-  const auto online = a.online();
-  std::size_t hubs = 0;
-  bool is_one = false;
-  for (const auto& m : s.all<member>()) {
-    const bool is_hub = online.contains(m.id()) &&
-                        std::find(m.roles.begin(), m.roles.end(), "event-hub") != m.roles.end();
-    hubs += is_hub ? 1 : 0;
-    is_one = is_one || (is_hub && m.id() == a.server().self());
-  }
-  return hubs < 2 ? "full-mesh" : is_one ? "hub-server" : "hub-client";
+/// As Incus calls it.
+std::string event_mode(api& a) {
+  const auto running = a.server().now();
+  const auto self = a.server().self();
+  const auto hub =
+      running ? events::event_hub_for(self, *(*running)->facts(), a.online()) : member_id{};
+  return !hub ? "full-mesh" : hub == self ? "hub-server" : "hub-client";
 }
 
 void write_used_drivers(json_writer& w, const state_view& s) {
@@ -127,7 +124,7 @@ void write_environment(json_writer& w, api& a, const request& r, const state_vie
   const auto asked = api::project_asked(r);
   w.field("project", api::caller_of(r).sees(asked) ? asked : std::string(default_project))
       .field("server", "incus");
-  w.field("server_clustered", c && c->enabled).field("server_event_mode", event_mode(a, s));
+  w.field("server_clustered", c && c->enabled).field("server_event_mode", event_mode(a));
   w.field("server_name", n.name()).field("server_pid", static_cast<std::int64_t>(::getpid()));
   w.field("server_version", node::version);
   write_used_drivers(w, s);

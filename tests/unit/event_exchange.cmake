@@ -1,0 +1,1 @@
+muster_test(event_exchange_test SOURCES ${CMAKE_CURRENT_LIST_DIR}/event_exchange_test.cpp LINKS muster_events_core muster_codec)

@@ -3,6 +3,7 @@ import datetime
 import json
 import os
 import socket
+import struct
 import subprocess
 import unittest
 import urllib.parse
@@ -89,6 +90,21 @@ class DeviceExtensions(HostsTest):
         self.assertEqual([entry[key] for key in ("src", "dst", "dst_port", "action")], [client.address, server.address, "80", "allow"])
         self.api.done("PUT", addresses, {"addresses": ["10.7.0.22-10.7.0.30"]})
         self.eventually(lambda: client.reaches(server.address, 80), None)
+
+    def test_acl_log_begins_when_another_reader_has_released_the_nflog_group(self):
+        netfilter, configure, request, group, bind = 12, 0x401, 1, 28021, struct.pack("HHB3x", 5, 1, 1)
+        with self.n1.open_socket(socket.AF_NETLINK, socket.SOCK_RAW, netfilter) as other:
+            def holds_group():
+                """The member may still read the group for the ACL of an earlier test."""
+                other.send(struct.pack("IHHII", 28, configure, request, 0, 0) + struct.pack(">BBH", 0, 0, group) + bind)
+                port = str(other.getsockname()[0])
+                return [str(group), port] in [line.split()[:2] for line in self.n1.run("cat", "/proc/net/netfilter/nfnetlink_log").splitlines()]
+            wait_for(holds_group)
+            self.create("/1.0/network-acls", {"name": "all", "ingress": [{"action": "allow", "state": "logged"}]})
+            self.bridge({"security.acls": "all"})
+            server = self.launch("a", self.n1, "br0", ports=[80])
+            wait_for(lambda: "Failed to read the packets that ACLs log on the host" in self.n1.log_text())
+        wait_for(lambda: self.n1.reaches(server.address, 80) and self.api.get("/1.0/network-acls/all/log").body)
 
     def test_overlay_announces_its_dhcp_options(self):
         self.overlay({"ipv4.dhcp.expiry": "2h", "ipv4.dhcp.routes": "192.0.2.0/24,10.7.0.9", "dns.nameservers": "10.7.0.53"})

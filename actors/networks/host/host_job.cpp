@@ -56,7 +56,9 @@ public:
     if (::geteuid() == 0) {
       is_reported = reconcile_host(*me, request, networks, found);
       reconcile_instances(*me, request, found);
-      log_.listen_in(logging_namespaces(*me, networks));
+      const auto listening = log_.listen_in(logging_namespaces(*me, networks));
+      const auto error = listening ? std::string() : listening.error().detail;
+      if (error != std::exchange(reported_listen_error_, error) && !listening) access_.log(error);
       if (request.is_periodic && request.is_confirmed) reconcile_logs();
     }
     is_reported =
@@ -71,7 +73,7 @@ private:
   }
 
   job_result tear_down() {
-    log_.listen_in({});
+    (void)log_.listen_in({}).ok();  // it only closes sockets
     auto done = overlays_.remove();
     if (done) done = encryption_.close([] { return false; });
     if (!done) access_.log("Failed to release the networks of the cluster: " + done.error().detail);
@@ -194,6 +196,7 @@ private:
   instance_rules instance_rules_;
   acl_log log_;
   std::set<std::string> reported_log_errors_;
+  std::string reported_listen_error_;
   server_warnings server_warnings_;
   tunnel_watch tunnels_;
   warning_reporter warnings_;

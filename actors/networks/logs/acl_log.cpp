@@ -8,9 +8,9 @@
 #include <algorithm>
 #include <arpa/inet.h>
 #include <array>
+#include <cerrno>
 #include <cstring>
 #include <ctime>
-#include <deque>
 #include <fcntl.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_log.h>
@@ -30,9 +30,10 @@ namespace {
 /// Bytes copied from each logged packet: enough for the headers.
 constexpr std::uint32_t packet_bytes = 96;
 
-/// Sends an nflog configuration message with one attribute to the kernel.
+/// Sends an nflog configuration message with one attribute to the kernel. Returns the kernel's
+/// error number, or 0.
 template <class Value>
-bool send_log_config(int to, std::uint16_t attribute, const Value& value) {
+int send_log_config(int to, std::uint16_t attribute, const Value& value) {
   struct {
     nlmsghdr head;
     nfgenmsg about;
@@ -46,40 +47,50 @@ bool send_log_config(int to, std::uint16_t attribute, const Value& value) {
   m.head.nlmsg_len =
       static_cast<std::uint32_t>(NLMSG_LENGTH(sizeof m.about) + NLA_ALIGN(a.nla_len));
   m.head.nlmsg_type = NFNL_SUBSYS_ULOG << 8 | NFULNL_MSG_CONFIG;
-  m.head.nlmsg_flags = NLM_F_REQUEST;
+  m.head.nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK;
   m.about.res_id = htons(nft::log_group);
-  return ::send(to, &m, m.head.nlmsg_len, 0) >= 0;
+  if (::send(to, &m, m.head.nlmsg_len, 0) < 0) return errno;
+  // The kernel has queued its answer when `send` returns. Logged packets may precede the answer.
+  struct {
+    nlmsghdr head;
+    nlmsgerr result;
+  } answer{};
+  while (::recv(to, &answer, sizeof answer, 0) >= 0)
+    if (answer.head.nlmsg_type == NLMSG_ERROR) return -answer.result.error;
+  return errno;
 }
 
+using log_socket = std::shared_ptr<const storage::descriptor>;
+
 /// Opens the log socket in the calling thread's network namespace. Any thread can then use it.
-int open_log_socket() {
-  const int s = ::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_NETFILTER);
+result<log_socket> open_log_socket() {
+  log_socket s = std::make_shared<storage::descriptor>(
+      ::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_NETFILTER));
   const nfulnl_msg_config_cmd bind{NFULNL_CFG_CMD_BIND};
   nfulnl_msg_config_mode mode{};
   mode.copy_mode = NFULNL_COPY_PACKET;
   mode.copy_range = htonl(packet_bytes);
-  if (s >= 0 && send_log_config(s, NFULA_CFG_CMD, bind) &&
-      send_log_config(s, NFULA_CFG_MODE, mode) && send_log_config(s, NFULA_CFG_QTHRESH, htonl(1)))
-    return s;
-  if (s >= 0) ::close(s);
-  return -1;
+  int error = s->fd < 0 ? errno : send_log_config(s->fd, NFULA_CFG_CMD, bind);
+  if (error == 0) error = send_log_config(s->fd, NFULA_CFG_MODE, mode);
+  if (error == 0) error = send_log_config(s->fd, NFULA_CFG_QTHRESH, htonl(1));
+  if (error == 0) return s;
+  return fail(errc::unavailable, std::string(std::strerror(error)) +
+                                     "; check that no other program reads the nflog group " +
+                                     std::to_string(nft::log_group));
 }
 
 /// Opens the log socket in a router's namespace, from a temporary thread.
-int open_log_socket_in(const std::string& router) {
-  int s = -1;
+result<log_socket> open_log_socket_in(const std::string& router) {
+  result<log_socket> s = log_socket{};
   std::thread([&] {
     const storage::descriptor there(::open(router.c_str(), O_RDONLY | O_CLOEXEC));
-    if (there.fd >= 0 && ::setns(there.fd, CLONE_NEWNET) == 0) s = open_log_socket();
+    if (there.fd >= 0 && ::setns(there.fd, CLONE_NEWNET) == 0)
+      s = open_log_socket();
+    else
+      s = fail(errc::unavailable, std::strerror(errno));
   }).join();
   return s;
 }
-
-struct log_listener {
-  project_id home;
-  storage::descriptor from;
-  log_listener(project_id h, int opened) : home(h), from(opened) {}
-};
 
 std::string time_now() {
   const auto now = std::time(nullptr);
@@ -135,26 +146,41 @@ void acl_log::stop() {
   if (reader_.joinable()) reader_.join();
 }
 
-void acl_log::listen_in(const std::map<log_namespace, std::uint64_t>& places) {
-  if (places == places_) return;
+status acl_log::listen_in(const std::map<log_namespace, std::uint64_t>& places) {
+  status done = ok();
+  decltype(sockets_) wanted;
+  for (const auto& place : places) {
+    const auto& router = place.first.router;
+    if (const auto open = sockets_.find(place); open != sockets_.end())
+      wanted.insert(*open);
+    else if (auto s = router.empty() ? open_log_socket() : open_log_socket_in(router))
+      wanted[place] = *std::move(s);
+    else
+      done = fail(errc::unavailable, "Failed to read the packets that ACLs log " +
+                                         (router.empty() ? "on the host" : "in " + router) + ": " +
+                                         s.error().detail);
+  }
+  if (wanted == sockets_) return done;
   stop();
-  places_ = places;
-  auto sockets = std::make_shared<std::deque<log_listener>>();
-  for (const auto& [place, inode] : places)
-    if (const int s = place.router.empty() ? open_log_socket() : open_log_socket_in(place.router);
-        s >= 0)
-      sockets->emplace_back(place.home, s);
+  sockets_.clear();
+  if (wanted.empty()) return done;
   int ends[2];
-  if (sockets->empty() || ::pipe2(ends, O_CLOEXEC) != 0) return;
+  if (::pipe2(ends, O_CLOEXEC) != 0)
+    return fail(errc::unavailable,
+                std::string("Failed to read the packets that ACLs log: ") + std::strerror(errno));
+  sockets_ = std::move(wanted);
   stop_pipe_ = ends[1];
-  reader_ = std::thread([sockets, data_dir = data_dir_, until = ends[0]] {
+  reader_ = std::thread([sockets = sockets_, data_dir = data_dir_, until = ends[0]] {
     const storage::descriptor closed(until);
     std::vector<pollfd> all{{until, POLLIN, 0}};
-    for (const auto& one : *sockets) all.push_back({one.from.fd, POLLIN, 0});
-    while (::poll(all.data(), all.size(), -1) >= 0 && all[0].revents == 0)
-      for (std::size_t i = 1; i < all.size(); ++i)
-        if (all[i].revents != 0) read_log_messages(data_dir, (*sockets)[i - 1].home, all[i].fd);
+    for (const auto& [place, s] : sockets) all.push_back({s->fd, POLLIN, 0});
+    while ((::poll(all.data(), all.size(), -1) >= 0 || errno == EINTR) && all[0].revents == 0) {
+      auto polled = all.begin();
+      for (const auto& [place, s] : sockets)
+        if ((++polled)->revents != 0) read_log_messages(data_dir, place.first.home, s->fd);
+    }
   });
+  return done;
 }
 
 }  // namespace muster::networks

@@ -1,7 +1,10 @@
 #pragma once
+#include "schemas/basic/result.hpp"
 #include "schemas/basic/strong.hpp"
+#include "storage/disk/descriptor.hpp"
 
 #include <map>
+#include <memory>
 #include <string>
 #include <thread>
 
@@ -22,15 +25,18 @@ public:
   acl_log(const acl_log&) = delete;
   acl_log& operator=(const acl_log&) = delete;
   ~acl_log();
-  /// Replaces the set of namespaces whose logged packets are read.
-  void listen_in(const std::map<log_namespace, std::uint64_t>& places);
+  /// Replaces the set of namespaces whose logged packets are read. Each has its inode. If a
+  /// namespace cannot be read, the others are read, and the next call tries that namespace again.
+  status listen_in(const std::map<log_namespace, std::uint64_t>& places);
 
 private:
   void stop();
 
   std::string data_dir_;
-  /// The namespaces that are being read, each with its inode.
-  std::map<log_namespace, std::uint64_t> places_;
+  /// By namespace and its inode. A socket stays open while its namespace is wanted: the kernel
+  /// refuses a new socket as long as a forked child holds a copy of the old one.
+  std::map<std::pair<log_namespace, std::uint64_t>, std::shared_ptr<const storage::descriptor>>
+      sockets_;
   int stop_pipe_ = -1;  ///< write end of a pipe; closing it stops the reader thread
   std::thread reader_;
 };

@@ -2,6 +2,7 @@
 
 The build needs root, buildah and the host's apt sources, but neither an engine nor a registry."""
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -71,12 +72,23 @@ class ContainerImage(unittest.TestCase):
             incus cluster list --format csv"""
         self.assertRegex(self.store.run("sh", "-ec", script), "^n1,.*ONLINE")
 
-    def test_compose_demo_survives_the_loss_of_its_leader(self):
+    def load_into_engine(self):
         if not has_engine():
             self.skipTest("no Docker engine is available")
         archive = self.store.directory / "muster.tar"
-        self.store.buildah("push", IMAGE, f"docker-archive:{archive}:{IMAGE}")
+        if not archive.exists():
+            self.store.buildah("push", IMAGE, f"docker-archive:{archive}:{IMAGE}")
         output("docker", "load", "--input", archive)
+
+    def test_compose_example_of_the_readme_lists_five_members(self):
+        self.load_into_engine()
+        # buildah has taken the place of the example's first line.
+        example = re.search(r"docker build -t muster -f deploy/Dockerfile \.\n(.*?)```", Path(ROOT, "README.md").read_text(), re.S)[1]
+        shown = output("env", f"--chdir={ROOT}", f"COMPOSE_PROJECT_NAME=muster-readme-{os.getpid()}", "bash", "-ec", example)
+        self.assertEqual(shown.count("ONLINE"), 5, shown)
+
+    def test_compose_demo_survives_the_loss_of_its_leader(self):
+        self.load_into_engine()
         # The demo deletes its volumes at the end, so it must not share a project with a demo that somebody keeps.
         shown = output("env", f"COMPOSE_PROJECT_NAME=muster-test-{os.getpid()}", os.path.join(ROOT, "deploy/demo.sh"))
         self.assertIn("150 writes, none failed", shown)

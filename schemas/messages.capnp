@@ -94,7 +94,7 @@ struct NumberedEvent {
   run @1 :UInt64;
   sequence @2 :UInt64;
   ageUs @3 :UInt64;           # at sending
-  event @4 :Data;             # a MemberEvent of calls/reports.capnp
+  event @4 :Data;             # a MemberEvent of calls/reports.capnp; empty: only the origin's position
 }
 
 # Any message of a session after the Hello. Messages arrive in order, and at most once.

@@ -16,13 +16,13 @@ constexpr int polls_between_listings = 5;
 constexpr std::size_t tracked_operations_max = 10'000;
 constexpr std::size_t ended_operations_max = 1'000;
 
-void publish_loss(const remote_operations_settings& with, node::operation o) {
+void publish_loss(const remote_operations_settings& with, node::operation o, const char* why) {
   o.now = node::op_status::failure;
   o.resources.clear();
   o.metadata_json = "null";
   o.may_cancel = false;
-  o.error = "Cluster member \"" + o.location +
-            "\" ran the operation and is offline: the operation may have taken effect; "
+  o.error = "Cluster member \"" + o.location + "\" ran the operation and " + why +
+            ": the operation may have taken effect; "
             "check the result before you retry";
   with.publish(o.project, with.render_event(o));
 }
@@ -32,7 +32,7 @@ bool publish_end(const remote_operations_settings& with, const node::operation& 
                  const reports::running_operations& listed) {
   const auto now = std::ranges::find(listed.all, o.uuid, &reports::running_operation::uuid);
   if (now == listed.all.end()) {
-    publish_loss(with, o);
+    publish_loss(with, o, "no longer knows it, for example after a restart");
     return true;
   }
   const auto code = units::number(json_at(now->json, "status_code").value_or("")).value_or(0);
@@ -94,7 +94,7 @@ remote_operations_handle::behavior_type remote_operations_actor(
               if (++one.polls >= polls_between_listings && one.offline_polls == 0)
                 quiet.push_back(at->first);
               const bool is_lost = one.offline_polls > offline_polls_max;
-              if (is_lost) publish_loss(with, one.operation);
+              if (is_lost) publish_loss(with, one.operation, "is offline");
               at = is_lost ? state->running.erase(at) : std::next(at);
             }
             if (++state->polls % polls_between_listings == 0 && !quiet.empty() &&

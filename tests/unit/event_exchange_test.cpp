@@ -106,7 +106,8 @@ private:
     auto output = cores_.at(id).take_output(now);
     for (auto& [to, body] : output.messages) {
       if (const auto* batch = std::get_if<codec::event_batch>(&body))
-        events_sent[{id, to.value}] += batch->events.size();
+        for (const auto& one : batch->events)
+          events_sent[{id, to.value}] += one.event.size_bytes() == 0 ? 0 : 1;
       in_transit_.at({id, to.value}).push_back(codec::encode({.body = std::move(body)}));
     }
     for (const auto& event : output.events) {
@@ -196,6 +197,42 @@ BOOST_AUTO_TEST_CASE(large_events_fill_neither_the_session_nor_the_place_of_smal
   BOOST_TEST(std::ranges::count_if(numbers, [](std::uint64_t n) { return n % 2 == 0; }) == 30);
   BOOST_TEST(cluster.reported_lost > 0U);
   BOOST_TEST(cluster.reported_lost + numbers.size() == 60U);
+}
+
+BOOST_AUTO_TEST_CASE(a_flood_of_one_member_displaces_no_event_of_another_size) {
+  exchanging_members cluster(4, {3, 4});
+  cluster.disconnect(1, 2);
+  const auto flood = [&] {
+    for (int i = 0; i < 700; ++i) {
+      cluster.publish(3, 14'000);
+      cluster.settle();
+    }
+  };
+  flood();
+  for (const std::size_t bytes : {20'000, 1 << 20, 5 << 20}) {
+    cluster.publish(1, bytes);
+    cluster.settle();
+  }
+  cluster.lose(2);
+  cluster.publish(1);
+  flood();
+  cluster.connect(2, 4);
+  cluster.settle();
+  BOOST_TEST(cluster.has_each_once(2, 1));
+}
+
+BOOST_AUTO_TEST_CASE(the_loss_of_the_only_events_of_a_member_is_reported) {
+  for (const auto& hubs : {std::set<std::uint64_t>{}, {3, 4}}) {
+    exchanging_members cluster(4, hubs);
+    cluster.lose(2);
+    cluster.publish(1);
+    cluster.publish(1);
+    cluster.settle();
+    cluster.now += 61s;
+    cluster.connect(2, hubs.empty() ? 1 : 3);
+    cluster.settle();
+    BOOST_TEST(cluster.reported_lost == 2U);
+  }
 }
 
 BOOST_AUTO_TEST_CASE(events_that_expired_during_a_partition_are_reported_as_lost) {

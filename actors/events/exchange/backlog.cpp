@@ -1,32 +1,40 @@
 #include "actors/events/exchange/backlog.hpp"
 
+#include <algorithm>
+
 namespace muster::events {
 
-void backlog::append(entry added) {
+void backlog::append(entry added, std::uint64_t first_unsent) {
+  auto& similar = classes_[class_of(added.event)];
+  similar.indexes.push_back(end_index());
+  similar.bytes += size_of(added.event);
   bytes_ += size_of(added.event);
-  if (added.event.size_bytes() > large_event_bytes) large_.push_back(end_index());
   entries_.push_back(std::move(added));
-  while (bytes_ > bytes_max) {
-    if (large_.empty()) {
-      drop_oldest();
-      continue;
-    }
-    auto& event = entries_[large_.front() - first_index_].event;
-    bytes_ -= event.size_bytes();
-    event = {};
-    large_.pop_front();
-  }
+  const auto dispensability = [&](const auto& one) {
+    return std::pair(one.second.indexes.front() < first_unsent, one.second.bytes);
+  };
+  while (bytes_ > bytes_max)
+    drop_oldest_of(std::ranges::max_element(classes_, {}, dispensability)->first);
 }
 
 void backlog::expire(time_point now) {
-  while (!entries_.empty() && now - entries_.front().created > age_max) drop_oldest();
+  while (!entries_.empty() && now - entries_.front().created > age_max)
+    drop_oldest_of(class_of(entries_.front().event));
 }
 
-void backlog::drop_oldest() {
-  if (!large_.empty() && large_.front() == first_index_) large_.pop_front();
-  bytes_ -= size_of(entries_.front().event);
-  entries_.pop_front();
-  ++first_index_;
+/// The entry stays without its event until it is the oldest, so that the indexes stay contiguous.
+void backlog::drop_oldest_of(std::size_t which) {
+  auto& similar = classes_.at(which);
+  auto& event = entries_[similar.indexes.front() - first_index_].event;
+  similar.bytes -= size_of(event);
+  bytes_ -= event.size_bytes();
+  event = {};
+  similar.indexes.pop_front();
+  if (similar.indexes.empty()) classes_.erase(which);
+  for (; !entries_.empty() && entries_.front().event.size_bytes() == 0; ++first_index_) {
+    bytes_ -= size_of(entries_.front().event);
+    entries_.pop_front();
+  }
 }
 
 }  // namespace muster::events

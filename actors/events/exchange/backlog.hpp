@@ -1,8 +1,10 @@
 #pragma once
 #include "schemas/codec/codec.hpp"
 
+#include <bit>
 #include <chrono>
 #include <deque>
+#include <map>
 
 namespace muster::events {
 
@@ -16,8 +18,6 @@ public:
   /// Longer than a member needs to give up two silent hubs, one after the other.
   static constexpr std::chrono::seconds age_max{60};
   static constexpr std::size_t bytes_max = 8u << 20;
-  /// Events above this size are dropped first, so that they cannot displace ordinary events.
-  static constexpr std::size_t large_event_bytes = 16u << 10;
 
   struct entry {
     codec::event_position position;
@@ -28,7 +28,10 @@ public:
   /// Returns what an event counts against the limits of memory and of a subscriber's window.
   static std::size_t size_of(const blob& event) { return event.size_bytes() + 128; }
 
-  void append(entry added);
+  /// Makes room by dropping the oldest events of the size that takes the most memory, so that a
+  /// flood of one kind of event displaces no other kind.
+  /// @param first_unsent events from this index on are dropped only if no earlier event is left
+  void append(entry added, std::uint64_t first_unsent);
   void expire(time_point now);
   /// Entries have ascending indexes from `first_index` to just before `end_index`.
   [[nodiscard]] std::uint64_t first_index() const { return first_index_; }
@@ -38,10 +41,16 @@ public:
   }
 
 private:
-  void drop_oldest();
+  /// The events whose sizes have the same number of binary digits.
+  struct size_class {
+    std::deque<std::uint64_t> indexes;
+    std::size_t bytes = 0;
+  };
+  static std::size_t class_of(const blob& event) { return std::bit_width(size_of(event)); }
+  void drop_oldest_of(std::size_t which);
 
   std::deque<entry> entries_;
-  std::deque<std::uint64_t> large_;  ///< the indexes of the large events
+  std::map<std::size_t, size_class> classes_;  ///< none is empty
   std::uint64_t first_index_ = 0;
   std::size_t bytes_ = 0;
 };

@@ -16,7 +16,14 @@ constexpr std::chrono::hours stream_remembered_for{1};
 
 void exchange_core::publish(blob event, time_point now) {
   ++last_own_.sequence;
-  backlog_.append({last_own_, now, std::move(event)});
+  keep({last_own_, now, std::move(event)});
+}
+
+void exchange_core::keep(backlog::entry added) {
+  auto first_unsent = backlog_.end_index();
+  for (const auto& [id, reader] : subscribers_)
+    first_unsent = std::min(first_unsent, reader.next_index);
+  backlog_.append(std::move(added), first_unsent);
 }
 
 void exchange_core::receive(member_id from, const codec::link_body& body, time_point now) {
@@ -47,7 +54,8 @@ void exchange_core::on_batch(member_id from, const codec::event_batch& batch, ti
   auto& sender = at->second;
   if (!batch.origins.empty()) sender.origins = batch.origins;
   for (const auto& received : batch.events) {
-    sender.unconfirmed_bytes += backlog::size_of(received.event);
+    if (received.event.size_bytes() != 0)
+      sender.unconfirmed_bytes += backlog::size_of(received.event);
     accept(received, now);
   }
   if (sender.unconfirmed_bytes >= receipt_after_bytes)
@@ -57,6 +65,12 @@ void exchange_core::on_batch(member_id from, const codec::event_batch& batch, ti
 
 void exchange_core::accept(const codec::numbered_event& received, time_point now) {
   auto& known = streams_[{received.origin, received.run}];
+  if (received.event.size_bytes() == 0) {  // see `send_positions`
+    if (known.is_followed && received.sequence > known.last_sequence)
+      output_.losses.push_back({received.origin, received.sequence - known.last_sequence});
+    known = {std::max(known.last_sequence, received.sequence), now, true};
+    return;
+  }
   if (received.sequence <= known.last_sequence) return;
   const auto created = now - std::chrono::microseconds(received.age_us);
   const bool is_awaited = listens_since_ && created >= *listens_since_;
@@ -66,7 +80,7 @@ void exchange_core::accept(const codec::numbered_event& received, time_point now
   // Without the copy, the event would keep its whole batch in memory.
   auto event = blob::copy_of(received.event.bytes());
   if (known.is_followed) output_.events.push_back(event);
-  backlog_.append({{received.origin, received.run, received.sequence}, created, std::move(event)});
+  keep({{received.origin, received.run, received.sequence}, created, std::move(event)});
 }
 
 void exchange_core::listen(time_point since) {
@@ -87,7 +101,12 @@ void exchange_core::set_routes(event_routes routes, time_point now) {
   std::erase_if(sources_, has_no_session);
   std::erase_if(subscribers_, has_no_session);
   std::erase_if(streams_, [&](const auto& one) {
-    return now - one.second.last_received > stream_remembered_for;
+    const auto origin = one.first.first;
+    const auto is_later_run = [&](const auto& other) {
+      return other.first.first == origin && other.second.last_received > one.second.last_received;
+    };
+    return now - one.second.last_received > stream_remembered_for &&
+           (!routes_.sessions.contains(origin) || std::ranges::any_of(streams_, is_later_run));
   });
   backlog_.expire(now);
 }
@@ -169,6 +188,28 @@ void exchange_core::send_due_events(member_id to, subscriber& reader, time_point
   }
 }
 
+/// Tells a subscriber that has caught up the last event of each origin, as an event without
+/// content. The subscriber can then count the events that it misses later, even if it has never got
+/// any.
+void exchange_core::send_positions(member_id to, subscriber& reader) {
+  const auto is_passed_on = [&](const auto& one) {
+    return reader.wants_all && one.second.is_followed && one.first.first != to;
+  };
+  const auto count =
+      1 + (reader.wants_all
+               ? static_cast<std::size_t>(std::ranges::count_if(streams_, is_passed_on))
+               : 0);
+  if (reader.next_index != backlog_.end_index() ||
+      std::exchange(reader.told_positions, count) == count)
+    return;
+  codec::event_batch batch{reader.subscription};
+  batch.events.push_back({last_own_.origin, last_own_.run, last_own_.sequence, 0, {}});
+  for (const auto& one : streams_)
+    if (is_passed_on(one))
+      batch.events.push_back({one.first.first, one.first.second, one.second.last_sequence, 0, {}});
+  output_.messages.emplace_back(to, std::move(batch));
+}
+
 exchange_output exchange_core::take_output(time_point now) {
   update_listening(now);
   update_sources();
@@ -179,6 +220,7 @@ exchange_output exchange_core::take_output(time_point now) {
       output_.messages.emplace_back(id, codec::event_batch{reader.subscription, {}, origins});
     }
     send_due_events(id, reader, now);
+    send_positions(id, reader);
   }
   return std::exchange(output_, {});
 }

@@ -53,7 +53,7 @@ private:
   struct stream {
     std::uint64_t last_sequence = 0;
     time_point last_received;
-    bool is_followed = false;  ///< this member has listened without a break since then
+    bool is_followed = false;  ///< the listeners here expect every later event
   };
   struct source {
     std::uint64_t subscription = 0;
@@ -69,17 +69,20 @@ private:
     std::uint64_t next_index = 0;                    ///< in the backlog
     std::size_t unconfirmed_bytes = 0;
     std::vector<member_id> told_origins{};
+    std::size_t told_positions = 0;  ///< how many the last `send_positions` had
   };
 
   void on_subscription(member_id from, const codec::event_subscription& message);
   void on_batch(member_id from, const codec::event_batch& batch, time_point now);
   void accept(const codec::numbered_event& received, time_point now);
+  void keep(backlog::entry added);
   void update_listening(time_point now);
   /// Returns the members to subscribe to, and for each whether it is to send the events of all.
   [[nodiscard]] std::map<member_id, bool> wanted_sources() const;
   void update_sources();
   [[nodiscard]] std::vector<member_id> direct_origins() const;
   void send_due_events(member_id to, subscriber& reader, time_point now);
+  void send_positions(member_id to, subscriber& reader);
 
   codec::event_position last_own_;
   event_routes routes_{.is_on_demand = true};

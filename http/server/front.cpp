@@ -268,7 +268,7 @@ std::optional<response> front_state::recognize(const connection_ptr& c, const re
 }
 
 void front_state::close_connections_of(const std::string& fingerprint) {
-  take_delivered();  // handshakes and upgrades that have just been completed
+  if (!workers_stop_since_) take_delivered();  // handshakes and upgrades that have just ended
   for (const auto& [fd, c] : connections_)
     if (c->is_shaken && (c->peer.fingerprint == fingerprint || c->acts_for == fingerprint)) {
       c->is_cut = true;
@@ -311,22 +311,34 @@ bool front_state::is_drained() const {
   return stopping_ && (asked_ == 0 || stop_by_ < clock::now());
 }
 
-void front_state::finish_stop() {
-  std::vector<connection_ptr> all;
-  for (const auto& [fd, c] : connections_) all.push_back(c);
-  for (const auto& c : all)
-    if (!c->is_busy) drop(c);
-  shakers_.stop(clock::now() + bounds::stop_time_max);
-  bool have_workers_ended = pool_.stop(clock::now() + bounds::stop_time_max);
-  if (!have_workers_ended) {
-    for (const auto& c : all) c->stream->shutdown();  // who waits for their bytes
-    have_workers_ended = pool_.stop(clock::now() + bounds::stop_time_max / 2);
+bool front_state::continue_stop() {
+  const auto now = clock::now();
+  if (!workers_stop_since_) {
+    workers_stop_since_ = now;
+    for (const auto& c : all_connections())
+      if (!c->is_busy) drop(c);
   }
-  delivered_.close();
+  const auto waited = now - *workers_stop_since_;
+  if (waited > bounds::stop_time_max)
+    for (const auto& c : all_connections()) c->stream->shutdown();  // who waits for their bytes
+  const auto step_end = now + std::chrono::milliseconds(10);
+  const bool have_shakers_ended = shakers_.stop(step_end);
+  const bool have_all_ended = pool_.stop(step_end) && have_shakers_ended;
   for (const auto& d : delivered_.take())
     if (std::holds_alternative<stream_taken>(d.what)) forget(d.to);
-  if (!have_workers_ended) return;  // they still own their connections
-  for (const auto& c : all) drop(c);
+  if (!have_all_ended && waited < std::chrono::milliseconds(bounds::stop_time_max) * 3 / 2)
+    return true;
+  delivered_.close();
+  if (have_all_ended)  // else the workers still own their connections
+    for (const auto& c : all_connections()) drop(c);
+  return false;
+}
+
+std::vector<connection_ptr> front_state::all_connections() const {
+  std::vector<connection_ptr> all;
+  all.reserve(connections_.size());
+  for (const auto& [fd, c] : connections_) all.push_back(c);
+  return all;
 }
 
 }  // namespace muster::http

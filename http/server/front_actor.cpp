@@ -61,13 +61,14 @@ protected:
 
 private:
   void serve() {
-    while (!state_->is_drained()) {
-      // Each turn serves the sockets once, so that a flood of messages cannot starve the clients.
-      state_->turn();
-      if (has_mail_.exchange(false)) return send(this, serve_sockets{});
-    }
-    state_->finish_stop();
-    quit();
+    // Each round serves the sockets once, so that a flood of messages cannot starve the clients.
+    do {
+      if (!state_->is_drained())
+        state_->turn();
+      else if (!state_->continue_stop())
+        return quit();
+    } while (!has_mail_.exchange(false));
+    send(this, serve_sockets{});
   }
 
   std::shared_ptr<front_state> state_;

@@ -63,8 +63,9 @@ public:
   void begin_stop();
   /// Returns whether a stop has begun, and no client waits for an answer that may still come.
   [[nodiscard]] bool is_drained() const;
-  /// Waits for the workers, and closes all connections.
-  void finish_stop();
+  /// Waits a moment for the workers, which may still need an answer from the actor. Returns false
+  /// when the workers have ended or their time is up, and the connections are closed.
+  bool continue_stop();
 
 private:
   /// The answer to a quick request that had to wait.
@@ -116,6 +117,7 @@ private:
   void sweep();
   void sweep_one(const connection_ptr& c, clock::time_point now);
   void answer_waiting();
+  [[nodiscard]] std::vector<connection_ptr> all_connections() const;
   void forget(const connection_ptr& c);
   void drop(const connection_ptr& c);
   void say_goodbye(const connection_ptr& c);
@@ -174,6 +176,7 @@ private:
   int spare_ = -1;  ///< given up to refuse a connection when no other descriptor is left
   std::atomic<bool> stopping_{false};
   clock::time_point stop_by_;  ///< who has asked gets an answer until then
+  std::optional<clock::time_point> workers_stop_since_;
   clock::time_point swept_ = clock::now();
   // Declared last, because their threads use the other members.
   worker_pool pool_;

@@ -113,8 +113,14 @@ int run(muster::tools::daemon_settings with, const muster::tools::invitation& by
   with.address_as_given = std::exchange(with.address, *address);
   const auto data_dir = with.data_dir;
   if (by.is_there()) muster::node::forget_intent(data_dir);  // it is asked anew
+  const bool has_values_without_token = !with.member_config.empty() && !by.is_there();
   tools::daemon d(std::move(with));
   if (auto started = d.start(); !started) give_up(started.error());
+  if (has_values_without_token)
+    muster::log_line(
+        muster::log_part::server, muster::log_level::warning,
+        "--network and --pool have no effect without --join or --join-file. To change a member's "
+        "key, use: incus network set --target, or incus storage set --target");
   if (by.is_there() && !d.is_clustered()) {
     const auto token = tools::await_token(by, [&] {
       if (is_told_to_end(ends, between_looks)) end(d);
@@ -141,8 +147,7 @@ int run(muster::tools::daemon_settings with, const muster::tools::invitation& by
 }
 
 /// Adds --network and --pool, which are parsed into `keys`.
-void add_member_options(CLI::App& app, const muster::tools::invitation& by,
-                        std::vector<muster::member_key>& keys) {
+void add_member_options(CLI::App& app, std::vector<muster::member_key>& keys) {
   const auto networks = std::make_shared<std::vector<std::string>>();
   const auto pools = std::make_shared<std::vector<std::string>>();
   app.add_option("--network", *networks,
@@ -151,12 +156,9 @@ void add_member_options(CLI::App& app, const muster::tools::invitation& by,
   app.add_option("--pool", *pools,
                  "Join with a member-specific key of a storage pool, such as data:source=/dev/sdb")
       ->allow_extra_args(false);
-  app.callback([networks, pools, &by, &keys] {
+  app.callback([networks, pools, &keys] {
     auto parsed = muster::http::parse_member_options(*networks, *pools);
     if (!parsed) throw CLI::ValidationError(parsed.error().detail);
-    if (!parsed->empty() && !by.is_there())
-      throw CLI::ValidationError(
-          "--network and --pool apply only to a join: add --join or --join-file, or remove them");
     keys = *std::move(parsed);
   });
 }
@@ -291,7 +293,7 @@ int main(int argc, char** argv) {
   app.add_option("--join-file", by.file,
                  "Wait for the join token in this file, which keeps it out of the process list")
       ->excludes(bootstrap);
-  add_member_options(app, by, with.member_config);
+  add_member_options(app, with.member_config);
   app.add_option("--group", with.group, "Let this group use the unix socket");
   app.add_option("--log-format", log_format, "Write the log in this format")
       ->transform(CLI::IsMember({"text", "json"}, CLI::ignore_case));

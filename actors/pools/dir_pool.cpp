@@ -18,7 +18,9 @@ status check_dir_source(const pool_request& w) {
   if (!source.starts_with('/'))
     return fail(errc::refused, "Source path \"" + source + "\" must be absolute");
   if (!fs::is_directory(source, failed))
-    return fail(errc::refused, "Source path \"" + source + "\" doesn't exist");
+    return fail(errc::refused,
+                "Source path \"" + source +
+                    (fs::exists(source, failed) ? "\" isn't a directory" : "\" doesn't exist"));
   return ok();
 }
 

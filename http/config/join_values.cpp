@@ -1,5 +1,6 @@
 #include "http/config/join_values.hpp"
 
+#include "actors/state/spreads/spreads.hpp"
 #include "http/config/spread_keys.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -23,11 +24,11 @@ bool is_value_of(const member_key& given, const object& row) {
   return given.where == table_of(row) && given.name == name_of(row);
 }
 
-/// Returns the pools and networks that a new member creates.
+/// Returns the pools and networks that a new member creates, and to which its values can refer.
 std::vector<object> rows_to_create(const state_view& s) {
   std::vector<object> rows;
   each_spread(s, [&](const object& row) {
-    if (!spread_of(row)->is_pending) rows.push_back(row);
+    if (!spread_of(row)->is_pending && state::takes_join_values(row)) rows.push_back(row);
     return true;
   });
   return rows;

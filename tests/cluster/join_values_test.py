@@ -74,7 +74,11 @@ class JoinValues(unittest.TestCase):
         self.api.done("POST", "/1.0/storage-pools", {"name": "fast", "driver": "btrfs", "config": {"size": "120MiB"}})
         for join in WAYS:
             host, token, disk = self.new_server()
-            for named, options in (("Missing network", []), ("eht0", ["--network=lan:parent=eht0"]),
+            host.unix().done("POST", "/1.0/networks", {"name": "own0", "config": {"ipv4.address": "none", "ipv6.address": "none"}})
+            for named, options in (("Missing network", []), ("lna:parent", ["--network=lna:parent=eth0"]),
+                                   ("which the join removes", ["--network=lan:parent=own0"]),
+                                   ("isn't a directory", [PARENT, "--pool=data:source=/etc/passwd"]),
+                                   ("eht0", ["--network=lan:parent=eht0"]),
                                    ("banana", [PARENT, "--network=br0:bgp.ipv4.nexthop=banana"]),
                                    ("eth7", [PARENT, "--network=br0:bridge.external_interfaces=eth7"]),
                                    ("eth8", [PARENT, "--network=br0:bridge.external_interfaces=vlan5/eth8/5"]),
@@ -130,6 +134,8 @@ class JoinValues(unittest.TestCase):
     def test_replacement_is_checked_with_the_values_that_it_inherits(self):
         host, token, disk = self.new_server()
         self.assertEqual(join_by_command(host, token, [PARENT, f"--pool=data:source={disk}"])[0], 0)
+        settings = {"failure_domain": "rack2", "description": "left", "config": {"scheduler.instance": "manual"}}
+        self.api.done("PATCH", "/1.0/cluster/members/n2", {**settings, "roles": ["event-hub"]})
         host.power_off()
         host.lose_data_dir()
         os.rename(disk, disk + ".lost")
@@ -138,6 +144,8 @@ class JoinValues(unittest.TestCase):
         code, output = join_by_command(host, token, [])
         self.assertEqual((code, disk in output), (1, True), output)
         self.assertEqual(join_by_command(host, token, ["--pool=data:source="])[0], 0)
+        replacement = self.api.done("GET", "/1.0/cluster/members/n2")
+        self.assertEqual(({key: replacement[key] for key in settings}, replacement["roles"][0]), (settings, "event-hub"))
         self.assertEqual(self.config("networks/lan", host)["parent"], "eth0")
 
     def test_witness_asks_the_same_questions_as_a_server(self):
@@ -149,13 +157,25 @@ class JoinValues(unittest.TestCase):
     def test_daemon_reads_values_from_its_configuration_file_and_only_for_a_join(self):
         host, token, disk = self.new_server()
         host.kill()
-        for options in ([PARENT], ["--join", token, "--pool", "data"]):
-            self.assertEqual(host.start(*options).process.wait(60), os.EX_CONFIG)
+        self.assertEqual(host.start("--join", token, "--pool", "data").process.wait(60), os.EX_CONFIG)
         with open(host.dir + ".yaml", "w", encoding="ascii") as file:
             file.write(f"join: {token}\npool: data:source={disk}\nnetwork:\n- lan:parent=eth0\n- br0:bgp.ipv4.nexthop=192.0.2.1\n")
         host.start("--config", host.dir + ".yaml").wait_ready()
         self.assertEqual(self.config("storage-pools/data", host)["source"], disk)
         self.assertEqual(self.config("networks/br0", host)["bgp.ipv4.nexthop"], "192.0.2.1")
+        host.kill()
+        host.start(PARENT).wait_ready()  # the used token was removed from the configuration
+        wait_for(lambda: "--network and --pool have no effect" in host.log_text())
+
+    def test_values_do_not_refer_to_a_tenants_network_of_the_same_name(self):
+        self.api.done("POST", "/1.0/projects", {"name": "shop", "config": {"features.networks": "true"}})
+        self.api.done("POST", "/1.0/networks?project=shop", {"name": "wan", "type": "ovn", "config": {"network": "none"}})
+        self.api.done("POST", "/1.0/networks", {"name": "wan", "type": "macvlan", "config": {"parent": "eth0"}})
+        host, token, _ = self.new_server()
+        code, output = join_by_command(host, token, [PARENT, "--network=wan:parent=eth0"])
+        self.assertEqual(code, 0, output)
+        self.assertEqual(self.config("networks/wan", host)["parent"], "eth0")
+        self.assertNotIn("parent", self.api.done("GET", "/1.0/networks/wan?project=shop&target=n2")["config"])
 
 
 class Manual(unittest.TestCase):

@@ -70,6 +70,17 @@ status check_witness(const state_view& s, const join_member& b, member_id replac
   return ok();
 }
 
+/// Gives a replacement what an operator has set on the replaced member.
+void inherit_settings(const state_view& s, member_id old, member& successor) {
+  const auto gone = s.row<member>({}, {old.value});
+  if (!gone || gone->is_witness != successor.is_witness) return;
+  successor.description = gone->description;
+  successor.failure_domain = gone->failure_domain;
+  successor.config = gone->config;
+  successor.groups = gone->groups;
+  successor.roles = gone->roles;
+}
+
 /// The old member's disk is lost: its images are elsewhere or gone, its instances stand to be made
 /// anew.
 void take_the_place_of(transaction& tx, member_id old, const member& successor) {
@@ -217,6 +228,8 @@ outcome handle(transaction& tx, const requestor& who, const join_member& b) {
   row.head = {};
   row.head.id = {tx.next_member().value};
   row.join_secret_hash = b.secret_hash;
+  if (ticket->replaces && tx.level() >= levels::seventh)
+    inherit_settings(tx, ticket->replaces, row);
   if (ticket->replaces) take_the_place_of(tx, ticket->replaces, row);
   if (const auto was = tx.find(table::removed_member, {}, row.fingerprint))
     tx.erase({table::removed_member, {}, *was});

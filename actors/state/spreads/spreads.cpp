@@ -119,6 +119,11 @@ status check_member_keys(const state_view& state, const std::vector<member_key>&
   return all;
 }
 
+bool takes_join_values(const object& row) {
+  const auto* own = std::get_if<network>(&row);
+  return !own || !own->head.project;  // the default project's networks are stored without a project
+}
+
 status spread_to(transaction& tx, member_id fresh, const std::vector<member_key>& config) {
   if (auto good = check_member_keys(tx, config); !good) return good;
   std::vector<object> rows;
@@ -128,8 +133,9 @@ status spread_to(transaction& tx, member_id fresh, const std::vector<member_key>
   });
   for (auto& row : rows) {
     part fresh_part;
+    const bool takes_values = tx.level() < levels::seventh || takes_join_values(row);
     for (const auto& k : config)
-      if (k.where == table_of(row) && k.name == name_of(row) && !k.value.empty() &&
+      if (takes_values && k.where == table_of(row) && k.name == name_of(row) && !k.value.empty() &&
           is_member_key(k.where, k.key) && !k.key.starts_with("volatile."))
         fresh_part.config[k.key] = k.value;
     auto& across = *spread_of(row);

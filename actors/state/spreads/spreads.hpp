@@ -21,5 +21,8 @@ std::vector<member_key> with_inherited_keys(const state_view& s, member_id old,
 status check_member_keys(const state_view& state, const std::vector<member_key>& config);
 /// A member is gone: so are its parts, what it owes, and its warnings.
 void forget_parts(transaction& tx, member_id gone);
+/// Returns whether the member-specific values of a join can refer to this pool or network. They
+/// name no project, so they cannot refer to a tenant's network.
+bool takes_join_values(const object& row);
 
 }  // namespace muster::state

@@ -44,7 +44,10 @@ result<checked_join> read_and_check_join(node::node& server, const request& r, b
   if (auto good = check_join_values(s, values.used); !good) return good.error();
   if (ticket->replaces && s.cluster_level() >= levels::sixth)
     values.used = state::with_inherited_keys(s, ticket->replaces, std::move(values.used));
-  if (auto complete = state::check_member_keys(s, values.used); !complete) return complete.error();
+  if (auto complete = state::check_member_keys(s, values.used); !complete)
+    return fail(complete.error().code,
+                complete.error().detail +
+                    (join.unused.empty() ? "" : ". These values have no effect: " + join.unused));
   join.requirements = join_requirements_json(s, values.used);
   return join;
 }

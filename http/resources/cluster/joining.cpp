@@ -28,22 +28,29 @@ status check_required_pool(const std::string& data_dir, const json_object& pool)
   return good ? ok() : unmet_requirement(subject, good.error().detail);
 }
 
-status check_required_interface(const json_object& interface) {
+status check_required_interface(const state_view& own, const json_object& interface) {
+  const auto networks = own.all<network>();
+  const bool is_own_bridge = std::ranges::any_of(networks, [&](const network& row) {
+    return row.type == "bridge" && row.name == interface.text("name");
+  });
   const auto found = host_net::link_named({}, interface.text("name"));
   if (!found) return found.error();
-  if (*found) return ok();
-  return unmet_requirement("network " + in_quotes(interface.text("network")),
-                           "the interface " + in_quotes(interface.text("name")) + " of the key " +
-                               in_quotes(interface.text("key")) + " does not exist");
+  if (*found && !is_own_bridge) return ok();
+  return unmet_requirement(
+      "network " + in_quotes(interface.text("network")),
+      "the interface " + in_quotes(interface.text("name")) + " of the key " +
+          in_quotes(interface.text("key")) +
+          (is_own_bridge ? " is a network of this server, which the join removes"
+                         : " does not exist"));
 }
 
-status check_join_requirements(const std::string& data_dir, const std::string& json) {
+status check_join_requirements(const node::node& server, const std::string& json) {
   const auto required = json_object::parse(json);
   if (!required) return required.error();
   for (const auto& pool : required->objects("pools").value_or(std::vector<json_object>{}))
-    if (auto good = check_required_pool(data_dir, pool); !good) return good;
+    if (auto good = check_required_pool(server.data_dir(), pool); !good) return good;
   for (const auto& one : required->objects("interfaces").value_or(std::vector<json_object>{}))
-    if (auto good = check_required_interface(one); !good) return good;
+    if (auto good = check_required_interface(*server.local_view(), one); !good) return good;
   return required->good();
 }
 
@@ -89,8 +96,7 @@ result<join_report> join_cluster(api& a, const node::join_intent& intent) {
     const auto required = server.ask_join_requirements(intent);
     if (!required) return required.error();
     if (*required) {
-      if (auto met = check_join_requirements(server.data_dir(), **required); !met)
-        return met.error();
+      if (auto met = check_join_requirements(server, **required); !met) return met.error();
     } else if (!intent.config.empty()) {
       report.warnings.emplace_back(
           "The member-specific values were not checked before the join, because the cluster runs "

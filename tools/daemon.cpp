@@ -13,6 +13,7 @@
 #include "actors/workflows/failover/protection_monitor.hpp"
 #include "actors/workflows/images/image_upkeep.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
+#include "actors/workflows/instances/delivery.hpp"
 #include "actors/workflows/instances/stored_backups.hpp"
 #include "actors/workflows/instances/sync_moves.hpp"
 #include "actors/workflows/members/lost_members.hpp"
@@ -334,11 +335,14 @@ void daemon::ready() {
   fences_ = system_.spawn<caf::detached>(fence::fence_actor, fence_);
   healer_ = system_.spawn<caf::detached>(workflows::healer,
                                          workflows::make_healer_settings(*work_, stop_member));
-  replicas_ = system_.spawn<caf::detached>(
-      replicas::replica_reconciler,
-      replicas::make_replica_settings(
-          *work_, replica_changes_, [this] { workflows::finish_interrupted_moves(*work_); },
-          stop_member));
+  replicas_ = system_.spawn<caf::detached>(replicas::replica_reconciler,
+                                           replicas::make_replica_settings(
+                                               *work_, replica_changes_,
+                                               [this] {
+                                                 workflows::finish_interrupted_moves(*work_);
+                                                 workflows::delete_undelivered_instances(*work_);
+                                               },
+                                               stop_member));
   const auto spawn = [this](auto actor, auto... more) {
     periodic_.push_back(caf::actor_cast<caf::actor>(
         system_.spawn<caf::detached>(actor, static_cast<const workflows::context*>(work_.get()),

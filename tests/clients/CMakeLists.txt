@@ -4,14 +4,14 @@ muster_add_test(incus_client COMMAND ${CMAKE_SOURCE_DIR}/tools/get-incus-client 
 muster_add_test(incus_client_7 COMMAND ${CMAKE_SOURCE_DIR}/tools/get-incus-client ${CMAKE_SOURCE_DIR}/build/incus-client-7 trixie-backports
   PROPERTIES FIXTURES_SETUP incus_client)
 
-set(extended adopt_profiles refresh rogue_registry tutorial placed_failovers)
+set(extended adopt_profiles refresh rogue_registry tutorial placed_failovers delivered_copies)
 set(ci abroad incusd placed_copies)
 set(core_of_placed_copies Copies.test_scriptlet_places_and_refuses_copies NewInstances)
 set(core_of_abroad Abroad.test_it_goes_there_and_back)
 set(core_of_incusd AsIncusd.test_interactive_init_joins_with_member_specific_values_and_again_after_a_reset)
 set(core_of_applications Applications.test_keys_of_the_instance_override_image_settings_and_survive_a_rebuild OnABridge)
 set(core_of_vaults Vaults.test_an_instance_is_restored_with_its_files_and_metadata)
-foreach(name abroad adopt_profiles applications command_line console incus incusd journeys placed_copies placed_failovers projects refresh rogue_registry tutorial vaults)
+foreach(name abroad adopt_profiles applications command_line console delivered_copies incus incusd journeys placed_copies placed_failovers projects refresh rogue_registry tutorial vaults)
   set(tier cluster)
   set(client incus-client)
   set(properties)

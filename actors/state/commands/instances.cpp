@@ -10,6 +10,7 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/state/rules.hpp"
+#include "actors/state/undelivered.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
@@ -118,6 +119,10 @@ outcome handle(transaction& tx, const requestor&, const seed_replica& b) {
 outcome handle(transaction& tx, const requestor&, const want_instance& b) {
   auto row = find_instance(tx, b.key);
   if (!row) return no_instance();
+  if (const auto to = row->config.find(destination_key);
+      tx.level() >= levels::seventh && to != row->config.end() && b.wanted != power::stopped)
+    return refuse(errc::busy, "The instance \"" + row->name + "\" has not reached its member \"" +
+                                  to->second + "\" yet: wait for the copy or the import to finish");
   if (tx.level() >= levels::sixth)
     row->resume = b.wanted == power::stopped ? b.resume : power::stopped;
   if (b.wanted != power::stopped || row->wanted != power::stopped) record_first_use(tx, *row);

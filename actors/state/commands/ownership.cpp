@@ -1,6 +1,7 @@
 #include "actors/state/commands/ownership.hpp"
 
 #include "actors/state/healing_conditions.hpp"
+#include "actors/state/undelivered.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/intent.hpp"
 
@@ -34,6 +35,7 @@ void change_owner(transaction& tx, instance& row, member_id owner) {
   std::erase(row.holders, owner);
   row.seeded.clear();
   row.claims.clear();
+  if (tx.level() >= levels::seventh) row.config.erase(destination_key);
 }
 
 void resume_intent(transaction& tx, instance& row) {

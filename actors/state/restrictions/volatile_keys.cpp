@@ -30,6 +30,7 @@ constexpr std::pair<std::string_view, volatile_scope> known_volatile_keys[]{
     {"uuid", volatile_scope::instance_only},
     {"uuid.generation", volatile_scope::instance_only},
     {"apply_quota", volatile_scope::none},
+    {"move.destination", volatile_scope::instance_only},
     {"move.pool", volatile_scope::instance_only},
     {"apply_template", volatile_scope::none},
     {"cloud-init.instance-id", volatile_scope::none},

@@ -2,6 +2,8 @@
 
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/workflows/failover/gathering.hpp"
+#include "actors/workflows/failover/start_obstacles.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/units.hpp"
@@ -36,10 +38,29 @@ void replace_source_addresses(const instance& from, const instance& to, device_m
   }
 }
 
+/// Returns the members whose hosts lack a path, a device or an interface that the copy inherits.
+/// The copy has no record yet, so the members check its source.
+std::vector<member_id> members_lacking_host_needs(const context& ctx, const state_view& s,
+                                                  const instance& copy, instance source) {
+  std::vector<member_id> lacking;
+  if (!failover::has_host_needs(s, copy)) return lacking;
+  source.wanted = power::running;
+  const auto known = failover::gather_facts(ctx, s, {.placed = {source}});
+  for (const auto& m : hosting_members(s)) {
+    const auto has_obstacle = [&] {
+      const auto host = known->members.find(m.id());
+      return host != known->members.end() && host->second.host_obstacles.contains(source.head.id);
+    };
+    if (m.id() != copy.owner && (!known || known->silent.contains(m.id()) || has_obstacle()))
+      lacking.push_back(m.id());
+  }
+  return lacking;
+}
+
 }  // namespace
 
-std::vector<member_id> members_unfit_for_copy(const state_view& s, const instance& copy,
-                                              instance source) {
+std::vector<member_id> members_unfit_for_copy(const context& ctx, const state_view& s,
+                                              const instance& copy, instance source) {
   // A volume of the same name on another member holds other data.
   const bool writes_to_local_volume =
       std::ranges::any_of(expand(s, copy).devices, [&](const auto& named) {
@@ -49,8 +70,8 @@ std::vector<member_id> members_unfit_for_copy(const state_view& s, const instanc
       });
   // The copies of dependent volumes do not exist yet. They can move if their originals can.
   const bool has_dependents = !dependent_disks_in(source.devices).empty();
+  auto unfit = members_lacking_host_needs(ctx, s, copy, source);
   source.wanted = power::stopped;
-  std::vector<member_id> unfit;
   for (const auto& m : hosting_members(s))
     if (m.id() != copy.owner && (writes_to_local_volume || !check_move(s, copy, m) ||
                                  (has_dependents && !check_move(s, source, m, true))))
@@ -59,7 +80,8 @@ std::vector<member_id> members_unfit_for_copy(const state_view& s, const instanc
 }
 
 status copy_instance(const context& ctx, const caller& by, const instance& i,
-                     const copy_source& from, const member& to, bool start) {
+                     const copy_source& from, const member& to, bool start,
+                     const member_chooser& choose_again) {
   std::vector<object> kept;
   // Pairs of source and destination directories.
   auto directories = std::make_shared<instances::backup_request>();
@@ -74,7 +96,8 @@ status copy_instance(const context& ctx, const caller& by, const instance& i,
   }
   // The instance's own directory comes last, so its presence means that the copy is complete.
   directories->snapshots.emplace_back(from.at ? instances::snapshot_tree(*from.at) : "", i.tree);
-  return create_with_files(ctx, by, i, kept, {std::move(directories), from.of}, to, start);
+  return create_with_files(ctx, by, i, kept, {std::move(directories), from.of}, to, start,
+                           choose_again);
 }
 
 }  // namespace muster::workflows

@@ -14,10 +14,12 @@ struct copy_source {
 /// Creates the copy on the source's member, then moves it to `to`. A failure leaves nothing behind.
 /// Blocks the calling thread.
 status copy_instance(const context& ctx, const caller& by, const instance& i,
-                     const copy_source& from, const member& to, bool start);
+                     const copy_source& from, const member& to, bool start,
+                     const member_chooser& choose_again);
 
-/// Returns the members to which a copy cannot move from the member of its source.
-std::vector<member_id> members_unfit_for_copy(const state_view& s, const instance& copy,
-                                              instance source);
+/// Returns the members to which a copy cannot move from the member of its source, or on which it
+/// could not start. May ask the members, and block for two seconds.
+std::vector<member_id> members_unfit_for_copy(const context& ctx, const state_view& s,
+                                              const instance& copy, instance source);
 
 }  // namespace muster::workflows

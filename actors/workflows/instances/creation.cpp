@@ -6,6 +6,8 @@
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/shared/root_disks.hpp"
 #include "actors/instances/vms/vm_disks.hpp"
+#include "actors/replicas/replica_tracker.hpp"
+#include "actors/state/undelivered.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/instances/moves.hpp"
@@ -74,19 +76,29 @@ status create_on(const context& ctx, const caller& by, instance i, const member&
 
 status create_with_files(const context& ctx, const caller& by, instance i,
                          const std::vector<object>& kept, orders::create how, const member& to,
-                         bool start) {
+                         bool start, const member_chooser& choose_again) {
   const row_key fresh{table::instance, i.head.project, {}};
+  const bool has_to_move = to.id() != i.owner;
+  i.config.erase(state::destination_key);
+  if (has_to_move && ctx.server().local_view()->cluster_level() >= levels::seventh)
+    i.config[state::destination_key] = to.name;
   auto made = ctx.submit(by, kept.empty() ? command_body{create_object{i}}
                                           : command_body{remake_object{fresh, {}, i, true, kept}});
   if (!made) return made.error();
   fault_point("copy.after_record");
   i.head.id = made->id;
-  auto done = ctx.order(by, key_of(i), std::move(how));
+  const auto claim = has_to_move ? ctx.replicas().begin_move(i.head.id) : nullptr;
+  auto done = has_to_move && !claim
+                  ? fail(errc::busy, "The instance was moved during its creation: try again")
+                  : ctx.order(by, key_of(i), std::move(how));
   if (done) done = warn_of_left_out_files(ctx, i);
-  if (done && to.id() != i.owner)
-    done = move_stopped_instance(ctx, by, i, to, start);
-  else if (done && start)
-    return ctx.order(by, key_of(i), orders::start{});
+  bool has_moved = false;
+  if (done && has_to_move) {
+    const auto delivered = deliver_instance(ctx, by, i, to, start, choose_again);
+    done = delivered ? ok() : status(delivered.error());
+    has_moved = delivered && *delivered;
+  }
+  if (done && start && !has_moved) return ctx.order(by, key_of(i), orders::start{});
   if (done || done.error().code == errc::unknown_outcome) return done;
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   // If the new instance has another owner, the move succeeded and only the start failed.

@@ -1,5 +1,6 @@
 #pragma once
 #include "actors/workflows/context.hpp"
+#include "actors/workflows/instances/delivery.hpp"
 
 /// Creates and deletes instances on this member.
 namespace muster::workflows {
@@ -18,9 +19,10 @@ status create_on(const context& ctx, const caller& by, instance i, const member&
 
 /// Creates an instance with its snapshots from the files that `how` names, then moves the instance
 /// to `to`. A failure leaves nothing behind. Blocks the calling thread.
+/// @param choose_again see `deliver_instance`
 status create_with_files(const context& ctx, const caller& by, instance i,
                          const std::vector<object>& kept, instances::orders::create how,
-                         const member& to, bool start);
+                         const member& to, bool start, const member_chooser& choose_again = {});
 
 /// Checks that `security.protection.delete` is not set.
 /// @errors errc::bad_request

@@ -118,7 +118,8 @@ void report_scriptlet_errors(const workflows::context& ctx, const workflows::cal
   if (first != all.end()) {
     const auto text = "The targets of " + std::to_string(std::ranges::count_if(all, has_error)) +
                       " instance(s) were chosen without instances.placement.scriptlet. Check the "
-                      "scriptlet with: muster scriptlet try FILE --all. The error for " +
+                      "scriptlet with `muster scriptlet try FILE --all`, and then delete this "
+                      "warning. The error for " +
                       project_name(s, first->row.head.project) + "/" + first->row.name +
                       " was: " + first->start->scriptlet_error;
     ctx.log("warning", text);

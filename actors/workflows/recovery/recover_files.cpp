@@ -4,6 +4,7 @@
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/released_volumes.hpp"
+#include "actors/state/undelivered.hpp"
 #include "actors/workflows/revisions/revisions.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/application_replicas.hpp"
@@ -165,6 +166,7 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   release_replica(i.config);
   // Remove an evacuation's marker, so that restoring a member does not start the instance.
   i.config.erase(was_running_key);
+  i.config.erase(state::destination_key);
   i.wanted = i.resume = power::stopped;
   i.status = instance_status::creating;
   if (i.tree.empty() && !instances::has_no_files_yet(lost)) i.tree = "tree-" + i.uuid;

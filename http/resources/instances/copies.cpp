@@ -106,8 +106,16 @@ response copy_instance(api& a, const request& r, const json_object& body) {
   const auto by = a.for_whom(r);
   auto asked = requested_placement(a, r);
   asked.copied_on = i->owner;
-  if (asked.target.empty() || asked.target.starts_with('@'))
-    asked.unsuitable = workflows::members_unfit_for_copy(s, *i, from->of);
+  workflows::member_chooser choose_again;
+  if (asked.target.empty() || asked.target.starts_with('@')) {
+    asked.unsuitable = workflows::members_unfit_for_copy(a.work(), s, *i, from->of);
+    choose_again = [&a, by, asked](instance& what, const std::vector<member_id>& excluded) {
+      auto again = asked;
+      again.unsuitable.insert(again.unsuitable.end(), excluded.begin(), excluded.end());
+      what.owner = {};
+      return workflows::choose_member(a.work(), by, *a.server().local_view(), what, again);
+    };
+  }
   i->owner = {};
   const auto to = workflows::choose_member(a.work(), by, s, *i, asked);
   if (!to) return error(to.error());
@@ -118,14 +126,15 @@ response copy_instance(api& a, const request& r, const json_object& body) {
   auto o = a.new_operation("Creating instance", project_name(s, i->head.project));
   i->operation = o.uuid;
   o.resources["instances"] = {instance_json::url(s, *i), instance_json::url(s, from->of)};
-  return a.start_operation(std::move(o), [&a, by, i = *i, from = *from, to = *to, dependents,
-                                          start = body.flag("start")](node::operations::handle&) {
-    auto copied = dependents.create(a.work(), by, i, [&](const instance& whole) {
-      return workflows::copy_instance(a.work(), by, whole, from, to, start);
-    });
-    if (!copied) workflows::release_reservation(a.work(), i);
-    return copied;
-  });
+  return a.start_operation(
+      std::move(o), [&a, by, i = *i, from = *from, to = *to, dependents, choose_again,
+                     start = body.flag("start")](node::operations::handle&) {
+        auto copied = dependents.create(a.work(), by, i, [&](const instance& whole) {
+          return workflows::copy_instance(a.work(), by, whole, from, to, start, choose_again);
+        });
+        if (!copied) workflows::release_reservation(a.work(), i);
+        return copied;
+      });
 }
 
 }  // namespace muster::http

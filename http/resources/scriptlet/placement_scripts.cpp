@@ -61,6 +61,7 @@ response placement_scripts::try_out(const request& r) {
   i.head.project = api::project_of(s, r, "");
   const auto thought_of = body->object("instance");
   i.name = thought_of.text("name");
+  if (i.name.empty()) i.name = "new-instance";
   i.config = thought_of.map("config").value_or(string_map{});
   i.profiles = thought_of.list("profiles").value_or(std::vector<std::string>{"default"});
   const auto source = body->text("scriptlet");

@@ -132,6 +132,10 @@ std::vector<codec::link_message> messages() {
   bodies.emplace_back(codec::event_for_all{"json"});
   bodies.emplace_back(codec::presence{.is_patient = true});
   bodies.emplace_back(codec::member_event{blob::copy_of("12345678"), true});
+  bodies.emplace_back(codec::event_subscription{23, true, {{{24}, 25, 26}}});
+  bodies.emplace_back(
+      codec::event_batch{27, {{{28}, 29, 30, 31, blob::copy_of("12345678")}}, {{32}, {33}}});
+  bodies.emplace_back(codec::event_receipt{34, 35});
   std::vector<codec::link_message> all;
   for (auto& body : bodies) all.push_back({1, 2, 3, 4, std::move(body)});
   return all;

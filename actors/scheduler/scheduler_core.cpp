@@ -43,7 +43,7 @@ constexpr std::array rule_texts{"offline",
                                 "its disk is full",
                                 "cannot run virtual machines",
                                 "no KVM",
-                                "its volume or port is not available"};
+                                "it lacks a volume, a port, a host path or space"};
 
 constexpr std::uint32_t bit(rule r) { return 1U << r; }
 

@@ -62,6 +62,21 @@ class Delivery(ProtectedCluster):
         self.assertEqual(self.where("copied", "bound"), ("n2", "Running"))
         self.assertNotIn("volatile.move.destination", self.shown("copied", "bound")["config"])
 
+    def test_copy_cannot_leave_its_project_during_the_transfer(self):
+        self.incus("project", "create", "other", "-c", "features.profiles=false", "-c", "features.images=false")
+        self.incus("launch", "tiny", "large", "--target", "n3")
+        self.shell("large", "head -c 4000000 /dev/urandom >/data")
+        source = self.member("n3")
+        source.run("tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", "8mbit", "burst", "64k", "latency", "50ms")
+        self.addCleanup(source.run, "tc", "qdisc", "del", "dev", "eth0", "root")
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            copied = pool.submit(self.incus, "copy", "large", "slow", "--target", "n2")
+            wait_for(lambda: self.api.get("/1.0/instances/slow").status == 200)
+            moved = self.incus.run("move", "slow", "--target-project", "other")
+            copied.result()
+        self.assertIn('has not reached its member "n2"', moved.stderr)
+        self.assertEqual(self.where("slow"), ("n2", "Stopped"))
+
 
 class FullTargets(ProtectedCluster):
     def test_copy_stays_with_its_source_if_the_other_members_lack_the_space_or_fail(self):

@@ -119,10 +119,8 @@ outcome handle(transaction& tx, const requestor&, const seed_replica& b) {
 outcome handle(transaction& tx, const requestor&, const want_instance& b) {
   auto row = find_instance(tx, b.key);
   if (!row) return no_instance();
-  if (const auto to = row->config.find(destination_key);
-      tx.level() >= levels::seventh && to != row->config.end() && b.wanted != power::stopped)
-    return refuse(errc::busy, "The instance \"" + row->name + "\" has not reached its member \"" +
-                                  to->second + "\" yet: wait for the copy or the import to finish");
+  if (tx.level() >= levels::seventh && b.wanted != power::stopped)
+    if (auto delivered = check_delivered(*row); !delivered) return refuse(delivered.error());
   if (tx.level() >= levels::sixth)
     row->resume = b.wanted == power::stopped ? b.resume : power::stopped;
   if (b.wanted != power::stopped || row->wanted != power::stopped) record_first_use(tx, *row);

@@ -3,6 +3,7 @@
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
+#include "actors/state/undelivered.hpp"
 #include "actors/workflows/calls.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/instances/refresh_changes.hpp"
@@ -110,6 +111,7 @@ std::optional<remake> remake_for(const context& ctx, const state_view& s, const 
 status remake_and_move(const context& ctx, const caller& by, const instance& i,
                        const std::optional<remake>& request, const std::optional<member>& to,
                        const string_map& notes) {
+  if (auto delivered = state::check_delivered(i); !delivered) return delivered;
   const auto now = request ? remake_locally(ctx, by, i, *request) : result<instance>(i);
   if (!now) return now.error();
   if (!to) return ok();

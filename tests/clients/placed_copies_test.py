@@ -27,7 +27,7 @@ class WithClient(WithImage):
             self.incus("delete", "--force", found["name"], "--project", found["project"])
 
     def shown(self, name, project="default"):
-        return self.api.get(f"/1.0/instances/{name}?project={project}").metadata
+        return self.cluster[0].unix().get(f"/1.0/instances/{name}?project={project}").metadata  # also called by threads
 
     def copy(self, name, *options, source="golden", project="default"):
         self.incus("copy", source, name, *options)

@@ -24,46 +24,11 @@ bool holds(const std::vector<member_id>& ids, member_id id) {
   return std::find(ids.begin(), ids.end(), id) != ids.end();
 }
 
-/// Returns the text of which the ETag is the hash.
-/// @param automatic the automatic roles that the client is shown
-std::string writable(const member& m, const std::vector<std::string>& automatic) {
+/// Roles that come and go by themselves are no part of it: an edit holds over a change of leader.
+std::string writable(const member& m) {
   json_writer w;
   w.begin_object().field("roles", m.roles).field("failure_domain", m.failure_domain);
   w.field("description", m.description).field("config", m.config).field("groups", m.groups);
-  return w.field("automatic_roles", automatic).end_object().take();
-}
-
-/// Returns the automatic roles that the client was shown together with the ETag in If-Match. Any
-/// set of these roles matches, so that an edit holds over a change of leader.
-std::optional<std::vector<std::string>> roles_seen_with_etag(const request& r, const member& m) {
-  constexpr std::array all{"database-leader", "database", "database-standby"};  // as `roles_of`
-  for (unsigned subset = 0; subset < 1U << all.size(); ++subset) {
-    std::vector<std::string> roles;
-    for (std::size_t i = 0; i < all.size(); ++i)
-      if (subset >> i & 1U) roles.emplace_back(all[i]);
-    if (check_etag(r, [&] { return writable(m, roles); })) return roles;
-  }
-  return std::nullopt;
-}
-
-/// Returns the roles that come from the configuration of the log.
-std::vector<std::string> automatic_roles(std::vector<std::string> roles) {
-  std::erase_if(roles, [](const auto& r) { return state::is_settable_role(r); });
-  return roles;
-}
-
-std::string member_with_roles(api& a, const state_view& s, const member& m,
-                              const std::vector<std::string>& roles) {
-  const bool database = std::any_of(roles.begin(), roles.end(), [](const auto& r) {
-    return r.starts_with("database") && r != "database-client";
-  });
-  const auto [now, message] = status_of(a, s, m);
-  json_writer w;
-  w.begin_object().field("roles", roles).field("failure_domain", m.failure_domain);
-  w.field("description", m.description).field("config", m.config).field("groups", m.groups);
-  w.field("server_name", m.name).field("url", "https://" + m.address).field("database", database);
-  w.field("status", now).field("message", message).field("architecture", m.architecture);
-  if (m.is_witness) w.field("witness", true);
   return w.end_object().take();
 }
 
@@ -81,7 +46,18 @@ std::vector<std::string> roles_of(api& a, const member& m) {
 }
 
 std::string render::member(api& a, const state_view& s, const muster::member& m) {
-  return member_with_roles(a, s, m, roles_of(a, m));
+  const auto roles = roles_of(a, m);
+  const bool database = std::any_of(roles.begin(), roles.end(), [](const auto& r) {
+    return r.starts_with("database") && r != "database-client";
+  });
+  const auto [now, message] = status_of(a, s, m);
+  json_writer w;
+  w.begin_object().field("roles", roles).field("failure_domain", m.failure_domain);
+  w.field("description", m.description).field("config", m.config).field("groups", m.groups);
+  w.field("server_name", m.name).field("url", "https://" + m.address).field("database", database);
+  w.field("status", now).field("message", message).field("architecture", m.architecture);
+  if (m.is_witness) w.field("witness", true);
+  return w.end_object().take();
 }
 
 namespace {
@@ -100,10 +76,34 @@ response list_members(api& a, const request& r, const state_view& s) {
 response show_member(api& a, const state_view& s, const std::string& name) {
   const auto m = s.by_name<member>({}, name);
   if (!m) return error(404, "Cluster member not found");
-  const auto roles = roles_of(a, *m);
-  auto answer = sync(member_with_roles(a, s, *m, roles));
-  answer.headers["ETag"] = etag_of(writable(*m, automatic_roles(roles)));
+  auto answer = sync(render::member(a, s, *m));
+  answer.headers["ETag"] = etag_of(writable(*m));
   return answer;
+}
+
+/// The roles that come from the configuration of the log.
+std::vector<std::string> automatic_roles(api& a, const member& m) {
+  auto roles = roles_of(a, m);
+  std::erase_if(roles, [](const auto& r) { return state::is_settable_role(r); });
+  return roles;
+}
+
+/// Returns the edited member, or why the request's automatic roles are refused.
+/// @param automatic the member's current automatic roles
+result<member> checked_edit(const member& m, const request& r, const json_object& body,
+                            const std::vector<std::string>& automatic) {
+  const bool is_put = r.method == "PUT";
+  const auto edit_with = [&](const std::vector<std::string>& roles) -> result<member> {
+    if (auto may = check_asked_roles(body, roles); !may) return may.error();
+    return edited_member(m, body, is_put, roles);
+  };
+  // A client that writes back what it has read cannot know of an election in between.
+  auto next = edit_with(is_put ? earlier_automatic_roles(body).value_or(automatic) : automatic);
+  if (!next || r.header("if-match").empty()) return next;
+  // `incus cluster role add` and `remove` send If-Match, and change nothing but the roles.
+  if (*next == m)
+    if (auto kept = check_kept_roles(body, automatic); !kept) return kept.error();
+  return *next == m || next->roles != m.roles ? edit_with(automatic) : next;
 }
 
 response change_member(api& a, const request& r) {
@@ -112,21 +112,11 @@ response change_member(api& a, const request& r) {
   return a.changing(r, [&a, body](const request& q, const state_view& s) -> api::change {
     const auto m = s.by_name<member>({}, q.found.at("name"));
     if (!m) return error(404, "Cluster member not found");
-    auto automatic = automatic_roles(roles_of(a, *m));
-    const bool has_etag = !q.header("if-match").empty();
-    // A client that writes back what it has read cannot know of an election in between.
-    if (has_etag)
-      automatic = roles_seen_with_etag(q, *m).value_or(automatic);
-    else if (q.method == "PUT")
-      automatic = earlier_automatic_roles(**body).value_or(automatic);
-    if (auto match = check_etag(q, [&] { return writable(*m, automatic); }); !match)
+    if (auto match = check_etag(q, [&] { return writable(*m); }); !match)
       return error(match.error());
-    if (auto may = check_asked_roles(**body, automatic); !may) return error(may.error());
-    auto next = edited_member(*m, **body, q.method == "PUT", automatic);
+    const auto next = checked_edit(*m, q, **body, automatic_roles(a, *m));
     if (!next) return error(next.error());
-    if (has_etag && *next == *m)  // `incus cluster role remove` would succeed without an effect
-      if (auto kept = check_kept_roles(**body, automatic); !kept) return error(kept.error());
-    return {replace_object{*std::move(next), m->head.modified}, empty_sync()};
+    return {replace_object{*next, m->head.modified}, empty_sync()};
   });
 }
 

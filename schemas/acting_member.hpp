@@ -14,4 +14,9 @@ struct acting_member {
   std::unique_ptr<state_view> view;
 };
 
+/// Returns a text that changes when the server joins another cluster or is reset.
+inline std::string identity_of(const acting_member& me) {
+  return me.cluster + " " + std::to_string(me.self.value);
+}
+
 }  // namespace muster

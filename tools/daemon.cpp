@@ -31,7 +31,6 @@
 #include "schemas/spread.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/forgetful_env.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "tools/log.hpp"
 #include "tools/service/notify.hpp"
 
@@ -43,7 +42,6 @@
 
 #include <csignal>
 #include <sys/stat.h>
-#include <thread>
 #include <unistd.h>
 
 namespace muster::tools {
@@ -144,20 +142,21 @@ void daemon::spawn_event_hub() {
 
 /// A move that was cut short goes on, once the records are known not to be old; what cannot be done
 /// yet is tried again, less and less often.
-void daemon::settle_folders() {
+void daemon::settle_folders(const std::stop_token& stop) {
   std::chrono::milliseconds wait{100};
   std::string said;
-  while (!rows_.wait_until(node::clock::now() + std::chrono::minutes(1),
-                           [this] { return is_in_place_ || is_stopping_; })) {
+  while (!storage::wait_until(node::clock::now() + std::chrono::minutes(1), "the storage pools",
+                              storage::after_changes(rows_),
+                              [&] { return is_in_place_ || stop.stop_requested(); })) {
   }
-  while (!is_stopping_) {
+  while (!stop.stop_requested()) {
     if (const auto me = node_->wait_readable() ? node_->acting() : std::nullopt) {
       const auto there = volumes::settle_server_folders(*me->view, me->self, with_.data_dir);
       if (there) return;
       if (said != there.error().detail) log_error(said = there.error().detail);
       wait = std::min<std::chrono::milliseconds>(2 * wait, std::chrono::minutes(1));
     }
-    rows_.wait_until(node::clock::now() + wait, [this] { return is_stopping_.load(); });
+    storage::pause(wait, "the next attempt", stop);
   }
 }
 
@@ -280,7 +279,8 @@ status daemon::start() {
   add_outage_call_handlers();
   make_front();
   subscribe_all();
-  settling_ = std::thread([this] { settle_folders(); });
+  settling_ = storage::start_task("move of images and backups",
+                                  [this](const std::stop_token& stop) { settle_folders(stop); });
 
   if (auto started = node_->start(with_.bootstrap); !started) return started;
   spawn_outside_services();
@@ -332,7 +332,7 @@ void daemon::ready() {
   workflows::drop_expired_backups(*work_);
   settle_syslog();
 
-  fences_ = system_.spawn<caf::detached>(fence::fence_actor, fence_);
+  spawn_periodic("fence", [fence = fence_] { return fence->look(); });
   healer_ = system_.spawn<caf::detached>(workflows::healer,
                                          workflows::make_healer_settings(*work_, stop_member));
   replicas_ = system_.spawn<caf::detached>(replicas::replica_reconciler,
@@ -344,7 +344,7 @@ void daemon::ready() {
                                                },
                                                stop_member));
   const auto spawn = [this](auto actor, auto... more) {
-    periodic_.push_back(caf::actor_cast<caf::actor>(
+    controllers_.push_back(caf::actor_cast<caf::actor>(
         system_.spawn<caf::detached>(actor, static_cast<const workflows::context*>(work_.get()),
                                      raft::stop_member(stop_member), more...)));
   };
@@ -354,16 +354,13 @@ void daemon::ready() {
   };
   spawn_periodic("address", follow);
   spawn_periodic("usage", [this] { return usage_->reconcile(); });
-  const auto first_controller = std::ssize(periodic_);
   spawn(workflows::vaults_actor, vault_changes_);
   spawn(workflows::rollouts_actor, rollout_changes_, reconcile::work_starter{});
   spawn(workflows::health_checks_actor, health_changes_, reconcile::work_starter{});
   for (const auto of : {workflows::make_member_return, workflows::make_backup_cleaner,
                         failover::make_protection_monitor, drills::make_drill_schedule,
                         maintenance::make_plan_runner})
-    periodic_.push_back(caf::actor_cast<caf::actor>(
-        system_.spawn<caf::detached>(workflows::periodic, of(*work_, stop_member))));
-  controllers_.assign(periodic_.begin() + first_controller, periodic_.end());
+    reconcile::run_periodically(controller_tasks_, of(*work_, stop_member));
   controllers_.push_back(caf::actor_cast<caf::actor>(healer_));
   has_controllers_ = true;
 }
@@ -385,20 +382,24 @@ void daemon::keep_house() {
   caf::anon_send(reader_, images::read_a_file{});
 }
 
+void daemon::stop_controllers() {
+  controller_tasks_.cancel();
+  if (has_controllers_)
+    for (const auto& one : controllers_) caf::anon_send_exit(one, caf::exit_reason::user_shutdown);
+}
+
 void daemon::stop() {
   is_stopping_ = true;
   {
-    const storage::resource_lock one_at_a_time(with_.data_dir + paths::syslog_socket);
+    const std::lock_guard guard(syslog_mutex_);
     syslog_.reset();
   }
-  rows_.notify();
-  if (settling_.joinable()) settling_.join();
+  settling_ = {};
   is_ready_ = false;
   caf::anon_send_exit(remote_operations_, caf::exit_reason::user_shutdown);
-  caf::anon_send_exit(fences_, caf::exit_reason::user_shutdown);
-  caf::anon_send_exit(healer_, caf::exit_reason::user_shutdown);
+  stop_controllers();
   caf::anon_send_exit(replicas_, caf::exit_reason::user_shutdown);
-  for (const auto& one : periodic_) caf::anon_send_exit(one, caf::exit_reason::user_shutdown);
+  periodic_.cancel();
   caf::anon_send_exit(refresher_, caf::exit_reason::user_shutdown);
   drills::end_drills();
   if (audit_) audit_->close();

@@ -21,13 +21,14 @@
 #include "actors/usage/recorder.hpp"
 #include "http/reports/remote_operations.hpp"
 #include "http/routing/api.hpp"
+#include "storage/threads/tasks.hpp"
+#include "storage/threads/waits.hpp"
 #include "tools/service/own_address.hpp"
 #include "tools/service/syslog_socket.hpp"
 
 #include <caf/actor_system.hpp>
 
 #include <set>
-#include <thread>
 
 namespace muster::tools {
 
@@ -96,11 +97,12 @@ private:
   void publish_log_lines();
   codec::probe_report probe_report();
   void cut_off(const std::string& client);
-  void spawn_periodic(const char* name, std::function<std::chrono::milliseconds()> reconcile);
+  void spawn_periodic(const char* name, std::function<std::chrono::milliseconds()> pass);
   std::optional<bool> follow_networks(const networks::reconcile_scope& scope, bool reports_host);
   status wait_for_nic_rules(const instance& row);
   status wait_for_rules();
-  void settle_folders();
+  void settle_folders(const std::stop_token& stop);
+  void stop_controllers();
   void settle_syslog();
   status serve_guests();
   /// Follows a change of the interface or name in `--address`. Returns the time until the next
@@ -119,7 +121,7 @@ private:
   reconcile::change_counter vault_changes_;
   reconcile::change_counter rollout_changes_;
   reconcile::change_counter health_changes_;
-  workflows::record_signal rows_;
+  storage::change_signal rows_;
   std::unique_ptr<http::listeners> addresses_;
   std::atomic<bool> has_ended_instances_{false};
   std::atomic<bool> is_ready_{false};
@@ -131,8 +133,6 @@ private:
   std::atomic<bool> has_new_settings_ = false;
   std::uint64_t minutes_ = 0;  ///< since the start
 
-  std::thread settling_;  ///< images and backups on their way to a volume
-
   bool is_socket_kept_ = false;  ///< the unix socket, by a service manager
   std::unique_ptr<node::node> node_;
   std::unique_ptr<rpc::member_client> peers_;
@@ -141,7 +141,6 @@ private:
   http::remote_operations_handle remote_operations_;
   instances::instance_drivers drivers_;
   std::shared_ptr<fence::fence> fence_;
-  caf::actor fences_;  ///< looks after it
   instances::instances_handle instances_;
   images::images_handle images_;
   images::replicator_handle replicator_;
@@ -155,9 +154,11 @@ private:
   std::unique_ptr<link::probe_host> probe_;
   std::unique_ptr<workflows::context> work_;
   workflows::healer_handle healer_;
-  std::vector<caf::actor> periodic_;
-  /// The actors that start, move or replace instances. Written before `has_controllers_`.
-  std::vector<caf::actor> controllers_;
+  static constexpr std::size_t periodic_tasks_max = 32;  ///< none ends, so none may be queued
+  storage::task_group periodic_{"periodic", periodic_tasks_max};
+  /// The tasks and actors that start, move or replace instances.
+  storage::task_group controller_tasks_{"periodic controllers", periodic_tasks_max};
+  std::vector<caf::actor> controllers_;  ///< written before `has_controllers_`
   std::atomic<bool> has_controllers_ = false;
   std::atomic<bool> is_cluster_stopping_ = false;
   replicas::replicas_handle replicas_;
@@ -169,7 +170,9 @@ private:
   std::unique_ptr<http::front> front_;
   std::unique_ptr<http::front> guests_;  ///< programs inside instances
 
-  std::unique_ptr<syslog_socket> syslog_;  ///< guarded by the `resource_lock` of the socket's path
+  std::mutex syslog_mutex_;  ///< guards `syslog_`
+  std::unique_ptr<syslog_socket> syslog_;
+  storage::task<> settling_;  ///< images and backups on their way to a volume
 };
 
 /// Ends the process after an error that this member cannot recover from.

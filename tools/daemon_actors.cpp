@@ -75,9 +75,7 @@ void daemon::subscribe_all() {
   vault_changes_ = workflows::subscribe_vaults(subscriptions_);
   rollout_changes_ = workflows::subscribe_rollouts(subscriptions_);
   health_changes_ = workflows::subscribe_health_checks(subscriptions_);
-  subscriptions_.add(
-      {table::image, table::storage_pool, table::network, table::leftover, table::member},
-      [this] { rows_.notify(); });
+  subscriptions_.add({}, [this] { rows_.notify(); });
   subscriptions_.add({table::access_grant, table::project, table::server_config}, [this] {
     for (const auto& session : api_->take_revoked_sessions()) cut_off(session);
   });
@@ -116,10 +114,8 @@ void daemon::spawn_keeper() {
       system_.spawn<caf::detached>(keeper::pools_actor, std::move(k), reconcile::work_starter{});
 }
 
-void daemon::spawn_periodic(const char* name,
-                            std::function<std::chrono::milliseconds()> reconcile) {
-  periodic_.push_back(caf::actor_cast<caf::actor>(system_.spawn<caf::detached>(
-      workflows::periodic, workflows::periodic_settings{name, std::move(reconcile), stop_member})));
+void daemon::spawn_periodic(const char* name, std::function<std::chrono::milliseconds()> pass) {
+  reconcile::run_periodically(periodic_, {name, std::move(pass), stop_member});
 }
 
 void daemon::spawn_outside_services() {
@@ -233,8 +229,9 @@ void daemon::spawn_instances() {
   k.acting = [this] { return node_->acting(); };
   k.readable = [this]() -> status {
     if (is_cluster_stopping_) return fail(errc::unavailable, "the cluster is shutting down");
-    if (!rows_.wait_until(node::clock::now() + std::chrono::seconds(1),
-                          [this] { return is_in_place_.load(); }))
+    if (!is_in_place_ &&
+        !storage::wait_until(node::clock::now() + std::chrono::seconds(1), "the storage pools",
+                             storage::after_changes(rows_), [this] { return is_in_place_.load(); }))
       return fail(errc::unavailable,
                   "the storage pools and networks of this member are not set up yet");
     auto ruled = wait_for_rules();
@@ -318,7 +315,6 @@ void daemon::make_fence() {
         node_->write(std::move(body), {}, "fence", node::clock::now() + limits::write_deadline);
     return done ? ok() : status(done.error());
   };
-  f.stop = stop_member;
   fence_ = std::make_shared<fence::fence>(std::move(f));
 }
 

@@ -3,9 +3,11 @@
 #include "actors/reconcile/instance_spec.hpp"
 #include "actors/state/healing_conditions.hpp"
 #include "storage/data_layout.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/driver_pools/volume_pools.hpp"
 #include "storage/owners/pool_mark.hpp"
+#include "storage/threads/resource_lock.hpp"
+#include "storage/threads/tasks.hpp"
+#include "storage/threads/waits.hpp"
 #include "tools/daemon.hpp"
 #include "tools/log.hpp"
 #include "tools/service/host_shutdown.hpp"
@@ -20,8 +22,9 @@ namespace muster::tools {
 
 /// Stops the instances, and then the daemon. On return, the member has closed its data directory.
 status daemon::shut_down() {
-  const storage::resource_lock alone(
-      "shutdown");  // a second request must not stop the daemon before its instances
+  // A second request must not stop the daemon before its instances.
+  const storage::resource_lock alone(storage::lock_kind::shutdown, {}, limits::order_time_max);
+  MUSTER_TRY(alone);
   fence_->stand_down();
   auto ended = has_ended_instances_.exchange(true) ? ok() : end_instances();
   if (!ended) log_error(ended.error().detail);
@@ -52,8 +55,7 @@ status daemon::end_instances(const std::set<object_id>* only) {
 status daemon::prepare_cluster_shutdown() {
   if (auto marked = maintenance::mark_shutdown_begun(with_.data_dir); !marked)
     log_error(marked.error().detail);  // a full disk must not prevent the shutdown
-  if (has_controllers_)
-    for (const auto& one : controllers_) caf::anon_send_exit(one, caf::exit_reason::user_shutdown);
+  stop_controllers();
   fence_->stand_down();
   return fence_->is_armed()
              ? fail(errc::unavailable,
@@ -65,10 +67,12 @@ status daemon::prepare_cluster_shutdown() {
 /// coordinator fails.
 void daemon::finish_shutdown_without(member_id coordinator) {
   if (is_cluster_stopping_.exchange(true)) return;
-  std::thread([this, coordinator] {
+  storage::start_task("shutdown of the cluster", [this, coordinator] {
     const auto deadline = node::clock::now() + std::chrono::minutes(25);
-    while (node_->online().contains(coordinator) && node::clock::now() < deadline)
-      std::this_thread::sleep_for(std::chrono::milliseconds(200));
+    ignore_error(storage::wait_until(deadline, "the coordinator to finish the shutdown",
+                                     storage::every(std::chrono::milliseconds(200)),
+                                     [&] { return !node_->online().contains(coordinator); }),
+                 "this member then shuts down alone");
     if (has_ended_instances_) return;
     log_error(
         "The member that coordinates the shutdown of the cluster is gone; this member shuts down "

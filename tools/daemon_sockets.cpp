@@ -2,7 +2,6 @@
 #include "http/server/listen.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "tools/daemon.hpp"
 #include "tools/log.hpp"
 
@@ -92,7 +91,7 @@ status daemon::serve_guests() {
 }
 
 void daemon::settle_syslog() {
-  const storage::resource_lock one_at_a_time(with_.data_dir + paths::syslog_socket);
+  const std::lock_guard guard(syslog_mutex_);
   if (!syslog_) return;
   const auto own = node_->local_view()->row<member>({}, {node_->self().value}).value_or(member{});
   const bool is_wanted = units::is_true(value_in(own.own_config, "core.syslog_socket"));

@@ -8,6 +8,7 @@ import http.client
 import json
 import os
 import random
+import re
 import shutil
 import signal
 import socket
@@ -209,6 +210,9 @@ def test_hooks(env):
     return ["--test-hooks"] if any(name.startswith("MUSTER_TEST_") for name in env) else []
 
 
+BROKEN_RULES: set[str] = set()  # from the logs of closed clusters; see storage/threads/activity.hpp
+
+
 class Clock:
     """The wall clock of one member; others keep theirs."""
     library = os.path.join(os.path.dirname(BIN), "lib/libchaos_clock.so")
@@ -350,6 +354,8 @@ class Cluster:
         for m in self.members:
             if m.is_running():
                 m.kill()
+            if os.path.exists(m.log):
+                BROKEN_RULES.update(re.findall(r"Concurrency rule broken: .*", m.log_text()))
         if not self.keep:
             remove_folder(self.folder)
 

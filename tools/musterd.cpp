@@ -3,6 +3,7 @@
 #include "http/config/member_config.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/texts/version.hpp"
+#include "storage/threads/tasks.hpp"
 #include "tools/daemon.hpp"
 #include "tools/data_dir.hpp"
 #include "tools/init.hpp"
@@ -20,7 +21,6 @@
 
 #include <csignal>
 #include <filesystem>
-#include <future>
 #include <iostream>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -125,8 +125,8 @@ int run(muster::tools::daemon_settings with, const muster::tools::invitation& by
     const auto token = tools::await_token(by, [&] {
       if (is_told_to_end(ends, between_looks)) end(d);
     });
-    auto joining = std::async(std::launch::async, [&] { return d.join(token); });
-    while (joining.wait_for(between_looks) != std::future_status::ready)
+    auto joining = muster::storage::start_task("join", [&] { return d.join(token); });
+    while (!joining.wait_for(between_looks))
       if (is_told_to_end(ends, {})) {  // a later start finds out what the cluster has said
         tools::tell_stopping();
         tools::finish_log();

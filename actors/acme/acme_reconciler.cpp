@@ -6,6 +6,7 @@
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/threads/tasks.hpp"
 
 namespace muster::acme {
 
@@ -30,8 +31,7 @@ void acme_reconciler::serve(const state_view& s, const acme_state& state, const 
   if (address == listening_at_) return;
   listener_ = {};
   listening_at_.clear();
-  auto started =
-      address.empty() ? result<std::jthread>(std::jthread()) : serve_challenges(server_, address);
+  auto started = address.empty() ? result(storage::task<>()) : serve_challenges(server_, address);
   if (started) {
     listener_ = std::move(*started);
     listening_at_ = address;

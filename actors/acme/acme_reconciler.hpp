@@ -3,8 +3,7 @@
 #include "actors/link/tls/tls_stream.hpp"
 #include "actors/node/local_member.hpp"
 #include "storage/data_layout.hpp"
-
-#include <thread>
+#include "storage/threads/tasks.hpp"
 
 namespace muster::acme {
 
@@ -32,7 +31,7 @@ private:
       served_;  ///< the certificate, and the excluded names
   std::string listening_at_;
   std::string listen_error_;
-  std::jthread listener_;
+  storage::task<> listener_;
   std::optional<lego_order> order_;
   tls::clock::time_point order_starts_;
 };

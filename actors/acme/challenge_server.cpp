@@ -2,13 +2,13 @@
 
 #include "actors/link/tls/tls_stream.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/threads/tasks.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <cstring>
-#include <future>
 #include <list>
 #include <netdb.h>
 #include <poll.h>
-#include <thread>
 
 namespace muster::acme {
 
@@ -44,18 +44,16 @@ void answer_challenge(const node::local_member& server, int fd) {
 
 void accept_challenges(const std::stop_token& stop, const node::local_member& server, int fd) {
   constexpr std::size_t clients_max = 64;
-  std::list<std::future<void>> clients;
+  std::list<storage::task<>> clients;
   const storage::descriptor listener(fd);
   while (!stop.stop_requested()) {
-    clients.remove_if([](const auto& one) {
-      return one.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
-    });
+    clients.remove_if([](const auto& one) { return one.has_ended(); });
     pollfd waiting{clients.size() < clients_max ? fd : -1, POLLIN, 0};
     if (::poll(&waiting, 1, 100) != 1) continue;
     if (const int client = ::accept4(fd, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
         client >= 0)
-      clients.push_back(
-          std::async(std::launch::async, answer_challenge, std::cref(server), client));
+      clients.push_back(storage::start_task(
+          "ACME challenge", [&server, client] { answer_challenge(server, client); }));
   }
 }
 
@@ -91,20 +89,22 @@ std::optional<std::string> challenge_response(const node::local_member& server,
     if (!state.is_ordering || waiting >= waiting_max || std::chrono::steady_clock::now() > deadline)
       return std::nullopt;
     ++waiting;
-    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+    storage::pause(std::chrono::milliseconds(50), "the record of an ACME challenge");
     --waiting;
   }
 }
 
-result<std::jthread> serve_challenges(const node::local_member& server,
-                                      const std::string& address) {
+result<storage::task<>> serve_challenges(const node::local_member& server,
+                                         const std::string& address) {
   const auto [host, port] = tls::split_address(address);
   auto fd = listen_at(host.empty() ? "::" : host, port);
   if (!fd && host.empty()) fd = listen_at("0.0.0.0", port);
   if (!fd)
     return fail(errc::unavailable, "Member " + server.name() + " cannot listen on acme.http.port " +
                                        address + ": " + fd.error().detail);
-  return std::jthread(accept_challenges, std::cref(server), *fd);
+  return storage::start_task("ACME listener", [&server, fd = *fd](const std::stop_token& stop) {
+    accept_challenges(stop, server, fd);
+  });
 }
 
 }  // namespace muster::acme

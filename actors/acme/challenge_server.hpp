@@ -1,7 +1,6 @@
 #pragma once
 #include "actors/node/local_member.hpp"
-
-#include <thread>
+#include "storage/threads/tasks.hpp"
 
 /// Answers HTTP-01 challenges on every member.
 namespace muster::acme {
@@ -13,6 +12,7 @@ std::optional<std::string> challenge_response(const node::local_member& server,
 
 /// Serves the challenges over plain HTTP until the returned thread is destroyed.
 /// @param address [HOST]:PORT
-result<std::jthread> serve_challenges(const node::local_member& server, const std::string& address);
+result<storage::task<>> serve_challenges(const node::local_member& server,
+                                         const std::string& address);
 
 }  // namespace muster::acme

@@ -38,8 +38,12 @@ bool report_dangling_backends(const context& ctx, const state_view& s) {
 /// the cluster state has changed.
 class application_reconciler {
 public:
-  application_reconciler(rollouts_handle::pointer self, reconcile::work_starter start)
-      : self_(self), start_(std::move(start)) {}
+  explicit application_reconciler(reconcile::workers workers) : workers_(std::move(workers)) {}
+
+  /// Returns whether `reconcile` would do nothing.
+  [[nodiscard]] bool is_idle(const context& ctx, std::uint64_t changes) const {
+    return profiles_.empty() && (is_leader_with_quorum(ctx) ? read_at_ == changes : read_at_ == 0);
+  }
 
   void finish_step(const rollout_step_done& m) {
     const auto at = rollouts_.find(m.application);
@@ -81,9 +85,11 @@ private:
     if (const auto at = rollouts_.find(application); at != rollouts_.end()) return at->second.state;
     const auto start_step = [this, application,
                              number = ++rollouts_begun_](std::function<status()> step) {
-      reconcile::run_worker(self_, start_, [=, step = std::move(step)] {
-        return rollout_step_done{application, number, step()};
-      });
+      workers_.request(
+          "step of application " + std::to_string(application.value),
+          rollout_step_done{application, number,
+                            fail(errc::refused, "internal error: see the log")},
+          [=, step = std::move(step)] { return rollout_step_done{application, number, step()}; });
     };
     return rollouts_
         .emplace(application, numbered_rollout{rollouts_begun_, rollout(ctx, start_step)})
@@ -109,8 +115,7 @@ private:
     std::erase_if(rollouts_, [&](const auto& one) { return !seen.contains(one.first); });
   }
 
-  rollouts_handle::pointer self_;
-  const reconcile::work_starter start_;
+  const reconcile::workers workers_;
   std::uint64_t rollouts_begun_ = 0;
   std::uint64_t read_at_ = 0;  ///< the change count at which `profiles_` was read
   std::vector<std::pair<profile, application_settings>> profiles_;
@@ -124,12 +129,21 @@ rollouts_handle::behavior_type rollouts_actor(rollouts_handle::pointer self, con
                                               const reconcile::change_counter& changes,
                                               const reconcile::work_starter& start) {
   raft::stop_on_exception(self, "applications", stop);
-  const auto all = std::make_shared<application_reconciler>(self, start);
+  const reconcile::workers workers(self, "applications", reconcile::workers::one_for_each_object,
+                                   start);
+  // From `check_applications` to `rollouts_advanced`, only a worker uses the reconciler.
+  const auto all = std::make_shared<application_reconciler>(workers);
+  const auto finished = std::make_shared<std::vector<rollout_step_done>>();
   self->send(self, check_applications{});
   return {[=](check_applications) {
-            self->delayed_send(self, all->reconcile(*ctx, changes), check_applications{});
+            for (const auto& step : std::exchange(*finished, {})) all->finish_step(step);
+            if (all->is_idle(*ctx, *changes))
+              return self->delayed_send(self, 1s, check_applications{});
+            workers.request("rollouts", rollouts_advanced{1s},
+                            [=] { return rollouts_advanced{all->reconcile(*ctx, changes)}; });
           },
-          [=](const rollout_step_done& m) { all->finish_step(m); }};
+          [=](rollouts_advanced m) { self->delayed_send(self, m.next_in, check_applications{}); },
+          [=](const rollout_step_done& m) { finished->push_back(m); }};
 }
 
 reconcile::change_counter subscribe_rollouts(reconcile::subscriptions& to) {

@@ -10,7 +10,7 @@ namespace muster::workflows {
 
 /// The actor that, on the leader, reconciles the replicas of all applications, and warns about load
 /// balancer backends that name no application. Each application has at most one step running, on a
-/// worker. Detached: it writes to the cluster state.
+/// worker.
 rollouts_handle::behavior_type rollouts_actor(rollouts_handle::pointer self, const context* ctx,
                                               const raft::stop_member& stop,
                                               const reconcile::change_counter& changes,

@@ -19,10 +19,13 @@ using namespace std::chrono_literals;
 constexpr auto while_ready = 2s;    ///< interval between readiness probes of a ready replica
 constexpr int stop_timeout_s = 10;  ///< time that an unhealthy container gets to stop, as in Docker
 
+constexpr const char* probe_has_thrown = "its probe has failed with an internal error";
+
 struct watched_instance {
   instance row;
   std::optional<health_check> check;
   readiness_probes probes;
+  std::string pool;
 };
 
 /// The health and readiness state of one run of a container, from its start to its exit.
@@ -72,11 +75,38 @@ std::string record_health(checked_run& run, const health_check& how, const statu
   return result.error().detail;
 }
 
+/// @param collects_output for each instance, whether it is an application container
+containers_polled poll_containers(const context& ctx, const std::string& pool,
+                                  const std::map<object_id, bool>& collects_output) {
+  containers_polled polled{pool};
+  for (const auto& [id, is_collected] : collects_output) {
+    auto& one = polled.all[id] = {ctx.drivers().processes->pid_of(id)};
+    if (one.init == 0 || !is_collected) continue;
+    const auto done =
+        instances::collect_output(instances::container_directory(ctx.server().data_dir(), id));
+    if (!done) one.log_failure = done.error().detail;
+  }
+  return polled;
+}
+
+void store_health(const context& ctx, member_id self, const row_key& key, const string_map& notes) {
+  if (!ctx.server().wait_readable()) return;
+  const auto by = internal_caller("health");
+  ignore_error(edit_config(ctx, by, key, notes), "the next poll tries again");
+  const auto health = value_in(notes, health_key);
+  if ((health == "healthy" || health.empty()) &&
+      state::is_raised(*ctx.server().local_view(), application_unhealthy, self, key))
+    ignore_error(ctx.submit(by, settle_warning{application_unhealthy, self, key}),
+                 "the next change of the health tries again");
+}
+
 class health_checker {
 public:
   health_checker(health_checks_handle::pointer self, const context& ctx,
                  reconcile::work_starter start)
-      : self_(self), ctx_(ctx), start_(std::move(start)) {}
+      : ctx_(ctx),
+        workers_(self, "health checks", reconcile::workers::one_for_each_object, std::move(start)) {
+  }
 
   void record(const health_probed& m) {
     auto* run = find(m.of);
@@ -91,27 +121,53 @@ public:
     record_readiness(*run, m.found);
   }
 
-  std::chrono::milliseconds reconcile(std::uint64_t changes) {
+  void record(const health_stored& m) {
+    storing_.erase(m.instance);
+    seen_ = 0;  // the cached record is older than the write
+  }
+
+  /// Starts a poll of each pool whose last poll has ended. Returns the time until the next call.
+  std::chrono::milliseconds poll_pools(std::uint64_t changes) {
     const auto me = ctx_.server().acting();
     if (!me) return 1s;
     if (std::exchange(seen_, changes) != changes) list_watched(*me);
-    std::map<object_id, checked_run> next;
+    std::map<std::string, std::map<object_id, bool>> collects_output;
+    for (const auto& one : watched_)
+      collects_output[one.pool][one.row.head.id] = is_application(one.row.config);
+    for (auto& [pool, ids] : collects_output)
+      if (polled_pools_.insert(pool).second)
+        workers_.request("poll of pool " + pool, containers_polled{pool},
+                         [&ctx = ctx_, pool = pool, ids = std::move(ids)] {
+                           return poll_containers(ctx, pool, ids);
+                         });
+    return watched_.empty() ? 1000ms : 200ms;
+  }
+
+  void check_pool(const containers_polled& m, std::uint64_t changes) {
+    polled_pools_.erase(m.pool);
+    const auto me = ctx_.server().acting();
+    if (!me) return;
+    if (std::exchange(seen_, changes) != changes) list_watched(*me);
     for (const auto& one : watched_) {
       const auto id = one.row.head.id;
-      const auto init = ctx_.drivers().processes->pid_of(id);
+      const auto polled = m.all.find(id);
+      if (polled == m.all.end()) continue;
+      const auto& [init, log_failure] = polled->second;
+      const bool is_first = inherited_.erase(id) != 0;
       if (init == 0) {
+        runs_.erase(id);
         if (one.check && value_in(one.row.config, health_key) == "healthy")
           store(*me, one.row, checked_run{}.health, {});
         continue;
       }
-      auto& run = next[id] = std::move(runs_[id]);
-      if (run.init != init) run = is_first_ ? run_from_record(one.row, init) : checked_run{init};
+      auto& run = runs_[id];
+      if (run.init != init) run = is_first ? run_from_record(one.row, init) : checked_run{init};
       if (run.number == 0) run.number = ++runs_begun_;
+      if (std::exchange(run.log_failure, log_failure) != log_failure && !log_failure.empty())
+        ctx_.log("warning",
+                 "Failed to store the log of instance " + one.row.name + ": " + log_failure);
       check_instance(*me, one, run);
     }
-    runs_ = std::move(next);
-    is_first_ = false;
-    return watched_.empty() ? 1000ms : 200ms;
   }
 
 private:
@@ -134,6 +190,7 @@ private:
   /// because a move needs their records unchanged.
   void list_watched(const acting_member& me) {
     watched_.clear();
+    std::set<object_id> ids;
     std::optional<std::vector<load_balancer>> balancers;
     for (auto& row : me.view->referring<instance>(by_id(table::member, me.self))) {
       const bool is_replica = row.config.contains(replica_revision_key);
@@ -145,8 +202,13 @@ private:
           is_application(row.config) ? health_check_of(expand(*me.view, row).config) : std::nullopt;
       auto probes = is_replica && balancers ? readiness_probes_of(*me.view, row, *balancers)
                                             : readiness_probes{};
-      watched_.push_back({std::move(row), std::move(check), std::move(probes)});
+      auto pool = instances::pool_of(ctx_.server().data_dir(), row.head.id);
+      ids.insert(row.head.id);
+      watched_.push_back({std::move(row), std::move(check), std::move(probes), std::move(pool)});
     }
+    std::erase_if(runs_, [&](const auto& one) { return !ids.contains(one.first); });
+    std::erase_if(inherited_, [&](object_id id) { return !ids.contains(id); });
+    if (!std::exchange(has_listed_, true)) inherited_ = std::move(ids);
   }
 
   void check_instance(const acting_member& me, const watched_instance& one, checked_run& run) {
@@ -155,23 +217,23 @@ private:
     const auto box = [&] {
       return instances::container_of(*me.view, row, ctx_.server().data_dir());
     };
-    if (is_application(row.config)) collect_output(row, run);
     std::string why_unhealthy;
     if (const auto answer = std::exchange(run.answer, {}); answer && one.check)
       why_unhealthy = record_health(run, *one.check, *answer);
     // Each probe needs a thread of its own, because it enters the container's network namespace.
     if (one.check && clock::now() >= run.due && !std::exchange(run.is_probing_health, true))
-      reconcile::run_worker(self_, start_,
-                            [&drivers = ctx_.drivers(), of, c = box(), how = *one.check] {
-                              return health_probed{of, instances::probe_health(drivers, c, how)};
-                            });
+      workers_.request("health probe of " + row.name,
+                       health_probed{of, fail(errc::refused, probe_has_thrown)},
+                       [&drivers = ctx_.drivers(), of, c = box(), how = *one.check] {
+                         return health_probed{of, instances::probe_health(drivers, c, how)};
+                       });
     if (one.probes.empty())
       run.ready = {};
     else if (clock::now() >= run.readiness_due && !std::exchange(run.is_probing_readiness, true))
-      reconcile::run_worker(self_, start_,
-                            [&drivers = ctx_.drivers(), of, c = box(), all = one.probes] {
-                              return readiness_probed{of, probe_readiness(drivers, c, all)};
-                            });
+      workers_.request("readiness probe of " + row.name, readiness_probed{of, {probe_has_thrown}},
+                       [&drivers = ctx_.drivers(), of, c = box(), all = one.probes] {
+                         return readiness_probed{of, probe_readiness(drivers, c, all)};
+                       });
     if (one.check || row.status == instance_status::running)
       store(me, row, one.check ? run.health : "", run.ready);
     if (!why_unhealthy.empty()) restart_unhealthy(me, row, run.init, why_unhealthy);
@@ -185,54 +247,49 @@ private:
     run.readiness_due = clock::now() + (is_settled ? while_ready : run.eager_interval());
   }
 
-  void collect_output(const instance& row, checked_run& run) const {
-    const auto done = instances::collect_output(
-        instances::container_directory(ctx_.server().data_dir(), row.head.id));
-    const auto failure = done ? "" : done.error().detail;
-    if (std::exchange(run.log_failure, failure) != failure && !done)
-      ctx_.log("warning", "Failed to store the log of instance " + row.name + ": " + failure);
-  }
-
   void store(const acting_member& me, const instance& row, const std::string& health,
-             const readiness& ready) const {
+             const readiness& ready) {
     const string_map notes{
         {health_key, health}, {unready_key, ready.unready}, {closed_ports_key, ready.closed_ports}};
     const bool is_stored = std::ranges::all_of(
         notes, [&](const auto& note) { return value_in(row.config, note.first) == note.second; });
-    if (is_stored || !ctx_.server().wait_readable()) return;
-    const auto by = internal_caller("health");
-    // After a failure, the next call tries again.
-    (void)edit_config(ctx_, by, key_of(row), notes).ok();
-    if ((health == "healthy" || health.empty()) &&
-        state::is_raised(*me.view, application_unhealthy, me.self, key_of(row)))
-      (void)ctx_.submit(by, settle_warning{application_unhealthy, me.self, key_of(row)}).ok();
+    if (is_stored || !storing_.insert(row.head.id).second) return;
+    workers_.request("health record of " + row.name, health_stored{row.head.id},
+                     [&ctx = ctx_, self = me.self, key = key_of(row), notes] {
+                       store_health(ctx, self, key, notes);
+                       return health_stored{key.id};
+                     });
   }
 
   /// Raises a warning, and restarts the unhealthy container if its restart policy allows that.
   /// Sends the stop signal first, and kills the container if it does not exit.
   void restart_unhealthy(const acting_member& me, const instance& row, pid_t init,
                          const std::string& why) {
-    const auto by = internal_caller("health");
-    // Restart only if the warning was committed: without a quorum, the container would not be
-    // started again.
-    const auto raised = ctx_.submit(
-        by, raise_warning{application_unhealthy, me.self, key_of(row), why, severity::moderate});
-    if (!raised || !instances::should_restart(row, expand(*me.view, row).config, true)) return;
-    reconcile::run_worker(self_, start_, [&ctx = ctx_, by, key = key_of(row), init] {
+    const raise_warning warning{application_unhealthy, me.self, key_of(row), why,
+                                severity::moderate};
+    const bool restarts = instances::should_restart(row, expand(*me.view, row).config, true);
+    // A run becomes unhealthy at most once before it recovers, which bounds these tasks.
+    workers_.run("restart of " + row.name, [&ctx = ctx_, warning, restarts, key = key_of(row),
+                                            init] {
+      const auto by = internal_caller("health");
+      // Restart only if the warning was committed: without a quorum, the container would not be
+      // started again.
+      if (!ctx.submit(by, warning) || !restarts) return;
       const auto is_same_run = [&] { return ctx.drivers().processes->pid_of(key.id) == init; };
       if (is_same_run() && !ctx.order(by, key, instances::orders::restart{false, stop_timeout_s}) &&
           is_same_run())
         ctx.drivers().processes->kill(key.id);
-      return restart_done{};
     });
   }
 
-  health_checks_handle::pointer self_;
   const context& ctx_;
-  const reconcile::work_starter start_;
+  const reconcile::workers workers_;
   std::uint64_t runs_begun_ = 0;
   std::uint64_t seen_ = 0;
-  bool is_first_ = true;
+  bool has_listed_ = false;
+  std::set<object_id> inherited_;       ///< not polled yet, and may have run before musterd started
+  std::set<std::string> polled_pools_;  ///< a worker is polling them
+  std::set<object_id> storing_;         ///< a worker is storing their health
   std::vector<watched_instance> watched_;
   std::map<object_id, checked_run> runs_;
 };
@@ -248,10 +305,12 @@ health_checks_handle::behavior_type health_checks_actor(health_checks_handle::po
   const auto checks = std::make_shared<health_checker>(self, *ctx, start);
   self->send(self, check_applications{});
   return {[=](check_applications) {
-            self->delayed_send(self, checks->reconcile(*changes), check_applications{});
+            self->delayed_send(self, checks->poll_pools(*changes), check_applications{});
           },
           [=](const health_probed& m) { checks->record(m); },
-          [=](const readiness_probed& m) { checks->record(m); }, [](restart_done) {}};
+          [=](const readiness_probed& m) { checks->record(m); },
+          [=](const containers_polled& m) { checks->check_pool(m, *changes); },
+          [=](const health_stored& m) { checks->record(m); }};
 }
 
 reconcile::change_counter subscribe_health_checks(reconcile::subscriptions& to) {

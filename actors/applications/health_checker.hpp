@@ -12,7 +12,7 @@ inline constexpr const char* application_unhealthy = "Application container is u
 
 /// The actor that watches this member's application containers and replicas. It runs their health
 /// and readiness checks on workers, stores the results in their records, restarts unhealthy
-/// containers, and collects their output. Detached: it writes to the cluster state.
+/// containers, and collects their output.
 health_checks_handle::behavior_type health_checks_actor(health_checks_handle::pointer self,
                                                         const context* ctx,
                                                         const raft::stop_member& stop,

@@ -16,8 +16,13 @@ struct rollout_step_done {
   std::uint64_t rollout = 0;  ///< distinguishes the rollouts of successive leaderships
   status how = ok();
 };
+/// A worker has advanced all rollouts.
+struct rollouts_advanced {
+  std::chrono::milliseconds next_in{};
+};
 using rollouts_handle =
-    caf::typed_actor<caf::reacts_to<check_applications>, caf::reacts_to<rollout_step_done>>;
+    caf::typed_actor<caf::reacts_to<check_applications>, caf::reacts_to<rollouts_advanced>,
+                     caf::reacts_to<rollout_step_done>>;
 
 /// One run of a container, from its start to its exit.
 struct container_run {
@@ -32,11 +37,23 @@ struct readiness_probed {
   container_run of;
   readiness found;
 };
-/// A run becomes unhealthy at most once before it recovers, which bounds the restarts.
-struct restart_done {};
+/// A worker has read the processes and collected the output of the containers in one pool.
+struct containers_polled {
+  struct container {
+    pid_t init = 0;
+    std::string log_failure{};  ///< why the output could not be collected
+  };
+  std::string pool;
+  std::map<object_id, container> all{};
+};
+/// A worker has tried to store the health and readiness of an instance.
+struct health_stored {
+  object_id instance;
+};
 using health_checks_handle =
     caf::typed_actor<caf::reacts_to<check_applications>, caf::reacts_to<health_probed>,
-                     caf::reacts_to<readiness_probed>, caf::reacts_to<restart_done>>;
+                     caf::reacts_to<readiness_probed>, caf::reacts_to<containers_polled>,
+                     caf::reacts_to<health_stored>>;
 
 }  // namespace muster::workflows
 
@@ -44,4 +61,6 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::check_applications)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::rollout_step_done)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::health_probed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::readiness_probed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::restart_done)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::rollouts_advanced)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::containers_polled)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::health_stored)

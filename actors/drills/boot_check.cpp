@@ -8,9 +8,8 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
-
-#include <future>
-#include <thread>
+#include "storage/threads/tasks.hpp"
+#include "storage/threads/waits.hpp"
 
 namespace muster::drills {
 
@@ -67,8 +66,8 @@ status run_check(const instances::instance_drivers& drivers, const instances::co
 status await_check(const rehearsal& drill, const instances::instance_drivers& drivers,
                    const health_check& check) {
   auto passed =
-      std::async(std::launch::async, [&] { return run_check(drivers, drill.copy, check); });
-  while (passed.wait_for(std::chrono::milliseconds(500)) != std::future_status::ready)
+      storage::start_task("drill check", [&] { return run_check(drivers, drill.copy, check); });
+  while (!passed.wait_for(std::chrono::milliseconds(500)))
     if (!drill.keep_going()) drivers.processes->kill(drill.copy.id);
   return passed.get();
 }
@@ -91,7 +90,7 @@ status boot_and_check(rehearsal& drill, const std::string& requested) {
   fault_point("drill.after_start");
   const auto started_at = rpc::clock::now();
   const auto deadline = started_at + std::chrono::seconds(timeout_s);
-  for (;; std::this_thread::sleep_for(250ms)) {
+  for (;; storage::pause(250ms, "the copy to pass its check")) {
     const auto left_s =
         static_cast<std::uint64_t>(std::max<std::int64_t>(1, (deadline - rpc::clock::now()) / 1s));
     if (check && check->by == health_check::method::command) check->timeout_s = left_s;
@@ -99,7 +98,7 @@ status boot_and_check(rehearsal& drill, const std::string& requested) {
                         : copy.is_machine ? check_guest_is_up(copy)
                                           : ok();
     if (auto wanted = drill.keep_going(); !wanted) return wanted;
-    if (!drivers.processes->observe()[copy.id].is_running)
+    if (!drivers.processes->observe({copy.id})[copy.id].is_running)
       return fail_with_logs(drill, "the copy stopped by itself after its start");
     const auto now = rpc::clock::now();
     if (passed && drill.report.up_ms == 0)

@@ -6,8 +6,8 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/drill_keys.hpp"
 #include "schemas/replica_policy.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/instances/schedule.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <ctime>
 
@@ -83,7 +83,7 @@ status erase_obsolete_results(const workflows::context& ctx) {
 
 /// Returns whether a drill has run.
 result<bool> reconcile_drills(const workflows::context& ctx) {
-  if (const auto idle = storage::resource_lock::if_free(sandbox_lock))
+  if (const auto idle = storage::resource_lock::if_free(storage::lock_kind::drill_sandbox, {}))
     if (auto removed = remove_sandboxes(ctx.server().data_dir()); !removed) return removed.error();
   if (!workflows::is_leader_with_quorum(ctx)) return false;
   if (auto erased = erase_obsolete_results(ctx); !erased) return erased.error();

@@ -8,8 +8,7 @@
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
 #include "schemas/vault_plan.hpp"
-
-#include <future>
+#include "storage/threads/tasks.hpp"
 
 namespace muster::drills {
 
@@ -59,11 +58,11 @@ result<member> choose_member(const workflows::context& ctx, const instance& i,
 status run_on_member(const workflows::context& ctx, const rpc::caller& by, const member& on,
                      const calls::run_drill& request, const std::function<bool()>& is_cancelled) {
   const bool is_local = on.id() == ctx.server().self();
-  auto ran = std::async(std::launch::async, [&] {
+  auto ran = storage::start_task("drill on " + on.name, [&] {
     return is_local ? drill_here(ctx, by, request)
                     : ctx.peers().call(by, on, request, {drill_time_max + std::chrono::hours(1)});
   });
-  while (ran.wait_for(std::chrono::milliseconds(500)) != std::future_status::ready) {
+  while (!ran.wait_for(std::chrono::milliseconds(500))) {
     if (!is_cancelled()) continue;
     if (is_local)
       cancel_drill_of(by);

@@ -14,9 +14,9 @@
 #include "storage/data_layout.hpp"
 #include "storage/differences/tree_list.hpp"
 #include "storage/disk/disk_room.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/replica_store.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <atomic>
 
@@ -95,7 +95,8 @@ status copy_files(rehearsal& drill, object_id vault_id) {
 
 status rehearse(const workflows::context& ctx, const rpc::caller& by, const instance& row,
                 const calls::run_drill& request, drill_result& report) {
-  const storage::resource_lock alone(sandbox_lock, std::chrono::minutes(20));
+  const storage::resource_lock alone(storage::lock_kind::drill_sandbox, {},
+                                     std::chrono::minutes(20));
   if (!alone) return fail(errc::busy, "another drill is still running");
   const auto& data_dir = ctx.server().data_dir();
   const auto real = instances::container_of(*ctx.server().local_view(), row, data_dir);
@@ -156,8 +157,9 @@ void cancel_drill_of(const rpc::caller& by) { cancelled_request = request_id(by)
 
 void end_drills() {
   is_daemon_stopping = true;
-  const storage::resource_lock ended(
-      sandbox_lock, std::chrono::seconds(10));  // otherwise the next start removes the copy
+  // After a timeout, the next start removes the copy.
+  const storage::resource_lock ended(storage::lock_kind::drill_sandbox, {},
+                                     std::chrono::seconds(10));
 }
 
 void add_call_handlers(rpc::handlers& to, const workflows::context& ctx) {

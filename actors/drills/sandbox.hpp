@@ -8,10 +8,6 @@
 /// with a real instance.
 namespace muster::drills {
 
-/// The name of the `resource_lock` that is held while a sandbox is in use. A member has one sandbox
-/// at a time.
-inline constexpr const char* sandbox_lock = "drill sandbox";
-
 /// Returns the directory that holds the sandbox for an instance of this pool.
 std::string sandbox_parent(const state_view& s, const std::string& data_dir,
                            const std::string& pool);

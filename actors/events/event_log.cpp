@@ -2,9 +2,9 @@
 
 #include "actors/events/narration.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <chrono>
-#include <pthread.h>
 
 namespace muster::events {
 
@@ -36,7 +36,9 @@ void log_event(const event& e, std::string_view location) {
 }
 
 event_log::event_log(std::function<logging_member()> member_now)
-    : member_now_(std::move(member_now)), queued_(queued_events_max), thread_([this] { run(); }) {}
+    : member_now_(std::move(member_now)),
+      queued_(queued_events_max),
+      writer_("event log", [this] { run(); }) {}
 
 void event_log::put(const std::vector<event>& events) {
   for (const auto& e : events)
@@ -46,13 +48,12 @@ void event_log::put(const std::vector<event>& events) {
 void event_log::stop() {
   if (is_stopping_.exchange(true)) return;
   queued_.close();
-  thread_.join();
+  writer_ = {};
 }
 
 void event_log::run() {
-  ::pthread_setname_np(::pthread_self(), "event log");
   while (queued_.wait_until(std::chrono::steady_clock::now() + std::chrono::hours(1))) {
-    if (!is_stopping_) std::this_thread::sleep_for(log_gathers_for);
+    if (!is_stopping_) storage::pause(log_gathers_for, "further events");
     auto events = queued_.take();
     write(events);
     if (const auto dropped = dropped_.exchange(0); dropped != 0)

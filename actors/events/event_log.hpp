@@ -1,12 +1,12 @@
 #pragma once
 #include "schemas/state_view.hpp"
 #include "storage/threads/channel.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
-#include <thread>
 
 namespace muster::events {
 
@@ -53,7 +53,7 @@ private:
   // local cluster member stops running.
   std::optional<log_index> first_logged_;
   std::map<member_id, std::string> names_;
-  std::thread thread_;
+  storage::task<> writer_;
 };
 
 }  // namespace muster::events

@@ -9,9 +9,9 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/witnesses.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <algorithm>
-#include <thread>
 #include <unistd.h>
 
 namespace muster::fence {
@@ -85,7 +85,7 @@ void fence::release_guard() {
           log_part::instances, log_level::error,
           "The guard process has not disarmed the watchdog, which will reset this server");
     ensure_guard();
-    std::this_thread::sleep_for(milliseconds(50));
+    storage::pause(milliseconds(50), "the guard to disarm the watchdog");
   }
 }
 
@@ -261,9 +261,13 @@ milliseconds fence::turn() {
   return std::min(milliseconds(lease / 4), longest());
 }
 
+storage::resource_lock fence::lock_turn() const {
+  return {storage::lock_kind::fence, with_.data_dir, storage::program_lock_timeout};
+}
+
 milliseconds fence::look() {
-  const std::lock_guard one(turn_);
-  return turn();
+  const auto one = lock_turn();
+  return one ? turn() : idle;
 }
 
 status fence::admit(const state_view& s, const instance& i) {
@@ -284,7 +288,10 @@ status fence::admit(const state_view& s, const instance& i) {
 
 void fence::stand_down() {
   stands_down_ = true;
-  const std::lock_guard one(turn_);  // no look notes a lease again behind this
+  const auto one = lock_turn();  // no look notes a lease again behind this
+  if (!one)
+    return log_line(log_part::instances, log_level::error,
+                    "Failed to give up this member's lease: " + one.error().detail);
   const auto me = with_.acting();
   if (!me || (noted_lease(*me) == 0 && !is_armed())) return;
   if (!note_lease(me->self, 0)) return;  // it may be lost for the others: the guard stays
@@ -296,13 +303,6 @@ bool fence::has_expired_lease() { return is_armed() && boot_clock_ms() >= board_
 std::uint64_t fence::ends() {
   const std::lock_guard guard(lock_);
   return board_ ? board_->ends() : 0;
-}
-
-caf::behavior fence_actor(caf::stateful_actor<fence_state>* self,
-                          const std::shared_ptr<fence>& what) {
-  raft::stop_on_exception(self, "fence", what->stop());
-  self->send(self, caf::tick_atom_v);
-  return {[=](caf::tick_atom) { self->delayed_send(self, what->look(), caf::tick_atom_v); }};
 }
 
 }  // namespace muster::fence

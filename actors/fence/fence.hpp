@@ -1,12 +1,9 @@
 #pragma once
 #include "actors/host/limits/guard_board.hpp"
-#include "actors/raft/guarded.hpp"
 #include "actors/state/healing_conditions.hpp"
 #include "schemas/acting_member.hpp"
 #include "schemas/commands.hpp"
-
-#include <caf/event_based_actor.hpp>
-#include <caf/stateful_actor.hpp>
+#include "storage/threads/resource_lock.hpp"
 
 #include <atomic>
 #include <chrono>
@@ -22,14 +19,12 @@ struct fence_settings {
   /// Waits for a read that a quorum has confirmed after it was asked.
   std::function<status()> readable;
   std::function<status(command_body)> write;
-  raft::stop_member stop;
 };
 
 /// Keeps the lease of this member while `cluster.healing_threshold` is set. Thread-safe.
 class fence {
 public:
   explicit fence(fence_settings with) : with_(std::move(with)) {}
-  [[nodiscard]] const raft::stop_member& stop() const { return with_.stop; }
   /// Gives the time to the next look. Blocks.
   std::chrono::milliseconds look();
   /// Before an instance starts here. @errors errc::unavailable: nobody could end it in time
@@ -46,6 +41,7 @@ public:
 
 private:
   status open();
+  [[nodiscard]] storage::resource_lock lock_turn() const;  ///< one look at a time
   std::chrono::milliseconds turn();
   void set_until(std::uint64_t ms);
   status renew(const acting_member& me, std::uint64_t lease_ms);
@@ -60,7 +56,6 @@ private:
   void report_lease(const acting_member& me, bool has_expired);
 
   fence_settings with_;
-  std::mutex turn_;  ///< one look at a time
   std::mutex lock_;  ///< of what the guard is told
   std::optional<guard_board> board_;
   std::atomic<bool> stands_down_ = false;  ///< no lease is noted or renewed any more
@@ -70,12 +65,5 @@ private:
   std::pair<std::string, log_index> guarded_at_;
   std::string fenced_;  ///< the instances that were stopped, until the history has them
 };
-
-struct fence_state {
-  static inline const char* name = "fence";
-};
-/// Detached: it waits for reads.
-caf::behavior fence_actor(caf::stateful_actor<fence_state>* self,
-                          const std::shared_ptr<fence>& what);
 
 }  // namespace muster::fence

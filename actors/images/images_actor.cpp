@@ -1,6 +1,7 @@
 #include "actors/images/images_actor.hpp"
 
 #include "actors/images/image_places.hpp"
+#include "actors/reconcile/workers.hpp"
 #include "actors/state/references/reference_table.hpp"
 #include "schemas/basic/limits.hpp"
 #include "storage/images/image_files.hpp"
@@ -119,39 +120,84 @@ void sweep(const images_settings& with) {
 
 images_handle::behavior_type images_actor(images_handle::stateful_pointer<images_state> self,
                                           images_settings with) {
-  storage::remove_unfinished_images(with.data_dir);
-  self->state.with = std::move(with);
-  const auto compare = [self] {
-    drop_unnoted(self->state.with);
-    if (!note_missing(self->state.with)) self->delayed_send(self, again_after, compare_files{});
+  const auto all = std::make_shared<const images_settings>(std::move(with));
+  const reconcile::workers worker(self, "images", reconcile::workers::in_sequence);
+  const auto begin = [=](const char* name, auto work) {
+    self->state.pending.emplace_back();
+    worker.request(name, file_work_done{}, std::move(work));
   };
+  const auto compare_if_due = [=] {
+    auto& state = self->state;
+    if (!state.pending.empty() || !std::exchange(state.is_comparison_due, false)) return;
+    begin("comparison of image files", [all, sweeps = std::exchange(state.is_sweep_due, false)] {
+      if (sweeps) sweep(*all);
+      drop_unnoted(*all);
+      return file_work_done{true, !note_missing(*all)};
+    });
+  };
+  storage::remove_unfinished_images(all->data_dir);
   return {
-      [=](const drop_files& m) { drop_all(self->state.with, m.fingerprints); },
-      [](await_deletions) { return true; },
-      [=](compare_files) { compare(); },
+      [=](const drop_files& m) {
+        begin("removal of image files", [all, m] {
+          drop_all(*all, m.fingerprints);
+          return file_work_done{};
+        });
+      },
+      [=](await_deletions) {
+        auto reply = self->make_response_promise<bool>();
+        if (self->state.pending.empty())
+          reply.deliver(true);
+        else
+          self->state.pending.back().push_back(reply);
+        return reply;
+      },
+      [=](compare_files) {
+        self->state.is_comparison_due = true;
+        compare_if_due();
+      },
       [=](sweep_files) {
-        sweep(self->state.with);
-        compare();
+        self->state.is_comparison_due = self->state.is_sweep_due = true;
+        compare_if_due();
+      },
+      [=](file_work_done m) {
+        if (m.compares_again) self->delayed_send(self, again_after, compare_files{});
+        auto waiting = std::move(self->state.pending.front());
+        self->state.pending.pop_front();
+        const bool is_next = self->state.pending.empty() && self->state.is_comparison_due;
+        compare_if_due();
+        // A comparison removes files too, so those who wait for deletions wait for one that was
+        // due.
+        for (auto& reply : waiting)
+          if (is_next && !m.was_comparison)
+            self->state.pending.back().push_back(reply);
+          else
+            reply.deliver(true);
       },
   };
 }
 
 reader_handle::behavior_type image_reader(reader_handle::stateful_pointer<reader_state> self,
                                           reader_settings with) {
-  self->state.with = std::move(with);
-  return {[=](read_a_file) {
-    auto& read = self->state.read;
-    const auto& of = self->state.with;
-    const auto now = node::clock::now();
-    for (const auto& fingerprint : storage::images_older_than(of.data_dir, record_comes_within)) {
-      const auto at = read.find(fingerprint);
-      if (at != read.end() && now - at->second < read_again_after) continue;
-      read[fingerprint] = now;
-      if (const auto good = of.files->check(fingerprint); good && !*good)
-        of.log("the file of image " + fingerprint + " is damaged");
-      return;
-    }
-  }};
+  const reconcile::workers worker(self, "image reader", reconcile::workers::in_sequence);
+  return {[=, of = std::move(with)](read_a_file) {
+            if (std::exchange(self->state.is_reading, true)) return;
+            worker.request("check of an image file", file_read{}, [of, read = self->state.read] {
+              const auto now = node::clock::now();
+              for (const auto& fingerprint :
+                   storage::images_older_than(of.data_dir, record_comes_within)) {
+                const auto at = read.find(fingerprint);
+                if (at != read.end() && now - at->second < read_again_after) continue;
+                if (const auto good = of.files->check(fingerprint); good && !*good)
+                  of.log("the file of image " + fingerprint + " is damaged");
+                return file_read{fingerprint};
+              }
+              return file_read{};
+            });
+          },
+          [=](const file_read& m) {
+            self->state.is_reading = false;
+            if (!m.fingerprint.empty()) self->state.read[m.fingerprint] = node::clock::now();
+          }};
 }
 
 void subscribe(reconcile::subscriptions& to, const images_handle& actor) {

@@ -4,6 +4,10 @@
 #include "actors/node/node.hpp"
 #include "actors/reconcile/subscriptions.hpp"
 
+#include <caf/typed_response_promise.hpp>
+
+#include <deque>
+
 namespace muster::images {
 
 struct images_settings {
@@ -18,11 +22,14 @@ struct images_settings {
 };
 
 struct images_state {
-  images_settings with;
+  /// One entry for each piece of work that has not ended: the requests that wait for its end.
+  std::deque<std::vector<caf::typed_response_promise<bool>>> pending;
+  bool is_comparison_due = false;  ///< when the pending work has ended
+  bool is_sweep_due = false;
   static inline const char* name = "images";
 };
 
-/// Image files of this member that nobody wants any more. Detached: it waits for the disk.
+/// Image files of this member that nobody wants any more. One worker does all the work, in order.
 images_handle::behavior_type images_actor(images_handle::stateful_pointer<images_state> self,
                                           images_settings with);
 
@@ -32,12 +39,12 @@ struct reader_settings {
   std::function<void(const std::string&)> log;
 };
 struct reader_state {
-  reader_settings with;
+  bool is_reading = false;
   std::map<std::string, node::clock::time_point> read;  ///< by fingerprint, when last
   static inline const char* name = "image reader";
 };
 
-/// Detached, and apart: a large file takes long, and nobody waits for it.
+/// Apart from the images actor: a large file takes long, and nobody waits for it.
 reader_handle::behavior_type image_reader(reader_handle::stateful_pointer<reader_state> self,
                                           reader_settings with);
 

@@ -7,12 +7,12 @@
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/witnesses.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <caf/send.hpp>
 
 #include <algorithm>
 #include <limits>
-#include <thread>
 
 namespace muster::images {
 
@@ -175,7 +175,7 @@ void replicator::begin(order& o, const std::function<void()>& wake) {
 void replicator::carry_out(const trim& t, const state_view& view) {
   for (const auto& row : view.referring<image>({table::image, t.fingerprint}))
     if (std::find(row.locations.begin(), row.locations.end(), t.at) != row.locations.end())
-      with_.write(locate_image{key_of(row), t.at, false});
+      writes_.emplace_back(locate_image{key_of(row), t.at, false});
 }
 
 /// Fingerprint → why, of images that have had too few copies for a while.
@@ -209,11 +209,12 @@ void replicator::warn(const std::map<std::string, std::string>& said, const stat
         wanted[key_of(row)] = at->second;
   for (const auto& w : view.all<warning>()) {
     if (w.type != state::few_copies || w.status == warning_status::resolved) continue;
-    if (!wanted.contains(w.about)) with_.write(settle_warning{w.type, w.location, w.about});
+    if (!wanted.contains(w.about))
+      writes_.emplace_back(settle_warning{w.type, w.location, w.about});
     wanted.erase(w.about);  // it is said
   }
   for (const auto& [about, why] : wanted)
-    with_.write(raise_warning{state::few_copies, {}, about, why, severity::moderate});
+    writes_.emplace_back(raise_warning{state::few_copies, {}, about, why, severity::moderate});
 }
 
 namespace {
@@ -252,10 +253,12 @@ replicator_settings replicator_of(node::node& server, const rpc::client& peers,
   };
   with.ask = [&server, &peers](const copy& what, bool is_reading,
                                std::function<void(status)> then) {
-    return std::make_shared<std::jthread>([&server, &peers, what, is_reading,
-                                           then = std::move(then)](const std::stop_token& stopped) {
-      then(request_copy(server, peers, what, is_reading, stopped));
-    });
+    return std::make_shared<storage::task<>>(
+        "copy of image " + what.fingerprint.substr(0, 12),
+        [&server, &peers, what, is_reading,
+         then = std::move(then)](const std::stop_token& stopped) {
+          then(request_copy(server, peers, what, is_reading, stopped));
+        });
   };
   with.stop = std::move(stop);
   return with;
@@ -270,12 +273,24 @@ string_map replicator::facts() const {
 replicator_handle::behavior_type image_replicator(
     replicator_handle::stateful_pointer<replicator_state> self, replicator_settings with) {
   raft::stop_on_exception(self, "image replicator", with.stop);
+  const reconcile::workers writer(self, "image replicator", reconcile::workers::in_sequence,
+                                  with.begin_work);
+  const auto write = with.write;
   self->state.copies = std::make_unique<replicator>(std::move(with));
-  const auto look = [self, handle = caf::actor_cast<caf::weak_actor_ptr>(self)] {
+  const auto look = [=, handle = caf::actor_cast<caf::weak_actor_ptr>(self)] {
+    if (self->state.is_writing) return;  // the timer brings the next look
     self->state.copies->look([handle] {
       if (const auto there = handle.lock())
         caf::anon_send(caf::actor_cast<replicator_handle>(there), look_at_copies{});
     });
+    auto writes = self->state.copies->take_writes();
+    if (writes.empty()) return;
+    self->state.is_writing = true;
+    writer.request("records of image copies", copies_written{},
+                   [write, writes = std::move(writes)] {
+                     for (const auto& one : writes) write(one);
+                     return copies_written{};
+                   });
   };
   self->delayed_send(self, look_every, look_at_copies_again{});
   return {
@@ -284,6 +299,7 @@ replicator_handle::behavior_type image_replicator(
         look();
         self->delayed_send(self, look_every, look_at_copies_again{});
       },
+      [=](copies_written) { self->state.is_writing = false; },
       [=](const link::inspect& m) { m.answer(self->state.copies->facts()); },
   };
 }

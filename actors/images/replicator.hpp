@@ -3,6 +3,7 @@
 #include "actors/images/protocol.hpp"
 #include "actors/node/node.hpp"
 #include "actors/reconcile/subscriptions.hpp"
+#include "actors/reconcile/workers.hpp"
 #include "actors/rpc/client.hpp"
 
 #include <caf/stateful_actor.hpp>
@@ -19,7 +20,7 @@ struct replicator_settings {
   /// What it acts on; none: this member does not lead.
   std::function<std::optional<acting_member>()> leading;
   std::function<std::set<member_id>()> online;
-  std::function<void(command_body)> write;
+  std::function<void(command_body)> write;  ///< blocks
   /// A member gets a copy, or reads its own. What this gives ends it early when it goes.
   /// @param then called once, from any thread
   std::function<std::shared_ptr<void>(const copy&, bool is_reading,
@@ -27,6 +28,7 @@ struct replicator_settings {
       ask;
   raft::stop_member stop;
   std::function<std::chrono::steady_clock::time_point()> now = std::chrono::steady_clock::now;
+  reconcile::work_starter begin_work{};
 };
 /// What the replicator of a running member is made of.
 replicator_settings replicator_of(node::node& server, const rpc::client& peers,
@@ -40,6 +42,8 @@ public:
   explicit replicator(replicator_settings with) : with_(std::move(with)) {}
   /// @param wake called from another thread when a copy has ended
   void look(const std::function<void()>& wake);
+  /// Returns the commands that `look` has decided on. They must be written before the next look.
+  std::vector<command_body> take_writes() { return std::exchange(writes_, {}); }
   [[nodiscard]] string_map facts() const;
 
 private:
@@ -70,6 +74,7 @@ private:
   void warn(const std::map<std::string, std::string>& said, const state_view& view);
 
   replicator_settings with_;
+  std::vector<command_body> writes_;
   std::list<order> orders_;
   std::map<key, attempt> failed_;
   std::map<key, node::clock::time_point> read_;                 ///< when that copy was found whole
@@ -79,10 +84,10 @@ private:
 
 struct replicator_state {
   std::unique_ptr<replicator> copies;
+  bool is_writing = false;  ///< no look happens meanwhile
   static inline const char* name = "image replicator";
 };
 
-/// Detached: it writes to the log, and waits for it.
 replicator_handle::behavior_type image_replicator(
     replicator_handle::stateful_pointer<replicator_state> self, replicator_settings with);
 

@@ -4,6 +4,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
+#include "storage/threads/tasks.hpp"
 
 namespace muster::instances {
 
@@ -19,19 +20,53 @@ bool is_maintenance_in_progress(const state_view& s) {
   });
 }
 
+/// Returns the instances that run, and those in pools that do not answer, which may run.
+std::set<object_id> possibly_running(const instances_settings& with) {
+  constexpr std::chrono::seconds observation_timeout{10};
+  std::map<std::string, std::set<object_id>> by_pool;
+  for (const auto& [id, pool] : with.drivers.processes->list_with_pools()) by_pool[pool].insert(id);
+  std::map<std::string, storage::task<std::map<object_id, found>>> observations;
+  for (const auto& [pool, ids] : by_pool) {
+    observations[pool] = storage::start_task(
+        "observation of pool " + pool,
+        [processes = with.drivers.processes, ids = ids] { return processes->observe(ids); });
+    observations[pool].detach();
+  }
+  const auto deadline = std::chrono::steady_clock::now() + observation_timeout;
+  std::set<object_id> running;
+  for (auto& [pool, observed] : observations) {
+    if (!observed.wait_until(deadline)) {
+      with.log("The storage pool " + pool +
+               " does not answer: boot.autostart is not applied to its instances");
+      running.merge(by_pool[pool]);
+      continue;
+    }
+    for (const auto& [id, seen] : observed.get())
+      if (seen.is_running) running.insert(id);
+  }
+  return running;
+}
+
 }  // namespace
+
+std::set<object_id> instances_with_autostart(const acting_member& me) {
+  std::set<object_id> all;
+  for (const auto& row : me.view->referring<instance>(by_id(table::member, me.self)))
+    if (units::flag(value_in(expand(*me.view, row).config, "boot.autostart")))
+      all.insert(row.head.id);
+  return all;
+}
 
 std::optional<boot_order> begin_boot(const instances_settings& with, const acting_member& me,
                                      const std::set<object_id>& ordered) {
   std::vector<boot_wish> all;
-  const auto seen = with.drivers.processes->observe();
+  const auto running = possibly_running(with);
   const auto own = me.view->row<member>({}, {me.self.value});
   // An evacuated member starts nothing, so `boot.autostart` is ignored there.
   const bool is_out = own && !may_receive(*own) && !is_lost(*own);
   for (const auto& row : me.view->referring<instance>(by_id(table::member, me.self))) {
-    const auto here = seen.find(row.head.id);
     if (row.status == instance_status::creating || awaits_promotion(row) ||
-        (here != seen.end() && here->second.is_running))
+        running.contains(row.head.id))
       continue;
     const auto config = expand(*me.view, row).config;
     const bool was_wanted = row.wanted != power::stopped;
@@ -51,27 +86,25 @@ std::optional<boot_order> begin_boot(const instances_settings& with, const actin
   return boot_order(std::move(all));
 }
 
-void resume_interrupted(const instances_settings& with, const acting_member& me,
-                        const situation& now) {
-  for (const auto& [id, row] : now.rows) {
-    if (row.owner != me.self || row.resume == power::stopped || now.busy.contains(id) ||
-        now.held_back.contains(id) || row.status != instance_status::stopped)
-      continue;
-    const auto stopped_by = value_in(row.config, was_running_key);
-    if (stopped_by == stopped_to_move ||
-        (!stopped_by.empty() && is_maintenance_in_progress(*me.view)))
-      continue;
-    auto unmarked = row;
-    // Without this key, the next reconciliation starts the instance.
-    unmarked.config.erase(was_running_key);
-    const auto done =
-        stopped_by.empty()
-            ? with.write(want_instance{key_of(row), row.resume, {}}, {}, "reconcile")
-            : with.write(replace_object{unmarked, row.head.modified}, {}, "reconcile");
-    if (!done)
-      with.log("Failed to start instance " + row.name +
-               " after an interrupted operation: " + done.error().detail);
-  }
+bool was_interrupted(const acting_member& me, const situation& now, const instance& row) {
+  if (row.owner != me.self || row.resume == power::stopped || now.busy.contains(row.head.id) ||
+      now.held_back.contains(row.head.id) || row.status != instance_status::stopped)
+    return false;
+  const auto stopped_by = value_in(row.config, was_running_key);
+  return stopped_by.empty() ||
+         (stopped_by != stopped_to_move && !is_maintenance_in_progress(*me.view));
+}
+
+void resume_interrupted(const instances_settings& with, const instance& row) {
+  auto unmarked = row;
+  // Without this key, the next reconciliation starts the instance.
+  unmarked.config.erase(was_running_key);
+  const auto done = value_in(row.config, was_running_key).empty()
+                        ? with.write(want_instance{key_of(row), row.resume, {}}, {}, "reconcile")
+                        : with.write(replace_object{unmarked, row.head.modified}, {}, "reconcile");
+  if (!done)
+    with.log("Failed to start instance " + row.name +
+             " after an interrupted operation: " + done.error().detail);
 }
 
 }  // namespace muster::instances

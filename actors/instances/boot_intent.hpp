@@ -11,9 +11,13 @@ namespace muster::instances {
 /// keep their desired power state
 std::optional<boot_order> begin_boot(const instances_settings& with, const acting_member& me,
                                      const std::set<object_id>& ordered);
-/// Starts the instances that were stopped temporarily by a restart or an evacuation that was then
+/// Returns this member's instances whose desired power state `begin_boot` may change.
+std::set<object_id> instances_with_autostart(const acting_member& me);
+
+/// Returns whether the instance was stopped temporarily by a restart or an evacuation that was then
 /// interrupted.
-void resume_interrupted(const instances_settings& with, const acting_member& me,
-                        const situation& now);
+bool was_interrupted(const acting_member& me, const situation& now, const instance& row);
+/// Records that such an instance is to run again. Blocks the calling thread.
+void resume_interrupted(const instances_settings& with, const instance& row);
 
 }  // namespace muster::instances

@@ -9,7 +9,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/json/json_reader.hpp"
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 #include "storage/threads/shared_map.hpp"
 
 #include <filesystem>
@@ -71,7 +71,7 @@ host_cpu survey_cpu(const instances_settings& with, const host_cpu& last) {
 
 /// An older survey must not overwrite a newer survey, nor the survey that a start is about to use.
 storage::resource_lock lock_device_report(const instances_settings& with) {
-  return storage::resource_lock(with.data_dir + " device report");
+  return {storage::lock_kind::device_report, with.data_dir, storage::program_lock_timeout};
 }
 
 status report_devices(const instances_settings& with, const device_request& starting = {}) {
@@ -100,6 +100,7 @@ status acquire_host_devices(const instances_settings& with, instance& row, bool 
   const auto refusal = "Cannot attach the devices of " + in_quotes(row.name) + " on " +
                        in_quotes(me->view->row<member>({}, {me->self.value})->name) + ": ";
   const auto alone = lock_device_report(with);
+  MUSTER_TRY(alone);
   if (auto reported =
           report_devices(with, is_running ? device_request{} : device_request_of(*me->view, row));
       !reported)
@@ -127,6 +128,7 @@ std::chrono::milliseconds device_reporter::reconcile() {
     return poll_period;
   const std::tuple current(me->cluster, me->self, host::device_event_count());
   const auto alone = lock_device_report(with_);
+  if (!alone) return poll_period;
   // A report that cannot be written, for lack of a quorum, is repeated at the next call.
   if ((current != reported_for_ || with_.now() >= due_at_) && report_devices(with_)) {
     reported_for_ = current;

@@ -42,48 +42,89 @@ struct instances_settings {
   std::function<std::uint64_t()> forced_ends;
   /// What runs at the start of this server is decided and written.
   std::function<void()> has_booted{};
-  /// Has work done that may take long; none: on a thread of its own each.
-  std::function<void(std::function<void()>)> begin_work{};
+  reconcile::work_starter begin_work{};    ///< for orders
+  reconcile::work_starter begin_upkeep{};  ///< for all other work
   std::function<std::chrono::steady_clock::time_point()> now = std::chrono::steady_clock::now;
 };
 
-/// What is remembered of volumes from one round to the next.
+/// What a job remembers from one round to the next. Only that job uses it.
 struct volume_rounds {
   std::uint64_t began_ms = wall_ms();                     ///< this run
   std::map<object_id, std::uint64_t> snapshot_minutes{};  ///< in which one was begun
-  std::map<object_id, log_index> noted{};                 ///< as `memory::noted`
+  std::map<object_id, log_index> noted{};                 ///< see `note_record`
   std::map<std::string, std::uint64_t> left_since{};      ///< folders without a record
-  std::map<object_id, std::shared_ptr<struct shared_pool_rounds>> shared{};  ///< by pool
+  bool has_noted_old_directories = false;
   /// New owners of volumes are being asked.
   std::shared_ptr<std::atomic<bool>> is_asking = std::make_shared<std::atomic<bool>>(false);
 };
 
+/// The workers' tasks in one storage pool.
+struct pool_tasks {
+  observation observed;  ///< the last that has ended
+  bool has_instances = false;
+  bool is_observing = false;
+  bool has_missed_round = false;  ///< an early round found the observation still running
+  std::deque<correction> due;     ///< of the last plan
+  std::size_t correcting = 0;
+  std::shared_ptr<volume_rounds> rounds;
+  /// Takes the place of `records_written_at` if a running upkeep made the pool miss a round.
+  std::optional<log_index> records_behind_since;
+  bool is_upkeep_due = false;
+  bool is_maintained = false;  ///< the upkeep is running
+
+  [[nodiscard]] bool is_unused() const {
+    return !has_instances && !is_observing && correcting == 0 && !is_maintained;
+  }
+};
+
+using shared_pool_jobs = std::map<object_id, std::shared_ptr<struct shared_pool_rounds>>;
+
 struct instances_state {
+  using time_point = std::chrono::steady_clock::time_point;
+
   std::shared_ptr<const instances_settings> with;
+  std::optional<reconcile::workers> workers;  ///< for orders
+  std::optional<reconcile::workers> upkeep;   ///< for all other work
+
   std::map<object_id, std::deque<order_ptr>> queues;  ///< first: under way, or next
+  std::set<object_id> held;      ///< a correction or the autostart runs, and orders wait for it
+  std::uint64_t work_ended = 0;  ///< counts the ends of orders and corrections
+  std::map<object_id, std::uint64_t> last_work;  ///< `work_ended` after each instance's last work
+  start_slots starts;
   std::map<object_id, memory> known;
   std::map<object_id, std::string> logged_failures;  ///< the last reason, until an order succeeds
-  log_index records_written_at;                      ///< the entry that the record files follow
-  volume_rounds volumes;
-  hotplug_watch nodes;
-  std::uint64_t forced_ends = 0;   ///< as at the last look
-  std::string shown_since;         ///< the same
+
+  std::string looked_as;           ///< cluster and member; empty: the records may be old
+  bool is_preparing = false;       ///< a worker confirms the records, or applies the autostart
   std::optional<boot_order> boot;  ///< none: the server has just come up
   /// The instances that a client has created or stopped before `boot` was set.
   std::set<object_id> ordered_before_boot;
-  std::set<std::string> unheld;  ///< pools on which something has a size that nobody holds it to
-  std::string looked_as;         ///< cluster and member; empty: the records may be old
-  std::chrono::steady_clock::time_point swept{};
-  std::shared_ptr<std::atomic<bool>> is_sweeping = std::make_shared<std::atomic<bool>>(false);
-  std::chrono::steady_clock::time_point tended{};  ///< upkeep of all was looked at
-  bool is_booting = false;                         ///< some instances wait for their turn in `boot`
-  bool is_early_look_due = false;
-  start_slots starts;
+  bool is_booting = false;  ///< some instances wait for their turn in `boot`
+
+  std::map<object_id, std::string> listing;  ///< the pool of each instance with files
+  std::uint64_t listed_at = 0;               ///< `work_ended` at the time of `listing`
+  std::map<std::string, pool_tasks> pools;
+  std::set<std::string> awaited_pools;  ///< the round is planned when they have been observed
   previous_look previous;
+  hotplug_watch nodes;
+  std::uint64_t forced_ends = 0;  ///< as at the last look
+  std::string shown_since;        ///< the same
+  bool is_early_look_due = false;
+
+  std::uint64_t began_ms = wall_ms();
+  log_index records_written_at;      ///< the entry that the record files follow
+  std::optional<time_point> tended;  ///< when the upkeep was last due
+  std::shared_ptr<volume_rounds> volumes = std::make_shared<volume_rounds>();  ///< of the member
+  bool is_member_maintained = false;  ///< the member's upkeep is running
+  shared_pool_jobs shared_pools;
+  std::set<std::string> unheld;  ///< pools on which something has a size that nobody holds it to
+  time_point trash_checked_at{};
+  time_point swept{};
+  bool is_sweeping = false;
   static inline const char* name = "instances";
 };
 
-/// Keeps this member's containers as the records want them. Detached: it looks at the disk.
+/// Keeps this member's containers as the records want them. Only its workers touch the pools.
 instances_handle::behavior_type instances_actor(
     instances_handle::stateful_pointer<instances_state> self, instances_settings with);
 

@@ -52,8 +52,6 @@ struct memory {
   std::uint64_t absent_since_ms = 0;   ///< its record is missing; 0: it is there
   log_index limited;                   ///< it has the limits and devices that it was to have then
   int init = 0;                        ///< and ran as this process
-  log_index noted;                     ///< its record lies beside its files as it was then
-  std::uint64_t snapshot_minute = 0;   ///< that its schedule has had its snapshot in
   std::uint64_t failing_since_ms = 0;  ///< the first of `failures`; 0: none
   std::vector<std::uint64_t> restarts_ms{};  ///< it had ended by itself: see `may_restart`
   std::uint64_t rests_until_ms = 0;          ///< an application container: see `note_pause`

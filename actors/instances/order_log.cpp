@@ -41,6 +41,10 @@ std::string logged_name(const instances_settings& with, const order& what) {
   return in.empty() || in == default_project ? row->name : in + "/" + row->name;
 }
 
+std::string task_name(const order& what) {
+  return container_name(what.key.id) + ": " + order_words[what.what.index()];
+}
+
 void log_order(const instances_settings& with, const std::string& name, const order& what,
                const status& how) {
   with.log(name + ": " + order_words[what.what.index()] +

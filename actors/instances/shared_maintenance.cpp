@@ -84,14 +84,14 @@ void maintain_shared_pool(const instances_settings& with, const storage_pool& ro
 }  // namespace
 
 void maintain_shared_pools(const std::shared_ptr<const instances_settings>& with,
-                           const acting_member& me, volume_rounds& rounds,
-                           const std::function<void(std::function<void()>)>& begin) {
+                           const acting_member& me, shared_pool_jobs& jobs,
+                           const reconcile::workers& workers) {
   for (const auto& pool : me.view->all<storage_pool>()) {
     if (!is_shared_driver(pool.driver)) continue;
-    auto& own = rounds.shared[pool.head.id];
+    auto& own = jobs[pool.head.id];
     if (!own) own = std::make_shared<shared_pool_rounds>();
     if (own->is_running.exchange(true)) continue;
-    begin([with, pool, own] {
+    workers.run("upkeep of shared pool " + pool.name, [with, pool, own] {
       maintain_shared_pool(*with, pool, *own);
       own->is_running = false;
     });

@@ -6,9 +6,8 @@ namespace muster::instances {
 /// Attaches this member's volumes in shared pools, lets go of the other members' volumes, and keeps
 /// the base images of the pools up to date. Each pool has one worker, because any access to its
 /// storage may block.
-/// @param begin runs a function on a separate thread
 void maintain_shared_pools(const std::shared_ptr<const instances_settings>& with,
-                           const acting_member& me, volume_rounds& rounds,
-                           const std::function<void(std::function<void()>)>& begin);
+                           const acting_member& me, shared_pool_jobs& jobs,
+                           const reconcile::workers& workers);
 
 }  // namespace muster::instances

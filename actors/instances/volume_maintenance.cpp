@@ -1,9 +1,7 @@
 #include "actors/instances/volume_maintenance.hpp"
 
-#include "actors/instances/drivers/image_volumes.hpp"
 #include "actors/instances/holding.hpp"
 #include "actors/instances/recovery/lost.hpp"
-#include "actors/instances/shared_maintenance.hpp"
 #include "actors/pools/volumes/volume_upkeep.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/state/volumes.hpp"
@@ -14,8 +12,7 @@
 #include "storage/instances/trash.hpp"
 #include "storage/owners/provenance.hpp"
 #include "storage/owners/settled_clock.hpp"
-
-#include <thread>
+#include "storage/threads/waits.hpp"
 
 namespace muster::instances {
 
@@ -152,7 +149,7 @@ void discard_moved_files(const instances_settings& with, const std::vector<volum
     }
     auto there = with.has_files(*me->view, *now, one.uuid);
     while (!there && std::chrono::steady_clock::now() < deadline && with.acting()) {
-      std::this_thread::sleep_for(confirmation_interval);
+      storage::pause(confirmation_interval, "the new owner of a volume to confirm its files");
       there = with.has_files(*me->view, *now, one.uuid);
     }
     auto& of_all = reported.try_emplace(now->head.id, key_of(*now), ok()).first->second.second;
@@ -228,27 +225,31 @@ void record_volume(const state_view& s, const std::string& data_dir, const volum
   if (noted != before) claim_directories(s, v, files);
 }
 
-void maintain_volumes(
-    const std::shared_ptr<const instances_settings>& with, const acting_member& me,
-    volume_rounds& rounds,
-    const std::function<void(const std::string& pool, const status&)>& report_size,
-    const std::function<void(std::function<void()>)>& begin) {
-  maintain_shared_pools(with, me, rounds, begin);
-  const auto now = wall_ms();
-  const auto settled = storage::settled_now(with->data_dir);
+void ask_for_moved_volumes(const std::shared_ptr<const instances_settings>& with,
+                           const volume_rounds& rounds, const reconcile::workers& workers) {
   if (auto moved = volumes::moved_away(with->data_dir);
       !moved.empty() && !rounds.is_asking->exchange(true))
-    begin([with, moved = std::move(moved), is_asking = rounds.is_asking] {
-      discard_moved_files(*with, moved, {});
-      *is_asking = false;
-    });
-  remove_deleted_image_volumes(state_of(*with), with->data_dir);
+    workers.run("query about moved volumes",
+                [with, moved = std::move(moved), is_asking = rounds.is_asking] {
+                  discard_moved_files(*with, moved, {});
+                  *is_asking = false;
+                });
+}
+
+status maintain_volumes(const std::shared_ptr<const instances_settings>& with,
+                        const acting_member& me, const std::string& pool, volume_rounds& rounds,
+                        const reconcile::workers& workers) {
+  const auto now = wall_ms();
+  const auto settled = storage::settled_now(with->data_dir);
+  const bool is_local = !is_shared_pool(*me.view, pool);
+  auto size_enforced = ok();
   for (const auto& v : me.view->referring<volume>(by_id(table::member, me.self))) {
-    const auto pool = state::pool_name(*me.view, v);
-    const bool is_local = !is_shared_pool(*me.view, pool);
+    if (state::pool_name(*me.view, v) != pool) continue;
     if (is_local) record_volume(*me.view, with->data_dir, v, rounds.noted[v.head.id]);
     if (is_local && !value_in(v.config, "size").empty())
-      report_size(pool, volumes::hold_to_size(state_of(*with), with->data_dir, key_of(v)));
+      if (auto held = volumes::hold_to_size(state_of(*with), with->data_dir, key_of(v));
+          size_enforced)
+        size_enforced = std::move(held);
     for (const auto& over : volumes::expired_snapshots(*me.view, v, settled))
       if (with->write(erase_object{key_of(over), over.head.modified}, {}, "schedule") &&
           is_local)  // else it goes as an orphan
@@ -260,15 +261,16 @@ void maintain_volumes(
     auto made = volumes::next_snapshot(*me.view, v, now);
     note(*with, me, snapshot_unnamed, key_of(v), made ? ok() : status(made.error()));
     if (made)
-      begin(
-          [with, v, made = *std::move(made), self = me.self, owed = has_deferred_snapshot(me, v)] {
-            if (auto done = with->snapshot_volume(v, made); !done)
-              with->log("Failed to create a snapshot of storage volume " + v.name + ": " +
-                        done.error().detail);
-            else if (owed)
-              resolve_deferred_snapshot(*with, self, v);
-          });
+      workers.run("snapshot of volume " + v.name, [with, v, made = *std::move(made), self = me.self,
+                                                   owed = has_deferred_snapshot(me, v)] {
+        if (auto done = with->snapshot_volume(v, made); !done)
+          with->log("Failed to create a snapshot of storage volume " + v.name + ": " +
+                    done.error().detail);
+        else if (owed)
+          resolve_deferred_snapshot(*with, self, v);
+      });
   }
+  return size_enforced;
 }
 
 void record_initial_copies(const instances_settings& with, const container& c) {

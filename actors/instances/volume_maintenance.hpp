@@ -18,14 +18,15 @@ void release_moved_volumes(const instances_settings& with);
 void record_volume(const state_view& s, const std::string& data_dir, const volume& v,
                    log_index& noted);
 
-/// Deletes expired volume snapshots and takes scheduled ones.
-/// @param report_size receives the result of enforcing the size of a volume in that pool
-/// @param begin runs a function on a separate thread
-void maintain_volumes(
-    const std::shared_ptr<const instances_settings>& with, const acting_member& me,
-    volume_rounds& rounds,
-    const std::function<void(const std::string& pool, const status&)>& report_size,
-    const std::function<void(std::function<void()>)>& begin);
+/// Has a worker ask the new owners of moved volumes for their files, unless a worker is asking.
+void ask_for_moved_volumes(const std::shared_ptr<const instances_settings>& with,
+                           const volume_rounds& rounds, const reconcile::workers& workers);
+
+/// Deletes the expired snapshots of the volumes in one pool, and has workers take scheduled
+/// snapshots. Returns an error if the pool does not enforce the size of a volume.
+status maintain_volumes(const std::shared_ptr<const instances_settings>& with,
+                        const acting_member& me, const std::string& pool, volume_rounds& rounds,
+                        const reconcile::workers& workers);
 
 /// Type of the warning that a scheduled volume snapshot is deferred.
 constexpr const char* snapshot_waits = "Scheduled snapshot of a storage volume waits";

@@ -1,10 +1,12 @@
 #include "actors/link/caf_system.hpp"
 
 #include "actors/link/flat.hpp"
+#include "storage/threads/activity.hpp"
 
 #include <caf/init_global_meta_objects.hpp>
 #include <caf/io/middleman.hpp>
 #include <caf/node_id.hpp>
+#include <caf/thread_hook.hpp>
 
 #include <random>
 
@@ -18,7 +20,19 @@ caf::node_id caf::node_id::default_data::local(const caf::actor_system_config&) 
 
 namespace muster::link {
 
+namespace {
+
+/// Marks CAF's threads, so that a handler that waits is reported.
+struct mailbox_thread_marker final : caf::thread_hook {
+  void init(caf::actor_system&) override {}
+  void thread_started() override { storage::set_serves_mailbox(true); }
+  void thread_terminates() override {}
+};
+
+}  // namespace
+
 caf_config::caf_config(std::size_t threads) {
+  add_thread_hook<mailbox_thread_marker>();
   add_message_types<caf::id_block::muster>();
   load<caf::io::middleman>();
   set("scheduler.policy", caf::atom("sharing"));

@@ -6,6 +6,7 @@
 #include "schemas/basic/metrics.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/codec/levels.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/send.hpp>
@@ -14,7 +15,6 @@
 #include <functional>
 #include <random>
 #include <system_error>
-#include <thread>
 
 namespace muster::link {
 
@@ -23,12 +23,7 @@ namespace {
 /// False: no thread can be had now. What a library throws in it ends it alone.
 bool in_background(std::function<void()> work) {
   try {
-    std::thread([work = std::move(work)] {
-      try {
-        work();
-      } catch (const std::exception&) {
-      }
-    }).detach();
+    storage::start_task("link to a member", std::move(work)).detach();
     return true;
   } catch (const std::system_error&) {
     return false;

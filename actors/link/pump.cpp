@@ -2,6 +2,7 @@
 
 #include "actors/link/tls/lost_peer.hpp"
 #include "actors/link/tls/tls_stream.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <atomic>
 #include <chrono>
@@ -14,7 +15,6 @@
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
-#include <thread>
 #include <unistd.h>
 #include <vector>
 
@@ -90,7 +90,7 @@ struct pump::impl {
   std::uint64_t next_id = 1;
   std::vector<char> part = std::vector<char>(part_bytes);
   std::set<std::uint64_t> unfinished;  ///< pairs that have used up their turn
-  std::thread thread;
+  storage::task<> thread;
 
   // Events carry id * 2, +1 for the second end; 0 is the wake-up.
   void watch(int fd, std::uint64_t tag, std::uint32_t events, int operation) const {
@@ -283,13 +283,13 @@ struct pump::impl {
 
 pump::pump() : impl_(std::make_unique<impl>()) {
   impl_->watch(impl_->wake, 0, EPOLLIN, EPOLL_CTL_ADD);
-  impl_->thread = std::thread([this] { impl_->run(); });
+  impl_->thread = storage::start_task("stream relay", [this]() noexcept { impl_->run(); });
 }
 
 pump::~pump() {
   impl_->stopping = true;
   impl_->wake_up();
-  impl_->thread.join();
+  impl_->thread = {};
   for (auto& [id, p] : impl_->pairs)
     for (auto& end : p->ends) end.stream->reset();
   ::close(impl_->epoll);

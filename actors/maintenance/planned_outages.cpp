@@ -21,7 +21,7 @@ public:
   template <class Request>
   void send(const std::vector<member>& to, const Request& request, std::chrono::seconds timeout) {
     const auto online = ctx_.online();
-    rpc::run_in_parallel(to.size(), to.size(), [&] {
+    rpc::run_in_parallel("call of all members", to.size(), to.size(), [&] {
       return [&](std::size_t n) {
         const auto done =
             to[n].id() == self_

@@ -4,9 +4,9 @@
 #include "actors/node/secrets.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/fault_point.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <span>
-#include <thread>
 
 namespace muster::membership {
 
@@ -63,8 +63,10 @@ void await_activation(const node::node& server, const rpc::client& peers, const 
                       const std::vector<member>& others) {
   const auto deadline = rpc::clock::now() + limits::seen_deadline;
   const auto wait_while = [&](const std::function<bool()>& is_old) {
-    while (is_old() && rpc::clock::now() < deadline)
-      std::this_thread::sleep_for(std::chrono::milliseconds(5));
+    ignore_error(
+        storage::wait_until(deadline, "the members to present the new certificate",
+                            storage::every(std::chrono::milliseconds(5)), std::not_fn(is_old)),
+        "a slow member fetches the certificate by itself");
   };
   wait_while([&] { return server.shown_pair().certificate != next.certificate; });
   for (const auto& m : others)
@@ -79,6 +81,7 @@ void await_activation(const node::node& server, const rpc::client& peers, const 
 status replace_certificate(node::node& server, const rpc::client& peers, const rpc::caller& by,
                            const tls::pem_pair& next) {
   const auto one_at_a_time = server.lock_membership();
+  MUSTER_TRY(one_at_a_time);
   if (auto readable = server.wait_readable(); !readable) return readable;
   const auto current = server.shown_pair();
   if (next.certificate == current.certificate) return ok();

@@ -27,6 +27,22 @@ bool is_due(node::node& server, task which) {
   return false;
 }
 
+const char* description_of(task which) {
+  switch (which) {
+    case task::announce_address:
+      return "announcement of this member's address";
+    case task::fetch_certificate:
+      return "fetch of the cluster certificate";
+    case task::reset:
+      return "reset of this server";
+    case task::report_exclusion:
+      return "report of this server's exclusion";
+    case task::resume_join:
+      return "interrupted join";
+  }
+  return "";
+}
+
 std::string announcement_problem(node::node& server, const status& announced) {
   if (announced) return {};
   const auto& why = announced.error();
@@ -64,15 +80,17 @@ membership_handle::behavior_type membership_actor(
     membership_handle::stateful_pointer<membership_state> self, node::node* server,
     const rpc::client* peers, const raft::stop_member& stop) {
   raft::stop_on_exception(self, "membership", stop);
+  const reconcile::workers workers(self, "membership", reconcile::workers::one_for_each_object);
   const auto start_if_due = [=](task which) {
     auto& state = self->state;
     if (state.stop.stop_requested() || state.running.contains(which) ||
         state.pausing.contains(which) || !is_due(*server, which))
       return;
     state.running.insert(which);
-    reconcile::run_worker(self, {}, [=, stopping = state.stop.get_token()] {
-      return attempt(*server, *peers, which, stopping);
-    });
+    workers.request(description_of(which), attempt_ended{which, 1s},
+                    [=, stopping = state.stop.get_token()] {
+                      return attempt(*server, *peers, which, stopping);
+                    });
   };
   const auto quit_if_idle = [=] {
     // A join is not waited for: it can take long, and it resumes at the next start.

@@ -17,4 +17,4 @@ muster_library(muster_networks
           zones/zone_hosts.cpp zones/zone_server.cpp zones/nsd_process.cpp instance_rules.cpp
           drivers/overlay_edge.cpp drivers/overlay_peers.cpp uplinks/edge.cpp uplinks/uplink_port.cpp uplinks/gateway_lease.cpp uplinks/gateway_selector.cpp
           bgp/announcements.cpp bgp/bird_process.cpp bgp/bgp_job.cpp drivers/created_ports.cpp
-  LINKS muster_networks_core muster_reconcile muster_host OpenSSL::Crypto CAF::core)
+  LINKS muster_networks_core muster_reconcile muster_host muster_tls OpenSSL::Crypto CAF::core)

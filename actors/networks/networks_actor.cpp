@@ -6,6 +6,7 @@
 #include "actors/networks/job_queue.hpp"
 #include "actors/networks/network_job.hpp"
 #include "storage/threads/shared_map.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <caf/actor_cast.hpp>
 #include <caf/event_based_actor.hpp>
@@ -13,7 +14,6 @@
 #include <caf/typed_event_based_actor.hpp>
 
 #include <ctime>
-#include <thread>
 #include <unistd.h>
 
 namespace muster::networks {
@@ -28,6 +28,13 @@ constexpr row_key host_key{table::member, {}, {}};
 constexpr row_key zones_key{table::network_zone, {}, {}};
 constexpr row_key bgp_key{table::server_config, {}, {}};
 constexpr row_key quorum_key{table::cluster, {}, {}};
+
+std::string job_name(const row_key& key) {
+  if (key == host_key) return "networks: host";
+  if (key == zones_key) return "networks: zones";
+  if (key == bgp_key) return "networks: BGP";
+  return key == quorum_key ? "networks: quorum" : "network " + std::to_string(key.id.value);
+}
 
 /// Waits for a quorum to confirm the local cluster state, so that no other job has to wait.
 class quorum_job final : public job {
@@ -113,9 +120,6 @@ public:
   }
   job_scheduler(const job_scheduler&) = delete;
   job_scheduler& operator=(const job_scheduler&) = delete;
-  ~job_scheduler() {
-    for (auto& [key, worker] : workers_) worker.join();
-  }
 
   [[nodiscard]] bool is_confirmed() const { return is_confirmed_; }
 
@@ -153,7 +157,7 @@ public:
   }
 
   void on_done(const job_done& done) {
-    if (const auto worker = workers_.extract(done.key)) worker.mapped().join();
+    workers_.erase(done.key);
     const auto& result = done.result;
     for (const auto& [id, is_reported] : queue_.finish(done.key, result))
       waiters_.extract(id).mapped().deliver(records_applied{is_reported});
@@ -180,7 +184,7 @@ public:
       if (with_.is_simulated)
         work();
       else
-        workers_[key] = std::thread(std::move(work));
+        workers_[key] = storage::start_task(job_name(key), [work]() noexcept { work(); });
     }
   }
 
@@ -250,7 +254,7 @@ private:
   std::optional<host_net::firewall_watch> firewall_;
   job_queue queue_;
   std::map<row_key, std::unique_ptr<job>> jobs_;
-  std::map<row_key, std::thread> workers_;
+  std::map<row_key, storage::task<>> workers_;  ///< destroyed first, because they use the jobs
   std::map<job_queue::waiter_id, reply> waiters_;
   job_queue::waiter_id last_waiter_ = 0;
   std::map<row_key, std::pair<std::string, std::vector<backend_check>>> checks_;

@@ -6,8 +6,8 @@
 #include "schemas/codec/levels.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/threads/channel.hpp"
-
-#include <thread>
+#include "storage/threads/tasks.hpp"
+#include "storage/threads/waits.hpp"
 
 namespace muster::node {
 
@@ -170,6 +170,7 @@ bool is_no(errc code) {
 
 status node::join(const join_intent& intent) {
   const auto one_at_a_time = lock_membership();
+  MUSTER_TRY(one_at_a_time);
   return join_alone(intent, false);
 }
 
@@ -256,7 +257,8 @@ private:
 
   /// The thread ends by its deadline, whether or not somebody still listens.
   void dial(const std::string& address) {
-    std::thread([outcomes = outcomes_, own = own_, address, fingerprint = token_.fingerprint] {
+    storage::start_task("connection to " + address, [outcomes = outcomes_, own = own_, address,
+                                                     fingerprint = token_.fingerprint] {
       tls::dial_options with;
       with.host_port = address;
       with.pinned_fingerprint = fingerprint;
@@ -341,8 +343,10 @@ void node::end_runtime() {
   old.reset();
   // A worker may hold a view of the state until a storage program has reached its timeout.
   const auto deadline = clock::now() + std::chrono::minutes(3);
-  while (!remains.are_gone() && clock::now() < deadline)
-    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  ignore_error(storage::wait_until(deadline, "the member's stores to close",
+                                   storage::every(std::chrono::milliseconds(5)),
+                                   [&] { return remains.are_gone(); }),
+               "opening a store that is still open fails with an error of its own");
 }
 
 status node::take_over(const codec::join_accepted& accepted) {
@@ -362,7 +366,7 @@ status node::take_over(const codec::join_accepted& accepted) {
       finish_join_if_applied();
       return ok();
     }
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    storage::pause(std::chrono::milliseconds(20), "the leader to replicate the join");
   }
   return fail(errc::timed_out,
               "the join is committed, but the leader has not replicated it to this server yet; the "
@@ -382,6 +386,7 @@ void node::finish_join_if_applied() {
 /// or somebody has this server join anew.
 void node::resume_join() {
   const auto one_at_a_time = lock_membership();
+  if (!one_at_a_time) return;  // the membership actor tries again
   if (load_intent(with_.data_dir) == interrupted_join_) {
     const auto joined = join_alone(*interrupted_join_, true);
     if (!joined && !is_no(joined.error().code) && !is_clustered()) return;

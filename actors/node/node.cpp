@@ -10,6 +10,7 @@
 #include "schemas/texts/version.hpp"
 #include "storage/owners/settled_clock.hpp"
 #include "storage/rows/map_view.hpp"
+#include "storage/threads/activity.hpp"
 
 #include <future>
 #include <sys/utsname.h>
@@ -29,8 +30,9 @@ requestor system_requestor() { return {"", "", ""}; }
 /// Waits for an answer that is called back. What is asked answers at the deadline; the second
 /// after it is for a member that is stopped meanwhile.
 template <class T>
-result<T> wait_for(clock::time_point deadline,
+result<T> wait_for(const char* what, clock::time_point deadline,
                    const std::function<void(std::function<void(result<T>)>)>& ask) {
+  const storage::awaiting waits(what);
   auto promise = std::make_shared<std::promise<result<T>>>();
   auto answer = promise->get_future();
   ask([promise](result<T> r) { promise->set_value(std::move(r)); });
@@ -258,7 +260,7 @@ void node::begin_write(command_body body, const requestor& who, const std::strin
 
 result<outcome> node::write(command_body body, const requestor& who, const std::string& trace,
                             clock::time_point deadline) {
-  return wait_for<outcome>(deadline, [&](const auto& answer) {
+  return wait_for<outcome>("a Raft write", deadline, [&](const auto& answer) {
     begin_write(std::move(body), who, trace, deadline, answer);
   });
 }
@@ -298,7 +300,7 @@ void node::begin_read(freshness wanted, std::function<void(result<staleness>)> r
 }
 
 result<node::reading> node::read(freshness wanted) const {
-  auto how = wait_for<staleness>(read_until(wanted),
+  auto how = wait_for<staleness>("a Raft read", read_until(wanted),
                                  [&](const auto& answer) { begin_read(wanted, answer); });
   if (!how) return how.error();
   return reading{local_view(), *how};

@@ -9,9 +9,9 @@
 #include "actors/node/runtime.hpp"
 #include "actors/node/trust.hpp"
 #include "schemas/acting_member.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/threads/published.hpp"
 #include "storage/threads/rate_limit.hpp"
+#include "storage/threads/resource_lock.hpp"
 #include "storage/threads/shared_map.hpp"
 
 #include <map>
@@ -131,7 +131,7 @@ public:
   void resume_join();
   /// Serializes joins, resets, restores and replacements of the cluster certificate.
   [[nodiscard]] storage::resource_lock lock_membership() const {
-    return storage::resource_lock("membership of " + with_.data_dir);
+    return {storage::lock_kind::membership, with_.data_dir, std::chrono::minutes(10)};
   }
   status go_on_from(const std::string& backup_file, const std::string& member_name,
                     const std::vector<member_key>& overrides) override;

@@ -4,9 +4,9 @@
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <exception>
-#include <thread>
 
 namespace muster::node {
 
@@ -113,14 +113,16 @@ result<operation> operations::start(operation what, std::function<status(handle&
   }
   tell_begun(what);
   try {
-    std::thread([this, uuid = what.uuid, is_exec = what.is_exec, work = std::move(work),
-                 request = request_worked_for]() mutable {
-      const works_for its_request(std::move(request));
-      run(uuid, std::move(work));
-      const std::lock_guard guard(lock_);
-      --running_of(is_exec);
-      changed_.notify_all();
-    }).detach();
+    storage::start_task("operation " + what.uuid + ": " + what.description,
+                        [this, uuid = what.uuid, is_exec = what.is_exec, work = std::move(work),
+                         request = request_worked_for]() mutable {
+                          const works_for its_request(std::move(request));
+                          run(uuid, std::move(work));
+                          const std::lock_guard guard(lock_);
+                          --running_of(is_exec);
+                          changed_.notify_all();
+                        })
+        .detach();
   } catch (const std::exception&) {  // too many threads on this server
     const std::lock_guard guard(lock_);
     --running_of(what.is_exec);

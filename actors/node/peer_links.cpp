@@ -1,6 +1,7 @@
 #include "actors/node/node.hpp"
 #include "actors/node/snapshots/https_source.hpp"
 #include "schemas/basic/limits.hpp"
+#include "storage/threads/waits.hpp"
 
 /// The connections of this server to other members.
 namespace muster::node {
@@ -44,7 +45,7 @@ result<std::shared_ptr<tls::stream>> node::dial_link(const link::peer& to,
   // Wait until the local member has started. The first connection attempts begin slightly earlier,
   // and the identity claim that they send needs the cluster state.
   while (!now() && !timeouts.stop.stop_requested() && clock::now() < timeouts.reached_by)
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    storage::pause(std::chrono::milliseconds(1), "this member to start");
   if (const auto r = now(); !r) return r.error();
   if (identity_.is_excluded())
     return fail(errc::unavailable, "this server is excluded from the cluster");

@@ -16,6 +16,7 @@
 #include "storage/disk/watched_object.hpp"
 #include "storage/log/raft_store.hpp"
 #include "storage/snapshots/snapshot_files.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/io/middleman.hpp>
@@ -260,7 +261,7 @@ void runtime::spawn_applier(caf::actor_system& system) {
   };
   apply.reopen = [this] {
     {
-      const auto alone = lock_replaced_state();
+      const std::lock_guard guard(replaced_mutex_);
       replaced_ = holder_->get()->life();
       has_replaced_ = true;
     }
@@ -413,20 +414,22 @@ bool runtime::wait_until_applied(log_index index, clock::time_point deadline) co
 
 /// The raft actor asks for one at a time: the thread before has done its work.
 void runtime::fetch(member_id leader, const raft::snapshot_meta& offered) {
-  fetching_ = std::jthread([this, leader, offered, raft = raft_actor(),
-                            applier = applier_](const std::stop_token& stop) {
-    const auto from = find_peer(leader);
-    status fetched = fail(errc::not_found, "this member does not know the leader");
-    if (from) {
-      const storage::resource_lock alone(storage::incoming_directory(with_.data_dir));
-      fetched = with_.fetch_snapshot(*from, offered.index, stop);
-      last_fetch_ = clock::now();
-    }
-    if (fetched)
-      caf::send_as(raft, applier, raft::install_state{offered});
-    else
-      caf::anon_send(raft, raft::fetch_failed{});
-  });
+  fetching_ = storage::start_task(
+      "fetch of a Raft snapshot", [this, leader, offered, raft = raft_actor(),
+                                   applier = applier_](const std::stop_token& stop) {
+        const auto from = find_peer(leader);
+        status fetched = fail(errc::not_found, "this member does not know the leader");
+        if (from) {
+          const storage::resource_lock alone(storage::lock_kind::incoming_snapshot, with_.data_dir,
+                                             storage::brief_lock_timeout);
+          fetched = alone ? with_.fetch_snapshot(*from, offered.index, stop) : alone.error();
+          if (alone) last_fetch_ = clock::now();
+        }
+        if (fetched)
+          caf::send_as(raft, applier, raft::install_state{offered});
+        else
+          caf::anon_send(raft, raft::fetch_failed{});
+      });
 }
 
 void runtime::keep_house() {
@@ -434,14 +437,15 @@ void runtime::keep_house() {
   outgoing_.drop_unused(now);
   drop_replaced_state();
   // The lock of the directory also guards `last_fetch_`.
-  const auto alone = storage::resource_lock::if_free(storage::incoming_directory(with_.data_dir));
+  const auto alone =
+      storage::resource_lock::if_free(storage::lock_kind::incoming_snapshot, with_.data_dir);
   if (alone && now - last_fetch_ > limits::snapshot_kept_time)  // whoever sent it keeps no longer
     (void)storage::drop_incoming(with_.data_dir).ok();
 }
 
 /// The state that another has taken the place of, once nobody reads in it.
 void runtime::drop_replaced_state() {
-  const auto alone = lock_replaced_state();
+  const std::lock_guard guard(replaced_mutex_);
   if (!has_replaced_ || !replaced_.expired()) return;
   has_replaced_ = false;
   (void)storage::drop_replaced(with_.data_dir).ok();

@@ -9,10 +9,11 @@
 #include "actors/state/cluster_facts.hpp"
 #include "actors/state/state_holder.hpp"
 #include "schemas/commands.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/identity.hpp"
 #include "storage/snapshots/outgoing_snapshots.hpp"
 #include "storage/threads/published.hpp"
+#include "storage/threads/resource_lock.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <caf/fwd.hpp>
 
@@ -20,7 +21,6 @@
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <thread>
 
 namespace rocksdb {
 class Env;
@@ -164,10 +164,7 @@ private:
 
   runtime_settings with_;
   storage::outgoing_snapshots outgoing_;
-  // `lock_replaced_state` guards the next two fields.
-  [[nodiscard]] storage::resource_lock lock_replaced_state() const {
-    return storage::resource_lock("replaced state of " + with_.data_dir);
-  }
+  std::mutex replaced_mutex_;           ///< guards the next two fields
   std::weak_ptr<const void> replaced_;  ///< the state before the one that was installed last
   bool has_replaced_ = false;
   caf::actor_system* system_ = nullptr;
@@ -207,7 +204,7 @@ private:
       std::make_shared<raft::configuration>()};  ///< as applied here
 
   clock::time_point last_fetch_;  ///< when the last fetch of a snapshot ended
-  std::jthread fetching_;
+  storage::task<> fetching_;
 };
 
 }  // namespace muster::node

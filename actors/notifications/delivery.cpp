@@ -7,6 +7,7 @@
 #include "actors/state/commands/notifications.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "storage/threads/waits.hpp"
 
 namespace muster::notifications {
 
@@ -21,7 +22,8 @@ delivery::delivery(node::local_member& server, logging_target target, event_rend
     : server_(server),
       target_(std::move(target)),
       render_(std::move(render)),
-      thread_([this](const std::stop_token& stop) { run(stop); }) {}
+      sender_("logging target " + target_.name,
+              [this](const std::stop_token& stop) { run(stop); }) {}
 
 void delivery::offer(entry one) {
   auto& queue = one.type == "warning" ? queued_alerts_ : queued_;
@@ -142,7 +144,7 @@ void delivery::report() {
 void delivery::run(const std::stop_token& stop) {
   auto to = target_;
   to.client.stop = stop;
-  for (std::chrono::milliseconds delay{}; reconcile::sleep_unless_stopped(stop, delay);) {
+  for (std::chrono::milliseconds delay{}; storage::pause(delay, "the next delivery", stop);) {
     const bool has_succeeded = deliver_history(to) && deliver_own(to);
     if (!stop.stop_requested()) report();
     delay = std::chrono::milliseconds(

@@ -2,9 +2,9 @@
 #include "actors/node/local_member.hpp"
 #include "actors/notifications/logging_target.hpp"
 #include "storage/threads/channel.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <span>
-#include <thread>
 
 namespace muster::notifications {
 
@@ -23,7 +23,7 @@ public:
   /// Queues an entry that is not in the event history. Does not block.
   void offer(entry one);
   /// Ends the thread and waits for it.
-  void stop() { thread_ = {}; }
+  void stop() { sender_ = {}; }
 
 private:
   using clock = std::chrono::steady_clock;
@@ -48,7 +48,7 @@ private:
   std::uint64_t delivered_ = 0;  ///< the last event that was delivered
   std::uint64_t failures_ = 0;   ///< consecutive failed attempts
   status last_outcome_ = ok();
-  std::jthread thread_;
+  storage::task<> sender_;
 };
 
 }  // namespace muster::notifications

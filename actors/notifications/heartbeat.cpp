@@ -3,6 +3,7 @@
 #include "actors/notifications/transports.hpp"
 #include "actors/reconcile/member_tasks.hpp"
 #include "schemas/basic/units.hpp"
+#include "storage/threads/waits.hpp"
 
 namespace muster::notifications {
 
@@ -19,7 +20,7 @@ void send_heartbeats(const std::stop_token& stop, node::local_member& server,
   constexpr std::chrono::seconds retry_delay(10);
   with.client.stop = stop;
   int failures = 0;
-  for (std::chrono::seconds delay{}; reconcile::sleep_unless_stopped(stop, delay);) {
+  for (std::chrono::seconds delay{}; storage::pause(delay, "the next heartbeat", stop);) {
     delay = std::min(with.interval, retry_delay);
     if (!server.wait_readable()) continue;
     if (const auto sent = outcome_of(web::get(with.address, with.client))) {

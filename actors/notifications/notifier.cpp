@@ -1,6 +1,7 @@
 #include "actors/notifications/notifier.hpp"
 
 #include "actors/reconcile/member_tasks.hpp"
+#include "storage/threads/tasks.hpp"
 
 namespace muster::notifications {
 
@@ -47,7 +48,9 @@ void notifier::update_heartbeat(const string_map& config, bool leads) {
   if (std::exchange(heartbeat_, wanted) != wanted) {
     heartbeat_sender_ = {};
     if (!wanted.address.empty())
-      heartbeat_sender_ = std::jthread(send_heartbeats, std::ref(server_), wanted);
+      heartbeat_sender_ = storage::start_task(
+          "heartbeat",
+          [this, wanted](const std::stop_token& stop) { send_heartbeats(stop, server_, wanted); });
   }
   if (leads && wanted.address.empty()) reconcile::track_warning(server_, heartbeat_failing, ok());
 }

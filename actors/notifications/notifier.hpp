@@ -4,6 +4,7 @@
 #include "actors/notifications/problem_tracker.hpp"
 #include "actors/notifications/quorum_watch.hpp"
 #include "storage/threads/published.hpp"
+#include "storage/threads/tasks.hpp"
 
 namespace muster::notifications {
 
@@ -46,7 +47,7 @@ private:
   quorum_watch quorum_;
   problem_tracker problems_;
   heartbeat_settings heartbeat_;
-  std::jthread heartbeat_sender_;
+  storage::task<> heartbeat_sender_;
 };
 
 }  // namespace muster::notifications

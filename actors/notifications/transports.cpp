@@ -1,5 +1,6 @@
 #include "actors/notifications/transports.hpp"
 
+#include "actors/link/tls/resolver.hpp"
 #include "actors/link/tls/tls_stream.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/notifications/formats.hpp"
@@ -13,10 +14,12 @@ namespace muster::notifications {
 
 namespace {
 
-status send_syslog_to(const addrinfo& address, const logging_target& target,
+constexpr std::chrono::milliseconds syslog_timeout(3000);
+
+status send_syslog_to(const addrinfo& address, int socket_type, const logging_target& target,
                       std::span<const entry> entries) {
   const auto failed = [](int code) { return fail(errc::unavailable, std::strerror(code)); };
-  const int fd = ::socket(address.ai_family, address.ai_socktype | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  const int fd = ::socket(address.ai_family, socket_type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd < 0) return failed(errno);
   tls::stream server(fd, nullptr);
   const auto pending_error = [fd] {
@@ -24,13 +27,12 @@ status send_syslog_to(const addrinfo& address, const logging_target& target,
     socklen_t size = sizeof code;
     return ::getsockopt(fd, SOL_SOCKET, SO_ERROR, &code, &size) == 0 ? code : errno;
   };
-  constexpr std::chrono::milliseconds timeout(3000);
   if (::connect(fd, address.ai_addr, address.ai_addrlen) != 0 && errno != EINPROGRESS)
     return failed(errno);
-  if (pollfd connected{fd, POLLOUT, 0}; ::poll(&connected, 1, timeout.count()) != 1)
+  if (pollfd connected{fd, POLLOUT, 0}; ::poll(&connected, 1, syslog_timeout.count()) != 1)
     return failed(ETIMEDOUT);
   if (const int code = pending_error()) return failed(code);
-  const auto deadline = tls::clock::now() + timeout;
+  const auto deadline = tls::clock::now() + syslog_timeout;
   for (const auto& one : entries)
     if (auto sent = server.write_all(syslog_line(target, one), deadline); !sent) return sent;
   const int code = pending_error();
@@ -39,16 +41,14 @@ status send_syslog_to(const addrinfo& address, const logging_target& target,
 
 status send_syslog(const logging_target& target, std::span<const entry> entries) {
   const auto where = web::url::parse(target.address).value_or(web::url{});
-  addrinfo hints{};
-  hints.ai_socktype = where.scheme == "tcp" ? SOCK_STREAM : SOCK_DGRAM;
-  addrinfo* found = nullptr;
-  if (const int code = ::getaddrinfo(
-          where.host.c_str(), where.port.empty() ? "514" : where.port.c_str(), &hints, &found);
-      code != 0)
-    return fail(errc::unavailable, ::gai_strerror(code));
-  const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> addresses(found, ::freeaddrinfo);
-  for (;; found = found->ai_next)
-    if (auto sent = send_syslog_to(*found, target, entries); sent || !found->ai_next) return sent;
+  const bool is_ipv6 = where.host.find(':') != std::string::npos;
+  const auto addresses = tls::addresses_of((is_ipv6 ? "[" + where.host + "]" : where.host) + ":" +
+                                               (where.port.empty() ? "514" : where.port),
+                                           tls::clock::now() + syslog_timeout);
+  MUSTER_TRY(addresses);
+  const int type = where.scheme == "tcp" ? SOCK_STREAM : SOCK_DGRAM;
+  for (const auto* one = addresses->get();; one = one->ai_next)
+    if (auto sent = send_syslog_to(*one, type, target, entries); sent || !one->ai_next) return sent;
 }
 
 }  // namespace

@@ -5,7 +5,8 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/json/json_reader.hpp"
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
+#include "storage/threads/waits.hpp"
 
 namespace muster::oidc {
 
@@ -105,11 +106,12 @@ status provider::reload() {
   const auto called = clock::now();
   const waiting_slot slot(waiting_requests_);
   if (!slot) return waiting_slot::refusal();
-  const storage::resource_lock one_fetch("OIDC keys of " + server_.data_dir(),
+  const storage::resource_lock one_fetch(storage::lock_kind::oidc_keys, server_.data_dir(),
                                          std::chrono::seconds(10));
   if (!one_fetch) return waiting_slot::refusal();
   if (fetch_began_ < called) {
-    std::this_thread::sleep_until(fetch_began_ + std::chrono::seconds(1));
+    storage::pause(fetch_began_ + std::chrono::seconds(1) - clock::now(),
+                   "the rate limit of the OIDC provider");
     fetch_began_ = clock::now();
     fetch_outcome_ = fetch_and_store();
   }

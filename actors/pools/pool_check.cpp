@@ -1,24 +1,21 @@
 #include "actors/pools/pool_check.hpp"
 
-#include <thread>
-
 namespace muster::keeper {
 
 using namespace std::chrono_literals;
 
 namespace {
 
-/// Unlike std::async, does not join the thread, which may be stuck in the kernel.
+/// The thread is never joined, because it may be stuck in the kernel.
 template <class Work>
-auto run_detached(Work work) {
-  std::packaged_task task(std::move(work));
-  auto result = task.get_future();
-  std::thread(std::move(task)).detach();
-  return result;
+auto run_detached(std::string name, Work work) {
+  auto started = storage::start_task(std::move(name), std::move(work));
+  started.detach();
+  return started;
 }
 
 bool has_ended(const auto& work, pool_check::clock::time_point deadline) {
-  return !work.valid() || work.wait_until(deadline) == std::future_status::ready;
+  return !work.valid() || work.wait_until(deadline);
 }
 
 }  // namespace
@@ -27,13 +24,13 @@ void pool_check::start_if_due(const pool_driver& of, const pool_request& request
   if (check_.valid() || clock::now() < next_check_) return;
   // The first check comes first, because it may mount the storage.
   const bool was_checked = std::exchange(began_, clock::now()) != clock::time_point{};
-  check_ = run_detached([of, request, began = began_] {
+  check_ = run_detached("check of pool " + request.name, [of, request, began = began_] {
     const auto damage = of.find_damage(request);
     return std::pair(damage ? *damage : "its disks cannot be checked: " + damage.error().detail,
                      clock::now() - began);
   });
   if (!was_checked || !of.maintain || maintenance_.valid() || began_ < next_maintenance_) return;
-  maintenance_ = run_detached([of, request, began = began_] {
+  maintenance_ = run_detached("maintenance of pool " + request.name, [of, request, began = began_] {
     auto done = of.maintain(request);
     return std::pair(std::move(done), clock::now() - began);
   });

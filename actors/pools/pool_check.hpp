@@ -1,8 +1,8 @@
 #pragma once
 #include "actors/pools/pool_driver.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <chrono>
-#include <future>
 
 namespace muster::keeper {
 
@@ -23,8 +23,8 @@ public:
   [[nodiscard]] bool await_idle() const;
 
 private:
-  std::future<std::pair<std::string, clock::duration>> check_;
-  std::future<std::pair<status, clock::duration>> maintenance_;
+  storage::task<std::pair<std::string, clock::duration>> check_;
+  storage::task<std::pair<status, clock::duration>> maintenance_;
   clock::time_point began_;
   clock::time_point next_check_;
   clock::time_point next_maintenance_;

@@ -166,9 +166,11 @@ private:
     situation now;
     now.self = self_;
     now.is_first = is_first;
-    for (const auto& pool : view_.all<storage_pool>()) now.wanted.emplace_back(pool);
+    if (const auto pool = view_.by_name<storage_pool>({}, state_.name))
+      now.wanted.emplace_back(*pool);
     for (const auto& left : view_.all<leftover>())
-      if (left.of.where == table::storage_pool) now.left.push_back(left);
+      if (left.of.where == table::storage_pool && left.of_name == state_.name)
+        now.left.push_back(left);
     for (const auto& [key, m] : state_.made->all()) {
       now.made[key] = spread_of(m.row)->version;
       if (m.cluster != cluster_) now.strange.insert(key);
@@ -299,7 +301,10 @@ private:
       (*chosen)["volatile.initial_source"] = given;
     fault_point("keeper.after_make");
     const auto place = pool_place(with_.data_dir, w.name);
-    with_.told_pool(w.name, chosen ? ok() : status(chosen.error()), is_mount_point(place));
+    state_.availability = chosen ? ok() : status(chosen.error());
+    state_.is_mounted = is_mount_point(place);
+    state_.has_reported = true;
+    with_.told_pool(w.name, state_.availability, state_.is_mounted);
     if (chosen)
       if (auto kept = keep(row, version, *chosen); !kept) chosen = kept.error();
     if (chosen) (void)state_.made->note_mark(key, is_apart(place)).ok();
@@ -392,11 +397,8 @@ private:
 }  // namespace
 
 void run_pool_pass(keeper_state& state, bool retries_failures) {
-  const auto as = [](const acting_member& m) {
-    return m.cluster + " " + std::to_string(m.self.value);
-  };
   auto me = state.with->acting();
-  const bool is_first = !me || as(*me) != state.looked_in;
+  const bool is_first = !me || identity_of(*me) != state.looked_in;
   if (is_first) {
     state.looked_in.clear();
     state.absent_since.clear();
@@ -405,10 +407,9 @@ void run_pool_pass(keeper_state& state, bool retries_failures) {
     if (!me) return;
   }
   if (is_first || retries_failures) state.failed.clear();
-  state.looked_in = as(*me);
+  state.looked_in = identity_of(*me);
   look now(state, *me);
   now.run(is_first, retries_failures && !is_first);
-  if (is_first) state.with->told_ready();
 }
 
 void report_unmounted_pools(const keeper_settings& with) {

@@ -7,6 +7,7 @@
 #include "schemas/stop_member.hpp"
 #include "storage/owners/made_files.hpp"
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -30,8 +31,10 @@ struct keeper_settings {
   std::vector<pool_driver> pools = pool_drivers();
 };
 
+/// What the passes over the pools of one name remember.
 struct keeper_state {
   std::shared_ptr<const keeper_settings> with;
+  std::string name;
   std::unique_ptr<made_files> made;
   std::map<row_key, std::uint64_t> failed;
   std::map<row_key, std::chrono::steady_clock::time_point> absent_since;
@@ -40,6 +43,10 @@ struct keeper_state {
   std::set<row_key> expired_wipes;
   bool has_reconciled = false;  ///< whether this process has completed a pass
   std::string looked_in;        ///< cluster and member of the first look
+  /// The last arguments of `told_pool`.
+  status availability = ok();
+  bool is_mounted = false;
+  std::atomic<bool> has_reported = false;  ///< whether a pass has called `told_pool`
 };
 
 /// Reports each pool as unavailable whose disk is not mounted, as after a reboot. Must be called
@@ -47,7 +54,8 @@ struct keeper_state {
 /// that arrived earlier would be hidden beneath the mount point.
 void report_unmounted_pools(const keeper_settings& with);
 
-/// Creates, updates and removes this server's pools as the records say. Blocks the calling thread.
+/// Creates, updates and removes the pools of one name as the records say. Blocks the calling
+/// thread.
 void run_pool_pass(keeper_state& state, bool retries_failures);
 
 }  // namespace muster::keeper

@@ -2,10 +2,6 @@
 #include "actors/node/local_member.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/limits.hpp"
-#include "storage/threads/channel.hpp"
-
-#include <stop_token>
-#include <thread>
 
 /// What the background tasks that talk to outside services have in common.
 namespace muster::reconcile {
@@ -39,13 +35,6 @@ inline void track_warning(node::local_member& server, const char* type, const st
     (void)commit(server,
                  raise_warning{type, location, about, outcome.error().detail, severity::moderate})
         .ok();
-}
-
-/// Sleeps, and returns false as soon as a stop is requested.
-inline bool sleep_unless_stopped(const std::stop_token& stop, std::chrono::milliseconds duration) {
-  storage::channel<unit> stopped;
-  const std::stop_callback wake(stop, [&] { stopped.close(); });
-  return stopped.wait_until(std::chrono::steady_clock::now() + duration);
 }
 
 }  // namespace muster::reconcile

@@ -1,18 +1,19 @@
 #include "actors/reconcile/periodic.hpp"
 
-#include "actors/raft/guarded.hpp"
+#include "storage/threads/waits.hpp"
 
-#include <sys/prctl.h>
+namespace muster::reconcile {
 
-namespace muster::workflows {
-
-periodic_handle::behavior_type periodic(periodic_handle::pointer self, periodic_settings with) {
-  raft::stop_on_exception(self, with.name, with.stop);
-  ::prctl(PR_SET_NAME, with.name);
-  self->send(self, reconcile_tick{});
-  return {[self, look = std::move(with.reconcile)](reconcile_tick) {
-    self->delayed_send(self, look(), reconcile_tick{});
-  }};
+void run_periodically(storage::task_group& group, workflows::periodic_settings with) {
+  const std::string name = with.name;
+  group.run(name, [name, with = std::move(with), stop = group.stop_token()] {
+    storage::name_thread(name);
+    try {
+      while (storage::pause(with.reconcile(), "its next period", stop)) continue;
+    } catch (const std::exception& e) {  // the member must not go on without this work
+      with.stop(fail(errc::corrupt, name + ": " + e.what()));
+    }
+  });
 }
 
-}  // namespace muster::workflows
+}  // namespace muster::reconcile

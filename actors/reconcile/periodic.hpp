@@ -1,21 +1,12 @@
 #pragma once
 #include "actors/reconcile/periodic_settings.hpp"
+#include "storage/threads/tasks.hpp"
 
-#include <caf/typed_actor.hpp>
-#include <caf/typed_event_based_actor.hpp>
+namespace muster::reconcile {
 
-#include <chrono>
-#include <functional>
+/// Starts a task that repeatedly calls `with.reconcile`, which brings the actual state in line with
+/// the desired state, until the group is cancelled. Work that receives no messages needs no
+/// mailbox, and may wait.
+void run_periodically(storage::task_group& group, workflows::periodic_settings with);
 
-namespace muster::workflows {
-
-struct reconcile_tick {};
-using periodic_handle = caf::typed_actor<caf::reacts_to<reconcile_tick>>;
-
-/// An actor that repeatedly calls `with.reconcile`, which brings the actual state in line with the
-/// desired state. The actor is detached: it has its own thread.
-periodic_handle::behavior_type periodic(periodic_handle::pointer self, periodic_settings with);
-
-}  // namespace muster::workflows
-
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::reconcile_tick)
+}  // namespace muster::reconcile

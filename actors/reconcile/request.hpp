@@ -1,4 +1,6 @@
 #pragma once
+#include "storage/threads/activity.hpp"
+
 #include <caf/scoped_actor.hpp>
 
 #include <chrono>
@@ -11,6 +13,7 @@ namespace muster::reconcile {
 template <class Reply, class Handle, class Message>
 std::optional<Reply> request(const Handle& actor, Message message,
                              std::chrono::milliseconds timeout) {
+  const storage::awaiting waits("the reply of an actor");
   std::optional<Reply> reply;
   const caf::scoped_actor self(actor.home_system(), true);
   self->request(actor, timeout, std::move(message))

@@ -1,10 +1,10 @@
 #include "actors/replicas/confirmations.hpp"
 
 #include "storage/disk/descriptor.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/disk/write_all.hpp"
 #include "storage/identity.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <algorithm>
 #include <cstring>
@@ -48,7 +48,9 @@ status store_confirmation(const std::string& store, const instances::sync_number
                           std::uint64_t at_ms) {
   const auto path = runtime_file_of(store);
   const auto text = confirmation_text(sync, at_ms);
-  const storage::resource_lock whole(path);
+  const storage::resource_lock whole(storage::lock_kind::confirmation, path,
+                                     storage::brief_lock_timeout);
+  MUSTER_TRY(whole);
   const storage::descriptor file(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
   if (file.fd < 0) {
     ::mkdir(runtime_confirmations, 0700);
@@ -61,7 +63,9 @@ status store_confirmation(const std::string& store, const instances::sync_number
 status persist_confirmation(const std::string& store, const instances::sync_manifest& sync,
                             std::uint64_t at_ms, std::uint64_t lag_max_ms) {
   const auto path = store + confirmation_file;
-  const storage::resource_lock one_at_a_time(path);
+  const storage::resource_lock one_at_a_time(storage::lock_kind::confirmation, path,
+                                             storage::brief_lock_timeout);
+  MUSTER_TRY(one_at_a_time);
   if (at_ms <= read_confirmation(path, sync) + lag_max_ms) return ok();
   return storage::write_file_durably(path,
                                      confirmation_text({sync.of.generation, sync.number}, at_ms));
@@ -70,8 +74,9 @@ status persist_confirmation(const std::string& store, const instances::sync_mani
 std::uint64_t confirmed_at_ms(const std::string& store, const instances::sync_manifest& sync) {
   const auto on_disk = read_confirmation(store + confirmation_file, sync);
   const auto path = runtime_file_of(store);
-  const storage::resource_lock whole(path);
-  return std::max(on_disk, read_confirmation(path, sync));
+  const storage::resource_lock whole(storage::lock_kind::confirmation, path,
+                                     storage::brief_lock_timeout);
+  return whole ? std::max(on_disk, read_confirmation(path, sync)) : on_disk;
 }
 
 void forget_confirmation(const std::string& store) { ::unlink(runtime_file_of(store).c_str()); }

@@ -1,6 +1,7 @@
 #include "actors/replicas/context.hpp"
 
 #include "actors/replicas/replica_tracker.hpp"
+#include "storage/threads/activity.hpp"
 
 namespace muster::replicas {
 
@@ -20,6 +21,7 @@ status context::order(const caller& by, const row_key& of, instances::orders::an
       std::make_shared<instances::order>(instances::order{of, std::move(what), by.who, by.trace});
   auto answer = o->answer.get_future();
   with_.begin_order(o);
+  const storage::awaiting waits("an operation on instance " + std::to_string(of.id.value));
   const auto deadline = by.deadline_for(limits::order_time_max);
   if (answer.wait_until(deadline) == std::future_status::ready) return answer.get();
   const auto limit = " (limit: " + std::to_string(limits::order_time_max.count()) + " minutes)";

@@ -15,10 +15,10 @@
 #include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/differences/file_systems.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/driver_pools/volume_pools.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/subvolumes/readonly_snapshot.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -96,9 +96,8 @@ result<replication_source> inspect_instance(const context& ctx, const row_key& o
   return inspect_files(ctx, *me, *std::move(row));
 }
 
-std::string store_resource(object_id of) { return "sync snapshots of " + std::to_string(of.value); }
 std::string sync_resource(object_id of, member_id to) {
-  return "sync of " + std::to_string(of.value) + " to " + std::to_string(to.value);
+  return std::to_string(of.value) + " to " + std::to_string(to.value);
 }
 
 /// One sync of an instance to one member. The caller holds the lock of `sync_resource`.
@@ -178,7 +177,8 @@ private:
   }
 
   result<sent_sync> attempt(sync_target& target) {
-    storage::resource_lock store(store_resource(r_.row.head.id),
+    storage::resource_lock store(storage::lock_kind::replica_store,
+                                 std::to_string(r_.row.head.id.value),
                                  std::min(r_.deadline, clock::now() + store_wait_max));
     if (!store) return fail(errc::timed_out, "Timed out waiting for another sync's snapshot");
     if (auto begun = r_.strategy->begin(ctx_, r_, target); !begun) return begun.error();
@@ -241,7 +241,8 @@ private:
 /// holds the lock, because that sync prunes later.
 void prune_store(const context& ctx, const row_key& of) {
   const auto shared = ctx.replicas().store_of(of.id);
-  const auto store = storage::resource_lock::if_free(store_resource(of.id));
+  const auto store = storage::resource_lock::if_free(storage::lock_kind::replica_store,
+                                                     std::to_string(of.id.value));
   if (!store) return;
   const auto r = inspect_instance(ctx, of);
   if (!r) return;  // the next sync reports the error
@@ -269,7 +270,8 @@ result<replication_source> inspect_for_replicas(const context& ctx, const row_ke
 
 status run_requested_sync(const context& ctx, const row_key& of, const member& to,
                           clock::time_point deadline, bool is_full) {
-  const storage::resource_lock alone(sync_resource(of.id, to.id()), deadline);
+  const storage::resource_lock alone(storage::lock_kind::replica_sync,
+                                     sync_resource(of.id, to.id()), deadline);
   if (!alone) return fail(errc::timed_out, "an earlier sync is still running: try again later");
   auto r = inspect_for_replicas(ctx, of);
   if (!r) return r.error();
@@ -286,7 +288,8 @@ status run_requested_sync(const context& ctx, const row_key& of, const member& t
 }  // namespace
 
 void run_scheduled_sync(const context& ctx, const row_key& of, member_id to) {
-  const auto alone = storage::resource_lock::if_free(sync_resource(of.id, to));
+  const auto alone =
+      storage::resource_lock::if_free(storage::lock_kind::replica_sync, sync_resource(of.id, to));
   const auto me = alone ? ctx.server().acting() : std::nullopt;
   const auto row = me ? me->view->row<instance>(of.project, of.id) : std::nullopt;
   auto target = me ? me->view->row<member>({}, {to.value}) : std::nullopt;
@@ -318,7 +321,7 @@ status sync_now(const context& ctx, const row_key& of, std::optional<member_id> 
                                        (only ? "that member is not one of its replica members"
                                              : "it has no replica members; set cluster.replicas"));
   std::vector<status> results(targets.size(), ok());
-  rpc::run_in_parallel(targets.size(), targets.size(), [&] {
+  rpc::run_in_parallel("requested sync", targets.size(), targets.size(), [&] {
     return [&](std::size_t n) {
       results[n] = run_requested_sync(ctx, of, targets[n], deadline, is_full);
     };
@@ -364,7 +367,8 @@ std::chrono::milliseconds effective_interval(const context& ctx, const state_vie
 result<sync_result> sync_for_move(const context& ctx, const caller& by, const row_key& of,
                                   const member& to, move_sync_phase purpose) {
   const auto waiting = ctx.replicas().announce_move(of.id, to.id());
-  const storage::resource_lock alone(sync_resource(of.id, to.id()),
+  const storage::resource_lock alone(storage::lock_kind::replica_sync,
+                                     sync_resource(of.id, to.id()),
                                      by.deadline_for(limits::order_time_max));
   if (!alone)
     return fail(errc::timed_out, "Timed out waiting for the running sync to \"" + to.name +

@@ -25,29 +25,35 @@ constexpr auto shortest_wait = 50ms;
 constexpr std::chrono::milliseconds maintenance_interval = 20s;
 
 /// Returns the time until more work is due.
-clock::duration start_due_syncs(replicas_pointer self, const replica_settings_pointer& with) {
+clock::duration start_due_syncs(replicas_pointer self, const replica_settings_pointer& with,
+                                const reconcile::workers& workers) {
   auto& schedule = self->state.schedule;
   const auto& all = with->streams();
   const auto now = with->now();
   for (const auto& stream : schedule.start_due(all, now))
-    reconcile::run_worker(self, with->begin_work, [with, stream] {
-      with->sync(stream);
-      return sync_ended{stream.instance.id, stream.to};
-    });
-  for (auto& group : schedule.start_checks(all, now))
-    reconcile::run_worker(self, with->begin_work, [with, idle = std::move(group)] {
+    workers.request("sync of instance " + std::to_string(stream.instance.id.value) + " to member " +
+                        std::to_string(stream.to.value),
+                    sync_ended{stream.instance.id, stream.to}, [with, stream] {
+                      with->sync(stream);
+                      return sync_ended{stream.instance.id, stream.to};
+                    });
+  for (auto& group : schedule.start_checks(all, now)) {
+    const idle_check_ended ended{group.front().to, group.front().idle_pool};
+    workers.request("check of idle instances", ended, [with, ended, idle = std::move(group)] {
       with->check_idle(idle);
-      return idle_check_ended{idle.front().to, idle.front().idle_pool};
+      return idle_check_ended(ended);
     });
+  }
   return schedule.next_due(all, now) - now;
 }
 
-void maintain_if_due(replicas_pointer self, const replica_settings_pointer& with) {
+void maintain_if_due(replicas_pointer self, const replica_settings_pointer& with,
+                     const reconcile::workers& workers) {
   auto& state = self->state;
   if (state.is_maintaining || with->now() < state.next_maintenance) return;
   state.next_maintenance = with->now() + maintenance_interval;
   state.is_maintaining = true;
-  reconcile::run_worker(self, with->begin_work, [with] {
+  workers.request("maintenance", maintenance_ended{}, [with] {
     with->maintain();
     return maintenance_ended{};
   });
@@ -58,21 +64,23 @@ void maintain_if_due(replicas_pointer self, const replica_settings_pointer& with
 replicas_handle::behavior_type replica_reconciler(replicas_pointer self, replica_settings with) {
   raft::stop_on_exception(self, "replicas", with.stop);
   const auto all = std::make_shared<const replica_settings>(std::move(with));
+  const reconcile::workers workers(self, "replicas", reconcile::workers::one_for_each_object,
+                                   all->begin_work);
   self->send(self, check_replicas{});
   return {[=](check_replicas) {
             const auto wait =
-                std::chrono::ceil<std::chrono::milliseconds>(start_due_syncs(self, all));
-            maintain_if_due(self, all);
+                std::chrono::ceil<std::chrono::milliseconds>(start_due_syncs(self, all, workers));
+            maintain_if_due(self, all, workers);
             self->delayed_send(self, std::clamp(wait, shortest_wait, sync_poll_interval),
                                check_replicas{});
           },
           [=](const sync_ended& m) {
             self->state.schedule.ended(m.of, m.to);
-            start_due_syncs(self, all);
+            start_due_syncs(self, all, workers);
           },
           [=](const idle_check_ended& m) {
             self->state.schedule.check_ended(m.to, m.pool);
-            start_due_syncs(self, all);
+            start_due_syncs(self, all, workers);
           },
           [=](maintenance_ended) { self->state.is_maintaining = false; }};
 }

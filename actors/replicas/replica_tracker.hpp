@@ -1,14 +1,15 @@
 #pragma once
 #include "schemas/records.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/instances/replicas_core.hpp"
-#include "storage/threads/shared_map.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <chrono>
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -64,128 +65,75 @@ struct shared_store {
   std::chrono::steady_clock::time_point captured_at{};
 };
 
-/// Tracks in memory the status of the replicas of this member's instances, and of the replicas that
-/// this member holds for other members. Thread-safe.
+/// Owns the status of the replicas of this member's instances, and of the replicas that this member
+/// holds for other members. Each call is atomic, and only `flush_pool` waits.
 class replica_tracker {
 public:
   using clock = std::chrono::steady_clock;
   using progress_by_member = std::map<member_id, replica_progress>;
 
-  [[nodiscard]] progress_by_member find(object_id of) const { return own_.get(of); }
-  void put(object_id of, progress_by_member now) {
-    own_.put(of, std::move(now));
-    changed_.put(of, true);
-  }
-  /// Changes one replica's status atomically. `change` must be quick and must not use this object.
-  void update(object_id of, member_id on, const std::function<void(replica_progress&)>& change) {
-    own_.update(of, [&](progress_by_member& all) { change(all[on]); });
-    changed_.put(of, true);
-  }
-  [[nodiscard]] std::shared_ptr<idle_sync> idle_sync_of(object_id of, member_id on) {
-    return own_.update(
-        of, [&](progress_by_member& all) { return all.contains(on) ? all.at(on).idle : nullptr; });
-  }
+  [[nodiscard]] progress_by_member find(object_id of) const;
+  void put(object_id of, progress_by_member now);
+  /// Changes one replica's status. `change` must be quick and must not use this object.
+  void update(object_id of, member_id on, const std::function<void(replica_progress&)>& change);
+  [[nodiscard]] std::shared_ptr<idle_sync> idle_sync_of(object_id of, member_id on) const;
   /// Records that an idle instance still matched the sync `last` at the time `as_of`.
   void record_unchanged(object_id of, member_id on, const std::shared_ptr<idle_sync>& last,
-                        clock::time_point as_of) {
-    own_.update(of, [&](progress_by_member& all) {
-      if (const auto at = all.find(on); at != all.end() && at->second.idle == last)
-        at->second.as_of = std::max(at->second.as_of.value_or(as_of), as_of);
-    });
-  }
+                        clock::time_point as_of);
   /// Returns the instances whose status has changed since the last call. Ignores idle checks that
   /// only renew the age.
-  std::vector<object_id> take_changed() {
-    std::vector<object_id> all;
-    changed_.erase_if([&](object_id id, bool) {
-      all.push_back(id);
-      return true;
-    });
-    return all;
-  }
-  void erase(object_id of, member_id on) {
-    own_.update(of, [&](progress_by_member& all) { all.erase(on); });
-  }
+  std::set<object_id> take_changed();
+  void erase(object_id of, member_id on);
   /// Announces that a move of the instance to the member `to` is waiting for a sync.
   /// `has_waiting_move` returns true as long as the caller holds the returned token.
-  std::shared_ptr<void> announce_move(object_id of, member_id to) {
-    return shared_in(waiting_moves_, std::pair(of, to));
-  }
-  [[nodiscard]] bool has_waiting_move(object_id of, member_id to) const {
-    return !waiting_moves_.get({of, to}).expired();
-  }
-  std::shared_ptr<shared_store> store_of(object_id of) { return shared_in(stores_, of); }
+  std::shared_ptr<void> announce_move(object_id of, member_id to);
+  [[nodiscard]] bool has_waiting_move(object_id of, member_id to) const;
+  std::shared_ptr<shared_store> store_of(object_id of);
   /// Returns a token to hold while moving a running instance, or null if the instance is already
   /// being moved.
-  std::shared_ptr<void> begin_move(object_id of) {
-    bool is_new = false;
-    const auto token = shared_in(moves_, of, &is_new);
-    return is_new ? token : nullptr;
-  }
+  std::shared_ptr<void> begin_move(object_id of);
   /// Records why the instance cannot be synced to any member; an empty `why` means that it can be.
   /// Returns whether the reason has changed.
-  bool record_failure(object_id of, const std::string& why) {
-    const bool is_new =
-        failed_.update(of, [&](std::string& last) { return std::exchange(last, why) != why; });
-    if (is_new) changed_.put(of, true);
-    return is_new;
-  }
-  [[nodiscard]] std::string sync_obstacle(object_id of) const { return failed_.get(of); }
-  void forget(object_id of) {
-    failed_.erase(of);
-    own_.erase(of);
-    held_.erase(of);
-    changed_.put(of, true);
-  }
-  void confirm(object_id held, confirmation newest) { held_.put(held, std::move(newest)); }
+  bool record_failure(object_id of, const std::string& why);
+  [[nodiscard]] std::string sync_obstacle(object_id of) const;
+  void forget(object_id of);
+  void confirm(object_id held, confirmation newest);
   /// Returns the last confirmation of a replica on this member, if it is about this sync.
   [[nodiscard]] std::optional<confirmation> confirmed(object_id held,
-                                                      const instances::sync_number& sync) const {
-    const auto last = held_.find(held);
-    return last && last->sync == sync ? last : std::nullopt;
-  }
+                                                      const instances::sync_number& sync) const;
 
   /// Calls `flush`, unless a flush of the pool began at or after `not_before`. Returns the last
-  /// flush.
+  /// flush, or a failed flush if an earlier flush hangs.
   pool_flush flush_pool(const std::string& pool, clock::time_point not_before,
-                        const std::function<pool_flush()>& flush) {
-    const storage::resource_lock one_at_a_time("flush of pool " + pool);
-    if (const auto last = pool_flushes_.find(pool); last && last->as_of >= not_before) return *last;
-    const auto done = flush();
-    pool_flushes_.put(pool, done);
-    return done;
-  }
-
+                        const std::function<pool_flush()>& flush);
   /// Returns whether it is time to delete the pool's stale btrfs quota groups, which is true at
   /// most once in five minutes for each pool.
-  bool may_drop_qgroups(const std::string& pool) {
-    return !has_dropped_qgroups_.update(pool, [](bool& has) { return std::exchange(has, true); });
-  }
+  bool may_drop_qgroups(const std::string& pool);
 
 private:
-  /// Returns the shared object for `key`, and creates it if necessary. The object lives as long as
-  /// a caller holds a pointer to it.
-  template <class Key, class Value>
-  static std::shared_ptr<Value> shared_in(storage::shared_map<Key, std::weak_ptr<Value>>& all,
-                                          const Key& key, bool* is_new = nullptr) {
-    all.erase_if([](const Key&, const auto& one) { return one.expired(); });
-    return all.update(key, [&](std::weak_ptr<Value>& known) {
-      auto found = known.lock();
-      if (is_new) *is_new = !found;
-      if (!found) known = found = std::make_shared<Value>();
-      return found;
-    });
-  }
+  struct instance_entry {
+    progress_by_member progress;
+    std::string obstacle;
+    std::optional<confirmation> held;
+    // These objects live as long as a caller holds a pointer to them.
+    std::weak_ptr<bool> move;
+    std::map<member_id, std::weak_ptr<bool>> waiting_moves;
+    std::weak_ptr<shared_store> store;
 
-  storage::shared_map<std::string, pool_flush> pool_flushes_;
-  storage::shared_map<object_id, bool> changed_;
-  storage::shared_map<std::string, bool> has_dropped_qgroups_{std::chrono::minutes(5)};
-  storage::shared_map<object_id, std::weak_ptr<bool>> moves_;
-  storage::shared_map<object_id, progress_by_member> own_;
-  storage::shared_map<object_id, std::string> failed_;
-  storage::shared_map<std::pair<object_id, member_id>, std::weak_ptr<bool>> waiting_moves_;
-  storage::shared_map<object_id, std::weak_ptr<shared_store>> stores_;
-  storage::shared_map<object_id, confirmation> held_;
+    [[nodiscard]] bool is_empty() const;
+  };
+  struct pool_entry {
+    std::optional<pool_flush> last_flush;
+    std::optional<clock::time_point> qgroups_dropped_at;
+  };
+
+  /// Returns an empty entry for an unknown instance. The caller holds the mutex.
+  [[nodiscard]] const instance_entry& entry_of(object_id id) const;
+
+  mutable std::mutex mutex_;
+  std::map<object_id, instance_entry> instances_;
+  std::set<object_id> changed_;
+  std::map<std::string, pool_entry> pools_;
 };
 
 }  // namespace muster::replicas

@@ -5,10 +5,10 @@
 #include "actors/replicas/stored_replicas.hpp"
 #include "storage/disk/disk_job.hpp"
 #include "storage/disk/disk_room.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/driver_pools/volume_pools.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/subvolumes/readonly_snapshot.hpp"
+#include "storage/threads/resource_lock.hpp"
 #include "storage/threads/shared_map.hpp"
 
 #include <algorithm>
@@ -30,9 +30,11 @@ storage::shared_map<std::string, bool>& refusals_for_space() {
 
 /// Registers a reservation of disk space if it fits, and returns 0. Otherwise returns how many
 /// bytes must be free for this reservation and the others on the same disk.
-std::uint64_t try_to_reserve(const std::string& store, const reserved_bytes& wanted) {
+result<std::uint64_t> try_to_reserve(const std::string& store, const reserved_bytes& wanted) {
   static std::list<std::pair<std::string, reserved_bytes::weak_type>> all;
-  const storage::resource_lock one_at_a_time("reservations of disk space");
+  const storage::resource_lock one_at_a_time(storage::lock_kind::space_reservation, {},
+                                             storage::brief_lock_timeout);
+  MUSTER_TRY(one_at_a_time);
   all.remove_if([](const auto& one) { return one.second.expired(); });
   std::uint64_t total = *wanted;
   for (const auto& [other_store, reservation] : all)
@@ -99,16 +101,19 @@ result<space_reservation> space_reservation::reserve(const std::string& data_dir
   space_reservation made;
   made.store_ = store;
   made.remaining_ = std::make_shared<std::atomic<std::uint64_t>>(bytes);
-  auto missing = bytes == 0 ? 0 : try_to_reserve(store, made.remaining_);
-  if (missing == 0 && bytes != 0) refusals_for_space().put(name, false);
-  if (missing == 0) return made;
-  if (auto reclaimed = box::run(box::reclaim_trash{data_dir, store, missing}, reclaim_time_max);
+  if (bytes == 0) return made;
+  auto missing = try_to_reserve(store, made.remaining_);
+  MUSTER_TRY(missing);
+  if (*missing == 0) refusals_for_space().put(name, false);
+  if (*missing == 0) return made;
+  if (auto reclaimed = box::run(box::reclaim_trash{data_dir, store, *missing}, reclaim_time_max);
       !reclaimed)
     return reclaimed.error();
   missing = try_to_reserve(store, made.remaining_);
-  refusals_for_space().put(name, missing != 0);
-  if (missing == 0) return made;
-  return first_sync_does_not_fit(data_dir, store, bytes, missing);
+  MUSTER_TRY(missing);
+  refusals_for_space().put(name, *missing != 0);
+  if (*missing == 0) return made;
+  return first_sync_does_not_fit(data_dir, store, bytes, *missing);
 }
 
 status space_reservation::consume(std::size_t bytes) {

@@ -13,7 +13,7 @@ std::vector<result<std::string>> client::send_each(
   const auto ask = [&](std::size_t i) {
     replies[i] = send(by, all[i], call_for(all[i]), {.is_query = true});
   };
-  run_in_parallel(all.size(), parallel_calls_max, [&] { return ask; });
+  run_in_parallel("query of members", all.size(), parallel_calls_max, [&] { return ask; });
   return replies;
 }
 

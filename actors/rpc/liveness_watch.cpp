@@ -1,5 +1,7 @@
 #include "actors/rpc/liveness_watch.hpp"
 
+#include "storage/threads/waits.hpp"
+
 namespace muster::rpc {
 
 namespace {
@@ -12,10 +14,9 @@ constexpr int silent_polls_max = 10;
 
 liveness_watch::liveness_watch(std::function<std::set<member_id>()> online)
     : online_(std::move(online)),
-      watch_(std::async(std::launch::async, [this, stopped = stop_.get_future()] {
-        while (stopped.wait_for(liveness_poll_interval) == std::future_status::timeout)
-          check_members();
-      })) {}
+      watch_("watch of called members", [this](const std::stop_token& stop) {
+        while (storage::pause(liveness_poll_interval, "the next check", stop)) check_members();
+      }) {}
 
 void liveness_watch::check_members() {
   if (all_.copy().empty()) return;

@@ -1,9 +1,9 @@
 #pragma once
 #include "schemas/basic/strong.hpp"
 #include "storage/threads/shared_map.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <functional>
-#include <future>
 #include <set>
 
 namespace muster::rpc {
@@ -15,7 +15,6 @@ public:
   explicit liveness_watch(std::function<std::set<member_id>()> online);
   liveness_watch(const liveness_watch&) = delete;
   liveness_watch& operator=(const liveness_watch&) = delete;
-  ~liveness_watch() { stop_.set_value(); }
 
 private:
   friend class liveness_guard;
@@ -28,8 +27,7 @@ private:
 
   const std::function<std::set<member_id>()> online_;
   storage::shared_map<const void*, waiting> all_;  ///< by the address of their guard
-  std::promise<void> stop_;
-  std::future<void> watch_;  ///< its destructor waits for the polling thread
+  storage::task<> watch_;
 };
 
 /// Registers one waiting request with a `liveness_watch` for the lifetime of this object.

@@ -6,6 +6,7 @@
 #include "actors/rpc/resumable_upload.hpp"
 #include "schemas/codec/levels.hpp"
 #include "storage/disk/sha256.hpp"
+#include "storage/threads/activity.hpp"
 
 #include <array>
 #include <cstring>
@@ -94,6 +95,7 @@ result<tls::http_response> member_client::exchange(const member& to,
 
 result<std::string> member_client::send(const caller& by, const member& to,
                                         const encoded_call& call, const call_options& how) const {
+  const storage::awaiting waits("the call " + std::string(call.name) + " to " + to.name);
   auto sent = as_http(call);
   if (!by.trace.empty() || !by.who.username.empty())
     sent.request.headers.merge(headers_of_member(by));

@@ -4,9 +4,9 @@
 #include "actors/node/runtime.hpp"
 #include "actors/node/secrets.hpp"
 #include "schemas/basic/limits.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <ratio>
-#include <thread>
 
 namespace muster::rpc {
 
@@ -113,7 +113,7 @@ status resumable_upload::resume() {
     auto gone = resend_buffered();
     if (gone || gone.error().code == errc::not_found || is_lost() || clock::now() > deadline)
       return gone;
-    std::this_thread::sleep_for(pause);
+    storage::pause(pause, "the connection of an upload to return");
   }
 }
 
@@ -123,7 +123,7 @@ result<tls::http_response> resumable_upload::await_response(clock::duration sile
 
 status resumable_upload::write(std::string_view part) {
   if (rate_ != 0) {
-    std::this_thread::sleep_until(next_at_);
+    storage::pause(next_at_ - clock::now(), "the bandwidth limit");
     next_at_ = clock::now() + std::chrono::nanoseconds(part.size() * std::nano::den / rate_);
   }
   pace_.wait_for(part.size());

@@ -3,11 +3,11 @@
 #include "actors/host/limits/rates.hpp"
 #include "actors/rpc/forwarding.hpp"
 #include "schemas/basic/limits.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <array>
 #include <atomic>
 #include <ratio>
-#include <thread>
 
 namespace muster::rpc {
 
@@ -54,8 +54,9 @@ void transfer_pace::wait_for(std::size_t bytes) {
     read_limit_at_ = clock::now() + std::chrono::seconds(1);
   }
   if (limit_ == 0) return;
-  std::this_thread::sleep_until(
-      reserve_bandwidth(kind_, std::chrono::nanoseconds(bytes * std::nano::den / limit_)));
+  const auto due =
+      reserve_bandwidth(kind_, std::chrono::nanoseconds(bytes * std::nano::den / limit_));
+  storage::pause(due - clock::now(), "the bandwidth limit");
 }
 
 }  // namespace muster::rpc

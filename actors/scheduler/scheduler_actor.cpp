@@ -4,6 +4,8 @@
 #include "actors/scheduler/device_placement.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "schemas/projects.hpp"
+#include "storage/threads/activity.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
@@ -28,6 +30,7 @@ result<Reply> ask(const scheduler_handle& actor, Message message,
                   std::chrono::milliseconds timeout) {
   result<Reply> reply = fail(errc::timed_out, "the scheduler did not answer within " +
                                                   std::to_string(timeout.count()) + " ms");
+  const storage::awaiting waits("the scheduler");
   const caf::scoped_actor self(actor.home_system(), true);
   self->request<Priority>(actor, timeout, std::move(message))
       .receive([&](Reply& received) { reply = std::move(received); }, [](const caf::error&) {});
@@ -88,7 +91,9 @@ measurement scheduler::measure() {
   const auto now = occupancy::clock::now();
   const bool begins = !measuring_.valid() && now - measured_at_ > measured_for;
   if (begins) {
-    measuring_ = std::async(std::launch::async, with_.measure);
+    std::packaged_task measure_all(with_.measure);
+    measuring_ = measure_all.get_future();
+    measurer_ = storage::start_task("measurement of the members' load", std::move(measure_all));
     measured_at_ = now;
   }
   // Once for each: a member that is slow to tell holds up one choice, not all.

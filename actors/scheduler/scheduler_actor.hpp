@@ -8,6 +8,7 @@
 #include "actors/scheduler/protocol.hpp"
 #include "actors/scheduler/scheduler_core.hpp"
 #include "schemas/state_view.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
@@ -58,6 +59,7 @@ private:
   std::map<member_id, measured> measured_;
   occupancy::clock::time_point measured_at_;
   std::shared_future<std::map<member_id, measured>> measuring_;
+  storage::task<> measurer_;
 };
 
 struct scheduler_state {

@@ -12,7 +12,6 @@
 #include "schemas/tunnel_keys.hpp"
 
 #include <algorithm>
-#include <thread>
 
 namespace muster::workflows {
 
@@ -223,10 +222,12 @@ status restore_member(const context& ctx, const vault_job& job, const vault& v,
                       const recovery_request& request) {
   auto all = backups_in(ctx, job.open(v), v);
   if (!all) return all.error();
-  // Pools and networks that are still missing afterwards are reported by the steps that need them.
-  for (const auto end = clock::now() + std::chrono::minutes(1);
-       owes(*ctx.server().local_view(), ctx.server().self()) && clock::now() < end && job.check();)
-    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  const auto is_set_up = [&] {
+    return !owes(*ctx.server().local_view(), ctx.server().self()) || !job.check();
+  };
+  ignore_error(ctx.wait_until(clock::now() + std::chrono::minutes(1),
+                              "the pools and networks of this member", is_set_up),
+               "the steps that need a missing pool or network report it");
   if (auto same = check_effective_member_keys(ctx, job, request); !same) return same;
   const auto steps = member_losses(ctx, job, v, request, *std::move(all)).steps();
   auto done = run_restore_steps(ctx, job, v, steps, 0);

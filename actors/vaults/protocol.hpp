@@ -13,10 +13,13 @@ struct check_vaults {};
 struct vault_work_done {
   object_id vault;
 };
-using vaults_handle =
-    caf::typed_actor<caf::reacts_to<check_vaults>, caf::reacts_to<vault_work_done>>;
+/// A worker has done the part of a check that waits for Raft or for storage.
+struct vaults_checked {};
+using vaults_handle = caf::typed_actor<caf::reacts_to<check_vaults>, caf::reacts_to<vaults_checked>,
+                                       caf::reacts_to<vault_work_done>>;
 
 }  // namespace muster::workflows
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::check_vaults)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::vault_work_done)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::vaults_checked)

@@ -10,10 +10,10 @@
 #include "schemas/spread.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <algorithm>
 #include <sys/stat.h>
-#include <thread>
 
 namespace muster::workflows {
 
@@ -37,7 +37,7 @@ status wait_for_pool(const context& ctx, const std::string& pool) {
   const auto self = ctx.server().self();
   const auto what = "Storage pool " + in_quotes(pool);
   for (const auto end = clock::now() + std::chrono::minutes(2); clock::now() < end;
-       std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
+       storage::pause(std::chrono::milliseconds(100), "the storage pool " + pool)) {
     const auto row = ctx.server().local_view()->by_name<storage_pool>({}, pool);
     if (!row || row->across.is_pending)
       return fail(errc::refused, what + " is missing: create it, or choose another with --pool");

@@ -12,8 +12,8 @@
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 #include "storage/data_layout.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/identity.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -38,7 +38,7 @@ std::string restore_journal(const context& ctx) {
 }
 
 result<storage::resource_lock> lock_restore_journal() {
-  storage::resource_lock held("journal of vault restores", std::chrono::minutes(10));
+  storage::resource_lock held(storage::lock_kind::restore_journal, {}, std::chrono::minutes(10));
   if (!held)
     return fail(errc::busy,
                 "Another restore is being committed on this member: repeat the command later");
@@ -295,8 +295,12 @@ result<std::string> restore_locally(const context& ctx, const vault_job& job, co
   return erased ? result<std::string>(text) : erased.error();
 }
 
+bool has_restore_journal(const context& ctx) {
+  return ::access(restore_journal(ctx).c_str(), F_OK) == 0;
+}
+
 status roll_back_interrupted_restore(const context& ctx) {
-  if (::access(restore_journal(ctx).c_str(), F_OK) != 0) return ok();
+  if (!has_restore_journal(ctx)) return ok();
   const auto held = lock_restore_journal();
   return held ? finish_restore_journal(ctx, internal_caller("vault")) : held.error();
 }

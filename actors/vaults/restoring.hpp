@@ -13,5 +13,7 @@ result<std::string> restore_locally(const context& ctx, const vault_job& job, co
 /// Removes the records that an unfinished restore had created before the daemon was killed. Blocks
 /// the calling thread.
 status roll_back_interrupted_restore(const context& ctx);
+/// Returns whether a restore is being committed, or was interrupted at that point.
+bool has_restore_journal(const context& ctx);
 
 }  // namespace muster::workflows

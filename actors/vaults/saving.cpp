@@ -16,10 +16,10 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/instances/vm_files.hpp"
 #include "storage/sizes/counted_folder.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -342,8 +342,18 @@ status write_records(const context& ctx, const std::string& file) {
 
 saving_outcome save_locally(const context& ctx, const vault_job& job, const vault& v,
                             const row_key& what, bool waits, std::uint64_t after_ms) {
-  const storage::resource_lock alone("backup to a vault", std::chrono::hours(waits ? 12 : 0));
-  if (!alone) return {.error = "the member is busy with another backup"};
+  const auto deadline = clock::now() + std::chrono::hours(waits ? 12 : 0);
+  const auto refusal = [&](const failure& why) {
+    return saving_outcome{.error = why.code == errc::busy ? "the member is busy with another backup"
+                                                          : why.detail};
+  };
+  const auto alone =
+      job.lock(storage::lock_kind::vault_backup, {std::to_string(v.head.id.value)}, deadline);
+  if (!alone) return refusal(alone.error());
+  std::vector<std::string> slots(backups_at_once_max);
+  for (std::size_t n = 0; n < slots.size(); ++n) slots[n] = std::to_string(n);
+  const auto slot = job.lock(storage::lock_kind::backup_slot, slots, deadline);
+  if (!slot) return refusal(slot.error());
   auto saved = save_subject(ctx, job, v, what, after_ms);
   return saved ? *std::move(saved) : saving_outcome{.error = saved.error().detail};
 }

@@ -10,8 +10,11 @@ inline constexpr const char* records_file_name = "cluster.backup";
 /// at that time, one `vault_note::name` per line.
 inline constexpr const char* project_file_name = "project.txt";
 
+/// How many backups a member makes at once, for different vaults. Each needs a copy of its files.
+inline constexpr std::size_t backups_at_once_max = 4;
+
 /// Backs up a volume, or an instance with its volumes at one point in time, from this member's own
-/// files or from a replica that this member holds. Only one backup runs at a time.
+/// files or from a replica that this member holds. One backup of each vault runs at a time.
 /// @param waits whether to wait for a running backup, instead of reporting that the member is busy
 /// @param after_ms a replica is used only if it is newer than this time
 saving_outcome save_locally(const context& ctx, const vault_job& job, const vault& v,

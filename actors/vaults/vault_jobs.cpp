@@ -2,27 +2,17 @@
 
 #include "actors/vaults/calls.hpp"
 #include "schemas/json/json_writer.hpp"
-#include "storage/threads/shared_map.hpp"
+#include "storage/threads/tasks.hpp"
 
-#include <future>
 #include <sstream>
 
 namespace muster::workflows {
 
-namespace {
-
-/// Returns the jobs that run on this member, each with the id of its vault.
-storage::shared_map<const vault_job*, object_id>& running_vault_jobs() {
-  static storage::shared_map<const vault_job*, object_id> all;
-  return all;
-}
-
-}  // namespace
-
 vault_job::vault_job(const context& ctx, caller by, object_id vault_id, std::string id)
-    : ctx_(ctx), by_(std::move(by)), id_(std::move(id)) {
-  belongs_to(vault_id);
-}
+    : ctx_(ctx),
+      by_(std::move(by)),
+      id_(std::move(id)),
+      registered_(ctx.vault_jobs().add(vault_id, id_)) {}
 
 vault_job::vault_job(const context& ctx, caller by, object_id vault_id,
                      node::operations::handle& operation)
@@ -30,12 +20,14 @@ vault_job::vault_job(const context& ctx, caller by, object_id vault_id,
   operation_ = &operation;
 }
 
-vault_job::~vault_job() { running_vault_jobs().erase(this); }
+vault_job::~vault_job() { ctx_.vault_jobs().remove(registered_.number); }
 
-void vault_job::belongs_to(object_id vault_id) const { running_vault_jobs().put(this, vault_id); }
+void vault_job::belongs_to(object_id vault_id) const {
+  ctx_.vault_jobs().assign(registered_.number, vault_id);
+}
 
 status vault_job::check() const {
-  if (is_cancelled_ || (operation_ && operation_->is_cancelled()))
+  if (registered_.cancelled.stop_requested() || (operation_ && operation_->is_cancelled()))
     return fail(errc::refused, "The operation was cancelled");
   return ok();
 }
@@ -71,19 +63,23 @@ void vault_job::publish() const {
   operation_->set_metadata(w.field("vault_progress", progress_).end_object().take());
 }
 
-std::size_t vault_job::cancel_local(object_id vault_id, const std::string& id) {
-  std::size_t count = 0;
-  running_vault_jobs().for_each([&](const vault_job* job, object_id of) {
-    if (of != vault_id || (!id.empty() && job->id_ != id)) return;
-    job->is_cancelled_ = true;
-    ++count;
-  });
-  return count;
+result<storage::resource_lock> vault_job::lock(storage::lock_kind kind,
+                                               const std::vector<std::string>& any_of,
+                                               clock::time_point deadline) const {
+  for (;;) {
+    MUSTER_TRY(check());
+    for (const auto& resource : any_of)
+      if (auto free = storage::resource_lock::if_free(kind, resource)) return free;
+    storage::resource_lock first(kind, any_of.front(),
+                                 std::min(deadline, clock::now() + std::chrono::milliseconds(200)));
+    if (first) return first;
+    if (clock::now() >= deadline) return first.error();
+  }
 }
 
 result<std::size_t> cancel_vault_jobs(const context& ctx, const caller& by, object_id vault_id,
                                       const std::string& id) {
-  auto count = vault_job::cancel_local(vault_id, id);
+  auto count = ctx.vault_jobs().cancel(vault_id, id);
   std::string failed;
   for (const auto& m : ctx.others_online(*ctx.server().local_view())) {
     const auto answer = ctx.peers().call(by, m, calls::cancel_vault_work{{vault_id, id}},
@@ -103,10 +99,10 @@ result<node::operation> begin_vault_job(const context& ctx, const caller& by, no
   return ctx.begin(std::move(what), [&ctx, by, vault_id,
                                      work = std::move(work)](node::operations::handle& operation) {
     const vault_job job(ctx, by, vault_id, operation);
-    auto done = std::async(std::launch::async, [&] { return work(job); });
+    auto done = storage::start_task("vault job " + job.id(), [&] { return work(job); });
     // Forward a cancellation to the other members repeatedly, because a member may receive its
     // share of the job only after the cancellation.
-    while (done.wait_for(std::chrono::milliseconds(500)) != std::future_status::ready)
+    while (!done.wait_for(std::chrono::milliseconds(500)))
       if (vault_id && !job.check()) (void)cancel_vault_jobs(ctx, by, vault_id, job.id()).ok();
     return done.get();
   });

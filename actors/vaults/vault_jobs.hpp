@@ -1,8 +1,8 @@
 #pragma once
 #include "actors/vaults/restic.hpp"
 #include "actors/workflows/context.hpp"
+#include "storage/threads/resource_lock.hpp"
 
-#include <atomic>
 #include <mutex>
 
 /// Long-running jobs on a vault, with their output, progress and cancellation.
@@ -33,9 +33,10 @@ public:
   /// Publishes the current step, as in "Saving default/web (2 of 5)".
   void progress(const std::string& step, std::size_t number, std::size_t count) const;
 
-  /// Cancels this member's jobs on a vault: the job `id`, or all jobs if `id` is empty. Returns the
-  /// number of cancelled jobs.
-  static std::size_t cancel_local(object_id vault_id, const std::string& id);
+  /// Waits for the first of the resources that is free, and stops waiting if the job is cancelled.
+  [[nodiscard]] result<storage::resource_lock> lock(storage::lock_kind kind,
+                                                    const std::vector<std::string>& any_of,
+                                                    clock::time_point deadline) const;
 
 private:
   void publish() const;
@@ -45,14 +46,14 @@ private:
 
   std::string id_;
   node::operations::handle* operation_ = nullptr;
-  mutable std::atomic<bool> is_cancelled_ = false;
+  const job_registry::registered_job registered_;
   mutable std::mutex lock_;
   mutable std::vector<std::string> lines_;
   mutable std::uint64_t dropped_lines_ = 0;
   mutable std::string progress_;
 };
 
-/// Cancels jobs as `vault_job::cancel_local` does, on all members that are online. Blocks the
+/// Cancels jobs as `job_registry::cancel` does, on all members that are online. Blocks the
 /// calling thread.
 result<std::size_t> cancel_vault_jobs(const context& ctx, const caller& by, object_id vault_id,
                                       const std::string& id);

@@ -13,8 +13,8 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/threads/channel.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <algorithm>
 
@@ -25,7 +25,6 @@ namespace {
 constexpr std::size_t savers_at_once = 8;
 
 /// Returns the name of the lock that is held during a backup run or a check of the vault.
-std::string vault_resource(object_id id) { return "vault " + std::to_string(id.value); }
 
 void warn_of_vault(const context& ctx, const caller& by, const vault& v, const char* type,
                    const std::string& why, severity level = severity::high) {
@@ -61,7 +60,7 @@ public:
     std::atomic<std::size_t> begun = 0;
     std::map<member_id, std::vector<vault_subject>> of_members;
     for (const auto& one : all) of_members[one.owner].push_back(one);
-    rpc::run_in_parallel(of_members.size(), savers_at_once, [&] {
+    rpc::run_in_parallel("backups of a member", of_members.size(), savers_at_once, [&] {
       return [&](std::size_t n) {
         for (const auto& one : std::next(of_members.begin(), static_cast<long>(n))->second) {
           if (!is_leader_with_quorum(ctx_) || !job_.check()) return;
@@ -297,12 +296,8 @@ result<vault> current_vault(const context& ctx, object_id id) {
 }
 
 result<storage::resource_lock> lock_vault(const vault_job& job, object_id id) {
-  for (const auto end = clock::now() + vault_work_max; clock::now() < end;) {
-    if (auto wanted = job.check(); !wanted) return wanted.error();
-    if (storage::resource_lock held(vault_resource(id), std::chrono::milliseconds(200)); held)
-      return held;
-  }
-  return fail(errc::busy, "another run of the vault is in progress: see incus operation list");
+  return job.lock(storage::lock_kind::vault, {std::to_string(id.value)},
+                  clock::now() + vault_work_max);
 }
 
 status resume_vault(const context& ctx, const caller& by, object_id id) {
@@ -375,12 +370,21 @@ result<std::vector<saved_backup>> backups_in(const context& ctx, const repositor
   return all;
 }
 
-void advise_on_records(const context& ctx, const state_view& s, const vault& v) {
-  const bool is_exposed =
-      is_scoped(v) && !v.config.contains("records") && ctx.server().is_clustered();
-  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth ||
-      is_exposed == state::is_raised(s, vault_holds_secrets, {}, key_of(v)))
-    return;
+namespace {
+
+bool exposes_records(const context& ctx, const vault& v) {
+  return is_scoped(v) && !v.config.contains("records") && ctx.server().is_clustered();
+}
+
+}  // namespace
+
+bool is_advice_outdated(const context& ctx, const state_view& s, const vault& v) {
+  return s.only<cluster>().value_or(cluster{}).level >= levels::sixth &&
+         exposes_records(ctx, v) != state::is_raised(s, vault_holds_secrets, {}, key_of(v));
+}
+
+void advise_on_records(const context& ctx, const vault& v) {
+  const bool is_exposed = exposes_records(ctx, v);
   warn_of_vault(ctx, internal_caller("vault"), v, vault_holds_secrets,
                 is_exposed ? "Vault " + v.name +
                                  " saves the cluster's records, so its key reveals the secrets of "
@@ -390,6 +394,8 @@ void advise_on_records(const context& ctx, const state_view& s, const vault& v) 
                 severity::low);
 }
 
-bool is_vault_busy(object_id id) { return !storage::resource_lock::if_free(vault_resource(id)); }
+bool is_vault_busy(object_id id) {
+  return !storage::resource_lock::if_free(storage::lock_kind::vault, std::to_string(id.value));
+}
 
 }  // namespace muster::workflows

@@ -1,7 +1,7 @@
 #pragma once
 #include "actors/vaults/vault_jobs.hpp"
 #include "actors/workflows/context.hpp"
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 /// The leader's work on vaults: it tells members to back up their data, expires old backups, and
 /// periodically verifies a backup.
@@ -34,7 +34,9 @@ status check_vault(const context& ctx, const vault_job& job, object_id id);
 result<std::vector<saved_backup>> backups_in(const context& ctx, const repository& repo,
                                              const vault& v);
 
-void advise_on_records(const context& ctx, const state_view& s, const vault& v);
+void advise_on_records(const context& ctx, const vault& v);
+/// Returns whether `advise_on_records` would raise or resolve the warning.
+bool is_advice_outdated(const context& ctx, const state_view& s, const vault& v);
 /// Returns whether the lock of `lock_vault` is held.
 bool is_vault_busy(object_id id);
 

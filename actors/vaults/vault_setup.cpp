@@ -6,11 +6,11 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/codec/levels.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <algorithm>
 #include <filesystem>
 #include <sys/stat.h>
-#include <thread>
 
 namespace muster::workflows {
 
@@ -162,7 +162,7 @@ status rotate_vault_key(const context& ctx, const vault_job& job, object_id id, 
 status cancel_vault_work(const context& ctx, const vault_job& job, object_id id, bool drops_steps) {
   const auto end = clock::now() + std::chrono::minutes(1);
   bool was_running = false;
-  for (;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
+  for (;; storage::pause(std::chrono::milliseconds(200), "the cancelled jobs to end")) {
     const auto count = cancel_vault_jobs(ctx, job.by(), id, {});
     if (!count) return count.error();
     if (*count == 0) break;

@@ -31,8 +31,8 @@ void add_vault_call_handlers(rpc::handlers& to, const context& ctx) {
       [&ctx](const rpc::incoming& from, const auto& r) {
         return do_vault_work(ctx, vault_job(ctx, from.by, r.part_of.vault, r.part_of.job), r);
       });
-  to.on<calls::cancel_vault_work>([](const rpc::incoming&, const calls::cancel_vault_work& r) {
-    return calls::cancel_vault_work::reply{vault_job::cancel_local(r.part_of.vault, r.part_of.job)};
+  to.on<calls::cancel_vault_work>([&ctx](const rpc::incoming&, const calls::cancel_vault_work& r) {
+    return calls::cancel_vault_work::reply{ctx.vault_jobs().cancel(r.part_of.vault, r.part_of.job)};
   });
 }
 

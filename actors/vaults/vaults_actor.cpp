@@ -1,6 +1,7 @@
 #include "actors/vaults/vaults_actor.hpp"
 
 #include "actors/raft/guarded.hpp"
+#include "actors/reconcile/workers.hpp"
 #include "actors/vaults/restoring.hpp"
 #include "actors/vaults/vault_runs.hpp"
 #include "actors/workflows/staging_directory.hpp"
@@ -33,7 +34,6 @@ void begin_due_work(vaults_pointer self, const context& ctx, std::uint64_t chang
   const auto s = ctx.server().local_view();
   if (std::exchange(self->state.read_at, changes) != changes) self->state.vaults = s->all<vault>();
   for (const auto& v : self->state.vaults) {
-    advise_on_records(ctx, *s, v);
     const auto plan = plan_of(v);
     if (!plan || is_paused(*s, v)) continue;
     const auto run = note_in(*s, v, run_note);
@@ -51,14 +51,28 @@ vaults_handle::behavior_type vaults_actor(vaults_pointer self, const context* ct
                                           const raft::stop_member& stop,
                                           const reconcile::change_counter& changes) {
   raft::stop_on_exception(self, "vaults", stop);
-  remove_abandoned_staging(ctx->server().data_dir());
+  const reconcile::workers workers(self, "vaults", reconcile::workers::one_for_each_object);
+  workers.run("removal of abandoned copies",
+              [ctx] { remove_abandoned_staging(ctx->server().data_dir()); });
   self->send(self, check_vaults{});
   return {[=](check_vaults) {
-            // This fails without a quorum, and is then retried at the next check.
-            (void)roll_back_interrupted_restore(*ctx).ok();
-            if (is_leader_with_quorum(*ctx)) begin_due_work(self, *ctx, *changes);
             self->delayed_send(self, std::chrono::seconds(2), check_vaults{});
+            const bool leads = is_leader_with_quorum(*ctx);
+            if (leads) begin_due_work(self, *ctx, *changes);
+            auto advised = leads ? self->state.vaults : std::vector<vault>{};
+            const auto s = ctx->server().local_view();
+            std::erase_if(advised,
+                          [&](const vault& v) { return !is_advice_outdated(*ctx, *s, v); });
+            if ((advised.empty() && !has_restore_journal(*ctx)) ||
+                std::exchange(self->state.is_checking, true))
+              return;
+            workers.request("check of vaults", vaults_checked{}, [ctx, advised] {
+              ignore_error(roll_back_interrupted_restore(*ctx), "the next check tries again");
+              for (const auto& v : advised) advise_on_records(*ctx, v);
+              return vaults_checked{};
+            });
           },
+          [=](vaults_checked) { self->state.is_checking = false; },
           [=](const vault_work_done& m) { self->state.running.erase(m.vault); }};
 }
 

@@ -13,11 +13,12 @@ struct vaults_state {
   std::vector<vault> vaults;
   std::uint64_t read_at = 0;    ///< the change count at which `vaults` was read
   std::set<object_id> running;  ///< the vaults with a scheduled run or check in progress
+  bool is_checking = false;
   static inline const char* name = "vaults";
 };
 
 /// The actor that starts backup runs and checks when they are due, one at a time for each vault,
-/// and rolls back interrupted restores. Detached: it writes to the cluster state.
+/// and rolls back interrupted restores.
 vaults_handle::behavior_type vaults_actor(vaults_handle::stateful_pointer<vaults_state> self,
                                           const context* ctx, const raft::stop_member& stop,
                                           const reconcile::change_counter& changes);

@@ -2,8 +2,7 @@
 #include "actors/workflows/calls.hpp"
 #include "actors/workflows/context.hpp"
 #include "actors/workflows/repeated_query.hpp"
-
-#include <thread>
+#include "storage/threads/waits.hpp"
 
 namespace muster::workflows {
 
@@ -28,7 +27,7 @@ void wait_for_sessions(const context& ctx) {
       return !peer.is_up && !peer.is_unlinked && known && !known->is_offline;
     };
     if (std::ranges::none_of((*now)->peers().health(), is_missing)) return;
-    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+    storage::pause(std::chrono::milliseconds(5), "the sessions with other members");
   }
 }
 
@@ -47,7 +46,7 @@ bool query_leader(const context& ctx, const Request& request, const std::functio
       if (ctx.peers().call({{}, {}, deadline}, *m, request, {2 * member_query_timeout, true}))
         break;
     }
-    std::this_thread::sleep_for(member_query_retry_delay);
+    storage::pause(member_query_retry_delay, "an answer of the leader");
   }
   return true;
 }

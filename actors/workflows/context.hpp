@@ -3,7 +3,8 @@
 #include "actors/replicas/context.hpp"
 #include "actors/scheduler/placement_wish.hpp"
 #include "actors/scheduler/planned_moves.hpp"
-#include "actors/workflows/record_signal.hpp"
+#include "actors/workflows/job_registry.hpp"
+#include "storage/threads/waits.hpp"
 
 namespace muster::images {
 class fetcher;
@@ -12,6 +13,7 @@ class fetcher;
 namespace muster::workflows {
 
 using rpc::caller;
+using rpc::clock;
 using rpc::internal_caller;
 struct placement_request;
 class pending_connections_map;
@@ -19,7 +21,7 @@ class pending_connections_map;
 /// The dependencies of workflows. All of them outlive the workflows.
 struct services {
   replicas::services member;
-  record_signal& rows;  ///< signals changes of pools and networks, and of their pending removals
+  storage::change_signal& rows;  ///< announces each change of the records
   /// Asks this member's scheduler for a placement: see `scheduler::place_next`. Blocks.
   std::function<result<scheduler::placement>(scheduler::placement_wish, bool leader_cannot)> place;
   /// Asks this member's scheduler for the members and their load: see `scheduler::show_fleet`.
@@ -54,7 +56,11 @@ public:
   context& operator=(const context&) = delete;
 
   [[nodiscard]] images::fetcher& images() const { return with_.images; }
-  [[nodiscard]] record_signal& change_signal() const { return with_.rows; }
+  /// Blocks until a condition on the records holds. See `storage::wait_until`.
+  status wait_until(clock::time_point deadline, std::string_view awaited,
+                    const std::function<bool()>& is_met) const {
+    return storage::wait_until(deadline, awaited, storage::after_changes(with_.rows), is_met);
+  }
   [[nodiscard]] result<scheduler::placement> place(scheduler::placement_wish what,
                                                    bool leader_cannot = false) const {
     return with_.place(std::move(what), leader_cannot);
@@ -93,6 +99,7 @@ public:
 
   /// Returns the migration operations that other servers may connect to.
   [[nodiscard]] pending_connections_map& open_migrations() const { return *pending_connections_; }
+  [[nodiscard]] job_registry& vault_jobs() const { return vault_jobs_; }
 
   // --- other members
   [[nodiscard]] std::vector<member> others_online(const state_view& s) const;
@@ -126,6 +133,7 @@ public:
 private:
   const services with_;
   std::unique_ptr<pending_connections_map> pending_connections_;
+  mutable job_registry vault_jobs_;
 };
 
 /// Builds an operation on an instance.

@@ -1,7 +1,6 @@
 #pragma once
 #include "actors/workflows/context.hpp"
-
-#include <thread>
+#include "storage/threads/waits.hpp"
 
 namespace muster::workflows {
 
@@ -34,7 +33,8 @@ std::map<std::string, std::optional<rpc::reply_of<Request>>> query_until_answere
       else  // no wait for an offline member: it catches up before it counts as online again
         replies.erase(waiting[i].name);
     }
-    if (silent.size() == waiting.size()) std::this_thread::sleep_for(member_query_retry_delay);
+    if (silent.size() == waiting.size())
+      storage::pause(member_query_retry_delay, "the answers of other members");
     waiting = std::move(silent);
   }
   return replies;

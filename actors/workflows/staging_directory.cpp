@@ -2,9 +2,9 @@
 
 #include "actors/node/secrets.hpp"
 #include "storage/data_layout.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/pool_mark.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <cstring>
 #include <filesystem>
@@ -15,9 +15,15 @@ namespace muster::workflows {
 
 namespace {
 
-/// The name of the lock that keeps the cleanup from deleting a staging directory that has been
-/// created but not yet locked.
-constexpr const char* staging_directories = "staging directories";
+/// Keeps the cleanup from deleting a staging directory that has been created but not yet locked.
+storage::resource_lock lock_staging_root(const std::string& stages) {
+  return {storage::lock_kind::staging, stages, storage::brief_lock_timeout};
+}
+
+/// Deletes the parent of the staging directories if it is empty.
+void remove_staging_root(const std::string& stages) {
+  if (const auto guard = lock_staging_root(stages)) ::rmdir(stages.c_str());
+}
 
 std::string staging_root_of(const std::string& data_dir, const std::string& pool) {
   return (pool.empty() || instances::keeps_instances_in_data_dir(data_dir, pool)
@@ -30,16 +36,16 @@ std::string staging_root_of(const std::string& data_dir, const std::string& pool
 void remove_staging(const std::string& data_dir, const std::filesystem::path& directory) {
   const auto stages = directory.parent_path();
   (void)instances::remove_at_once(data_dir, stages.parent_path() / "trash", directory).ok();
-  const storage::resource_lock guard(staging_directories);
-  ::rmdir(stages.c_str());
+  remove_staging_root(stages);
 }
 
 }  // namespace
 
 result<std::shared_ptr<staging_directory>> staging_directory::begin(const std::string& data_dir,
                                                                     const std::string& pool) {
-  const storage::resource_lock guard(staging_directories);
   const auto stages = staging_root_of(data_dir, pool);
+  const auto guard = lock_staging_root(stages);
+  MUSTER_TRY(guard);
   const auto directory = stages + "/" + node::random_hex(8);
   ::mkdir(stages.c_str(), 0700);
   if (::mkdir(directory.c_str(), 0700) != 0)
@@ -57,16 +63,16 @@ void remove_abandoned_staging(const std::string& data_dir) {
   auto pools = storage::own_pools(data_dir);
   pools.emplace_back();  // the empty name stands for the data directory
   for (const auto& pool : pools) {
+    const auto stages = staging_root_of(data_dir, pool);
     std::error_code none;
-    for (const auto& entry :
-         std::filesystem::directory_iterator(staging_root_of(data_dir, pool), none)) {
-      storage::resource_lock guard(staging_directories);
+    for (const auto& entry : std::filesystem::directory_iterator(stages, none)) {
+      auto guard = lock_staging_root(stages);
+      if (!guard) break;
       const auto held = container_lock::take(entry.path(), container_lock::when_held::refuse);
       guard.unlock();
       if (held) remove_staging(data_dir, entry.path());
     }
-    const storage::resource_lock guard(staging_directories);
-    ::rmdir(staging_root_of(data_dir, pool).c_str());  // fails unless it is empty
+    remove_staging_root(stages);
   }
 }
 

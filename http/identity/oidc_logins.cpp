@@ -7,8 +7,8 @@
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/wall_clock.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/disk/sha256.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 namespace muster::http {
 
@@ -104,7 +104,8 @@ std::optional<login> oidc_logins::identify(const request& r) const {
 result<oidc::token_pair> oidc_logins::refresh(const request& r) {
   const auto token = unsealed(r, refresh_cookie);
   const auto key = sha256_hex(token + cookie_value(r, access_cookie));
-  const storage::resource_lock one_refresh("OIDC refresh " + key, std::chrono::seconds(5));
+  const storage::resource_lock one_refresh(storage::lock_kind::oidc_refresh, key,
+                                           std::chrono::seconds(5));
   if (!one_refresh) return fail(errc::busy, "the provider is slow");
   if (auto earlier = refreshed_.find(key)) return *std::move(earlier);
   auto tokens =

@@ -1,6 +1,7 @@
 #include "http/listeners/listeners.hpp"
 
 #include "actors/raft/guarded.hpp"
+#include "actors/reconcile/workers.hpp"
 #include "http/listeners/protocol.hpp"
 #include "storage/threads/published.hpp"
 
@@ -10,19 +11,21 @@
 #include <caf/typed_event_based_actor.hpp>
 
 #include <algorithm>
+#include <deque>
 #include <set>
 
 namespace muster::http {
 
 namespace {
 
+/// The open listeners. Only the actor's worker uses this object.
 struct listeners_state {
   listeners_settings with;
+  std::function<void(const addresses&)> publish;
   addresses now;
   std::set<std::string> open;
   std::string metrics;
   std::string transfers;
-  static inline const char* name = "listeners";
 
   /// Opens and closes listeners to match, and then calls `commit`. Undoes all if a step fails.
   status change(const addresses& wanted, const std::string& transfer_address,
@@ -56,41 +59,59 @@ struct listeners_state {
     transfers = transfer_address;
     return ok();
   }
+
+  status apply(const set_addresses& m) {
+    if (m.wanted == now) return ok();
+    if (m.is_start) publish(m.wanted);
+    const auto store = [&] { return m.is_start ? ok() : store_addresses(with.file, m.wanted); };
+    if (auto done = change(m.wanted, transfers, store); !done || m.is_start) return done;
+    publish(m.wanted);
+    with.on_moved(dialled(m.wanted));
+    return ok();
+  }
+  [[nodiscard]] status apply(const reopen_listener& m) const {
+    if (std::ranges::count(listeners_of(now), m.address) == 0) return ok();
+    with.close(m.address);
+    return with.open(m.address, false);
+  }
+  status apply(const set_metrics_address& m) {
+    if (m.address == metrics) return ok();
+    if (!m.address.empty()) MUSTER_TRY(with.open(m.address, true));
+    if (!metrics.empty()) with.close(metrics);
+    metrics = m.address;
+    return ok();
+  }
+  status apply(const set_transfer_address& m) {
+    return change(now, m.address, [] { return ok(); });
+  }
 };
 
+/// Gives the changes to one worker, because each change waits for the HTTP front and for the disk.
 listeners_handle::behavior_type listeners_actor(
-    listeners_handle::stateful_pointer<listeners_state> self, const listeners_settings& with,
+    listeners_handle::pointer self, const listeners_settings& with,
     const std::function<void(const addresses&)>& publish) {
+  using reply = caf::typed_response_promise<listeners_changed>;
   raft::stop_on_exception(self, "listeners", with.stop);
-  auto* const state = &self->state;
+  const auto state = std::make_shared<listeners_state>();
   state->with = with;
-  return {[=](const set_addresses& m) -> listeners_changed {
-            if (m.wanted == state->now) return {};
-            if (m.is_start) publish(m.wanted);
-            const auto store = [&] {
-              return m.is_start ? ok() : store_addresses(with.file, m.wanted);
-            };
-            if (auto done = state->change(m.wanted, state->transfers, store); !done || m.is_start)
-              return {done};
-            publish(m.wanted);
-            with.on_moved(dialled(m.wanted));
-            return {};
-          },
-          [=](const reopen_listener& m) -> listeners_changed {
-            if (std::ranges::count(listeners_of(state->now), m.address) == 0) return {};
-            with.close(m.address);
-            return {with.open(m.address, false)};
-          },
-          [=](const set_metrics_address& m) -> listeners_changed {
-            if (m.address == state->metrics) return {};
-            if (auto opened = m.address.empty() ? ok() : with.open(m.address, true); !opened)
-              return {opened};
-            if (!state->metrics.empty()) with.close(state->metrics);
-            state->metrics = m.address;
-            return {};
-          },
-          [=](const set_transfer_address& m) -> listeners_changed {
-            return {state->change(state->now, m.address, [] { return ok(); })};
+  state->publish = publish;
+  const reconcile::workers worker(self, "listeners", reconcile::workers::in_sequence);
+  const auto waiting = std::make_shared<std::deque<reply>>();
+  const auto begin = [=](const auto& m) {
+    waiting->push_back(self->make_response_promise<listeners_changed>());
+    worker.request(
+        "change of the listeners",
+        listeners_changed{fail(errc::refused, "Failed to change the listeners: see the log")},
+        [state, m] { return listeners_changed{state->apply(m)}; });
+    return waiting->back();
+  };
+  return {[=](const set_addresses& m) -> reply { return begin(m); },
+          [=](const reopen_listener& m) -> reply { return begin(m); },
+          [=](const set_metrics_address& m) -> reply { return begin(m); },
+          [=](const set_transfer_address& m) -> reply { return begin(m); },
+          [=](const listeners_changed& m) {
+            waiting->front().deliver(m);
+            waiting->pop_front();
           }};
 }
 

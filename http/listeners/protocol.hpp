@@ -21,6 +21,7 @@ struct set_metrics_address {
 struct set_transfer_address {
   std::string address;
 };
+/// The reply to each request, which the actor receives from its worker.
 struct listeners_changed {
   status done = ok();
 };
@@ -28,7 +29,8 @@ using listeners_handle =
     caf::typed_actor<caf::replies_to<set_addresses>::with<listeners_changed>,
                      caf::replies_to<reopen_listener>::with<listeners_changed>,
                      caf::replies_to<set_metrics_address>::with<listeners_changed>,
-                     caf::replies_to<set_transfer_address>::with<listeners_changed>>;
+                     caf::replies_to<set_transfer_address>::with<listeners_changed>,
+                     caf::reacts_to<listeners_changed>>;
 
 }  // namespace muster::http
 

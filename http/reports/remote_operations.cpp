@@ -68,6 +68,7 @@ remote_operations_handle::behavior_type remote_operations_actor(
   raft::stop_on_exception(self, "remote operations", with.stop);
   self->send(self, poll_operations{});
   auto* const state = &self->state;
+  const reconcile::workers workers(self, "remote operations", reconcile::workers::in_sequence);
   return {[=](const operation_seen& m) {
             const auto& uuid = m.operation.uuid;
             if (m.operation.has_ended() && m.is_event) {
@@ -99,7 +100,8 @@ remote_operations_handle::behavior_type remote_operations_actor(
             }
             if (++state->polls % polls_between_listings == 0 && !quiet.empty() &&
                 !std::exchange(state->is_listing, true))
-              reconcile::run_worker(self, {}, [=] { return list_operations_of(with, quiet); });
+              workers.request("list of operations", operations_listed{},
+                              [=] { return list_operations_of(with, quiet); });
           },
           [=](const operations_listed& m) {
             state->is_listing = false;

@@ -8,6 +8,7 @@
 #include "http/routing/endpoints.hpp"
 #include "http/routing/router.hpp"
 #include "http/routing/services.hpp"
+#include "http/routing/storage_requests.hpp"
 #include "http/server/front.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
@@ -185,7 +186,6 @@ public:
   }
   node::node& server() { return node_; }
   images::fetcher& images() { return work().images(); }
-  workflows::record_signal& rows() { return work().change_signal(); }
   [[nodiscard]] const usage::recorder& usage_recorder() const { return with_.usage_recorder; }
   listeners& addresses() { return with_.addresses; }
   status shut_down() { return with_.shut_down(); }
@@ -196,6 +196,7 @@ public:
   [[nodiscard]] bool is_ready() const { return with_.is_ready(); }
   const instances::instance_drivers& drivers() { return work().drivers(); }
   workflows::exec_sessions& execs() { return *execs_; }
+  storage_requests& pool_requests() { return storage_requests_; }
   file_sessions& files() { return *files_; }
   incoming_parcels& parcels() { return *parcels_; }
   /// Speaks SFTP to the files of an instance, wherever it lives. @param rights of whoever asks, or
@@ -285,6 +286,7 @@ private:
   storage::shared_map<std::string, std::pair<std::string_view, std::string>> stream_policies_;
   storage::shared_map<std::string, requestor> migration_clients_;  ///< by operation
 
+  storage_requests storage_requests_;
   link::pump splices_;  ///< WebSockets of operations on other members
   router routes_{endpoints()};
   rpc::handlers calls_;

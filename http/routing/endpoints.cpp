@@ -386,6 +386,7 @@ constexpr std::array of_members{
     endpoint{"GET", "/internal/log", open_to::members, admin},
     endpoint{"GET", "/internal/log-levels", open_to::members, admin},
     endpoint{"PUT", "/internal/log-levels", open_to::members, admin},
+    endpoint{"GET", "/internal/tasks", open_to::members, admin},
     endpoint{"GET", "/internal/network-acls/{name}/log", open_to::members, admin},
     endpoint{"GET", "/internal/networks/current", open_to::members, admin},
     endpoint{"GET", "/internal/networks/{name}/leases", open_to::members, admin},

@@ -3,7 +3,6 @@
 #include "http/message/envelope.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
-#include "storage/disk/resource_lock.hpp"
 
 namespace muster::http {
 
@@ -73,7 +72,7 @@ std::shared_ptr<incoming_parcel> incoming_parcels::begin(const std::string& id,
   std::vector<std::shared_ptr<incoming_parcel>> earlier;
   const auto fresh = std::make_shared<incoming_parcel>(place);
   {
-    const storage::resource_lock one_at_a_time("start of an upload to " + place);
+    const std::lock_guard guard(begin_mutex_);
     running_.for_each([&](const auto&, const auto& one) {
       if (one->place == place) earlier.push_back(one);
     });

@@ -59,6 +59,7 @@ private:
 
   [[nodiscard]] std::shared_ptr<incoming_parcel> find(const std::string& id) const;
 
+  std::mutex begin_mutex_;  ///< makes `begin` atomic
   storage::shared_map<std::string, std::shared_ptr<incoming_parcel>> running_;
   storage::shared_map<std::string, std::shared_ptr<incoming_parcel>> ended_{
       2 * limits::parcel_break_max};

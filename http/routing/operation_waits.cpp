@@ -3,6 +3,7 @@
 #include "actors/node/secrets.hpp"
 #include "http/message/envelope.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "storage/threads/waits.hpp"
 
 namespace muster::http {
 
@@ -37,16 +38,15 @@ struct operation_waits::waiter {
 operation_waits::operation_waits(look how)
     : how_(std::move(how)),
       pool_(0, looking_max, looks_waiting_max),
-      now_and_then_([this](const std::stop_token& stop) {
-        std::unique_lock guard(lock_);
-        while (!stop.stop_requested()) {
-          wake_.wait_for(guard, stop, look_period, [] { return false; });
+      now_and_then_("poll of remote operations", [this](const std::stop_token& stop) {
+        while (storage::pause(look_period, "the next poll", stop)) {
+          const std::lock_guard guard(lock_);
           for (const auto& [uuid, w] : all_) post(w);
         }
       }) {}
 
 operation_waits::~operation_waits() {
-  now_and_then_.request_stop();
+  now_and_then_ = {};
   pool_.stop();
 }
 

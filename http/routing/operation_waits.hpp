@@ -1,13 +1,11 @@
 #pragma once
 #include "http/message/message.hpp"
 #include "http/server/worker_pool.hpp"
+#include "storage/threads/tasks.hpp"
 
-#include <condition_variable>
 #include <deque>
 #include <map>
 #include <mutex>
-#include <stop_token>
-#include <thread>
 
 namespace muster::http {
 
@@ -38,11 +36,10 @@ private:
 
   const look how_;
   mutable std::mutex lock_;
-  std::condition_variable_any wake_;
   std::multimap<std::string, std::shared_ptr<waiter>> all_;
   std::map<std::uint64_t, std::deque<std::shared_ptr<waiter>>> lines_;  ///< by member; first: asked
   worker_pool pool_;
-  std::jthread now_and_then_;
+  storage::task<> now_and_then_;
 };
 
 }  // namespace muster::http

@@ -6,9 +6,9 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <cstring>
-#include <future>
 #include <sys/socket.h>
 
 namespace muster::http {
@@ -26,16 +26,17 @@ public:
     const auto writer = std::make_shared<spilling_writer>(write_end, policy);
     // A worker whose order has timed out still holds this function.
     const auto write = [to, writer](std::string_view part) { return writer->write(part); };
-    outcome_ = std::async(std::launch::async, [to, writer, write, produce = std::move(produce)] {
-      auto done = produce(write);
-      if (done) done = writer->finish();
-      ::shutdown(to->fd, SHUT_WR);
-      return done;
-    });
+    producer_ = storage::start_task("body of a response",
+                                    [to, writer, write, produce = std::move(produce)] {
+                                      auto done = produce(write);
+                                      if (done) done = writer->finish();
+                                      ::shutdown(to->fd, SHUT_WR);
+                                      return done;
+                                    });
   }
 
   /// Waits for bytes. Returns an empty string at the end, or the thread's failure.
-  result<std::string> read() const {
+  result<std::string> read() {
     std::string part(std::size_t{1} << 18, '\0');
     ssize_t bytes = 0;
     do bytes = ::recv(from_.fd, part.data(), part.size(), 0);
@@ -43,14 +44,16 @@ public:
     if (bytes < 0)
       return fail(errc::unavailable,
                   std::string("Failed to read the response: ") + std::strerror(errno));
-    if (bytes == 0 && !outcome_.get()) return outcome_.get().error();
+    if (bytes == 0 && producer_.valid()) outcome_ = producer_.get();
+    MUSTER_TRY(outcome_);
     part.resize(static_cast<std::size_t>(bytes));
     return part;
   }
 
 private:
-  std::shared_future<status> outcome_;  ///< its destructor waits for the thread
-  storage::descriptor from_;            ///< is closed first, so that the thread's next write fails
+  status outcome_ = ok();
+  storage::task<status> producer_;  ///< its destructor waits for the thread
+  storage::descriptor from_;        ///< is closed first, so that the thread's next write fails
 };
 
 /// Copies the status, and the headers that describe the body of a download.

@@ -1,5 +1,7 @@
 #include "http/server/worker_pool.hpp"
 
+#include "storage/threads/tasks.hpp"
+
 #include <exception>
 #include <utility>
 
@@ -32,7 +34,7 @@ bool worker_pool::post(std::function<void()> task) {
 bool worker_pool::add_thread() {
   if (threads_ - released_ >= max_) return false;
   try {
-    std::thread([this] { work(); }).detach();
+    storage::start_task("HTTP worker", [this] { work(); }).detach();
   } catch (const std::exception&) {  // too many threads on this server
     return false;
   }

@@ -4,7 +4,6 @@
 #include <deque>
 #include <functional>
 #include <mutex>
-#include <thread>
 
 namespace muster::http {
 
@@ -21,7 +20,7 @@ public:
   bool stop(std::chrono::steady_clock::time_point deadline);
   [[nodiscard]] std::size_t threads() const;
   /// Stops counting the calling thread as a worker until its task ends, so that another thread
-  /// takes its place. For a task that waits for a client.
+  /// takes its place. For a task that waits for a client or for storage.
   static void release_this_thread();
 
 private:

@@ -1,5 +1,7 @@
 #include "schemas/basic/result.hpp"
 
+#include "schemas/basic/log_lines.hpp"
+
 #include <cstdio>
 #include <cstdlib>
 #include <stdexcept>
@@ -9,6 +11,16 @@ namespace muster {
 void throw_bad_result_access(const failure* held) {
   throw std::logic_error(held ? "The value of a failed result was read: " + held->detail
                               : "The failure of a successful result was read");
+}
+
+void add_context(failure& to, std::string_view what) {
+  to.detail = std::string(what) + ": " + to.detail;
+}
+
+void log_ignored_error(const failure& ignored, std::string_view reason) {
+  if (is_logged(log_part::server, log_level::debug))
+    log_line(log_part::server, log_level::debug,
+             "Ignoring an error, because " + std::string(reason) + ": " + ignored.detail);
 }
 
 void broken(std::string_view what, const char* file, int line) {

@@ -38,6 +38,9 @@ struct failure {
 /// Throws std::logic_error. Called when code reads the value of a failure, or the reverse.
 [[noreturn]] void throw_bad_result_access(const failure* held);
 
+void add_context(failure& to, std::string_view what);
+void log_ignored_error(const failure& ignored, std::string_view reason);
+
 /// A value or a failure (std::expected arrives in C++23). Nearly every function returns a result,
 /// and a plain union compiles much faster than std::variant.
 template <class T>
@@ -86,6 +89,13 @@ public:
     if (is_ok_) throw_bad_result_access(nullptr);
     return std::move(error_);
   }
+  /// Returns this result. The message of a failure then begins with `what` and a colon.
+  /// @param what says what has failed, and on which object
+  [[nodiscard]] result context(std::string_view what) const& { return result(*this).context(what); }
+  [[nodiscard]] result context(std::string_view what) && {
+    if (!is_ok_) add_context(error_, what);
+    return std::move(*this);
+  }
 
 private:
   void move_from(result& other) noexcept {
@@ -117,11 +127,27 @@ inline status ok() { return unit{}; }
 
 inline failure fail(errc code, std::string detail) { return failure{code, std::move(detail)}; }
 
+/// Discards a result whose failure needs no action, and logs the failure at the level "debug".
+/// @param reason why the failure may be ignored, such as "the next pass tries again"
+template <class T>
+void ignore_error(const result<T>& outcome, std::string_view reason) {
+  if (!outcome) log_ignored_error(outcome.error(), reason);
+}
+
 /// Stops the member when an invariant is broken. On in release: a corrupt member must not answer.
 /// Prints `what` with file and line, then aborts.
 [[noreturn]] void broken(std::string_view what, const char* file, int line);
 
 }  // namespace muster
+
+/// Returns from the enclosing function if the result is a failure:
+///   MUSTER_TRY(grow_root(files, bytes).context("Failed to enlarge the root disk"));
+#define MUSTER_TRY(...) MUSTER_TRY_AT(__LINE__, __VA_ARGS__)
+#define MUSTER_TRY_AT(line, ...) MUSTER_TRY_AS(line, __VA_ARGS__)
+#define MUSTER_TRY_AS(line, ...)                                                              \
+  do {                                                                                        \
+    if (const auto& tried_##line = (__VA_ARGS__); !tried_##line) return tried_##line.error(); \
+  } while (false)
 
 #define MUSTER_ENSURE(condition, what)                            \
   do {                                                            \

@@ -1,9 +1,8 @@
 #include "storage/disk/disk_job.hpp"
 
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <cstring>
-#include <thread>
 #include <unistd.h>
 
 namespace muster::storage {
@@ -27,26 +26,25 @@ status keep_only_descriptor(int kept) {
 
 disk_job::disk_job(std::string title, std::function<status()> work, int inherited)
     : title_(std::move(title)) {
-  auto lock = resource_lock::if_free(title_);
+  auto lock = resource_lock::if_free(lock_kind::disk_job, title_);
   if (!lock) return;
+  lock.hand_over();
   std::promise<void> started;
-  std::promise<status> ended;
   const auto has_started = started.get_future();
-  result_ = ended.get_future();
-  std::thread([inherited, work = std::move(work), lock = std::move(lock),
-               started = std::move(started), ended = std::move(ended)]() mutable {
+  job_ = start_task(title_, [inherited, work = std::move(work), lock = std::move(lock),
+                             started = std::move(started)]() mutable {
     auto done = inherited == all_descriptors ? ok() : keep_only_descriptor(inherited);
     started.set_value();
     if (done) done = work();
     lock.unlock();
-    ended.set_value(std::move(done));
-  }).detach();
+    return done;
+  });
+  job_.detach();
   if (inherited >= 0) has_started.wait();  // the caller may now close its copy
 }
 
 status disk_job::wait(std::chrono::milliseconds timeout) {
-  if (result_.valid() && result_.wait_for(timeout) == std::future_status::ready)
-    return result_.get();
+  if (job_.valid() && job_.wait_for(timeout)) return job_.get();
   return fail(errc::timed_out, "Timed out " + title_ + ": check whether the disk is stalled");
 }
 

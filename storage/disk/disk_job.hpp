@@ -1,9 +1,9 @@
 #pragma once
 #include "schemas/basic/result.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <chrono>
 #include <functional>
-#include <future>
 
 /// Runs system calls that may hang on a stalled disk, where a helper process would cost more than
 /// the work.
@@ -28,7 +28,7 @@ public:
 
 private:
   std::string title_;
-  std::future<status> result_;
+  task<status> job_;
 };
 
 }  // namespace muster::storage

@@ -2,9 +2,9 @@
 
 #include "schemas/basic/fault_point.hpp"
 #include "storage/disk/descriptor.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/driver_pools/shared_storage.hpp"
 #include "storage/driver_volumes/mount_points.hpp"
+#include "storage/threads/resource_lock.hpp"
 #include "storage/write_error_watch.hpp"
 
 #include <algorithm>
@@ -50,7 +50,7 @@ failure taken_over(const std::string& disk) {
 }
 
 status while_locked(const std::string& path, const std::function<status()>& work) {
-  const resource_lock alone("shared disk " + path, std::chrono::minutes(2));
+  const resource_lock alone(lock_kind::shared_disk, path, std::chrono::minutes(2));
   return alone ? work()
                : fail(errc::busy, "timed out waiting for another operation on " + path +
                                       ": check the storage pool");

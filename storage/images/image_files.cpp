@@ -2,7 +2,6 @@
 
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/identity.hpp"
 #include "storage/images/image_chunks.hpp"
 #include "storage/images/incoming_image.hpp"
@@ -13,6 +12,7 @@
 #include <cstring>
 #include <fcntl.h>
 #include <filesystem>
+#include <mutex>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -27,6 +27,8 @@ std::string images_directory(const std::string& data_dir) { return data_dir + pa
 
 /// The number of `incoming_mark`s for each path.
 shared_map<std::string, std::size_t> incoming;
+/// Keeps an image from arriving between the decision to remove its file and the removal.
+std::mutex removal_mutex;
 
 failure disk_failure(const std::string& path) {
   return fail(errc::unavailable, "cannot write " + path + ": " + std::strerror(errno));
@@ -49,7 +51,7 @@ bool has_image(const std::string& data_dir, const std::string& fingerprint) {
 void remove_image(const std::string& data_dir, const std::string& fingerprint,
                   const std::function<bool()>& is_wanted) {
   const auto path = image_path(data_dir, fingerprint);
-  const resource_lock one_at_a_time("removal of " + path);
+  const std::lock_guard guard(removal_mutex);
   if (incoming.get(path) != 0 || is_wanted()) return;
   ::unlink(path.c_str());
   ::unlink(incoming_path(data_dir, fingerprint).c_str());  // left by an interrupted transfer
@@ -101,7 +103,7 @@ void remove_unfinished_images(const std::string& data_dir) {
 
 incoming_mark::incoming_mark(const std::string& data_dir, const std::string& fingerprint)
     : path_(image_path(data_dir, fingerprint)) {
-  const resource_lock one_at_a_time("removal of " + path_);
+  const std::lock_guard guard(removal_mutex);
   incoming.update(path_, [](std::size_t& marks) { ++marks; });
 }
 

@@ -2,9 +2,9 @@
 
 #include "schemas/basic/wall_clock.hpp"
 #include "storage/disk/descriptor.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/disk/write_all.hpp"
 #include "storage/identity.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <charconv>
 #include <cstring>
@@ -181,12 +181,16 @@ void remove_files(const std::string& directory, std::initializer_list<const char
 }  // namespace
 
 status collect_output(const std::string& directory, bool takes_all) {
-  const storage::resource_lock guard(directory + "/output.log");
+  const storage::resource_lock guard(storage::lock_kind::output_log, directory,
+                                     storage::brief_lock_timeout);
+  MUSTER_TRY(guard);
   return collect_locked(directory, takes_all);
 }
 
 result<std::vector<output_record>> read_output(const std::string& directory, std::uint64_t after) {
-  const storage::resource_lock guard(directory + "/output.log");
+  const storage::resource_lock guard(storage::lock_kind::output_log, directory,
+                                     storage::brief_lock_timeout);
+  MUSTER_TRY(guard);
   if (after != 0 && load_cursor(directory).last_number == after)
     return std::vector<output_record>{};
   const auto text = stored_text(directory);
@@ -195,7 +199,9 @@ result<std::vector<output_record>> read_output(const std::string& directory, std
 }
 
 status clear_output(const std::string& directory) {
-  const storage::resource_lock guard(directory + "/output.log");
+  const storage::resource_lock guard(storage::lock_kind::output_log, directory,
+                                     storage::brief_lock_timeout);
+  MUSTER_TRY(guard);
   remove_files(directory, {"output.log", "output.log.1"});
   const console_file current(directory + "/console.log");
   if (current.identity.empty()) return ok();
@@ -203,13 +209,17 @@ status clear_output(const std::string& directory) {
 }
 
 result<std::string> export_output(const std::string& directory) {
-  const storage::resource_lock guard(directory + "/output.log");
+  const storage::resource_lock guard(storage::lock_kind::output_log, directory,
+                                     storage::brief_lock_timeout);
+  MUSTER_TRY(guard);
   const auto collected = collect_locked(directory, true);
   return collected ? stored_text(directory) : collected.error();
 }
 
 status import_output(const std::string& directory, const std::string& exported) {
-  const storage::resource_lock guard(directory + "/output.log");
+  const storage::resource_lock guard(storage::lock_kind::output_log, directory,
+                                     storage::brief_lock_timeout);
+  MUSTER_TRY(guard);
   const auto records = parse_records(exported, 0);
   if (records.empty()) return ok();
   std::string console;

@@ -46,6 +46,10 @@ void made_files::forget(const row_key& key) {
   all_.erase(key);
 }
 
+void made_files::keep_only_name(const std::string& name) {
+  std::erase_if(all_, [&](const auto& one) { return name_of(one.second.row) != name; });
+}
+
 bool made_files::has_mark(const row_key& key) const {
   std::error_code failed;
   return std::filesystem::exists(path_of(key) + marked, failed);

@@ -22,6 +22,8 @@ public:
   [[nodiscard]] const std::map<row_key, made>& all() const { return all_; }
   status keep(const made& what);
   void forget(const row_key& key);
+  /// Leaves the files of all other names to other objects of this class.
+  void keep_only_name(const std::string& name);
   /// Whether a pool bore its mark when it was last in its place, and can be away.
   [[nodiscard]] bool has_mark(const row_key& key) const;
   status note_mark(const row_key& key, bool has_mark);

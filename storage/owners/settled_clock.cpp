@@ -3,10 +3,10 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "storage/data_layout.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/identity.hpp"
 
 #include <map>
+#include <mutex>
 #include <sstream>
 #include <sys/stat.h>
 
@@ -93,7 +93,8 @@ stored_clock load_clock(const std::string& data_dir) {
 
 settled_time settled_now(const std::string& data_dir) {
   static std::map<std::string, stored_clock> all;
-  const resource_lock one_at_a_time("settled clock");
+  static std::mutex mutex;
+  const std::lock_guard guard(mutex);
   auto at = all.find(data_dir);
   if (at == all.end()) at = all.emplace(data_dir, load_clock(data_dir)).first;
   auto& kept = at->second;

@@ -2,7 +2,6 @@
 
 #include "schemas/codec/codec.hpp"
 #include "storage/disk/quiet_log.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/rows/fresh_rows.hpp"
 #include "storage/rows/keys.hpp"
 #include "storage/rows/row_cursor.hpp"
@@ -158,6 +157,7 @@ struct state_layers {
 };
 
 struct state_content {
+  std::mutex flush_lock;  ///< taken before `lock`
   std::mutex lock;
   state_layers layers;
   raft::snapshot_meta meta;
@@ -432,7 +432,7 @@ void state_store::write(const row_changes& changes, const raft::snapshot_meta& a
 
 /// One file, which RocksDB takes whole: the disk never shows a moment that was none.
 result<raft::snapshot_meta> state_store::flush() {
-  const resource_lock one_at_a_time("flush of " + db_->GetName());
+  const std::lock_guard one_at_a_time(content_->flush_lock);
   raft::snapshot_meta at;
   std::shared_ptr<const fresh_rows> leaving;
   {

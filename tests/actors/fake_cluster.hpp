@@ -185,7 +185,7 @@ struct fake_server {
   fake_client peers;
   std::shared_ptr<driver_with_files> driver = std::make_shared<driver_with_files>();
   images::fetcher images;
-  workflows::record_signal rows;
+  storage::change_signal rows;
   instances::instances_settings with;
   rpc::handlers calls;
   workflows::context ctx;

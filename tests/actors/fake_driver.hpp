@@ -9,6 +9,7 @@ namespace muster::instances {
 class fake_driver : public instance_runtime, public instance_processes, public instance_store {
 public:
   std::map<object_id, found> running;
+  std::map<object_id, std::string> pools;  ///< of the instances that are not in "default"
   std::set<object_id> killed;
   std::vector<std::string> done;  ///< the calls so far, such as "start 7" for instance 7
   status start_ends = ok();       ///< the result that `start` returns
@@ -80,7 +81,16 @@ public:
   }
   void kill(object_id id) override { killed.insert(id); }
   [[nodiscard]] status kill_and_wait(object_id) override { return ok(); }
-  [[nodiscard]] std::map<object_id, found> observe() override { return running; }
+  [[nodiscard]] std::map<object_id, std::string> list_with_pools() override {
+    auto all = pools;
+    for (const auto& [id, seen] : running) all.try_emplace(id, "default");
+    return all;
+  }
+  [[nodiscard]] std::map<object_id, found> observe(const std::set<object_id>& ids) override {
+    auto all = running;
+    std::erase_if(all, [&](const auto& one) { return !ids.contains(one.first); });
+    return all;
+  }
   [[nodiscard]] std::optional<usage> use_of(object_id) override { return {}; }
   [[nodiscard]] pid_t pid_of(object_id id) override {
     return running.contains(id) ? 4000 : 0;

@@ -22,6 +22,8 @@ struct instances_fixture {
   std::string data_dir;
   std::shared_ptr<fake_driver> driver = std::make_shared<fake_driver>();
   std::vector<std::function<void()>> work;  ///< jobs that have not finished yet
+  std::vector<std::function<void()>> upkeep;  ///< the other jobs, while `holds_upkeep` is set
+  bool holds_upkeep = false;
   std::uint64_t forced_ends = 0;            ///< how often fencing has killed the member's instances
   bool is_acting = true;                    ///< false: the member has no cluster state yet
   instances_handle keeper;
@@ -50,6 +52,7 @@ struct instances_fixture {
     with.has_files = [](const state_view&, const volume&, const std::string&) { return ok(); };
     with.forced_ends = [this] { return forced_ends; };
     with.begin_work = [this](std::function<void()> what) { work.push_back(std::move(what)); };
+    with.begin_upkeep = [this](std::function<void()> what) { holds_upkeep ? upkeep.push_back(std::move(what)) : what(); };
     with.now = [this] { return actors.now(); };
     keeper = actors.spawn(instances_actor, with);
   }

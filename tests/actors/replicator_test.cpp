@@ -48,6 +48,7 @@ struct replicated {
     };
     with.stop = [](const failure& why) { BOOST_FAIL(why.detail); };
     with.now = [this] { return actors.now(); };
+    with.begin_work = [](const std::function<void()>& work) { work(); };
     replicator = actors.spawn(image_replicator, with);
     actors.tell(replicator, look_at_copies{});
   }

@@ -54,7 +54,10 @@ def main():
     result = unittest.TextTestRunner(verbosity=2, resultclass=TimedResult).run(unittest.TestSuite(chosen))
     used = os.times()
     print(f"CPU time: {used.user + used.system:.1f} s in the test, {used.children_user + used.children_system:.1f} s in its children", file=sys.stderr)
-    sys.exit(not result.wasSuccessful())
+    broken_rules = sorted(getattr(sys.modules.get("loopback"), "BROKEN_RULES", ()))
+    for line in broken_rules:
+        print(f"FAILED: a server has logged: {line}", file=sys.stderr)
+    sys.exit(not result.wasSuccessful() or bool(broken_rules))
 
 
 if __name__ == "__main__":

@@ -83,11 +83,18 @@ class House(unittest.TestCase):
         self.assertLessEqual(sorted(sizes.values())[len(sizes) // 2], 200)
         self.assertEqual([(p, f) for p, t in sources() for f in long_functions(t)], [])
 
-    def test_sources_declare_at_most_40_mutexes(self):
-        """docs/development/architecture.md lists what to use instead."""
-        declaring = [path for path, text in sources() for _ in re.findall(r"std::\w*mutex \w+ *[;{]", text)]
-        self.assertIn("storage/threads/published.hpp", declaring)
-        self.assertLessEqual(len(declaring), 40, declaring)
+    def test_threads_start_and_sleep_only_through_storage_threads(self):
+        """Otherwise `muster support` could not list the work, and a handler could wait unnoticed."""
+        exceptions = {
+            "storage/log/raft_store.cpp",  # the simulated disk of the tests chooses the launch policy
+            "storage/disk/log_pace.cpp",  # paces a copy in favour of the Raft log, also in the thread of Raft's flusher
+            "tools/log.cpp",  # tasks report to the log
+            "tools/box/files/sparse_writes.cpp",  # its thread must exist before a seccomp filter is installed
+        }
+        starts, sleeps = r"std::j?thread(?!::)|std::async", r"this_thread::sleep_"
+        is_daemon = lambda path: not path.startswith("tools/") or re.match(r"tools/(daemon|musterd|log|service/)", path)
+        found = {path for path, text in sources() if re.search(starts, text) or (is_daemon(path) and re.search(sleeps, text))}
+        self.assertEqual({path for path in found if not path.startswith("storage/threads/")}, exceptions)
 
     def test_sources_avoid_the_ranges_that_clang_14_cannot_compile(self):
         """Debian 13's clang accepts these functions, so a developer on that release would not notice the error."""

@@ -1,4 +1,4 @@
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <boost/test/unit_test.hpp>
 

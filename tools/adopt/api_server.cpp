@@ -2,10 +2,10 @@
 
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/write_all.hpp"
+#include "storage/threads/tasks.hpp"
 #include "tools/progress.hpp"
 
 #include <fcntl.h>
-#include <future>
 
 namespace muster::adopt {
 
@@ -90,8 +90,9 @@ status api_server::upload(const std::string& target,
   int ends[2];
   if (!body || ::pipe2(ends, O_CLOEXEC) != 0)
     return body ? fail(errc::unavailable, "Failed to create a pipe") : body.error();
-  auto written = std::async(std::launch::async,
-                            [&write, to = ends[1]] { return write(storage::descriptor(to).fd); });
+  auto written = storage::start_task("request to the server", [&write, to = ends[1]] {
+    return write(storage::descriptor(to).fd);
+  });
   auto given = ok();
   std::string part(1U << 18, '\0');
   for (ssize_t n = 0; given && (n = ::read(ends[0], part.data(), part.size())) > 0;)

@@ -1,9 +1,8 @@
 #pragma once
+#include "storage/threads/tasks.hpp"
 #include "tools/doctor/facts.hpp"
 
 #include <chrono>
-#include <future>
-#include <thread>
 
 /// Observes the host and the cluster without changing either.
 namespace muster::doctor {
@@ -24,10 +23,9 @@ status gather_cluster(const std::string& data_dir, const std::string& address,
 /// cannot be interrupted. The probe must own all data that it uses.
 template <class Value, class Probe>
 Value with_deadline(std::chrono::seconds deadline, Probe probe, Value otherwise) {
-  std::packaged_task<Value()> task(std::move(probe));
-  auto answer = task.get_future();
-  std::thread(std::move(task)).detach();
-  if (answer.wait_for(deadline) != std::future_status::ready) return otherwise;
+  auto answer = storage::start_task("check of the host", std::move(probe));
+  answer.detach();
+  if (!answer.wait_for(deadline)) return otherwise;
   return answer.get();
 }
 

@@ -9,6 +9,7 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/threads/tasks.hpp"
 #include "tools/doctor/gather.hpp"
 #include "tools/doctor/network_probes.hpp"
 #include "tools/own_member.hpp"
@@ -139,11 +140,12 @@ void probe_peers(const peer_list& peers, cluster_facts& to) {
   unsigned needed_mtu = usual_path_mtu;
   for (const auto& network : to.overlays)
     needed_mtu = std::max(needed_mtu, network.mtu + network.overhead());
-  std::vector<std::future<peer_facts>> probes;
+  std::vector<storage::task<peer_facts>> probes;
   probes.reserve(peers.members.size());
   for (const auto& [name, address] : peers.members)
-    probes.push_back(
-        std::async(std::launch::async, probe_peer, name, address, peers.fingerprint, needed_mtu));
+    probes.push_back(storage::start_task(
+        "probe of " + name,
+        std::bind_front(probe_peer, name, address, peers.fingerprint, needed_mtu)));
   for (auto& one : probes) to.peers.push_back(one.get());
 }
 

@@ -4,6 +4,7 @@
 #include "storage/disk/descriptor.hpp"
 #include "storage/driver_pools/volume_pools.hpp"
 #include "storage/identity.hpp"
+#include "storage/threads/tasks.hpp"
 #include "tools/doctor/gather.hpp"
 
 #include <archive.h>
@@ -240,9 +241,10 @@ facts gather_host() {
   seen.ids = gather_ids();
   seen.cgroups = gather_cgroups();
   seen.apparmor = gather_apparmor();
-  std::vector<std::future<program_facts>> programs;
+  std::vector<storage::task<program_facts>> programs;
   for (const auto& what : programs_for(seen.kernel.architecture))
-    programs.push_back(std::async(std::launch::async, gather_program, what));
+    programs.push_back(
+        storage::start_task("check of a program", [what] { return gather_program(what); }));
   for (auto& one : programs) seen.programs.push_back(one.get());
   timex read_only{};
   if (const int state = ::adjtimex(&read_only); state != -1)

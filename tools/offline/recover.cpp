@@ -3,10 +3,10 @@
 #include "actors/node/recovery/recovery.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "storage/threads/tasks.hpp"
 #include "tools/offline/offline.hpp"
 
 #include <cstdio>
-#include <future>
 #include <iostream>
 #include <map>
 
@@ -42,10 +42,10 @@ std::optional<reached_member> ask(const node::offline_member& m, const tls::pem_
 /// Prints what each member has; gives those that could be asked. All are asked at once.
 std::vector<reached_member> show_members(const std::string& data_dir, const offline_view& here) {
   const auto own = tls::load(data_dir, "server");
-  std::map<member_id, std::future<std::optional<reached_member>>> asked;
+  std::map<member_id, storage::task<std::optional<reached_member>>> asked;
   for (const auto& m : here.all)
     if (m.id != here.who.member && own)
-      asked[m.id] = std::async(std::launch::async, [&own, &m] { return ask(m, *own); });
+      asked[m.id] = storage::start_task("query of " + m.name, [&own, &m] { return ask(m, *own); });
   std::vector<reached_member> reached;
   std::cout << "cluster " << here.who.cluster_uuid << ", epoch " << here.who.epoch_counter << "\n";
   for (const auto& m : here.all) {

@@ -5,6 +5,7 @@
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/write_all.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <arpa/inet.h>
 #include <atomic>
@@ -14,7 +15,6 @@
 #include <poll.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <thread>
 #include <unistd.h>
 
 namespace muster::tools {
@@ -203,7 +203,7 @@ status run_local_proxy(const std::string& data_dir, std::uint16_t port,
       continue;
     }
     ++open;
-    std::thread([browser, data_dir] {
+    storage::start_task("connection of a browser", [browser, data_dir] {
       const storage::descriptor held(browser);
       serve(browser, data_dir, all);
       --open;

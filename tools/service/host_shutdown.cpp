@@ -44,7 +44,7 @@ std::string end_together(const instances::instance_drivers& drivers,
     if (drivers.runtime_of(c).stop(c, true, 0) || drivers.processes->pid_of(c.id) == 0) return;
     ended[at] = drivers.processes->kill_and_wait(c.id);
   };
-  rpc::run_in_parallel(all.size(), at_once_max, [&] { return end; });
+  rpc::run_in_parallel("stop of instances", all.size(), at_once_max, [&] { return end; });
   std::string left;
   for (std::size_t at = 0; at < all.size(); ++at)
     if (!ended[at])

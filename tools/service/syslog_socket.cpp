@@ -1,5 +1,7 @@
 #include "tools/service/syslog_socket.hpp"
 
+#include "storage/threads/tasks.hpp"
+
 #include <array>
 #include <cerrno>
 #include <cstring>
@@ -26,9 +28,9 @@ std::string text_of(std::string_view line) {
 status syslog_socket::serve(bool on) {
   if (on == (fd_ >= 0)) return ok();
   if (!on) {
-    reader_.request_stop();
+    reader_.cancel();
     ::shutdown(fd_, SHUT_RDWR);
-    reader_.join();
+    reader_ = {};
     ::close(fd_);
     fd_ = -1;
     ::unlink(path_.c_str());
@@ -48,7 +50,8 @@ status syslog_socket::serve(bool on) {
     return fail(errc::unavailable, "cannot listen at " + path_ + ": " + why);
   }
   ::chmod(path_.c_str(), 0600);
-  reader_ = std::jthread([this](const std::stop_token& until) { listen(until); });
+  reader_ =
+      storage::start_task("syslog socket", [this](const std::stop_token& until) { listen(until); });
   return ok();
 }
 

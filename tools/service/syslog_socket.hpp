@@ -1,9 +1,9 @@
 #pragma once
 #include "schemas/basic/result.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <functional>
 #include <string>
-#include <thread>
 
 namespace muster::tools {
 
@@ -26,7 +26,7 @@ private:
   const std::string path_;
   const std::function<void(const std::string&)> on_message_;
   int fd_ = -1;
-  std::jthread reader_;
+  storage::task<> reader_;
 };
 
 }  // namespace muster::tools

@@ -34,6 +34,7 @@ constexpr part asked[]{
     {"status.json", "/internal/overview"},
     {"member.json", "/internal/status"},
     {"log-levels.json", "/internal/log-levels"},
+    {"tasks.json", "/internal/tasks"},
     {"server.json", "/1.0", "server"},
     {"cluster.json", "/1.0/cluster"},
     {"members.json", "/1.0/cluster/members?recursion=1", "cluster"},

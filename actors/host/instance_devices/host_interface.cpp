@@ -3,9 +3,9 @@
 #include "actors/host/instance_devices/interfaces.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "storage/disk/sha256.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <chrono>
-#include <thread>
 
 namespace muster::instances {
 
@@ -85,7 +85,7 @@ status check_name_is_free(const std::string& uuid, const nic& n) {
                                      " already exists on this server: choose another host_name");
     if (there->alias == ownership_alias(uuid, n))  // left over from a stopped container
       return delete_interface({}, n.host_name);
-    std::this_thread::sleep_for(try_every);
+    storage::pause(try_every, "the removal of the interface " + n.host_name);
   }
 }
 

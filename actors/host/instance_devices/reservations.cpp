@@ -6,7 +6,6 @@
 #include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/identity.hpp"
 
 #include <csignal>
@@ -15,6 +14,7 @@
 #include <fcntl.h>
 #include <filesystem>
 #include <memory>
+#include <mutex>
 #include <pwd.h>
 #include <set>
 #include <sstream>
@@ -142,7 +142,8 @@ void keep_name(const std::string& data_dir, const reservation& r, const fs::path
 
 void keep(const std::string& data_dir, const reservation& r, const fs::path& file) {
   // A start and the networks actor may both write, and dnsmasq reads a file only once.
-  storage::resource_lock alone("DHCP reservations");
+  static std::mutex files_mutex;
+  std::unique_lock alone(files_mutex);
   keep_name(data_dir, r, name_file_of(file));
   const auto line = line_of(r);
   const auto known = storage::read_file(file);

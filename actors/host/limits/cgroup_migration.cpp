@@ -2,6 +2,8 @@
 
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
+#include "storage/threads/tasks.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <atomic>
 #include <chrono>
@@ -9,7 +11,6 @@
 #include <sstream>
 #include <string>
 #include <system_error>
-#include <thread>
 #include <unistd.h>
 
 namespace muster::instances {
@@ -51,8 +52,8 @@ void prepare_cgroup_migration() {
   until = steady::now() + ready_for;
   if (is_in_progress.exchange(true)) return;
   try {
-    std::thread([] {
-      for (; steady::now() < until.load(); std::this_thread::sleep_for(moves_every))
+    storage::start_task("cgroup migration", [] {
+      for (; steady::now() < until.load(); storage::pause(moves_every, "the next move"))
         move_to_own_cgroup();
       is_in_progress = false;
     }).detach();

@@ -6,6 +6,7 @@
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -22,7 +23,6 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <sys/vfs.h>
-#include <thread>
 #include <unistd.h>
 #include <utility>
 
@@ -304,8 +304,10 @@ void remove_cgroups(const std::string& data_dir, object_id id) {
   const auto tree = cgroup_tree(data_dir, id);
   for (const auto& place : cgroup_paths_of(tree)) {
     leave_monitor_cgroup(place, tree);
-    while (!remove_tree(place) && std::chrono::steady_clock::now() < end)
-      std::this_thread::sleep_for(poll_interval);
+    ignore_error(
+        storage::wait_until(end, "the cgroups to become empty", storage::every(poll_interval),
+                            [&] { return remove_tree(place); }),
+        "the next start reuses the cgroups");
   }
 }
 
@@ -358,7 +360,7 @@ result<freeze_guard> freeze_guard::begin(const std::string& data_dir, object_id 
   while (std::chrono::steady_clock::now() < end) {
     const auto now = storage::read_file((group / way.answer_file).string());
     if (now && now->find(way.answer) != std::string::npos) return still;
-    std::this_thread::sleep_for(ask_every);
+    storage::pause(ask_every, "the container to freeze");
   }
   return fail(errc::timed_out, "timed out freezing the container in order to copy it");
 }

@@ -3,11 +3,11 @@
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <csignal>
 #include <poll.h>
 #include <sys/syscall.h>
-#include <thread>
 #include <unistd.h>
 
 namespace muster::host_net {
@@ -43,13 +43,10 @@ bool daemon_program::runs_as(const netns& where, const arguments& command) const
 status daemon_program::start(const netns& where, const arguments& command) const {
   if (auto started = run(where, command); !started) return started;
   const auto deadline = std::chrono::steady_clock::now() + pid_file_timeout;
-  while (pid() == 0) {
-    if (std::chrono::steady_clock::now() > deadline)
-      return fail(errc::refused,
-                  command.front() + " exited right after its start: see the system log");
-    std::this_thread::sleep_for(pid_file_poll);
-  }
-  return ok();
+  if (storage::wait_until(deadline, "the PID file of " + command.front(),
+                          storage::every(pid_file_poll), [this] { return pid() != 0; }))
+    return ok();
+  return fail(errc::refused, command.front() + " exited right after its start: see the system log");
 }
 
 void daemon_program::reload() const {

@@ -1,5 +1,7 @@
 #include "actors/host/net/firewall_watch.hpp"
 
+#include "storage/threads/tasks.hpp"
+
 #include <array>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netlink.h>
@@ -26,13 +28,13 @@ firewall_watch::firewall_watch(std::function<void()> on_change)
   group.nl_groups = 1U << (NFNLGRP_NFTABLES - 1);
   if (stop_.fd >= 0 &&
       ::bind(changes_.fd, reinterpret_cast<const sockaddr*>(&group), sizeof group) == 0)
-    listener_ = std::thread([this] { listen(); });
+    listener_ = storage::start_task("firewall watch", [this] { listen(); });
 }
 
 firewall_watch::~firewall_watch() {
-  if (!listener_.joinable()) return;
+  if (!listener_.valid()) return;
   ::eventfd_write(stop_.fd, 1);
-  listener_.join();
+  listener_ = {};
 }
 
 void firewall_watch::listen() const {

@@ -1,8 +1,8 @@
 #pragma once
 #include "storage/disk/descriptor.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <functional>
-#include <thread>
 
 namespace muster::host_net {
 
@@ -23,7 +23,7 @@ private:
   std::function<void()> on_change_;
   storage::descriptor changes_;
   storage::descriptor stop_;
-  std::thread listener_;
+  storage::task<> listener_;
 };
 
 }  // namespace muster::host_net

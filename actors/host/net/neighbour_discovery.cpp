@@ -2,6 +2,7 @@
 
 #include "actors/host/net/netlink.hpp"
 #include "actors/host/net/programs.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -10,7 +11,6 @@
 #include <net/if.h>
 #include <netinet/icmp6.h>
 #include <sys/socket.h>
-#include <thread>
 #include <unistd.h>
 
 namespace muster::host_net {
@@ -63,7 +63,7 @@ result<bool> is_address_in_use(const std::string& interface, const net::address&
     asked =
         run_ip({}, {"neigh", "replace", address.text(), "dev", interface, "nud", "none", "use"});
   if (!asked) return asked.error();
-  std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  storage::pause(std::chrono::milliseconds(100), "the answer of a neighbour");
   return is_listed(NUD_REACHABLE);
 }
 

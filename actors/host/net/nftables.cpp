@@ -9,7 +9,7 @@
 #include <netinet/in.h>
 // The kernel's headers must come after netinet/in.h, so that they skip what netinet/in.h already
 // defines.
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
@@ -265,7 +265,9 @@ result<bool> maintained_ruleset::load(const ruleset_part& part, const std::strin
   // Loads into the host's ruleset are serialized. Otherwise each load would mistake the other's
   // transaction for a change by another program.
   std::optional<storage::resource_lock> turn;
-  if (part.where.file().empty()) turn.emplace("ruleset of the host");
+  if (part.where.file().empty())
+    turn.emplace(storage::lock_kind::host_ruleset, "", storage::program_lock_timeout);
+  if (turn && !*turn) return turn->error();
   definition_.reset();
   const auto generation = ruleset_generation(part.where);
   if (!generation) return generation.error();

@@ -4,6 +4,7 @@
 #include "actors/host/process/helper_process.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/threads/activity.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -261,6 +262,7 @@ status pass_on(pid_t child, std::vector<channel>& from, std::chrono::millisecond
 /// Closes the pipes.
 result<process_end> follow(pid_t child, int errors, std::chrono::milliseconds deadline,
                            int content = -1, const sink& take = {}) {
+  const storage::awaiting waits("the child process " + std::to_string(child));
   process_end end;
   std::vector<channel> from;
   from.push_back({errors, true, [&](std::string_view text) {

@@ -4,10 +4,10 @@
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <chrono>
 #include <csignal>
-#include <future>
 #include <poll.h>
 #include <sys/socket.h>
 
@@ -99,9 +99,9 @@ result<int> connect_in_guest(const container& c, const std::string& address, std
   if (!called) return called;
   storage::descriptor line(*called);
   // One deadline covers the whole answer, however slowly the guest sends it.
-  auto reader = std::async(std::launch::async, next_message, line.fd);
-  if (reader.wait_for(std::chrono::seconds(8)) != std::future_status::ready)
-    ::shutdown(line.fd, SHUT_RDWR);
+  auto reader =
+      storage::start_task("reply of a VM agent", [fd = line.fd] { return next_message(fd); });
+  if (!reader.wait_for(std::chrono::seconds(8))) ::shutdown(line.fd, SHUT_RDWR);
   auto answer = reader.get();
   if (!answer)
     return fail(

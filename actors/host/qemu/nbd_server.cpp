@@ -5,13 +5,13 @@
 #include "actors/host/qemu/qemu_migration.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <algorithm>
 #include <csignal>
 #include <fcntl.h>
 #include <filesystem>
 #include <sys/stat.h>
-#include <thread>
 
 namespace muster::instances::vms {
 
@@ -92,7 +92,10 @@ status nbd_server::start_in(const std::string& directory,
   const auto monitor = listen_on_unix_socket(directory, "qmp");
   if (!monitor) return monitor.error();
   const int log = ::open((directory + "/qemu.log").c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-  std::thread(supervise_nbd_server, *monitor, log, user, disks, lifetime_.get_future()).detach();
+  storage::start_task("NBD server", [monitor = *monitor, log, user, disks,
+                                     ended = lifetime_.get_future()] {
+    supervise_nbd_server(monitor, log, user, disks, ended);
+  }).detach();
   return ok();
 }
 

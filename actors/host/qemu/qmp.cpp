@@ -3,13 +3,13 @@
 #include "schemas/json/json_writer.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <cstring>
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <thread>
 
 namespace muster::instances::vms {
 
@@ -154,7 +154,7 @@ status wait_until(const std::function<result<bool>()>& is_so, std::chrono::secon
     if (!now || *now) return now ? ok() : status(now.error());
     const auto waited = std::chrono::steady_clock::now() - began;
     if (waited > within) return fail(errc::timed_out, otherwise);
-    std::this_thread::sleep_for(waited < 100ms ? 2ms : 10ms);
+    storage::pause(waited < 100ms ? 2ms : 10ms, "QEMU");
   }
 }
 

@@ -165,13 +165,22 @@ void container_watch::forget(object_id id) {
   known_.erase(id);
 }
 
-std::map<object_id, found> container_watch::observe() {
-  std::map<object_id, found> all;
+std::map<object_id, std::string> container_watch::list_with_pools() {
+  std::map<object_id, std::string> all;
   std::error_code failed;
   std::filesystem::directory_iterator entries(containers_directory(data_dir_), failed);
-  for (; !failed && entries != std::filesystem::directory_iterator(); entries.increment(failed)) {
-    const auto id = container_of_name(entries->path().filename().string());
-    if (!id) continue;
+  for (; !failed && entries != std::filesystem::directory_iterator(); entries.increment(failed))
+    if (const auto id = container_of_name(entries->path().filename().string())) {
+      std::error_code vanished;
+      all[id] = entries->is_symlink(vanished) ? pool_of(data_dir_, id) : "default";
+    }
+  known_.erase_if([&](object_id id, const auto&) { return !all.contains(id); });
+  return all;
+}
+
+std::map<object_id, found> container_watch::observe(const std::set<object_id>& ids) {
+  std::map<object_id, found> all;
+  for (const auto id : ids) {
     const auto k = look(id);
     if (!k->who) continue;
     all[id] = {k->who->cluster,
@@ -183,7 +192,6 @@ std::map<object_id, found> container_watch::observe() {
                k->has_remains,
                k->has_failed_again};
   }
-  known_.erase_if([&](object_id id, const auto&) { return !all.contains(id); });
   return all;
 }
 
@@ -243,11 +251,7 @@ status container_watch::kill_and_wait(object_id id) {
 }
 
 void container_watch::rebalance_cpus(const std::map<object_id, string_map>& configs) {
-  auto of_containers = configs;
-  std::erase_if(of_containers, [&](const auto& one) {
-    return vms::has_run_here(container_directory(data_dir_, one.first));
-  });
-  spread_over_cpus(data_dir_, of_containers);
+  spread_over_cpus(data_dir_, configs);
 }
 
 std::string container_watch::lxcfs_generation() const { return lxcfs_run(); }

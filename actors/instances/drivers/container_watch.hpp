@@ -14,7 +14,8 @@ class container_watch final : public instance_processes {
 public:
   explicit container_watch(std::string data_dir) : data_dir_(std::move(data_dir)) {}
 
-  [[nodiscard]] std::map<object_id, found> observe() override;
+  [[nodiscard]] std::map<object_id, std::string> list_with_pools() override;
+  [[nodiscard]] std::map<object_id, found> observe(const std::set<object_id>& ids) override;
   [[nodiscard]] std::optional<usage> use_of(object_id id) override;
   [[nodiscard]] pid_t pid_of(object_id id) override;
   void kill(object_id id) override;

@@ -10,7 +10,6 @@
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/folder_modes.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/driver_pools/driver_keys.hpp"
 #include "storage/driver_volumes/mount_points.hpp"
 #include "storage/driver_volumes/shared_disks.hpp"
@@ -25,6 +24,7 @@
 #include "storage/instances/vm_files.hpp"
 #include "storage/owners/provenance.hpp"
 #include "storage/sizes/counted_folder.hpp"
+#include "storage/threads/resource_lock.hpp"
 #include "storage/write_error_watch.hpp"
 
 #include <charconv>
@@ -171,8 +171,9 @@ result<layout> directory_store::layout_on(const container& c, const std::string&
                                           const std::string& directory) {
   if (c.is_machine) return layout::copy;                           // a disk is one file
   if (storage::shared_pool_at(directory)) return layout::overlay;  // all members must agree
-  const storage::resource_lock one_at_a_time("layout of " +
-                                             pool);  // the first caller probes for all
+  const storage::resource_lock one_at_a_time(storage::lock_kind::pool_layout, pool,
+                                             storage::program_lock_timeout);
+  MUSTER_TRY(one_at_a_time);  // the first caller probes for all
   if (const auto known = layouts_.find(pool)) return *known;
   int exit_code = 0;
   const auto probed = box::run(box::probe_overlay{directory}, quick_time_max, -1, &exit_code);

@@ -3,10 +3,10 @@
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/state/references/reference_table.hpp"
 #include "storage/data_layout.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/pool_mark.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <filesystem>
 
@@ -47,7 +47,7 @@ void remove_deleted_image_volumes(const volumes::state_now& now, const std::stri
          std::filesystem::directory_iterator(deletion_marks(data_dir, pool), failed)) {
       const auto image = mark.path().filename().string();
       const auto place = unpacked_directory(data_dir, pool, image);
-      const auto alone = storage::resource_lock::if_free(place);
+      const auto alone = storage::resource_lock::if_free(storage::lock_kind::unpacked_image, place);
       const auto s = now();
       if (!storage::is_fingerprint(image) || !alone || !s || state::is_image_pinned(*s, image) ||
           is_below_a_container(data_dir, image, false))

@@ -26,7 +26,11 @@ public:
   instance_processes& operator=(const instance_processes&) = delete;
   virtual ~instance_processes() = default;
 
-  [[nodiscard]] virtual std::map<object_id, found> observe() = 0;
+  /// Returns the pool of each instance that has files on this member. Reads no pool, so it does not
+  /// wait for storage that hangs.
+  [[nodiscard]] virtual std::map<object_id, std::string> list_with_pools() = 0;
+  /// Leaves out the instances whose files are missing or incomplete.
+  [[nodiscard]] virtual std::map<object_id, found> observe(const std::set<object_id>& ids) = 0;
   [[nodiscard]] virtual std::optional<usage> use_of(object_id id) = 0;
   [[nodiscard]] virtual pid_t pid_of(object_id id) = 0;
   /// Kills the instance's processes, even during another operation. Returns at once.
@@ -34,7 +38,7 @@ public:
   /// Kills the instance's processes and waits until they have exited.
   /// @errors errc::refused
   [[nodiscard]] virtual status kill_and_wait(object_id id) = 0;
-  /// Assigns the least used CPUs to running instances that are limited to a number of CPUs.
+  /// Assigns the least used CPUs to running containers that are limited to a number of CPUs.
   virtual void rebalance_cpus(const std::map<object_id, string_map>& configs) = 0;
   /// Returns a value that changes when LXCFS restarts. After a restart, LXCFS has to be mounted in
   /// running instances again.

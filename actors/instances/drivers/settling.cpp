@@ -99,25 +99,31 @@ status settle_in_pool(const container& c) {
   return discard(c, old);
 }
 
-void drop_left_gatherings(const instances_settings& with,
-                          const std::function<bool(object_id)>& is_busy) {
-  for (const auto& pool : storage::own_pools(with.data_dir)) {
-    std::error_code none;
-    const auto containers = paths::pool(with.data_dir, pool) + "/containers";
-    for (const auto& entry : fs::directory_iterator(containers, none)) {
-      const auto name = entry.path().filename().string();
-      object_id id;
-      std::from_chars(name.data() + 1, name.data() + name.size(), id.value);
-      if (name != container_name(id) + std::string(coming) || is_busy(id) || !with.readable())
-        continue;
-      const auto me = with.acting();
-      if (!me || !is_left(*me->view, me->self, id, entry.path())) continue;
-      with.log(entry.path().string() +
-               " is moved to the trash: the move of its container to this pool was not completed");
-      if (auto moved = move_to_pool_trash(with.data_dir, pool, entry.path()); !moved)
-        with.log(moved.error().detail);
-    }
+std::vector<object_id> gatherings_in(const std::string& data_dir, const std::string& pool) {
+  std::vector<object_id> all;
+  std::error_code none;
+  for (const auto& entry :
+       fs::directory_iterator(paths::pool(data_dir, pool) + "/containers", none)) {
+    const auto name = entry.path().filename().string();
+    object_id id;
+    std::from_chars(name.data() + 1, name.data() + name.size(), id.value);
+    if (name == container_name(id) + std::string(coming)) all.push_back(id);
   }
+  if (!all.empty() && std::ranges::count(storage::own_pools(data_dir), pool) == 0) all.clear();
+  return all;
+}
+
+void drop_left_gathering(const instances_settings& with, const std::string& pool, object_id id) {
+  const auto path =
+      paths::pool(with.data_dir, pool) + "/containers/" + container_name(id) + std::string(coming);
+  std::error_code none;
+  const auto me =
+      fs::exists(fs::symlink_status(path, none)) && with.readable() ? with.acting() : std::nullopt;
+  if (!me || !is_left(*me->view, me->self, id, path)) return;
+  with.log(path +
+           " is moved to the trash: the move of its container to this pool was not completed");
+  if (auto moved = move_to_pool_trash(with.data_dir, pool, path); !moved)
+    with.log(moved.error().detail);
 }
 
 }  // namespace muster::instances

@@ -16,9 +16,9 @@ result<std::string> begin_gathering(const container& next);
 /// What was gathered for `c`, as it is now, becomes its own; the old files go to the trash. Can be
 /// repeated; nothing was gathered: it is as it was.
 status settle_in_pool(const container& c);
-/// What was gathered for nobody goes to the trash.
-/// @param is_busy somebody works on the container
-void drop_left_gatherings(const instances_settings& with,
-                          const std::function<bool(object_id)>& is_busy);
+/// Returns the instances for which files have been gathered in the pool.
+std::vector<object_id> gatherings_in(const std::string& data_dir, const std::string& pool);
+/// What was gathered for nobody goes to the trash. No order for the instance may run meanwhile.
+void drop_left_gathering(const instances_settings& with, const std::string& pool, object_id id);
 
 }  // namespace muster::instances

@@ -1,15 +1,16 @@
 #include "actors/host/process/box_client.hpp"
 #include "actors/instances/drivers/directory_store.hpp"
 #include "actors/instances/recovery/lost.hpp"
+#include "schemas/basic/limits.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/folder_modes.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/driver_pools/volume_pools.hpp"
 #include "storage/identity.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/owners/provenance.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <filesystem>
 #include <fstream>
@@ -60,7 +61,9 @@ status directory_store::unpack(const std::string& pool, const container& c) {
 status directory_store::make_unpacked(const std::string& pool, const std::string& image,
                                       const std::function<status(const std::string&)>& fill) {
   const auto place = unpacked_directory(data_dir_, pool, image);
-  const storage::resource_lock one_at_a_time(place);
+  const storage::resource_lock one_at_a_time(storage::lock_kind::unpacked_image, place,
+                                             limits::order_time_max);
+  MUSTER_TRY(one_at_a_time);
   if (::access(place.c_str(), F_OK) == 0) return ok();
   const auto unfinished = unpacked_directory(data_dir_, pool, "." + image);
   std::error_code failed;
@@ -155,7 +158,8 @@ void directory_store::remove_unpacked(const std::string& image, bool for_good,
   if (is_below_a_container(data_dir_, image)) return;
   for (const auto& pool : pools_here()) {
     const auto place = unpacked_directory(data_dir_, pool, image);
-    const auto one_at_a_time = storage::resource_lock::if_free(place);
+    const auto one_at_a_time =
+        storage::resource_lock::if_free(storage::lock_kind::unpacked_image, place);
     std::error_code failed;
     if (!one_at_a_time || !std::filesystem::exists(place, failed) || !is_free()) continue;
     if (!for_good) {
@@ -174,7 +178,9 @@ void directory_store::remove_unfinished(const std::string& pool) {
   const auto folder = paths::pool(data_dir_, pool) + "/images";
   for (const auto& name : names_in(folder)) {
     if (!name.starts_with(".") || !storage::is_fingerprint(name.substr(1))) continue;
-    const storage::resource_lock one_at_a_time(unpacked_directory(data_dir_, pool, name.substr(1)));
+    const auto one_at_a_time = storage::resource_lock::if_free(
+        storage::lock_kind::unpacked_image, unpacked_directory(data_dir_, pool, name.substr(1)));
+    if (!one_at_a_time) continue;  // the holder removes or completes it
     std::error_code ignored;
     std::filesystem::remove_all(folder + "/" + name, ignored);
   }

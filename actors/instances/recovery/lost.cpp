@@ -7,12 +7,12 @@
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "storage/data_layout.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/driver_volumes/anchors.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/owners/provenance.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <algorithm>
 #include <array>
@@ -184,9 +184,13 @@ void note_record(const state_view& s, const object& row, const std::string& fold
   append(text, row);
   for (const auto& one : all_kept) append(text, one);
   const auto path = folder + record_name;
-  const storage::resource_lock alone(
-      "record file of " +
-      std::to_string(head_of(row).id.value));  // writers share the temporary file
+  // Writers share the temporary file.
+  const storage::resource_lock alone(storage::lock_kind::record_file, path,
+                                     storage::brief_lock_timeout);
+  if (!alone) {
+    noted = {};  // the next upkeep tries again
+    return;
+  }
   const auto before = storage::read_file(path, record_bytes_max);
   if (before && *before == text) return;
   // The first record must survive a power cut. Later ones fall back to an earlier record.

@@ -10,8 +10,5 @@ void write_record_of(const acting_member& me, const instance& row, const std::st
 /// Writes the file `record` of the instance that the queued operation `what` has worked on. Called
 /// before the operation's result is reported to its requester.
 void write_record_after(const instances_settings& with, const order& what);
-/// Writes the record files of the instances and volumes that changed since the last call.
-void write_changed_records(instances_state& state, const acting_member& me,
-                           const std::map<object_id, instance>& rows);
 
 }  // namespace muster::instances

@@ -1,6 +1,6 @@
 #pragma once
 #include "schemas/basic/result.hpp"
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 namespace muster::instances {
 
@@ -9,7 +9,7 @@ namespace muster::instances {
 /// also held while a replica is opened, for the same reason.
 /// @errors errc::busy
 inline result<storage::resource_lock> lock_for_recovery(const std::string& uuid) {
-  storage::resource_lock held("recovery of instance " + uuid, std::chrono::minutes(1));
+  storage::resource_lock held(storage::lock_kind::instance_recovery, uuid, std::chrono::minutes(1));
   if (!held)
     return fail(errc::busy, "The files of the instance are being recovered: try again later");
   return held;

@@ -3,10 +3,10 @@
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/disk_room.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/disk/write_all.hpp"
 #include "storage/driver_pools/shared_storage.hpp"
 #include "storage/driver_pools/volume_pools.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <cstring>
 
@@ -24,7 +24,8 @@ status with_archive(const storage::volume_pool& pool, const container& c,
                     const std::function<status(const std::string&)>& work) {
   if (c.is_machine || c.image == no_image) return ok();
   const auto file = pool.directory + "/" + storage::volume_pool_files + "/" + c.image + ".tar";
-  const storage::resource_lock alone(file, std::chrono::minutes(30));
+  const storage::resource_lock alone(storage::lock_kind::base_image_transfer, file,
+                                     std::chrono::minutes(30));
   if (!alone)
     return fail(errc::busy, "timed out waiting for another transfer of the image " + c.image);
   ::unlink(file.c_str());

@@ -5,7 +5,7 @@
 #include "schemas/box/container.hpp"
 #include "schemas/projects.hpp"
 #include "storage/data_layout.hpp"
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <filesystem>
 
@@ -65,9 +65,10 @@ void make(const fs::path& data_dir, const links& missing) {
 }  // namespace
 
 void show_names(const state_now& now, const std::string& data_dir) {
-  const storage::resource_lock links_by_name(data_dir + paths::containers);
+  const storage::resource_lock links_by_name(storage::lock_kind::name_links, data_dir,
+                                             storage::brief_lock_timeout);
   const auto me = now();
-  if (!me) return;
+  if (!links_by_name || !me) return;  // the next upkeep corrects the links
   links missing;
   for (const auto& row : me->view->referring<instance>(by_id(table::member, me->self)))
     add_links(missing, *me->view, row);
@@ -82,9 +83,10 @@ void show_names(const state_now& now, const std::string& data_dir) {
 
 void show_name(const state_now& now, const std::string& data_dir, const std::string& project,
                const std::string& name) {
-  const storage::resource_lock links_by_name(data_dir + paths::containers);
+  const storage::resource_lock links_by_name(storage::lock_kind::name_links, data_dir,
+                                             storage::brief_lock_timeout);
   const auto me = now();
-  if (!me) return;
+  if (!links_by_name || !me) return;  // the next upkeep corrects the links
   const auto& s = *me->view;
   links missing;
   const auto where = s.find(table::project, {}, project);

@@ -1,13 +1,14 @@
 #include "actors/link/tls/resolver.hpp"
 
 #include "actors/link/tls/tls_stream.hpp"
+#include "storage/threads/activity.hpp"
 #include "storage/threads/shared_map.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <algorithm>
 #include <atomic>
 #include <future>
 #include <system_error>
-#include <thread>
 
 namespace muster::tls {
 
@@ -61,7 +62,7 @@ std::shared_future<lookup_result> start_lookup(lookup_cache& all, const std::str
     said->set_value(std::move(found));
   };
   try {
-    std::thread(ask).detach();
+    storage::start_task("lookup of " + host_port, ask).detach();
   } catch (const std::system_error&) {
     all.asking.erase(host_port);
     said->set_value(fail(errc::busy, "failed to start a thread to resolve " + host_port));
@@ -77,6 +78,7 @@ result<address_list> addresses_of(const std::string& host_port, clock::time_poin
   auto before = all.known.get(host_port);
   const auto said = start_lookup(all, host_port);
   const auto until = before ? std::min(deadline, clock::now() + timeout) : deadline;
+  const storage::awaiting waits("the name server");
   if (said.wait_until(until) == std::future_status::ready) {
     auto found = said.get();
     if (found || !before) return found;

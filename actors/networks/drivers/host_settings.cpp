@@ -1,7 +1,7 @@
 #include "actors/networks/drivers/host_settings.hpp"
 
 #include "actors/host/net/programs.hpp"
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <filesystem>
 
@@ -40,7 +40,9 @@ status enable_ipv6_forwarding() {
 bool forwards_ipv6() { return host_sysctl_is("ipv6/conf/all/forwarding", "1"); }
 
 status load_bridge_netfilter() {
-  const storage::resource_lock loading("module br_netfilter");
+  const storage::resource_lock loading(storage::lock_kind::kernel_module, "br_netfilter",
+                                       storage::program_lock_timeout);
+  MUSTER_TRY(loading);
   const std::string switches = "bridge/bridge-nf-call-";
   if (host_net::sysctl({}, switches + "iptables")) return ok();
   if (auto loaded = host_net::run({}, {"modprobe", "br_netfilter"}); !loaded)

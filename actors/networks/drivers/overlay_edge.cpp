@@ -28,6 +28,7 @@ status prepare_edge(const host_net::netns& edge) {
 result<bool> connect_to_edge(const overlay_router& router, const host_net::netns& edge,
                              const std::string& name, const std::string& alias) {
   const auto alone = lock_edges(router.data_dir);
+  MUSTER_TRY(alone);
   if (auto ready = prepare_edge(edge); !ready) return ready.error();
   const auto inside = host_net::link_named(router.space, "out0");
   if (!inside) return inside.error();
@@ -89,6 +90,7 @@ status reconcile_edge(const overlay_router& router) {
 
 status remove_unused_edges(const std::string& data_dir) {
   const auto alone = lock_edges(data_dir);
+  MUSTER_TRY(alone);
   for (const auto& name : host::names_in(data_dir + paths::uplink_edges)) {
     const host_net::netns edge(data_dir + paths::uplink_edges + "/" + name);
     if (edge.exists()) {

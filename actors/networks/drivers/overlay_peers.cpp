@@ -1,6 +1,6 @@
 #include "actors/networks/drivers/overlay_router.hpp"
 #include "storage/data_layout.hpp"
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 /// On each member, a veth pair connects the routers of two peered networks. A connection changes
 /// networks on the member where it begins, and then uses the tunnel of the destination's network.
@@ -20,7 +20,9 @@ std::string link_to_peer(object_id peer) { return "p" + std::to_string(peer.valu
 /// rules know the peer. An end that is down may stem from a newer cluster state, and is left to the
 /// peer.
 status set_peer_links(const overlay_router& router) {
-  const storage::resource_lock alone(router.data_dir + " peer links");
+  const storage::resource_lock alone(storage::lock_kind::peer_links, router.data_dir,
+                                     storage::program_lock_timeout);
+  MUSTER_TRY(alone);
   const auto links = host_net::links(router.space);
   if (!links) return links.error();
   host_net::batch commands;

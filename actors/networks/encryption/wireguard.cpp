@@ -7,8 +7,8 @@
 #include "actors/networks/encryption/wireguard_text.hpp"
 #include "actors/networks/rules/overlay_addresses.hpp"
 #include "storage/data_layout.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/disk/sha256.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -70,7 +70,9 @@ bool wireguard::has_configuration(const std::string& text, const std::string& pu
 }
 
 status wireguard::open(const std::string& cluster, const network_model& model) {
-  const storage::resource_lock one_at_a_time(directory_);
+  const storage::resource_lock one_at_a_time(storage::lock_kind::wireguard, directory_,
+                                             storage::program_lock_timeout);
+  MUSTER_TRY(one_at_a_time);
   if (auto there = space().create(); !there) return there;
   if (!host::has_program("wg"))
     return fail(errc::refused,
@@ -96,7 +98,9 @@ status wireguard::open(const std::string& cluster, const network_model& model) {
 }
 
 status wireguard::close(const std::function<bool()>& is_needed) {
-  const storage::resource_lock one_at_a_time(directory_);
+  const storage::resource_lock one_at_a_time(storage::lock_kind::wireguard, directory_,
+                                             storage::program_lock_timeout);
+  MUSTER_TRY(one_at_a_time);
   std::error_code failed;
   if (!std::filesystem::exists(directory_, failed) || is_needed()) return ok();
   configured_.clear();

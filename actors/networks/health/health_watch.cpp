@@ -2,6 +2,7 @@
 
 #include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -71,17 +72,17 @@ bool enter(const std::string& router) {
 
 health_watch::~health_watch() {
   new_checks_.close();
-  if (thread_.joinable()) thread_.join();
+  checker_ = {};
   for (auto& [k, w] : all_)
     if (w.socket >= 0) ::close(w.socket);
 }
 
 void health_watch::watch(const std::map<std::string, std::vector<backend_check>>& all) {
-  if (!thread_.joinable() &&
+  if (!checker_.valid() &&
       std::ranges::all_of(all, [](const auto& of) { return of.second.empty(); }))
     return (void)::unlink(file_.c_str());
   new_checks_.push(all);
-  if (!thread_.joinable()) thread_ = std::thread([this] { run(); });
+  if (!checker_.valid()) checker_ = storage::start_task("backend checks", [this] { run(); });
 }
 
 void health_watch::replace_checks(const checks_by_router& all) {

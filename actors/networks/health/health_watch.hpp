@@ -2,13 +2,13 @@
 #include "actors/networks/health/backend_checks.hpp"
 #include "storage/threads/channel.hpp"
 #include "storage/threads/published.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <atomic>
 #include <functional>
 #include <map>
 #include <set>
 #include <string>
-#include <thread>
 
 namespace muster::networks {
 
@@ -60,7 +60,7 @@ private:
   // Only the checking thread uses `all_` and `has_news_`.
   std::map<key, watched> all_;
   bool has_news_ = false;
-  std::thread thread_;
+  storage::task<> checker_;
 };
 
 /// Reads the stored results: "online", "offline" or "unknown", keyed by router and `text_of`.

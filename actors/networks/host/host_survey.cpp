@@ -3,6 +3,7 @@
 #include "actors/host/instance_devices/host_interface.hpp"
 #include "actors/host/net/connections.hpp"
 #include "actors/host/net/routes.hpp"
+#include "actors/link/tls/resolver.hpp"
 #include "actors/networks/drivers/bridge_link.hpp"
 #include "actors/networks/drivers/host_settings.hpp"
 #include "actors/networks/rules/router_routes.hpp"
@@ -73,17 +74,17 @@ status add_listeners(host_report& report, const std::set<net::prefix>& addresses
 
 /// Returns the address of this host that the name resolves to, preferring IPv4.
 std::optional<net::address> own_address_named(const std::string& name, const host_links& host) {
-  addrinfo* found = nullptr;
-  if (::getaddrinfo(name.c_str(), nullptr, nullptr, &found) != 0) return std::nullopt;
+  const auto found =
+      tls::addresses_of(name + ":0", std::chrono::steady_clock::now() + std::chrono::seconds(5));
+  if (!found) return std::nullopt;
   std::set<net::address> own;
-  for (const auto* one = found; one; one = one->ai_next) {
+  for (const auto* one = found->get(); one; one = one->ai_next) {
     char text[NI_MAXHOST] = "";
     ::getnameinfo(one->ai_addr, one->ai_addrlen, text, sizeof text, nullptr, 0, NI_NUMERICHOST);
     const auto address = net::address::parse(text);
     for (const auto& has : host.addresses)
       if (has.value.host == address) own.insert(*address);
   }
-  ::freeaddrinfo(found);
   const auto ordinary = std::find_if(own.begin(), own.end(), is_ordinary);
   if (own.empty()) return std::nullopt;
   return ordinary != own.end() ? *ordinary : *own.begin();

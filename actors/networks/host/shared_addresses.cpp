@@ -2,9 +2,9 @@
 
 #include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <algorithm>
-#include <thread>
 #include <unistd.h>
 
 namespace muster::networks {
@@ -114,7 +114,7 @@ bool shared_addresses::is_shared(const net::prefix& address) const {
 status shared_addresses::delete_leftovers(const std::set<net::address>& kept, bool may_wait) const {
   if (std::includes(kept.begin(), kept.end(), configured_.begin(), configured_.end())) return ok();
   const auto deadline = std::chrono::steady_clock::now() + reload_timeout;
-  for (;; std::this_thread::sleep_for(reload_poll)) {
+  for (;; storage::pause(reload_poll, "keepalived to release its addresses")) {
     const auto host = host_links::read();
     if (!host) return host.error();
     host_net::batch commands;

@@ -3,6 +3,7 @@
 #include "actors/host/net/programs.hpp"
 #include "actors/host/process/process.hpp"
 #include "actors/networks/rules/overlay_addresses.hpp"
+#include "storage/threads/tasks.hpp"
 
 namespace muster::networks {
 
@@ -38,8 +39,6 @@ std::string tunnel_problem(const tunnel_probe& by, const state::member_host& p, 
 
 }  // namespace
 
-tunnel_watch::~tunnel_watch() { ends_ = true; }
-
 void tunnel_watch::start_test_if_due(const tunnel_probes& by,
                                      const std::vector<state::member_host>& members,
                                      member_id self) {
@@ -47,7 +46,7 @@ void tunnel_watch::start_test_if_due(const tunnel_probes& by,
   std::set<member_id> online;
   for (const auto& p : members)
     if (!by.empty() && p.tunnel_address) online.insert(p.id);
-  if (test_.valid() && test_.wait_for(0s) == std::future_status::ready)
+  if (test_.valid() && test_.has_ended())
     for (const auto& [id, problem] : test_.get()) found_.record(id, test_began_, problem);
   found_.set_online(online, now);
   if (by.empty()) {  // no tunnel is needed
@@ -57,11 +56,12 @@ void tunnel_watch::start_test_if_due(const tunnel_probes& by,
   if (last_ == decltype(last_){}) last_ = now - test_interval + tunnel_results::setup_time;
   if (test_.valid() || now - last_ < test_interval || !host::has_program("ping")) return;
   last_ = test_began_ = now;
-  test_ = std::async(std::launch::async, [this, by, members, self] {
+  test_ = storage::start_task("tunnel test", [by, members, self](const std::stop_token& stop) {
     std::map<member_id, std::string> all;
     for (const auto& p : members)
       for (const auto& [is_within, probe] : by)
-        if (!ends_ && p.id != self && !p.is_witness && p.tunnel_address && all[p.id].empty())
+        if (!stop.stop_requested() && p.id != self && !p.is_witness && p.tunnel_address &&
+            all[p.id].empty())
           all[p.id] = tunnel_problem(probe, p, is_within);
     return all;
   });

@@ -2,9 +2,8 @@
 #include "actors/host/net/netns.hpp"
 #include "actors/networks/host/tunnel_results.hpp"
 #include "actors/state/networks/host_reports.hpp"
+#include "storage/threads/tasks.hpp"
 
-#include <atomic>
-#include <future>
 #include <map>
 #include <string>
 
@@ -21,11 +20,6 @@ using tunnel_probes = std::map<bool, tunnel_probe>;
 /// Tests the tunnels to other members with small and with full-size packets, on a separate thread.
 class tunnel_watch {
 public:
-  tunnel_watch() = default;
-  tunnel_watch(const tunnel_watch&) = delete;
-  tunnel_watch& operator=(const tunnel_watch&) = delete;
-  ~tunnel_watch();
-
   /// Collects the result of a finished test, and starts the next test if it is due.
   /// @param members the members that are online
   void start_test_if_due(const tunnel_probes& by, const std::vector<state::member_host>& members,
@@ -36,10 +30,9 @@ public:
 
 private:
   tunnel_results found_;
-  std::atomic<bool> ends_{false};
   std::chrono::steady_clock::time_point last_{};
   std::chrono::steady_clock::time_point test_began_{};
-  std::future<std::map<member_id, std::string>> test_;  ///< its destructor waits for the test
+  storage::task<std::map<member_id, std::string>> test_;  ///< its destructor waits for the test
 };
 
 }  // namespace muster::networks

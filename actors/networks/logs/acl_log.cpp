@@ -4,6 +4,7 @@
 #include "actors/networks/logs/packet_line.hpp"
 #include "actors/networks/rules/nft_text.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>
@@ -81,15 +82,12 @@ result<log_socket> open_log_socket() {
 
 /// Opens the log socket in a router's namespace, from a temporary thread.
 result<log_socket> open_log_socket_in(const std::string& router) {
-  result<log_socket> s = log_socket{};
-  std::thread([&] {
+  const auto open = [&]() -> result<log_socket> {
     const storage::descriptor there(::open(router.c_str(), O_RDONLY | O_CLOEXEC));
-    if (there.fd >= 0 && ::setns(there.fd, CLONE_NEWNET) == 0)
-      s = open_log_socket();
-    else
-      s = fail(errc::unavailable, std::strerror(errno));
-  }).join();
-  return s;
+    if (there.fd >= 0 && ::setns(there.fd, CLONE_NEWNET) == 0) return open_log_socket();
+    return fail(errc::unavailable, std::strerror(errno));
+  };
+  return storage::start_task("opening an ACL log", open).get();
 }
 
 std::string time_now() {
@@ -143,7 +141,7 @@ acl_log::~acl_log() { stop(); }
 
 void acl_log::stop() {
   if (stop_pipe_ >= 0) ::close(std::exchange(stop_pipe_, -1));
-  if (reader_.joinable()) reader_.join();
+  reader_ = {};
 }
 
 status acl_log::listen_in(const std::map<log_namespace, std::uint64_t>& places) {
@@ -170,16 +168,17 @@ status acl_log::listen_in(const std::map<log_namespace, std::uint64_t>& places) 
                 std::string("Failed to read the packets that ACLs log: ") + std::strerror(errno));
   sockets_ = std::move(wanted);
   stop_pipe_ = ends[1];
-  reader_ = std::thread([sockets = sockets_, data_dir = data_dir_, until = ends[0]] {
-    const storage::descriptor closed(until);
-    std::vector<pollfd> all{{until, POLLIN, 0}};
-    for (const auto& [place, s] : sockets) all.push_back({s->fd, POLLIN, 0});
-    while ((::poll(all.data(), all.size(), -1) >= 0 || errno == EINTR) && all[0].revents == 0) {
-      auto polled = all.begin();
-      for (const auto& [place, s] : sockets)
-        if ((++polled)->revents != 0) read_log_messages(data_dir, place.first.home, s->fd);
-    }
-  });
+  reader_ =
+      storage::start_task("ACL log", [sockets = sockets_, data_dir = data_dir_, until = ends[0]] {
+        const storage::descriptor closed(until);
+        std::vector<pollfd> all{{until, POLLIN, 0}};
+        for (const auto& [place, s] : sockets) all.push_back({s->fd, POLLIN, 0});
+        while ((::poll(all.data(), all.size(), -1) >= 0 || errno == EINTR) && all[0].revents == 0) {
+          auto polled = all.begin();
+          for (const auto& [place, s] : sockets)
+            if ((++polled)->revents != 0) read_log_messages(data_dir, place.first.home, s->fd);
+        }
+      });
   return done;
 }
 

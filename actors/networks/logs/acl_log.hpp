@@ -2,11 +2,11 @@
 #include "schemas/basic/result.hpp"
 #include "schemas/basic/strong.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <map>
 #include <memory>
 #include <string>
-#include <thread>
 
 namespace muster::networks {
 
@@ -38,7 +38,7 @@ private:
   std::map<std::pair<log_namespace, std::uint64_t>, std::shared_ptr<const storage::descriptor>>
       sockets_;
   int stop_pipe_ = -1;  ///< write end of a pipe; closing it stops the reader thread
-  std::thread reader_;
+  storage::task<> reader_;
 };
 
 }  // namespace muster::networks

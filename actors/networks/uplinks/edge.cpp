@@ -31,7 +31,7 @@ status delete_port(const host_net::netns& edge) {
 }
 
 storage::resource_lock lock_edges(const std::string& data_dir) {
-  return storage::resource_lock(data_dir + paths::uplink_edges);
+  return {storage::lock_kind::uplink_edges, data_dir, storage::program_lock_timeout};
 }
 
 }  // namespace muster::networks

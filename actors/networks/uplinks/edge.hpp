@@ -1,7 +1,7 @@
 #pragma once
 #include "actors/host/net/netns.hpp"
 #include "schemas/basic/strong.hpp"
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <map>
 

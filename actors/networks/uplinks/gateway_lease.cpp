@@ -130,7 +130,7 @@ void gateway_lease::release_others() {
 void gateway_lease::give_up(object_id uplink, const failure& why) {
   // The edge is removed together with the uplink's last overlay network, which is no fault.
   const auto alone = lock_edges(access_.data_dir);
-  if (edge_of(access_.data_dir, uplink).exists())
+  if (!alone || edge_of(access_.data_dir, uplink).exists())
     failures_[uplink] = {clock::now() + port_retry_delay,
                          "Failed to connect to the parent interface: " + why.detail};
 }

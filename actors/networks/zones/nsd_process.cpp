@@ -5,6 +5,7 @@
 #include "schemas/basic/units.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/container_files.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <csignal>
 #include <cstring>
@@ -13,7 +14,6 @@
 #include <sstream>
 #include <sys/stat.h>
 #include <sys/un.h>
-#include <thread>
 #include <unistd.h>
 
 namespace muster::networks {
@@ -43,7 +43,7 @@ std::optional<instances::process_mark> wait_for_nsd_pid(const std::string& pid_f
     const auto text = nsd_file_text(pid_file);
     if (const auto pid = units::number(text.substr(0, text.find('\n'))); pid && *pid > 1)
       return instances::mark_of(static_cast<pid_t>(*pid));
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    storage::pause(std::chrono::milliseconds(10), "the PID file of nsd");
   }
   return std::nullopt;
 }

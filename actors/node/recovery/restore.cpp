@@ -223,6 +223,7 @@ result<restore_preview> preview_restore(const std::string& scratch, const std::s
 status node::go_on_from(const std::string& backup_file, const std::string& member_name,
                         const std::vector<member_key>& overrides) {
   const auto one_at_a_time = lock_membership();
+  MUSTER_TRY(one_at_a_time);
   if (auto empty = check_empty(); !empty) return empty;
   if (auto good = check_reachable(); !good) return good;
   const auto from = storage::backup_file::open(backup_file);

@@ -84,7 +84,7 @@ int node::knock(const link::peer& at) {
 
 void node::reset() {
   const auto one_at_a_time = lock_membership();
-  if (stopping_) return;
+  if (!one_at_a_time || stopping_) return;  // after a timeout, the membership actor tries again
   fault_point("reset.before_stop");
   if (const auto running = instances::running_in(with_.data_dir); !running.empty()) {
     with_.log("containers are still running on this server: " + instances::names_of(running));

@@ -5,11 +5,11 @@
 #include "schemas/basic/fault_point.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/folder_use.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/sizes/counted_folder.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <cerrno>
 #include <cstdio>
@@ -144,7 +144,8 @@ status settle(const std::string& data_dir, const std::string& name, const std::s
 }  // namespace
 
 status settle_server_folders(const state_view& s, member_id self, const std::string& data_dir) {
-  const storage::resource_lock one_at_a_time("locations of images and backups", patience);
+  const storage::resource_lock one_at_a_time(storage::lock_kind::server_directories, data_dir,
+                                             patience);
   if (!one_at_a_time) return fail(errc::busy, "images and backups are being moved; try again");
   status all = ok();
   for (const auto* name : {"backups", "images"}) {

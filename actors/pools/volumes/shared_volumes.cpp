@@ -38,8 +38,6 @@ std::vector<std::string> entries_in(const std::string& directory) {
   return all;
 }
 
-std::string move_resource(const volume& v) { return "move of shared volume " + v.uuid; }
-
 failure being_moved(const volume& v) {
   return fail(errc::busy, "Storage volume \"" + v.name + "\" is being moved: try again");
 }
@@ -68,7 +66,8 @@ status attach_shared(const state_view& s, const std::string& data_dir, const vol
   if (!with_snapshots) all.resize(1);
   for (const auto& [path, claim] : all) {
     if (storage::is_disk_attached(path, claim)) continue;
-    if (!storage::resource_lock(move_resource(v), std::chrono::milliseconds(100)))
+    if (!storage::resource_lock(storage::lock_kind::volume_move, v.uuid,
+                                std::chrono::milliseconds(100)))
       return being_moved(v);
     // Unprivileged containers pass through this directory, whatever the umask is.
     if (const auto above = std::filesystem::path(path).parent_path();
@@ -95,7 +94,7 @@ status attach_new(const state_view& s, const places& all) {
 
 result<storage::resource_lock> detach_shared(const state_view& s, const std::string& data_dir,
                                              const volume& v) {
-  storage::resource_lock moving(move_resource(v), std::chrono::seconds(1));
+  storage::resource_lock moving(storage::lock_kind::volume_move, v.uuid, std::chrono::seconds(1));
   if (!moving) return being_moved(v);
   for (const auto& [path, claim] : claims_of(s, data_dir, v)) {
     if (auto detached = storage::detach_disk(path); !detached) return detached.error();

@@ -1,8 +1,8 @@
 #pragma once
 #include "actors/pools/volumes/volume_files.hpp"
 #include "schemas/state_view.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/driver_volumes/shared_disks.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 /// Attaches and detaches the custom volumes of shared pools. All functions block.
 namespace muster::volumes {

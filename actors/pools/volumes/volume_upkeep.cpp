@@ -4,12 +4,12 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/driver_volumes/volumes.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/schedule.hpp"
 #include "storage/instances/snapshot_names.hpp"
 #include "storage/sizes/counted_folder.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <array>
 #include <chrono>
@@ -78,7 +78,7 @@ result<volume_lock> take_at_rest(const state_now& now, const state::runs_now& ru
 
 result<storage::resource_lock> take_turn(object_id of) {
   constexpr auto wait_max = std::chrono::seconds(10);
-  storage::resource_lock turn("volume " + std::to_string(of.value), wait_max);
+  storage::resource_lock turn(storage::lock_kind::limits, std::to_string(of.value), wait_max);
   if (!turn)
     return fail(
         errc::busy,

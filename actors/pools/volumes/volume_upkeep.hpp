@@ -1,8 +1,8 @@
 #pragma once
 #include "actors/pools/volumes/volume_files.hpp"
 #include "actors/state/volumes.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/owners/settled_clock.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <functional>
 #include <memory>

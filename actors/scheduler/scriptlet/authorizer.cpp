@@ -1,13 +1,13 @@
 #include "actors/scheduler/scriptlet/authorizer.hpp"
 
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 namespace muster::scriptlet {
 
 result<std::vector<std::string>> authorizer::run(const std::string& source,
                                                  const std::string& query, const logger& log) {
   constexpr std::chrono::seconds timeout{10};
-  const storage::resource_lock turn("authorizer", timeout);
+  const storage::resource_lock turn(storage::lock_kind::authorization_scriptlet, {}, timeout);
   if (!turn) return fail(errc::busy, "the scriptlet is busy with other requests");
   if (auto started = helper_.is_there() ? ok() : helper_.start(); !started) return started.error();
   const auto deadline = clock::now() + timeout;
@@ -25,7 +25,9 @@ result<std::vector<std::string>> authorizer::run(const std::string& source,
 }
 
 void authorizer::stop() {
-  if (const storage::resource_lock turn("authorizer", std::chrono::seconds(0)); turn) helper_.end();
+  if (const auto turn =
+          storage::resource_lock::if_free(storage::lock_kind::authorization_scriptlet, {}))
+    helper_.end();
 }
 
 }  // namespace muster::scriptlet

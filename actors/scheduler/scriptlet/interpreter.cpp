@@ -19,9 +19,9 @@ failure strange() { return fail(errc::corrupt, "the scriptlet helper sent an une
 }  // namespace
 
 result<storage::resource_lock> interpreter::take_turn(clock::time_point deadline) {
-  storage::resource_lock turn(
-      "interpreter " + std::to_string(reinterpret_cast<std::uintptr_t>(this)),
-      std::min(deadline, clock::now() + turn_time_max));
+  storage::resource_lock turn(storage::lock_kind::placement_scriptlet,
+                              std::to_string(reinterpret_cast<std::uintptr_t>(this)),
+                              std::min(deadline, clock::now() + turn_time_max));
   if (!turn)
     return fail(errc::busy, "the scriptlet is busy with other placements; nothing was done");
   deadline_ = deadline;

@@ -1,6 +1,6 @@
 #pragma once
 #include "actors/host/scriptlet/helper.hpp"
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <functional>
 

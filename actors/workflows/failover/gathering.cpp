@@ -16,7 +16,7 @@
 #include "schemas/intent.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 namespace muster::failover {
 
@@ -32,7 +32,9 @@ constexpr auto answer_timeout = std::chrono::seconds(2);
 bool has_local_kvm() {
   static clock::time_point valid_until;
   static bool has_kvm = false;
-  const storage::resource_lock one_at_a_time("probe of KVM");
+  const storage::resource_lock one_at_a_time(storage::lock_kind::kvm_probe, {},
+                                             storage::program_lock_timeout);
+  if (!one_at_a_time) return false;
   if (clock::now() < valid_until) return has_kvm;
   has_kvm = instances::vms::check_qemu() && instances::vms::check_kvm();
   valid_until = clock::now() + std::chrono::minutes(1);

@@ -8,7 +8,6 @@
 #include "schemas/witnesses.hpp"
 
 #include <algorithm>
-#include <future>
 
 namespace muster::workflows {
 
@@ -69,12 +68,13 @@ void await_copies(const context& ctx, const std::string& fingerprint,
   };
   string_map last;
   for (;;) {
-    ctx.change_signal().wait_until(clock::now() + copy_poll_interval, [&] {
-      const auto now = count_copies(ctx, fingerprint);
+    auto now = count_copies(ctx, fingerprint);
+    const auto has_all = [&] {
+      now = count_copies(ctx, fingerprint);
       return now.present >= now.wanted;
-    });
-    const auto now = count_copies(ctx, fingerprint);
-    if (now.present >= now.wanted) return show({});
+    };
+    if (ctx.wait_until(clock::now() + copy_poll_interval, "the copies of the image", has_all))
+      return show({});
     string_map shown{{"copies", std::to_string(now.present) + " of " + std::to_string(now.wanted)}};
     note("", now.present);
     const auto incoming = all_transfer_progress(ctx, *ctx.server().local_view());

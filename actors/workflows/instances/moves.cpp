@@ -32,9 +32,9 @@
 #include "schemas/shared_pools.hpp"
 #include "schemas/witnesses.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <set>
-#include <thread>
 #include <unistd.h>
 
 namespace muster::workflows {
@@ -264,10 +264,13 @@ void await_volume_release(const context& ctx, const instance& moved) {
   }
   const auto is_own = [&](const volumes::moved& one) { return uuids.contains(one.uuid); };
   const auto deadline = std::chrono::steady_clock::now() + 3s;
-  while (!uuids.empty() &&
-         std::ranges::any_of(volumes::moved_away(ctx.server().data_dir()), is_own) &&
-         std::chrono::steady_clock::now() < deadline)
-    std::this_thread::sleep_for(10ms);
+  const auto are_released = [&] {
+    return uuids.empty() ||
+           std::ranges::none_of(volumes::moved_away(ctx.server().data_dir()), is_own);
+  };
+  ignore_error(storage::wait_until(deadline, "the release of the moved volumes",
+                                   storage::every(10ms), are_released),
+               "the periodic maintenance releases them");
 }
 
 /// Removes the local files of an instance that has moved. If the removal fails, a later

@@ -20,6 +20,7 @@ status hand_over_shared(const context& ctx, const caller& by, const instance& i,
       if (const auto unused = lock_for_replacement(ctx, v.row); !unused) return unused.error();
       auto detached = volumes::detach_shared(*s, ctx.server().data_dir(), v.row);
       if (!detached) return detached.error();
+      detached->hand_over();
       held->push_back(*std::move(detached));
     }
     if (auto detached = instances::detach_shared_disks(*s, ctx.server().data_dir(), i); !detached)

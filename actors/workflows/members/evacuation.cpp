@@ -112,10 +112,11 @@ void evacuate_at_shutdown(const context& ctx, const caller& by) {
     return;
   if (const auto begun = evacuate(ctx, by, *me, ""); !begun)
     return ctx.log("warning", "Failed to evacuate before the shutdown: " + begun.error().detail);
-  const auto ended = ctx.change_signal().wait_until(by.deadline_for(std::chrono::minutes(5)), [&] {
-    const auto now = own_record();
-    return !now || now->state != member_state::evacuating;
-  });
+  const auto ended =
+      ctx.wait_until(by.deadline_for(std::chrono::minutes(5)), "the evacuation", [&] {
+        const auto now = own_record();
+        return !now || now->state != member_state::evacuating;
+      });
   if (!ended)
     ctx.log(
         "warning",

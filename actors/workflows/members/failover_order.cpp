@@ -4,6 +4,7 @@
 #include "actors/instances/priorities.hpp"
 #include "actors/rpc/parallel.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <deque>
 
@@ -34,13 +35,15 @@ void wait_for_starts(const workflows::context& ctx, const priority_group& group,
   using namespace std::chrono_literals;
   std::vector<const running_task*> pending;
   for (const auto& one : group) pending.push_back(&one);
-  for (auto progress_at = workflows::clock::now();
-       !pending.empty() && workflows::clock::now() < std::min(deadline, progress_at + 5s);) {
-    std::this_thread::sleep_for(20ms);
+  const auto has_progress = [&] {
     const auto s = ctx.server().local_view();
-    if (std::erase_if(pending, [&](const auto* one) { return !is_start_pending(*s, *one); }) != 0)
-      progress_at = workflows::clock::now();
-  }
+    return std::erase_if(pending, [&](const auto* one) { return !is_start_pending(*s, *one); }) !=
+           0;
+  };
+  while (!pending.empty() && workflows::clock::now() < deadline)
+    if (!ctx.wait_until(std::min(deadline, workflows::clock::now() + 5s),
+                        "the starts of instances with a higher priority", has_progress))
+      return;
 }
 
 }  // namespace
@@ -54,13 +57,14 @@ void run_in_priority_order(const workflows::context& ctx, const state_view& s,
   }
   const auto run_group = [](priority_group& group) {
     constexpr std::size_t tasks_at_once = 16;
-    rpc::run_in_parallel(group.size(), tasks_at_once, [&] {
+    rpc::run_in_parallel("failover of instances", group.size(), tasks_at_once, [&] {
       return [&](std::size_t n) { group[n].has_failed = !group[n].task.hand_over(); };
     });
   };
-  std::vector<std::future<void>> running;
+  std::vector<storage::task<>> running;
   for (auto& [priority, group] : groups) {
-    running.push_back(std::async(std::launch::async, run_group, std::ref(group)));
+    running.push_back(storage::start_task("failover of a priority group",
+                                          [&, &group = group] { run_group(group); }));
     if (running.size() < groups.size()) wait_for_starts(ctx, group, deadline);
   }
   for (auto& one : running) one.get();

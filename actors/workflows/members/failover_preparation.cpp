@@ -33,7 +33,7 @@ status prepare_failover(const workflows::context& ctx, member_id silent,
   auto by = workflows::internal_caller("healing");
   by.until = workflows::clock::now() + std::chrono::seconds(20);  // the targets go on after that
   std::vector<status> results(judged->size(), ok());
-  rpc::run_in_parallel(results.size(), calls_at_once, [&] {
+  rpc::run_in_parallel("preparing a failover", results.size(), calls_at_once, [&] {
     return [&](std::size_t n) { results[n] = prepare_target(ctx, by, *s, (*judged)[n]); };
   });
   const auto failed = std::ranges::find_if(results, [](const status& one) { return !one; });

@@ -249,18 +249,25 @@ void prepare_healing(const context& ctx, const member& silent) {
                       (done ? "prepared" : "not fully prepared: " + done.error().detail));
 }
 
-void return_instances_to_lost_member(const context& ctx) {
+std::vector<member> returned_lost_members(const context& ctx) {
   const auto s = ctx.server().local_view();
-  if (s->only<cluster>().value_or(cluster{}).level >= levels::sixth) return;
+  if (s->only<cluster>().value_or(cluster{}).level >= levels::sixth) return {};
   const auto online = ctx.online();
-  for (const auto& m : s->all<member>())
-    if (is_lost(m) && online.contains(m.id()) && is_healable(*s, m))
-      if (const auto done =
-              ctx.submit(internal_caller("healing"),
-                         turn_member{m.id(), member_state::evacuated, state_before_loss(m)});
-          !done)
-        ctx.log("warning", "Failed to return cluster member " + m.name +
-                               " to service: " + done.error().detail);
+  auto all = s->all<member>();
+  std::erase_if(all, [&](const member& m) {
+    return !is_lost(m) || !online.contains(m.id()) || !is_healable(*s, m);
+  });
+  return all;
+}
+
+void return_instances_to_lost_member(const context& ctx) {
+  for (const auto& m : returned_lost_members(ctx))
+    if (const auto done =
+            ctx.submit(internal_caller("healing"),
+                       turn_member{m.id(), member_state::evacuated, state_before_loss(m)});
+        !done)
+      ctx.log("warning",
+              "Failed to return cluster member " + m.name + " to service: " + done.error().detail);
 }
 
 result<node::operation> heal_at_request(const context& ctx, const caller& by, const member& lost) {

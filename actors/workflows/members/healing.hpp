@@ -34,5 +34,7 @@ result<node::operation> promote_at_request(const context& ctx, const caller& by,
 /// failed over yet. Acts only while some members run an older release, because a member that runs a
 /// newer release does this by itself.
 void return_instances_to_lost_member(const context& ctx);
+/// Returns the members that `return_instances_to_lost_member` would act on. Does not block.
+std::vector<member> returned_lost_members(const context& ctx);
 
 }  // namespace muster::workflows

@@ -6,6 +6,7 @@
 #include "actors/workflows/members/healing.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/intent.hpp"
+#include "storage/threads/tasks.hpp"
 
 namespace muster::workflows {
 
@@ -31,11 +32,10 @@ public:
   std::uint64_t last_heard_ms(const context& ctx, member_id id) {
     constexpr auto ask_interval = std::chrono::seconds(3);
     auto& one = reports_[id];
-    if (one.answer.valid() && one.answer.wait_for(milliseconds(0)) == std::future_status::ready)
-      one.last_ms = one.answer.get();
+    if (one.answer.valid() && one.answer.has_ended()) one.last_ms = one.answer.get();
     if (one.last_ms != 0 || one.answer.valid() || clock::now() < one.not_before) return one.last_ms;
     one.not_before = clock::now() + ask_interval;
-    one.answer = std::async(std::launch::async, [&ctx, id]() -> std::uint64_t {
+    one.answer = storage::start_task("query about a silent member", [&ctx, id]() -> std::uint64_t {
       const auto silent_ms = failover::reported_silent_ms(ctx, id);
       const auto now_ms = to_ms(clock::now());
       return silent_ms == 0 ? 0 : now_ms - std::min(now_ms - 1, silent_ms);
@@ -47,7 +47,7 @@ private:
   struct report {
     std::uint64_t last_ms = 0;
     clock::time_point not_before;
-    std::future<std::uint64_t> answer;
+    storage::task<std::uint64_t> answer;
   };
   std::map<member_id, report> reports_;
 };
@@ -90,16 +90,19 @@ healer_settings make_healer_settings(const context& ctx, raft::stop_member stop)
   with.listen = [&ctx, others = std::make_shared<silence_reports>()] {
     return measure_silence(ctx, *others);
   };
-  with.is_healable = [&ctx, row](member_id id) {
+  const auto returning = std::make_shared<storage::task<>>();
+  const auto is_returning = [returning] { return returning->valid() && !returning->has_ended(); };
+  with.is_healable = [&ctx, row, is_returning](member_id id) {
     const auto m = row(id);
-    return m && is_healable(*ctx.server().local_view(), *m);
+    return m && !is_returning() && is_healable(*ctx.server().local_view(), *m);
   };
-  with.prepare = [&ctx, row, running = std::make_shared<std::map<member_id, std::future<void>>>()](
+  with.prepare = [&ctx, row, running = std::make_shared<std::map<member_id, storage::task<>>>()](
                      member_id id) {
     auto& last = (*running)[id];
-    if (last.valid() && last.wait_for(milliseconds(0)) != std::future_status::ready) return;
+    if (last.valid() && !last.has_ended()) return;
     if (const auto m = row(id))
-      last = std::async(std::launch::async, [&ctx, m] { prepare_healing(ctx, *m); });
+      last = storage::start_task("preparing the failover of " + m->name,
+                                 [&ctx, m] { prepare_healing(ctx, *m); });
   };
   with.heal = [&ctx, row](member_id id, const std::function<void(status)>& then) {
     const auto running = ctx.server().now();
@@ -113,7 +116,11 @@ healer_settings make_healer_settings(const context& ctx, raft::stop_member stop)
         },
         then);
   };
-  with.return_instances = [&ctx] { return_instances_to_lost_member(ctx); };
+  with.return_instances = [&ctx, returning, is_returning] {
+    if (!is_returning() && !returned_lost_members(ctx).empty())
+      *returning = storage::start_task("return of a lost member",
+                                       [&ctx] { return_instances_to_lost_member(ctx); });
+  };
   with.stop = std::move(stop);
   return with;
 }

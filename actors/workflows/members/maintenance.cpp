@@ -6,8 +6,7 @@
 #include "schemas/intent.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
-
-#include <thread>
+#include "storage/threads/waits.hpp"
 
 namespace muster::workflows {
 
@@ -15,7 +14,7 @@ namespace {
 
 void run_group_in_parallel(const std::vector<const instance*>& group, const instance_work& work) {
   constexpr std::size_t instances_at_once = 4;
-  rpc::run_in_parallel(group.size(), instances_at_once,
+  rpc::run_in_parallel("evacuation or restore", group.size(), instances_at_once,
                        [&] { return [&](std::size_t n) { work(*group[n]); }; });
 }
 
@@ -59,7 +58,7 @@ std::shared_ptr<void> begin_maintenance(const context& ctx, const member& me) {
 result<std::unique_ptr<state_view>> confirmed_view(const context& ctx,
                                                    const node::operations::handle& h) {
   const auto deadline = clock::now() + std::chrono::minutes(10);
-  for (;; std::this_thread::sleep_for(std::chrono::seconds(1))) {
+  for (;; storage::pause(std::chrono::seconds(1), "a quorum")) {
     const auto read = ctx.server().read(node::freshness::strict);
     if (read) return ctx.server().local_view();
     if (clock::now() > deadline || h.is_cancelled()) return read.error();
@@ -113,7 +112,8 @@ status in_start_order(const state_view& s, const std::vector<instance>& all,
     for (const auto& i : all)
       if (!waiting.contains(i.head.id) && begun.insert(i.head.id).second) group.push_back(&i);
     run_group_in_parallel(group, work);
-    if (group.empty()) std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    if (group.empty())
+      storage::pause(std::chrono::milliseconds(100), "the start delay of an instance");
   }
   return ok();
 }

@@ -7,11 +7,12 @@
 #include "actors/workflows/placement/placement.hpp"
 #include "actors/workflows/placement/vm_support.hpp"
 #include "schemas/basic/architectures.hpp"
+#include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 namespace muster::workflows {
 
@@ -144,13 +145,16 @@ std::string name_of_host(const balance_plan& p, member_id id) {
 }
 
 result<node::operation> rebalance(const context& ctx, const caller& by) {
-  return ctx.begin(
-      ctx.new_operation(rebalancing_description),
-      [&ctx, by](node::operations::handle& h) -> status {
-        const storage::resource_lock alone("rebalancing");  // two runs would plan the same move
-        auto read = ctx.server().read(node::freshness::strict);
-        return read ? run_balance_plan(ctx, by, *read->state, h) : status(read.error());
-      });
+  return ctx.begin(ctx.new_operation(rebalancing_description),
+                   [&ctx, by](node::operations::handle& h) -> status {
+                     // Two runs would plan the same move.
+                     const storage::resource_lock alone(storage::lock_kind::rebalancing, {},
+                                                        limits::order_time_max);
+                     MUSTER_TRY(alone);
+                     auto read = ctx.server().read(node::freshness::strict);
+                     return read ? run_balance_plan(ctx, by, *read->state, h)
+                                 : status(read.error());
+                   });
 }
 
 void rebalance_if_due(const context& ctx, std::uint64_t minute) {

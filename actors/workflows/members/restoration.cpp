@@ -8,8 +8,7 @@
 #include "actors/workflows/members/evacuation_run.hpp"
 #include "actors/workflows/members/maintenance.hpp"
 #include "schemas/basic/limits.hpp"
-
-#include <thread>
+#include "storage/threads/waits.hpp"
 
 namespace muster::workflows {
 
@@ -41,9 +40,9 @@ status move_instance_back(const context& ctx, const caller& by, const instance& 
   const auto is_shown_offline =
       s->row<member_standing>({}, from.head.id).value_or(member_standing{}).is_offline;
   const auto deadline = clock::now() + limits::dial_deadline;
-  while (!is_shown_offline && !ctx.online().contains(i.owner) && clock::now() < deadline)
-    std::this_thread::sleep_for(std::chrono::milliseconds(50));
-  if (!ctx.online().contains(i.owner))
+  const auto is_online = [&] { return ctx.online().contains(i.owner); };
+  if (!storage::wait_until(is_shown_offline ? clock::now() : deadline, "the member " + from.name,
+                           storage::every(std::chrono::milliseconds(50)), is_online))
     return fail(errc::unavailable, "it is on \"" + from.name + "\", which is offline");
   auto obstacle = failover::group_obstacle(*s, i, me);
   if (obstacle.empty() && intent_of(i) != power::stopped)

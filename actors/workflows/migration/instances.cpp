@@ -16,8 +16,7 @@
 #include "schemas/relations/identities.hpp"
 #include "storage/images/left_out.hpp"
 #include "storage/instances/vm_files.hpp"
-
-#include <future>
+#include "storage/threads/tasks.hpp"
 
 namespace muster::workflows {
 
@@ -190,8 +189,9 @@ status send_unless_instance_exits(const context& ctx, const caller& by, const in
                                   const instances::orders::back_up& order,
                                   const transfer_channel& way) {
   restart_watch watch(ctx, i);
-  auto sending = std::async(std::launch::async, [&] { return ctx.order(by, key_of(i), order); });
-  while (sending.wait_for(std::chrono::seconds(1)) != std::future_status::ready)
+  auto sending = storage::start_task("migration of " + i.name,
+                                     [&] { return ctx.order(by, key_of(i), order); });
+  while (!sending.wait_for(std::chrono::seconds(1)))
     if (auto may_wait = watch.check(); !may_wait) {
       way.abort();
       return sending.get() ? ok() : may_wait;

@@ -5,9 +5,9 @@
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <atomic>
-#include <thread>
 
 namespace muster::workflows {
 
@@ -200,8 +200,9 @@ result<node::operation> begin_sending(const context& ctx, node::operation o,
     if (rate != 0)
       by.count = [rate, count = by.count](std::size_t bytes) {
         constexpr std::uint64_t second_us = 1'000'000;
-        std::this_thread::sleep_for(
-            std::chrono::microseconds(std::min(bytes * second_us / rate, 60 * second_us)));
+        storage::pause(
+            std::chrono::microseconds(std::min(bytes * second_us / rate, 60 * second_us)),
+            "the bandwidth limit");
         count(bytes);
       };
     return send_over(by, what, give, roll_back);

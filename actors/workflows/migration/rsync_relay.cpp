@@ -3,10 +3,10 @@
 #include "actors/rpc/caller.hpp"
 #include "schemas/basic/limits.hpp"
 #include "storage/disk/write_all.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <cerrno>
 #include <cstring>
-#include <future>
 #include <unistd.h>
 
 namespace muster::workflows {
@@ -35,7 +35,8 @@ status relay_rsync(blocking_websocket& line, int to, int from,
                    const std::function<void(std::size_t)>& count) {
   constexpr std::size_t part_bytes = 32u << 10;
   const auto deadline = clock::now() + limits::order_time_max;
-  auto taken = std::async(std::launch::async, relay_to_rsync, std::ref(line), to, deadline, count);
+  auto taken = storage::start_task("relay to rsync",
+                                   [&] { return relay_to_rsync(line, to, deadline, count); });
   std::string part(part_bytes, '\0');
   auto given = ok();
   for (ssize_t n = 1; n != 0;) {

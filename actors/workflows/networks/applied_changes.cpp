@@ -9,9 +9,9 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <algorithm>
-#include <future>
 
 namespace muster::workflows {
 
@@ -54,7 +54,8 @@ bool is_about(const state_view& s, const warning& w, const row_key& changed) {
 
 std::vector<std::string> wait_for_networks(const context& ctx,
                                            const networks::reconcile_scope& scope) {
-  auto here = std::async(std::launch::async, [&] { return ctx.reconcile_local_networks(scope); });
+  auto here = storage::start_task("change of local networks",
+                                  [&] { return ctx.reconcile_local_networks(scope); });
   calls::reconcile_networks request;
   if (!scope.is_everything && scope.ids.size() == 1)
     request = {{*scope.ids.begin()}, scope.has_zones};

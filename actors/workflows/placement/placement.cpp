@@ -20,8 +20,7 @@
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/witnesses.hpp"
-
-#include <thread>
+#include "storage/threads/waits.hpp"
 
 namespace muster::workflows {
 
@@ -84,7 +83,7 @@ result<scheduler::placement> choose(const context& ctx, const scheduler::placeme
         placed = choose_on_leader(ctx, *leader, what);
     }
     if (placed || clock::now() > until) return placed;
-    std::this_thread::sleep_for(leader_poll_interval);
+    storage::pause(leader_poll_interval, "a leader to place the instance");
   }
 }
 

@@ -146,13 +146,15 @@ status empty_networks(const context& ctx, const caller& by, const state_view& s,
     erase_all(kind);
   for (auto& step : steps)
     if (auto done = ok_if_deleted(ctx.submit(by, std::move(step))); !done) return done;
-  ctx.change_signal().wait_until(clock::now() + limits::parts_deadline, [&] {
-    // A timeout is no error: slow members catch up by themselves.
+  const auto are_removed = [&] {
     const auto left = ctx.server().local_view()->all<leftover>();
     return std::none_of(left.begin(), left.end(), [&](const leftover& l) {
       return l.of.project == within && l.reason.empty() && ctx.online().contains(l.on);
     });
-  });
+  };
+  ignore_error(ctx.wait_until(clock::now() + limits::parts_deadline,
+                              "the removal of the project's networks", are_removed),
+               "slow members catch up by themselves");
   return ok();
 }
 

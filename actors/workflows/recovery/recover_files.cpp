@@ -14,8 +14,8 @@
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 #include "storage/data_layout.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/instances/trash.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -211,7 +211,7 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
 
 result<storage::resource_lock> begin_recovery() {
   constexpr std::chrono::seconds timeout{30};
-  storage::resource_lock alone("recovery of files", timeout);
+  storage::resource_lock alone(storage::lock_kind::file_recovery, {}, timeout);
   if (!alone)
     return fail(errc::busy,
                 "other instances or volumes are being recovered on this member: try again later");

@@ -1,7 +1,7 @@
 #pragma once
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/workflows/context.hpp"
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 /// Recovers this member's instances and volumes whose records are gone.
 namespace muster::workflows {

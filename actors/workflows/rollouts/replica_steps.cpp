@@ -14,8 +14,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/relations/mac_patterns.hpp"
-
-#include <thread>
+#include "storage/threads/waits.hpp"
 
 namespace muster::workflows {
 
@@ -79,7 +78,8 @@ status retire_replica(const context& ctx, const caller& by, const instance& repl
   if (auto noted = edit_config(ctx, by, key_of(replica), {{replica_leaves_key, "true"}}); !noted)
     return noted;
   (void)wait_for_networks(ctx, networks::reconcile_scope::of(replica.head.project, false));
-  if (replica.status == instance_status::running) std::this_thread::sleep_for(drain);
+  if (replica.status == instance_status::running)
+    storage::pause(drain, "the connections of a replica to drain");
   return request_replica_reconcile(ctx, by, replica);
 }
 
@@ -133,7 +133,7 @@ status await_replacement(const context& ctx, const instance& replica) {
   // situation before the evacuation.
   constexpr auto for_new_warning = 2s;
   const auto began = clock::now();
-  for (;; std::this_thread::sleep_for(100ms)) {
+  for (;; storage::pause(100ms, "the replacement of the replica " + replica.name)) {
     const auto s = ctx.server().local_view();
     const auto now = s->row<instance>(replica.head.project, replica.head.id);
     if (!now) return ok();

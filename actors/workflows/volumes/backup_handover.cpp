@@ -6,8 +6,8 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "storage/data_layout.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/instances/trash.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <filesystem>
 #include <fstream>
@@ -52,7 +52,9 @@ status send_backup_file(const context& ctx, const state_view& s, const volume& v
 }  // namespace
 
 status hand_over_volume_backups(const context& ctx) {
-  const storage::resource_lock one_at_a_time("handover of volume backups");
+  const storage::resource_lock one_at_a_time(storage::lock_kind::backup_handover, {},
+                                             limits::order_time_max);
+  MUSTER_TRY(one_at_a_time);
   const auto& data_dir = ctx.server().data_dir();
   const auto me = ctx.server().acting();
   if (!me || me->view->only<cluster>().value_or(cluster{}).level < levels::sixth) return ok();

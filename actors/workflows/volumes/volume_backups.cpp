@@ -7,11 +7,11 @@
 #include "storage/data_layout.hpp"
 #include "storage/disk/folder_use.hpp"
 #include "storage/disk/read_all.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/disk/steady_file.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/settled_clock.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <algorithm>
 #include <fcntl.h>
@@ -39,13 +39,14 @@ failure backup_creation_failure(const fs::path& path) {
 
 /// Takes the lock for naming backups, and for creating or removing the directory of unfinished
 /// backups.
-storage::resource_lock lock_backup_names() {
-  return storage::resource_lock("names of volume backups");
+storage::resource_lock lock_backup_names(const std::string& directory) {
+  return {storage::lock_kind::volume_backup_names, directory, storage::brief_lock_timeout};
 }
 
 /// Reserves the backup's name by creating its unfinished file. Returns the file's descriptor.
 result<int> reserve_name(const std::string& directory, const std::string& name) {
-  const auto held = lock_backup_names();
+  const auto held = lock_backup_names(directory);
+  MUSTER_TRY(held);
   const auto path = directory + unfinished_name + "/" + name;
   std::error_code failed;
   if (inspect_backup(directory, name) || fs::exists(path, failed)) return name_taken(name);
@@ -92,13 +93,14 @@ status store_backup(const context& ctx, const std::string& directory, const volu
   if (!fd) return fd.error();
   auto done = write(unfinished, *fd);
   {
-    const auto held = lock_backup_names();
+    const auto held = lock_backup_names(directory);
+    if (done && !held) done = held.error();
     std::error_code failed;
     fs::create_directories(directory, failed);
     if (done && ::rename(unfinished.c_str(), (directory + "/" + as.name).c_str()) != 0)
       done = backup_creation_failure(as.name);
     ::unlink(unfinished.c_str());
-    ::rmdir((directory + unfinished_name).c_str());
+    if (held) ::rmdir((directory + unfinished_name).c_str());
   }
   if (done) done = sync_names(ctx.server().data_dir(), directory);
   update_backup_links(ctx);
@@ -203,7 +205,8 @@ status receive_volume_backup(const context& ctx, const std::string& directory,
 status rename_volume_backup(const std::string& directory, const std::string& name,
                             const std::string& next) {
   {
-    const auto held = lock_backup_names();
+    const auto held = lock_backup_names(directory);
+    MUSTER_TRY(held);
     const auto all = backups_in(directory);
     const auto path = directory + "/" + next;
     if (std::any_of(all.begin(), all.end(), [&](const volume_backup& f) { return f.name == next; }))
@@ -238,7 +241,9 @@ void drop_expired_backups(const context& ctx) {
 /// Updates the symbolic links POOL/PROJECT_VOLUME to the backup directories. The links are created
 /// in backups/custom, beside the directories that are named after cluster uuids.
 void update_backup_links(const context& ctx) {
-  const storage::resource_lock one_at_a_time("links to volume backups");
+  const storage::resource_lock one_at_a_time(storage::lock_kind::volume_backup_links, {},
+                                             storage::brief_lock_timeout);
+  if (!one_at_a_time) return;  // the next call corrects the links
   const auto s = ctx.server().local_view();
   const fs::path above = ctx.server().data_dir() + paths::volume_backups;
   std::map<fs::path, fs::path> wanted;

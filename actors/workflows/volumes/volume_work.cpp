@@ -20,6 +20,7 @@
 #include "storage/images/left_out.hpp"
 #include "storage/instances/file_server_locks.hpp"
 #include "storage/instances/trash.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <charconv>
 
@@ -101,7 +102,7 @@ result<int> begin_file_session(const context& ctx, const volume& v) {
   if (auto stored = check_has_files(ctx, v); !stored) return stored.error();
   const auto place = place_of(ctx, *ctx.server().local_view(), v);
   for (const auto end = clock::now() + std::chrono::seconds(10); clock::now() < end;
-       std::this_thread::sleep_for(std::chrono::milliseconds(10))) {
+       storage::pause(std::chrono::milliseconds(10), "the lock of the volume " + v.name)) {
     const auto alone = volume_lock::take(place.directory(), volume_lock::when_held::refuse);
     if (!alone && alone.error().code == errc::busy) continue;
     if (!alone) return alone.error();

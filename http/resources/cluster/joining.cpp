@@ -106,10 +106,13 @@ result<join_report> join_cluster(api& a, const node::join_intent& intent) {
   if (auto joined = server.join(intent); !joined) return joined.error();
   // Scripts create instances as soon as the join has ended.
   const auto self = server.self();
-  a.rows().wait_until(clock::now() + limits::parts_deadline, [&] {
+  const auto is_set_up = [&] {
     const auto now = server.local_view();
     return !owes(*now, self) && !awaits_network_retry(*now, self);
-  });
+  };
+  ignore_error(a.work().wait_until(clock::now() + limits::parts_deadline,
+                                   "the pools and networks of this member", is_set_up),
+               "the status of each pool and network shows what is missing");
   a.work().wait_for_stable_roles();
   if (const auto unused = sort_join_values(*server.local_view(), intent.config).unused;
       !unused.empty()) {

@@ -7,8 +7,7 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/intent.hpp"
-
-#include <thread>
+#include "storage/threads/waits.hpp"
 
 namespace muster::http {
 
@@ -30,8 +29,10 @@ void fetch_what_is_only_there(api& a, const state_view& s, member_id who) {
 void see_out(api& a, const member& gone) {
   if (gone.id() == a.server().self()) return;
   const auto deadline = clock::now() + limits::removal_seen_out_time;
-  while (!a.server().is_out(gone.id()) && clock::now() < deadline)
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  ignore_error(storage::wait_until(deadline, "the member to leave the Raft configuration",
+                                   storage::every(std::chrono::milliseconds(10)),
+                                   [&] { return a.server().is_out(gone.id()); }),
+               "the server learns of its removal by itself");
   fault_point("removal.before_tell");
   if (a.server().is_out(gone.id())) membership::notify_removed(a.server(), a.work().peers(), gone);
 }

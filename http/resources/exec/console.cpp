@@ -9,10 +9,10 @@
 #include "schemas/projects.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/output_log.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <chrono>
 #include <future>
-#include <thread>
 
 /// The routes for instance consoles: the interactive terminal and the console log.
 namespace muster::http {
@@ -45,7 +45,7 @@ void wait_until_console_attached(api& a, const std::string& instance) {
     while (is_open_console(o, instance) && clock::now() < deadline) {
       const auto session = a.execs().get(o.uuid);
       if (!session || !session->is_attaching()) break;
-      std::this_thread::sleep_for(std::chrono::milliseconds(5));
+      storage::pause(std::chrono::milliseconds(5), "a client to attach to the console");
     }
 }
 

@@ -8,9 +8,9 @@
 #include "http/resources/volumes/volume_json.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/projects.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <charconv>
-#include <thread>
 
 /// Upgraded connections to an instance or a volume on any member: SFTP, NBD and forwarded ports.
 namespace muster::http {
@@ -169,7 +169,7 @@ upgrade_answer api::open_files(const request& r) {
   answer.take_stream = [this, delay, to = *there, is_strict = is_strict && is_of_member(r),
                         of = session_of(r)](std::shared_ptr<tls::stream> here) {
     if (is_strict) here->require_close_notify();
-    std::this_thread::sleep_for(delay);
+    storage::pause(delay, "the client to read the response");
     splices_.join(std::move(here), to, of);
   };
   return answer;

@@ -227,7 +227,7 @@ std::map<object_id, std::string> states(api& a, const std::vector<instance>& row
   std::vector<std::string> found(rows.size());
   // Each thread ends in the network of a container.
   const auto threads = std::min<std::size_t>(rpc::cpus(), rows.size() / worth_a_thread + 1);
-  rpc::run_in_parallel(rows.size(), threads, [&] {
+  rpc::run_in_parallel("states of instances", rows.size(), threads, [&] {
     return [&, s = std::shared_ptr(a.server().local_view())](std::size_t i) {
       const bool is_stopped = rows[i].status == instance_status::stopped;
       found[i] = state(*s, rows[i],

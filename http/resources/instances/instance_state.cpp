@@ -6,8 +6,7 @@
 #include "http/resources/resources.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/projects.hpp"
-
-#include <future>
+#include "storage/threads/tasks.hpp"
 
 namespace muster::http {
 
@@ -96,7 +95,7 @@ status change_own_states(api& a, const request& r, const orders::any& what) {
   if (me && !allows_starts(*me) && !rows.empty() && !std::holds_alternative<orders::stop>(what))
     return fail(errc::forbidden, "Cluster member \"" + me->name + "\" is evacuated");
   std::vector<status> ends(rows.size(), ok());
-  rpc::run_in_parallel(rows.size(), threads_max, [&] {
+  rpc::run_in_parallel("state change of instances", rows.size(), threads_max, [&] {
     return [&](std::size_t n) { ends[n] = a.order(r, key_of(rows[n]), what); };
   });
   std::string failed;
@@ -136,8 +135,8 @@ response change_all_states(api& a, const request& r) {
       std::move(o), [&a, r = r.keep(), what = act->what](node::operations::handle&) -> status {
         const auto others = a.work().others_online(*a.server().local_view());
         std::vector<response> said(others.size());
-        auto there = std::async(std::launch::async, [&] {
-          rpc::run_in_parallel(others.size(), others.size(), [&] {
+        auto there = storage::start_task("state change on other members", [&] {
+          rpc::run_in_parallel("state change on a member", others.size(), others.size(), [&] {
             return
                 [&](std::size_t n) { said[n] = a.forward(*r, others[n], limits::order_time_max); };
           });

@@ -32,8 +32,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/shared_pools.hpp"
-
-#include <future>
+#include "storage/threads/tasks.hpp"
 
 namespace muster::http {
 
@@ -48,9 +47,9 @@ std::map<object_id, std::string> states_of(api& a, const state_view& s,
                                            const std::vector<instance>& rows) {
   std::map<member_id, std::vector<instance>> owned;
   for (const auto& i : rows) owned[i.owner].push_back(i);
-  auto own = std::async(std::launch::async, [&, its = std::move(owned[a.server().self()])] {
-    return instance_json::states(a, its);
-  });
+  auto own = storage::start_task(
+      "states of local instances",
+      [&, its = std::move(owned[a.server().self()])] { return instance_json::states(a, its); });
   auto others = a.work().others_online(s);
   std::erase_if(others, [&](const member& m) { return !owned.contains(m.id()); });
   const auto request_for = [&](const member& m) {
@@ -142,7 +141,7 @@ response list_instances(api& a, const request& r, const state_view& s) {
   };
   constexpr std::size_t worth_threads = 500;
   if (rows.size() >= worth_threads)
-    rpc::run_in_parallel(rows.size(), rpc::cpus(), [&] { return show; });
+    rpc::run_in_parallel("list of instances", rows.size(), rpc::cpus(), [&] { return show; });
   else
     for (std::size_t n = 0; n < rows.size(); ++n) show(n);
   return list_answer(r, recursion_of(r) == 0 ? urls_of(r, s, rows) : std::vector<std::string>{},

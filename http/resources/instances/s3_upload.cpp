@@ -4,10 +4,10 @@
 #include "http/routing/streamed_response.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "storage/disk/sha256.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <algorithm>
 #include <sstream>
-#include <thread>
 
 namespace muster::http {
 
@@ -84,7 +84,7 @@ private:
     };
     auto reply = attempt();
     for (int retry = 1; !reply && retry <= 2; ++retry) {
-      std::this_thread::sleep_for(std::chrono::seconds(retry));
+      storage::pause(std::chrono::seconds(retry), "the next attempt of an S3 upload");
       reply = attempt();
     }
     if (!reply) return reply.error();

@@ -4,14 +4,15 @@
 #include "actors/node/node.hpp"
 #include "actors/workflows/members/evacuation.hpp"
 #include "http/resources/cluster/join_admission.hpp"
+#include "http/resources/internal/tasks.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/texts/version.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <charconv>
-#include <thread>
 
 /// What members, and the muster command on the unix socket, ask of each other.
 namespace muster::http {
@@ -188,8 +189,11 @@ void wait_for_operations(api& a) {
     return one.kind == node::op_class::task && !one.has_ended() && !one.is_exec && !one.is_due &&
            !one.is_open;
   };
-  while (clock::now() < deadline && std::ranges::any_of(a.server().ops().list(), is_awaited))
-    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  ignore_error(
+      storage::wait_until(
+          deadline, "the running operations", storage::every(std::chrono::milliseconds(100)),
+          [&] { return std::ranges::none_of(a.server().ops().list(), is_awaited); }),
+      "the shutdown goes on after core.shutdown_timeout");
 }
 
 response answer_knock(api& a, const request& r) {
@@ -231,6 +235,8 @@ void add_internal_routes(router& routes, api& a) {
              [](const request&, const captures&) { return show_log_levels(); });
   routes.add("PUT", "/internal/log-levels",
              [](const request& r, const captures&) { return set_log_levels(r); });
+  routes.add("GET", "/internal/tasks",
+             [](const request&, const captures&) { return list_tasks(); });
   routes.add("GET", "/internal/status",
              [&a](const request&, const captures&) { return show_status(a); });
   routes.add("GET", "/internal/snapshot",

@@ -146,7 +146,7 @@ std::vector<sample> samples_of(api& a, const state_view& s, const caller& who) {
   const auto ask = [&](std::size_t at) {
     if (clock::now() < deadline) add_guest_numbers(*guests[at]);
   };
-  rpc::run_in_parallel(guests.size(), queries_at_once, [&] { return ask; });
+  rpc::run_in_parallel("metrics of VMs", guests.size(), queries_at_once, [&] { return ask; });
   return all;
 }
 

@@ -24,6 +24,7 @@
 #include "schemas/texts/version.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <algorithm>
 
@@ -75,8 +76,8 @@ public:
         board_(now_->board()) {
     found_.has_quorum = has_quorum;
     online_ = a.online();
-    auto judged = std::async(std::launch::async,
-                             [this] { judge_failover(); });  // both wait for silent members
+    auto judged = storage::start_task(
+        "failover verdicts", [this] { judge_failover(); });  // both wait for silent members
     for (const auto& part : a.work().query_others(*state_, reports::report_member{}))
       add_part(part.data);
     add_part(member_report(a));

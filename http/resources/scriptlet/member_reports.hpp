@@ -1,7 +1,7 @@
 #pragma once
 #include "http/reports/calls.hpp"
 #include "http/routing/api.hpp"
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 #include "storage/threads/shared_map.hpp"
 
 namespace muster::http {
@@ -19,9 +19,11 @@ public:
   template <class Make>
   by_member collect(const std::vector<member>& all, const Make& request_for,
                     rpc::clock::time_point deadline) {
-    // A run with a deadline does not queue behind the runs of launches.
+    // The lock only saves repeated queries, so a run goes on after a timeout. A run with a deadline
+    // does not queue behind the runs of launches.
     std::optional<storage::resource_lock> one_at_a_time;
-    if (deadline == rpc::clock::time_point::max()) one_at_a_time.emplace("reports for scriptlets");
+    if (deadline == rpc::clock::time_point::max())
+      one_at_a_time.emplace(storage::lock_kind::scriptlet_reports, "", storage::brief_lock_timeout);
     const auto key_for = [&](const member& m) {
       return std::pair(m.id(), rpc::encode_call(request_for(m)).name);
     };

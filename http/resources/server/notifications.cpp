@@ -26,7 +26,7 @@ response test_logging_targets(api& a, const request& r) {
                                       : "Logging target " + in_quotes(wanted) + " not found") +
                           ": see the server keys logging.NAME.target.*");
   std::vector<std::string> outcomes(names.size());
-  rpc::run_in_parallel(names.size(), notifications::targets_max, [&] {
+  rpc::run_in_parallel("test of logging targets", names.size(), notifications::targets_max, [&] {
     return [&](std::size_t i) {
       const auto target = notifications::parse_target(config, names[i]);
       const auto sent =

@@ -18,6 +18,7 @@
 #include "http/resources/scriptlet/placement_scripts.hpp"
 #include "http/routing/client_routing.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/projects.hpp"
 #include "schemas/shared_pools.hpp"
 
 #include <set>

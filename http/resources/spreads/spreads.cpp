@@ -96,13 +96,16 @@ void warn(api& a, const request& r, const row_key& about, const std::string& nam
 
 /// Waits until the leader has decided on a gateway, if the network is the first on its uplink.
 void wait_for_gateway(api& a, const row_key& overlay) {
-  a.rows().wait_until(clock::now() + limits::seen_deadline, [&] {
+  const auto is_decided = [&] {
     const auto s = a.server().local_view();
     const auto uplink = state::uplink_network_of(
         *s, s->row<network>(overlay.project, overlay.id).value_or(network{}));
     return !uplink || uplink->gateway ||
            state::is_raised(*s, state::uplink_without_gateway, {}, key_of(*uplink));
-  });
+  };
+  ignore_error(a.work().wait_until(clock::now() + limits::seen_deadline, "the choice of a gateway",
+                                   is_decided),
+               "the leader chooses the gateway later");
 }
 
 /// The answer once every live member has done its part, or has failed, or the time is over.
@@ -115,14 +118,19 @@ response after_members(api& a, const request& r, const spread_noun& n, const std
   progress last;
   // Ceph may have to create OSD pools and a file system first.
   const bool is_slow = row && r.method == "POST" && is_shared_driver(kind_of(*row));
-  a.rows().wait_until(clock::now() + (is_slow ? 9 : 1) * limits::parts_deadline, [&] {
+  const auto is_applied = [&] {
     last = progress_of(a, *a.server().local_view(), *of);
     return last.is_done;
-  });
+  };
+  const auto awaited = "the members to apply the change of " + name;
+  ignore_error(a.work().wait_until(clock::now() + (is_slow ? 9 : 1) * limits::parts_deadline,
+                                   awaited, is_applied),
+               "the response names the late members");
   if (!last.failed.empty() && undo) {  // the only member: nothing is left behind
     (void)a.submit(r, erase_object{*of, {}}).ok();
-    a.rows().wait_until(clock::now() + limits::parts_deadline,
-                        [&] { return progress_of(a, *a.server().local_view(), *of).is_done; });
+    const auto is_undone = [&] { return progress_of(a, *a.server().local_view(), *of).is_done; };
+    ignore_error(a.work().wait_until(clock::now() + limits::parts_deadline, awaited, is_undone),
+                 "the response reports the first error");
   }
   if (!last.failed.empty()) return error(500, last.failed);
   std::set<std::string> missing;

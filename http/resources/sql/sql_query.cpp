@@ -3,7 +3,7 @@
 #include "http/resources/sql/sql_tables.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/json/json_writer.hpp"
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <memory>
 #include <sqlite3.h>
@@ -116,12 +116,14 @@ std::string rows_as_statements(const std::string& table, const std::vector<std::
 }
 
 /// One query runs at a time, because SQLite's memory limit applies to the whole process.
-constexpr const char* sql_engine = "SQL engine";
+storage::resource_lock lock_sql_engine(clock::time_point deadline) {
+  return {storage::lock_kind::sql_engine, {}, deadline};
+}
 
 }  // namespace
 
 result<std::string> dump_sql(const sql_source& from, sql_database which) {
-  const storage::resource_lock turn(sql_engine, clock::now() + limits::sql_deadline);
+  const auto turn = lock_sql_engine(clock::now() + limits::sql_deadline);
   if (!turn) return fail(errc::busy, "another query is running; try again");
   const auto db = open_filled(from, which);
   if (!db) return db.error();
@@ -139,7 +141,7 @@ result<std::string> dump_sql(const sql_source& from, sql_database which) {
 
 result<std::string> run_sql(const sql_source& from, sql_database which, const std::string& query,
                             clock::time_point deadline) {
-  const storage::resource_lock turn(sql_engine, deadline);
+  const auto turn = lock_sql_engine(deadline);
   if (!turn) return fail(errc::busy, "another query is running; try again");
   const auto filled = open_filled(from, which);
   if (!filled) return filled.error();

@@ -54,7 +54,7 @@ void list_image_volumes(api& a, const request& r, const state_view& s, bool is_l
   std::erase_if(others, [&](const member& m) { return !target.empty() && m.name != target; });
   std::vector<std::string> lists(others.size());
   constexpr std::size_t threads = 16;
-  rpc::run_in_parallel(others.size(), threads, [&] {
+  rpc::run_in_parallel("list of image volumes", others.size(), threads, [&] {
     return [&](std::size_t n) { lists[n] = image_volumes_on(a, r, others[n]); };
   });
   for (const auto& i : rows_asked<image>(a, s, r, "images")) {

@@ -48,6 +48,8 @@ response at_volume(api& a, const request& r, const volume_handler& then) {
   const auto& s = *state->state;
   const auto v = volume_asked(s, r);
   if (!v) return error(v.error());
+  const auto admitted = a.pool_requests().admit(*v, r.found.at("pool"));
+  if (!admitted) return error(admitted.error());
   if (v->owner == a.server().self()) return then(s, *v);
   const auto owner = s.row<member>({}, {v->owner.value});
   return owner ? forward_volume_request(a, r, *owner)

@@ -159,7 +159,7 @@ std::map<member_id, std::string> lists_of_other_members(api& a, const request& r
     if (const auto answer = details_from_owner(a, targeted, others[n].id()))
       lists[n] = json_at(answer->body, "metadata").value_or("");
   };
-  rpc::run_in_parallel(others.size(), threads, [&] { return ask; });
+  rpc::run_in_parallel("list of volumes", others.size(), threads, [&] { return ask; });
   std::map<member_id, std::string> all;
   for (std::size_t n = 0; n < others.size(); ++n)
     if (lists[n].starts_with('[')) all[others[n].id()] = std::move(lists[n]);

@@ -7,12 +7,12 @@
 #include "storage/disk/disk_room.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "storage/threads/tasks.hpp"
 #include "tools/box/qemu/dirty_bitmaps.hpp"
 
 #include <deque>
 #include <fcntl.h>
 #include <fstream>
-#include <future>
 #include <random>
 #include <set>
 #include <sys/stat.h>
@@ -88,15 +88,14 @@ private:
   /// Flushing the disks beforehand keeps
   /// a pending flush of the guest short.
   [[nodiscard]] status flush_disks() const {
-    auto flushed = std::async(std::launch::async, [this] {
+    auto flushed = storage::start_task("flush of a disk", [this] {
       for (const auto& disk : disks_)
         if (auto done = flush_until_quick(disk.path); !done) return done;
       return ok();
     });
     auto may = ok();
     // Progress is reported for a limited time, after which musterd's timeout ends a hanging flush.
-    for (int left_s = 600; may && left_s > 0 &&
-                           flushed.wait_for(std::chrono::seconds(1)) != std::future_status::ready;
+    for (int left_s = 600; may && left_s > 0 && !flushed.wait_for(std::chrono::seconds(1));
          --left_s)
       may = reader_.keep_going();
     return may ? flushed.get() : may;

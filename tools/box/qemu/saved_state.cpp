@@ -12,6 +12,7 @@
 #include "storage/disk/write_all.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "storage/threads/tasks.hpp"
 #include "tools/box/files/copy_tree.hpp"
 #include "tools/box/qemu/cdroms.hpp"
 #include "tools/box/qemu/hotplug.hpp"
@@ -21,7 +22,6 @@
 #include <fcntl.h>
 #include <filesystem>
 #include <fstream>
-#include <future>
 #include <sys/socket.h>
 #include <sys/stat.h>
 
@@ -80,7 +80,7 @@ status write_memory(qmp& qemu, const std::string& directory) {
   if (file.fd < 0 || ::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
     return errno_failure("create " + directory + memory_name);
   const storage::descriptor theirs(ends[1]);
-  auto writer = std::async(std::launch::async, [&] {
+  auto writer = storage::start_task("saving a VM", [&] {
     return copy_memory_stream(storage::descriptor(ends[0]).fd, file.fd, [&] {
       return ::fdatasync(file.fd) == 0 ? storage::check_room(directory, 0)
                                        : errno_failure("write " + directory + memory_name);

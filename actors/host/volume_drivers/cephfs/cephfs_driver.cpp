@@ -6,6 +6,7 @@
 #include "storage/disk/sha256.hpp"
 #include "storage/driver_pools/shared_storage.hpp"
 #include "storage/driver_volumes/mount_points.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <algorithm>
 #include <array>
@@ -13,7 +14,6 @@
 #include <filesystem>
 #include <sys/mount.h>
 #include <sys/xattr.h>
-#include <thread>
 #include <unistd.h>
 
 /// The location of a pool is the mount point of its source, and each volume is a directory there.
@@ -137,7 +137,7 @@ status create_file_system(const storage::pool_source& source) {
   for (int attempt = 0; done && attempt < attempts_max; ++attempt) {
     done = ask({"fs", "get", name});
     if (done && done->find("up:active") != std::string::npos) return ok();
-    std::this_thread::sleep_for(std::chrono::seconds(1));
+    storage::pause(std::chrono::seconds(1), "a metadata server of Ceph");
   }
   if (!done) return done.error();
   return fail(errc::unavailable,

@@ -5,6 +5,7 @@
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/write_all.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <array>
 #include <cstring>
@@ -14,7 +15,6 @@
 #include <sstream>
 #include <sys/file.h>
 #include <sys/ioctl.h>
-#include <thread>
 
 namespace muster::lvm {
 
@@ -83,7 +83,7 @@ result<std::string> read_metadata(const thin_pool& pool, std::vector<std::string
   while (::flock(lock.fd, LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK || std::chrono::steady_clock::now() > deadline)
       return io_failure("lock " + path);
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    storage::pause(std::chrono::milliseconds(20), "the lock " + path);
   }
   const auto send = [&](const char* message) {
     return host::run_program({"dmsetup", "message", target, "0", message}, command_timeout,

@@ -6,6 +6,7 @@
 #include "schemas/expanded.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/read_all.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <array>
 #include <cstring>
@@ -13,7 +14,6 @@
 #include <filesystem>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
-#include <thread>
 
 namespace muster::zfs {
 
@@ -55,9 +55,11 @@ result<std::string> device_of(const std::string& dataset) {
   if (*type != "volume") return std::string{};
   // ZFS creates the device in the background.
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
-  for (; std::chrono::steady_clock::now() < deadline;
-       std::this_thread::sleep_for(std::chrono::milliseconds(100)))
-    if (auto device = find_zvol(dataset); !device.empty()) return device;
+  std::string device;
+  const auto has_device = [&] { return !(device = find_zvol(dataset)).empty(); };
+  if (storage::wait_until(deadline, "the device of " + dataset,
+                          storage::every(std::chrono::milliseconds(100)), has_device))
+    return device;
   return fail(errc::unavailable,
               "The zvol " + dataset + " has no device: check its property volmode");
 }

@@ -4,7 +4,7 @@
 #include "actors/host/volume_drivers/zfs/datasets.hpp"
 #include "actors/host/volume_drivers/zfs/zpool.hpp"
 #include "storage/disk/disk_job.hpp"
-#include "storage/disk/resource_lock.hpp"
+#include "storage/threads/resource_lock.hpp"
 #include "storage/threads/shared_map.hpp"
 
 #include <cstring>
@@ -77,9 +77,10 @@ status sync_zpool(const std::string& zpool) {
   };
   static storage::shared_map<std::string, std::chrono::steady_clock::time_point> last_begun;
   const auto asked = std::chrono::steady_clock::now();
-  const storage::resource_lock turn("sync of ZFS pool " + zpool, asked + command_timeout);
+  const storage::resource_lock turn(storage::lock_kind::zfs_sync, zpool, asked + command_timeout);
   if (last_begun.get(zpool) >= asked)
     return ok();  // another caller's sync has covered these writes
+  MUSTER_TRY(turn);
   const auto begun = std::chrono::steady_clock::now();
   auto done =
       storage::disk_job("syncing the ZFS pool " + zpool, sync, storage::disk_job::all_descriptors)
@@ -97,8 +98,7 @@ result<bool> was_written_since(const std::string& dataset, const std::string& sn
     const auto written = property_of(dataset, property);
     return written ? result<bool>(*written != "0") : written.error();
   }
-  const storage::resource_lock alone("libzfs handle of " + zpool,
-                                     std::chrono::steady_clock::now() + command_timeout);
+  const storage::resource_lock alone(storage::lock_kind::zfs_handle, zpool, command_timeout);
   if (!alone) return fail(errc::timed_out, "Timed out waiting for the ZFS pool " + zpool);
   const auto bytes = std::make_shared<std::uint64_t>();
   const auto query = [session, dataset, property, bytes]() -> status {

@@ -10,13 +10,13 @@
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/driver_pools/volume_pools.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <algorithm>
 #include <charconv>
 #include <cstring>
 #include <set>
 #include <sstream>
-#include <thread>
 
 namespace muster::zfs {
 
@@ -63,7 +63,7 @@ auto without_cleanup(const volume_pool& pool, const std::string& family, const W
     if (errno != EAGAIN || std::chrono::steady_clock::now() > deadline)
       return fail(errc::busy, "Failed to lock the dataset " + pool.location + "/" + family + ": " +
                                   std::strerror(errno));
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    storage::pause(std::chrono::milliseconds(20), "the lock of the dataset " + family);
   }
   return work();
 }

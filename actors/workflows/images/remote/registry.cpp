@@ -16,8 +16,8 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "storage/data_layout.hpp"
-#include "storage/disk/resource_lock.hpp"
 #include "storage/identity.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <algorithm>
 #include <cstring>
@@ -41,10 +41,6 @@ std::chrono::seconds registry_idle_timeout() {
   constexpr std::uint64_t usual_s = 60;
   const char* const shorter = test_wish("MUSTER_TEST_REGISTRY_SILENCE_S");
   return std::chrono::seconds(shorter ? units::number(shorter).value_or(usual_s) : usual_s);
-}
-
-std::string layer_cache_of(project_id where) {
-  return "layers of project " + std::to_string(where.value);
 }
 
 /// Returns whether a manifest may contain the field anywhere, in any spelling that skopeo accepts.
@@ -457,7 +453,8 @@ result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
   };
   if (auto there = known()) return pulled_image{*std::move(there)};
   report_pull_progress(h, "Getting the image from its registry");
-  const storage::resource_lock alone(layer_cache_of(w.project), std::chrono::hours(1));
+  const storage::resource_lock alone(storage::lock_kind::image_pull,
+                                     std::to_string(w.project.value), std::chrono::hours(1));
   if (!alone) return fail(errc::busy, "too many other images are being pulled: try again");
   if (auto there = known()) return pulled_image{*std::move(there)};
   auto file = storage::image_upload::begin(ctx.server().data_dir());
@@ -510,7 +507,8 @@ void drop_unused_layers(const context& ctx) {
        fs::directory_iterator(layer_cache_directory(ctx.server().data_dir()), none)) {
     std::set<std::string> used;
     const project_id where{units::number(of.path().filename().string()).value_or(0)};
-    const auto alone = storage::resource_lock::if_free(layer_cache_of(where));
+    const auto alone = storage::resource_lock::if_free(storage::lock_kind::image_pull,
+                                                       std::to_string(where.value));
     if (!alone) continue;
     for (const auto& i : ctx.server().local_view()->all<image>(where))
       for (auto& layer : units::words(value_in(i.properties, "oci.layers")))

@@ -138,13 +138,13 @@ result<std::vector<std::string>> read_exclusions(const std::string& text) {
 /// Parses the keys at, expire, exclude, bandwidth and records (`newer_vault_keys`) into `plan`.
 status read_newer_keys(const vault& v, vault_plan& plan) {
   const auto first_run = read_first_run(v, plan.every_ms);
-  if (!first_run) return first_run.error();
+  MUSTER_TRY(first_run);
   plan.first_run_ms = *first_run;
   const auto expire = read_period(v.config, "expire", "never");
-  if (!expire) return expire.error();
+  MUSTER_TRY(expire);
   plan.expire_ms = *expire;
   auto excluded = read_exclusions(value_in(v.config, "exclude"));
-  if (!excluded) return excluded.error();
+  MUSTER_TRY(excluded);
   plan.excluded = *std::move(excluded);
   if (const auto text = value_in(v.config, "bandwidth"); !text.empty()) {
     plan.bytes_per_second = units::bytes(text).value_or(0);
@@ -203,13 +203,13 @@ result<vault_plan> plan_of(const vault& v) {
                                          ": to, every, at, keep, expire, check, bandwidth, "
                                          "projects, profiles, instances, exclude, records");
   auto to = parse_vault_location(value_in(v.config, "to"));
-  if (!to) return to.error();
+  MUSTER_TRY(to);
   const auto every = read_period(v.config, "every", "1d");
-  if (!every) return every.error();
+  MUSTER_TRY(every);
   const auto check = read_period(v.config, "check", "1w");
-  if (!check) return check.error();
+  MUSTER_TRY(check);
   auto keep = read_keep(v.config.contains("keep") ? v.config.at("keep") : "7d,4w,12m");
-  if (!keep) return keep.error();
+  MUSTER_TRY(keep);
   if (to->by == vault_location::backend::s3 &&
       (value_in(v.secrets, s3_id).empty() || value_in(v.secrets, s3_secret).empty()))
     return fail(errc::bad_request,
@@ -218,7 +218,7 @@ result<vault_plan> plan_of(const vault& v) {
   vault_plan plan{
       *std::move(to),    *every, *check, *std::move(keep), names("projects"), names("profiles"),
       names("instances")};
-  if (auto good = read_newer_keys(v, plan); !good) return good.error();
+  MUSTER_TRY(read_newer_keys(v, plan));
   return plan;
 }
 

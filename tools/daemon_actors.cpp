@@ -172,7 +172,7 @@ std::optional<bool> daemon::follow_networks(const networks::reconcile_scope& sco
 /// No instance starts before the networks here have followed current records once.
 status daemon::wait_for_rules() {
   if (has_rules_) return ok();
-  if (auto current = node_->wait_readable(); !current) return current;
+  MUSTER_TRY(node_->wait_readable());
   if (!follow_networks({}, false) || !node_->acting())
     return fail(errc::unavailable, "the networks of this member are not set up yet");
   has_rules_ = true;
@@ -244,8 +244,8 @@ void daemon::spawn_instances() {
     return fetcher_->fetch(where, image);
   };
   k.log = log_of(log_part::instances);
-  k.admit = [this, fence = fence_](const state_view& s, const instance& row) {
-    if (auto ruled = wait_for_rules(); !ruled) return ruled;
+  k.admit = [this, fence = fence_](const state_view& s, const instance& row) -> status {
+    MUSTER_TRY(wait_for_rules());
     const bool has_cgroup_v1 = ::access("/sys/fs/cgroup/systemd", F_OK) == 0;
     auto fits = images::check_requirements(row.config, expand(s, row).config, has_cgroup_v1);
     return fits ? fence->admit(s, row) : fits;

@@ -85,7 +85,7 @@ void daemon::add_outage_call_handlers() {
   namespace calls = maintenance::calls;
   auto& to = api_->calls();
   to.on<calls::confirm_suspension>([this](const rpc::incoming&, const auto&) -> status {
-    if (auto current = node_->wait_readable(); !current) return current;
+    MUSTER_TRY(node_->wait_readable());
     fence_->look();
     return fence_->is_armed() ? fail(errc::unavailable,
                                      "the member has not given up its lease: repeat the command")

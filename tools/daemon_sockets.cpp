@@ -81,7 +81,7 @@ status daemon::serve_guests() {
                  [this, events] { return events->reconcile(*node_->local_view()); });
   f.stop = stop_member;
   guests_ = std::make_unique<http::front>(system_, std::move(f));
-  if (auto listening = guests_->listen_unix(directory + "/sock"); !listening) return listening;
+  MUSTER_TRY(guests_->listen_unix(directory + "/sock"));
   constexpr mode_t for_all = 0666;
   return ::chmod((directory + "/sock").c_str(), for_all) == 0
              ? ok()

@@ -36,7 +36,7 @@ result<remote_entry> entry_of_remote(const std::string& file, const std::string&
                                 ". Add it with: incus remote add NAME TOKEN");
   if (std::error_code none; !std::filesystem::exists(file, none)) return missing;
   const auto text = storage::read_file(file);
-  if (!text) return text.error();
+  MUSTER_TRY(text);
   try {
     auto remote = YAML::Load(*text)["remotes"][name];
     if (!remote.IsMap()) return missing;
@@ -57,7 +57,7 @@ result<remote_entry> entry_of_remote(const std::string& file, const std::string&
 result<incus_remote> load_incus_remote(const std::string& name) {
   const auto directory = client_directory();
   const auto entry = entry_of_remote(directory + "/config.yml", name);
-  if (!entry) return entry.error();
+  MUSTER_TRY(entry);
   std::error_code none;
   incus_remote remote{name, entry->address, "", {}};
   if (entry->uses_oidc) {
@@ -71,14 +71,14 @@ result<incus_remote> load_incus_remote(const std::string& name) {
     const auto client = std::filesystem::exists(own + ".crt", none) ? own : directory + "/client";
     const auto certificate = storage::read_file(client + ".crt");
     const auto key = certificate ? storage::read_file(client + ".key") : certificate;
-    if (!key) return key.error();
+    MUSTER_TRY(key);
     remote.client = {*certificate, *key};
   }
   const auto server = directory + "/servercerts/" + name + ".crt";
   if (!std::filesystem::exists(server, none)) return remote;
   const auto pinned = storage::read_file(server);
   const auto fingerprint = pinned ? tls::fingerprint_of(*pinned) : pinned;
-  if (!fingerprint) return fingerprint.error();
+  MUSTER_TRY(fingerprint);
   remote.fingerprint = *fingerprint;
   return remote;
 }

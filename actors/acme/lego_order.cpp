@@ -78,14 +78,14 @@ status lego_order::start(const string_map& account) {
   for (const auto& [name, content] : account) {
     const fs::path file = directory_ + "/accounts/" + name;
     fs::create_directories(file.parent_path(), reported_by_next_step);
-    if (auto written = storage::write_file_durably(file, content); !written) return written;
+    MUSTER_TRY(storage::write_file_durably(file, content));
   }
   const storage::descriptor output(
       ::open((directory_ + "/output").c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
   if (output.fd < 0) return cannot_create();
   const auto started =
       host::start_program(command(), with_.environment, {-1, output.fd, output.fd}, "lego");
-  if (!started) return started.error();
+  MUSTER_TRY(started);
   process_ = *started;
   deadline_ = std::chrono::steady_clock::now() + order_timeout;
   return ok();

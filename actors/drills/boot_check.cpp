@@ -97,7 +97,7 @@ status boot_and_check(rehearsal& drill, const std::string& requested) {
     const auto passed = check             ? await_check(drill, drivers, *check)
                         : copy.is_machine ? check_guest_is_up(copy)
                                           : ok();
-    if (auto wanted = drill.keep_going(); !wanted) return wanted;
+    MUSTER_TRY(drill.keep_going());
     if (!drivers.processes->observe({copy.id})[copy.id].is_running)
       return fail_with_logs(drill, "the copy stopped by itself after its start");
     const auto now = rpc::clock::now();

@@ -182,7 +182,7 @@ result<std::uint64_t> bytes_to_copy(const std::string& store) {
 status copy_from_replica(rehearsal& drill) {
   const auto store = instances::replica_store(drill.real.data_dir, drill.real.pool, drill.real.id);
   const auto bytes = bytes_to_copy(store);
-  if (auto fits = bytes ? check_disk_space(drill, *bytes) : bytes.error(); !fits) return fits;
+  MUSTER_TRY(bytes ? check_disk_space(drill, *bytes) : bytes.error());
   auto list = fetch_owners_list(drill, instances::mirror_mark(store));
   drill.report.behind_ms = replicas::describe_replica(drill.ctx, drill.real.id).age_ms;
   const auto to = volumes_in(drill);
@@ -191,12 +191,12 @@ status copy_from_replica(rehearsal& drill) {
       !copied)
     return fail(copied.error().code, "the replica cannot be copied: " + copied.error().detail);
   const auto sync = instances::load_sync_manifest(to, instances::manifest_name);
-  if (!sync) return sync.error();
+  MUSTER_TRY(sync);
   if (const auto mark = instances::mirror_mark(to); !list || list->mark != mark)
     list = fetch_owners_list(drill, mark);
   if (list && list->mark != instances::mirror_mark(to))
     list = fail(errc::changed, "a sync has replaced the owner's list");
-  if (auto intact = check_copied_files(drill, *sync, list); !intact) return intact;
+  MUSTER_TRY(check_copied_files(drill, *sync, list));
   const auto root = copy_of_volume(drill, {});
   std::error_code failed;
   storage::rename_tree(storage::is_counted(root) ? root : root + "/files",
@@ -214,7 +214,7 @@ status copy_from_image(rehearsal& drill) {
   auto done = how ? replicas::ensure_local_image(drill.ctx, drill.row) : how.error();
   if (done) done = link_base_image(drill);
   if (done) done = complete_copy(drill, *how);
-  if (!done) return done;
+  MUSTER_TRY(done);
   if (*how == instances::layout::overlay) return check_disk_space(drill, 0);
   done = check_disk_space(drill, storage::allocated_bytes(instances::unpacked_directory(
                                      drill.real.data_dir, drill.real.pool, drill.real.image)));
@@ -224,7 +224,7 @@ status copy_from_image(rehearsal& drill) {
 status copy_from_vault(rehearsal& drill, const vault& from) {
   const workflows::repository repo(drill.real.data_dir, from, drill.keep_going);
   const auto backups = workflows::backups_in(drill.ctx, repo, from);
-  if (!backups) return backups.error();
+  MUSTER_TRY(backups);
   const auto newest = std::ranges::find_if(*backups, [&](const auto& b) {
     return b.of == drill.row.uuid && b.cluster == drill.real.cluster;
   });
@@ -232,7 +232,7 @@ status copy_from_vault(rehearsal& drill, const vault& from) {
     return fail(errc::not_found,
                 "the vault " + in_quotes(from.name) + " has no backup of the instance");
   const auto saved = workflows::read_saved_record(repo, newest->id);
-  if (!saved) return saved.error();
+  MUSTER_TRY(saved);
   drill.report.behind_ms = wall_ms() - std::min(wall_ms(), newest->time_ms);
   drill.report.remarks.push_back("backup " + newest->id.substr(0, 8) + " of the vault " +
                                  in_quotes(from.name));
@@ -257,10 +257,10 @@ status copy_from_vault(rehearsal& drill, const vault& from) {
       if (!v.row.content.empty()) into.disks.push_back(into.destinations[v.folder()] + "/disk");
     }
   const auto how = layout_in_sandbox(drill.copy);
-  auto done = how ? check_disk_space(drill, bytes) : how.error();
-  if (done) done = repo.restore(newest->id, into, restored);
-  if (done) done = instances::take_ready(drill.copy, into.new_root);
-  return done ? complete_copy(drill, *how) : done;
+  MUSTER_TRY(how ? check_disk_space(drill, bytes) : how.error());
+  MUSTER_TRY(repo.restore(newest->id, into, restored));
+  MUSTER_TRY(instances::take_ready(drill.copy, into.new_root));
+  return complete_copy(drill, *how);
 }
 
 }  // namespace muster::drills

@@ -75,18 +75,16 @@ status erase_obsolete_results(const workflows::context& ctx) {
   const auto s = ctx.server().local_view();
   for (const auto& r : s->all<drill_result>())
     if (r.head.modified_ms + read_back_ms < wall_ms() && is_obsolete(*s, r))
-      if (auto erased = reconcile::commit(ctx.server(), erase_object{key_of(r), r.head.modified});
-          !erased)
-        return erased;
+      MUSTER_TRY(reconcile::commit(ctx.server(), erase_object{key_of(r), r.head.modified}));
   return ok();
 }
 
 /// Returns whether a drill has run.
 result<bool> reconcile_drills(const workflows::context& ctx) {
   if (const auto idle = storage::resource_lock::if_free(storage::lock_kind::drill_sandbox, {}))
-    if (auto removed = remove_sandboxes(ctx.server().data_dir()); !removed) return removed.error();
+    MUSTER_TRY(remove_sandboxes(ctx.server().data_dir()));
   if (!workflows::is_leader_with_quorum(ctx)) return false;
-  if (auto erased = erase_obsolete_results(ctx); !erased) return erased.error();
+  MUSTER_TRY(erase_obsolete_results(ctx));
   const auto due = next_due_drill(*ctx.server().local_view());
   if (!due) return false;
   const auto done =

@@ -106,17 +106,17 @@ result<drill_result> drill(const workflows::context& ctx, const rpc::caller& by,
                            const std::function<bool()>& is_cancelled) {
   calls::run_drill request{{of.project, of.id}, vault_id, check};
   const auto i = replicas::find_instance(ctx, request.of);
-  if (!i) return i.error();
+  MUSTER_TRY(i);
   auto not_run = new_drill_result(of.id, vault_id);
   const auto on = choose_member(ctx, *i, request);
   const auto ran = on ? run_on_member(ctx, by, *on, request, is_cancelled) : on.error();
   if (!ran) {
     if (!on && on.error().code != errc::busy) not_run.outcome = drill_outcome::failed;
     not_run.reason = (on ? on->name + " did not finish the drill: " : "") + ran.error().detail;
-    if (const auto stored = ctx.submit(by, store_progress{not_run}); !stored) return stored.error();
+    MUSTER_TRY(ctx.submit(by, store_progress{not_run}));
   }
   const auto now = ctx.server().read(node::freshness::strict);
-  if (!now) return now.error();
+  MUSTER_TRY(now);
   const auto stored = now->state->row<drill_result>(not_run.head.project, not_run.head.id);
   return stored ? result<drill_result>(*stored) : fail(errc::not_found, "Instance not found");
 }

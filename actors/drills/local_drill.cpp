@@ -80,7 +80,7 @@ status prepare_sandbox(rehearsal& drill, const calls::run_drill& request) {
   if (done) done = drill.ctx.drivers().store->check_pool(drill.real.pool);
   if (done) done = remove_sandboxes(drill.real.data_dir);
   auto copy = done ? create_sandbox(*s, drill.row, drill.real, drill.report.remarks) : done.error();
-  if (!copy) return copy.error();
+  MUSTER_TRY(copy);
   drill.copy = *std::move(copy);
   return seal_network(*s, drill.row, drill.copy, drill.report.remarks);
 }
@@ -136,7 +136,7 @@ status drill_here(const workflows::context& ctx, const rpc::caller& by,
                   const calls::run_drill& request) {
   constexpr std::size_t remarks_max = 20;
   const auto row = replicas::find_instance(ctx, request.of);
-  if (!row) return row.error();
+  MUSTER_TRY(row);
   auto report = new_drill_result(row->head.id, request.vault);
   report.on = ctx.server().self();
   report.remarks = request.remarks;

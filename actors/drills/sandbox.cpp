@@ -71,9 +71,7 @@ status remove_sandbox(const std::string& data_dir, const std::string& parent) {
   for (const auto& entry :
        fs::directory_iterator(instances::containers_directory(sandbox), missing))
     if (instances::load_container_identity(entry.path()))
-      if (auto stopped = stop_copy(sandbox, instances::container_of_name(entry.path().filename()));
-          !stopped)
-        return stopped;
+      MUSTER_TRY(stop_copy(sandbox, instances::container_of_name(entry.path().filename())));
   instances::remove_parent_cgroup(sandbox);
   auto done = remove_sealed_networks(sandbox);
   if (done) done = instances::unmount_below(sandbox);

@@ -34,14 +34,14 @@ status start_router(const std::string& sandbox, const instances::nic& n,
   std::error_code failed;
   std::filesystem::create_directories(paths::network(sandbox, n.link), failed);
   const host_net::netns router(instances::router_of(sandbox, n.link));
-  if (auto created = router.create(); !created) return created;
+  MUSTER_TRY(router.create());
   host_net::batch commands;
   commands.add({"link", "set", "dev", "lo", "up"});
   commands.add({"link", "add", "dev", "gw0", "address", router_hwaddr, "up", "type", "bridge"});
   commands.add({"addr", "add", config.ipv4.gateway->text(), "dev", "gw0"});
   if (config.ipv6.gateway && host_net::has_ipv6())
     commands.add({"addr", "add", config.ipv6.gateway->text(), "dev", "gw0", "nodad"});
-  if (auto configured = commands.run(router); !configured) return configured;
+  MUSTER_TRY(commands.run(router));
   auto arguments = networks::router_dnsmasq_arguments(config);
   arguments.insert(arguments.end(), {"--no-resolv", "--dhcp-host=" + n.hwaddr + "," + n.ipv4});
   return networks::dhcp_server(sandbox, n.link).reconcile(router, arguments, "");
@@ -91,7 +91,7 @@ status seal_network(const state_view& s, const instance& row, instances::contain
             .find(',') != std::string::npos)
       remarks.push_back("without the additional addresses of the NIC " + n.device);
     n = sealed;
-    if (auto started = start_router(copy.data_dir, n, config); !started) return started;
+    MUSTER_TRY(start_router(copy.data_dir, n, config));
   }
   return ok();
 }
@@ -101,8 +101,7 @@ status remove_sealed_networks(const std::string& sandbox) {
   for (const auto& entry :
        std::filesystem::directory_iterator(sandbox + paths::networks, missing)) {
     host_net::netns(instances::router_of(sandbox, entry.path().filename())).remove();
-    if (auto removed = networks::dhcp_server(sandbox, entry.path().filename()).remove(); !removed)
-      return removed;
+    MUSTER_TRY(networks::dhcp_server(sandbox, entry.path().filename()).remove());
   }
   return ok();
 }

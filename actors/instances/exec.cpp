@@ -50,7 +50,7 @@ bool make_output_pipe(int& read_end, int& write_end) {
 
 status make_pipes(exec_process& p, child_descriptors& child) {
   const auto input = host::make_guarded_pipe();
-  if (!input) return input.error();
+  MUSTER_TRY(input);
   p.in = input->write_end;
   p.input_guard = input->guard;
   child.in = input->helper_end;
@@ -185,7 +185,7 @@ result<exec_process> begin_exec(const instance_drivers& drivers, const container
     ::tcsetattr(child.in, TCSANOW, &how);
   }
   auto helper = drivers.runtime_of(c).exec(c, what, {child.in, child.out, child.err});
-  if (!helper) return helper.error();
+  MUSTER_TRY(helper);
   p.helper = *helper;
   p.exited = static_cast<int>(::syscall(SYS_pidfd_open, p.helper, 0));
   return p;

@@ -101,10 +101,8 @@ status acquire_host_devices(const instances_settings& with, instance& row, bool 
                        in_quotes(me->view->row<member>({}, {me->self.value})->name) + ": ";
   const auto alone = lock_device_report(with);
   MUSTER_TRY(alone);
-  if (auto reported =
-          report_devices(with, is_running ? device_request{} : device_request_of(*me->view, row));
-      !reported)
-    return reported;
+  MUSTER_TRY(
+      report_devices(with, is_running ? device_request{} : device_request_of(*me->view, row)));
   if (is_machine(row))
     if (const auto claimed =
             with.write(claim_devices{key_of(row), row.generation, is_running}, {}, "devices");

@@ -36,8 +36,7 @@ status force_stop_during_reads(const instances_settings& with, const order& what
   if (!row || row->owner != me->self) return fail(errc::not_found, "Instance not found");
   const bool is_running = with.drivers.processes->pid_of(what.key.id) != 0;
   // An instance whose monitor was killed counts as stopped, although its init may still exist.
-  if (!is_running)
-    if (auto ended = with.drivers.processes->kill_and_wait(what.key.id); !ended) return ended;
+  if (!is_running) MUSTER_TRY(with.drivers.processes->kill_and_wait(what.key.id));
   auto unmarked = *row;
   const bool starts_after_move = unmarked.config.erase(was_running_key) != 0;
   if (!is_running && row->wanted == power::stopped &&
@@ -47,14 +46,12 @@ status force_stop_during_reads(const instances_settings& with, const order& what
     auto said = with.write(std::move(body), what.who, what.trace);
     return said ? ok() : status(said.error());
   };
-  if (starts_after_move)
-    if (auto cancelled = say(replace_object{unmarked, row->head.modified}); !cancelled)
-      return cancelled;
-  if (auto wanted = say(want_instance{what.key, power::stopped, {}}); !wanted) return wanted;
+  if (starts_after_move) MUSTER_TRY(say(replace_object{unmarked, row->head.modified}));
+  MUSTER_TRY(say(want_instance{what.key, power::stopped, {}}));
   const bool is_shown_running =
       row->status == instance_status::running || row->status == instance_status::frozen;
   if (!is_running && !is_shown_running) return ok();
-  if (auto ended = with.drivers.processes->kill_and_wait(what.key.id); !ended) return ended;
+  MUSTER_TRY(with.drivers.processes->kill_and_wait(what.key.id));
   return say(report_instance{what.key, row->generation, instance_status::stopped, "stopped"});
 }
 

@@ -28,7 +28,7 @@ constexpr const char* shared_maintenance_failed = "Shared storage is not up to d
 status reconcile_base_images(const instances_settings& with, const storage::volume_pool& pool,
                              const std::string& name) {
   const auto stored = pool.driver->shared()->list_files(pool);
-  if (!stored) return stored.error();
+  MUSTER_TRY(stored);
   auto done = with.readable();
   const auto me = with.acting();
   if (!done || !me) return done;

@@ -36,9 +36,7 @@ status attach_before(const instances_settings& with, const acting_member& me, co
     return made->source ? unless_missing(attach_current(with, made->source->head.id, true)) : ok();
   if (const auto* remade = std::get_if<orders::remake>(&what.what);
       remade && remade->wish->how == remake_request::files::from_instance)
-    if (auto source = unless_missing(attach_current(with, remade->wish->from.head.id, true));
-        !source)
-      return source;
+    MUSTER_TRY(unless_missing(attach_current(with, remade->wish->from.head.id, true)));
   if (const auto* deleted = std::get_if<delete_files>(&what.what)) {
     const auto* gone = std::get_if<instance_snapshot>(&deleted->what);
     return gone ? unless_missing(

@@ -39,7 +39,7 @@ status member_steps::check(const state_view& s, const member& me, maintenance_tu
   auto ready = check_healthy(ctx_, s, me);
   if (ready) ready = check_can_spare(ctx_, s, me);
   auto fresh = ready ? freshly_replicated(ctx_, s) : ready.error();
-  if (!fresh) return fresh.error();
+  MUSTER_TRY(fresh);
   turn.replicated = *std::move(fresh);
   turn.evacuates = !me.is_witness && me.state == member_state::created;
   return ok();
@@ -96,7 +96,7 @@ status member_steps::reboot(const member& me, maintenance_plan& plan) const {
   constexpr int signal_code_base = 128;
   if (plan.turn.boot != current_boot()) return ok();
   // Another member may have failed while the command ran.
-  if (auto spared = check_can_spare(ctx_, *ctx_.server().local_view(), me); !spared) return spared;
+  MUSTER_TRY(check_can_spare(ctx_, *ctx_.server().local_view(), me));
   const auto command = command_of(ctx_, plan);
   const auto code = command.poll(plan.reboot_command, {"MUSTER_MEMBER=" + me.name});
   // The shutdown may kill the command that has asked for it.

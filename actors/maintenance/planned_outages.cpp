@@ -71,8 +71,7 @@ std::vector<calls::stop_instances> stops_in_order(const state_view& s) {
 
 status suspend_failover(const workflows::context& ctx, const rpc::handlers& local,
                         const rpc::caller& by) {
-  if (const auto set = ctx.submit(by, set_config{{{fence::suspended_key, "true"}}, {}}); !set)
-    return set.error();
+  MUSTER_TRY(ctx.submit(by, set_config{{{fence::suspended_key, "true"}}, {}}));
   member_calls members(ctx, local, by);
   members.send(ctx.server().local_view()->all<member>(), calls::confirm_suspension{},
                std::chrono::seconds(30));

@@ -38,7 +38,7 @@ status check_can_spare(const workflows::context& ctx, const state_view& s, const
   for (const auto& m : s.all<member>())
     if (m.state != member_state::created && m.state != member_state::evacuated)
       return fail(errc::busy, m.name + " is being evacuated, or is returning to service");
-  if (auto kept = check_quorum_without(ctx, s, me.id()); !kept) return kept;
+  MUSTER_TRY(check_quorum_without(ctx, s, me.id()));
   if (me.state != member_state::created || hosting_members(s).size() == 1) return ok();
   const auto plan = workflows::plan_for_member(ctx, s, me, "");
   if (!plan) return fail(errc::busy, plan.error().detail);
@@ -89,7 +89,7 @@ result<std::vector<object_id>> freshly_replicated(const workflows::context& ctx,
 status check_replicas_fresh(const workflows::context& ctx, const state_view& s,
                             const std::vector<object_id>& ids) {
   const auto fresh = freshly_replicated(ctx, s);
-  if (!fresh) return fresh.error();
+  MUSTER_TRY(fresh);
   for (const auto id : ids)
     for (const auto& i : s.referring<instance>(by_id(table::instance, id)))
       if (const auto policy = replica_policy_of(s, i);

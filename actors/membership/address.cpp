@@ -20,8 +20,7 @@ bool has_unannounced_address(node::node& server) {
 }
 
 status announce_address(node::node& server, const std::stop_token& stop) {
-  if (auto alone = server.identity().check_recorded_address(*server.local_view()); !alone)
-    return alone;
+  MUSTER_TRY(server.identity().check_recorded_address(*server.local_view()));
   if (server.leader())
     return record_address(server, server.self(), server.address(),
                           {server.name(), "cluster", server.address()});

@@ -22,7 +22,7 @@ void drop_staged(const node::node& server, const rpc::client& peers, std::span<c
 
 status stage_everywhere(const node::node& server, const rpc::client& peers,
                         const tls::pem_pair& next, const std::vector<member>& others) {
-  if (auto stored = server.stage_certificate(next); !stored) return stored;
+  MUSTER_TRY(server.stage_certificate(next));
   for (std::size_t i = 0; i < others.size(); ++i) {
     const auto staged = peers.call({}, others[i], calls::stage_certificate{next}, briefly);
     if (staged) continue;
@@ -40,7 +40,7 @@ status commit_certificate(node::node& server, const rpc::caller& by, const tls::
   const auto old_key = server.shown_pair().key;
   for (int attempt = 1;; ++attempt) {
     auto state = server.read(node::freshness::strict);
-    if (!state) return state.error();
+    MUSTER_TRY(state);
     set_cluster_certificate command;
     command.certificate = next.certificate;
     command.fingerprint = *tls::fingerprint_of(next.certificate);
@@ -82,7 +82,7 @@ status replace_certificate(node::node& server, const rpc::client& peers, const r
                            const tls::pem_pair& next) {
   const auto one_at_a_time = server.lock_membership();
   MUSTER_TRY(one_at_a_time);
-  if (auto readable = server.wait_readable(); !readable) return readable;
+  MUSTER_TRY(server.wait_readable());
   const auto current = server.shown_pair();
   if (next.certificate == current.certificate) return ok();
   const auto online = server.online();
@@ -103,12 +103,12 @@ status replace_certificate(node::node& server, const rpc::client& peers, const r
         .ok();
     return fail(errc::unavailable, why);
   }
-  if (auto staged = stage_everywhere(server, peers, next, others); !staged) return staged;
+  MUSTER_TRY(stage_everywhere(server, peers, next, others));
   fault_point("certificate.after_prepare");
   auto done = commit_certificate(server, by, next);
   if (!done && done.error().code != errc::unknown_outcome) drop_staged(server, peers, others);
   fault_point("certificate.after_write");
-  if (!done) return done;
+  MUSTER_TRY(done);
   await_activation(server, peers, next, others);
   for (const auto& m : offline)
     server.begin_write(warning(m, "the member is offline"), by.who, by.trace,
@@ -150,7 +150,7 @@ void add_call_handlers(rpc::handlers& to, node::node& server) {
     return may ? result<tls::pem_pair>(server.shown_pair()) : may.error();
   });
   to.on<calls::stage_certificate>([=, &server](const rpc::incoming& from, const auto& r) -> status {
-    if (auto may = check_member(from); !may) return may;
+    MUSTER_TRY(check_member(from));
     if (tls::is_pair(r.pair)) return server.stage_certificate(r.pair);
     return fail(errc::bad_request, "The private key does not belong to the certificate");
   });

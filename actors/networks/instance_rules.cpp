@@ -38,7 +38,7 @@ public:
     std::set<std::string> parts;
     for (const auto& rules : one.rules) {
       const auto chains = read(instances::table_of(one.directory, rules));
-      if (!chains) return chains.error();
+      MUSTER_TRY(chains);
       std::string content;
       if (rules.of == device_rules::kind::forward)
         for (const auto& [name, text] : **chains) content += text;
@@ -60,7 +60,7 @@ private:
     if (!all_) all_ = host_net::firewall_chains({});
     if (!*all_) return all_->error();
     const auto rules = host_net::firewall_rules({}, table);
-    if (!rules) return rules.error();
+    MUSTER_TRY(rules);
     auto& chains = tables_[table];
     for (const auto& rule : *rules) chains[rule.chain] += rule.expressions;
     for (const auto& chain : **all_)
@@ -112,7 +112,7 @@ result<stored_rules> lock_and_read(const acting_member& me, const std::string& d
                                    instance_with_rules& one) {
   one.rules.clear();
   auto locked = stored_rules::lock(one.directory);
-  if (!locked) return locked;
+  MUSTER_TRY(locked);
   for (auto& rules : stored_rules::read(one.directory)) {
     if (rules.commands.empty()) {
       const auto derived = rules_from_records(me, data_dir, one, rules);
@@ -130,11 +130,9 @@ status load_instance_rules(std::span<const instance_with_rules> all) {
   std::string commands;
   for (const auto& one : all)
     for (const auto& rules : one.rules) commands += rules.commands;
-  if (auto loaded = commands.empty() ? ok() : host_net::load_ruleset({}, commands); !loaded)
-    return loaded;
+  MUSTER_TRY(commands.empty() ? ok() : host_net::load_ruleset({}, commands));
   for (const auto& one : all)
-    for (const auto& rules : one.rules)
-      if (auto forgotten = instances::delete_misdirected_flows(rules); !forgotten) return forgotten;
+    for (const auto& rules : one.rules) MUSTER_TRY(instances::delete_misdirected_flows(rules));
   return ok();
 }
 

@@ -46,7 +46,7 @@ result<std::shared_ptr<tls::stream>> node::dial_link(const link::peer& to,
   // and the identity claim that they send needs the cluster state.
   while (!now() && !timeouts.stop.stop_requested() && clock::now() < timeouts.reached_by)
     storage::pause(std::chrono::milliseconds(1), "this member to start");
-  if (const auto r = now(); !r) return r.error();
+  MUSTER_TRY(now());
   if (identity_.is_excluded())
     return fail(errc::unavailable, "this server is excluded from the cluster");
   tls::dial_options with;
@@ -58,7 +58,7 @@ result<std::shared_ptr<tls::stream>> node::dial_link(const link::peer& to,
   with.reached_by = timeouts.reached_by;
   with.stop = timeouts.stop;
   auto stream = tls::dial(with);
-  if (!stream) return stream;
+  MUSTER_TRY(stream);
   const std::stop_callback cut_off(timeouts.stop, [&] { (*stream)->shutdown(); });
   tls::http_request ask;
   ask.target = "/internal/link";
@@ -130,7 +130,7 @@ status node::accept_link(const std::string& fingerprint, std::shared_ptr<tls::st
   const auto who = find_trusted(fingerprint);
   if (!who || !who->member) return fail(errc::forbidden, "not a member of this cluster");
   auto r = now();
-  if (!r) return r.error();
+  MUSTER_TRY(r);
   return (*r)->peers().accept(who->member, std::move(stream));
 }
 
@@ -154,7 +154,7 @@ member_id node::leader() const {
 
 result<std::vector<member_id>> node::voters() const {
   const auto running = now();
-  if (!running) return running.error();
+  MUSTER_TRY(running);
   return (*running)->board().raft.members.voters;
 }
 

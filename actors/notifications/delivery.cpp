@@ -115,7 +115,7 @@ status delivery::deliver_own(const logging_target& to) {
   for (const auto until = clock::now() + std::chrono::seconds(1);
        !unsent_.empty() && clock::now() < until;) {
     const auto batch = std::span(unsent_).first(std::min(unsent_.size(), batch_size(to)));
-    if (auto sent = attempt(to, batch, false); !sent) return sent;
+    MUSTER_TRY(attempt(to, batch, false));
     unsent_.erase(unsent_.begin(), unsent_.begin() + std::ssize(batch));
   }
   return ok();

@@ -33,8 +33,7 @@ status send_syslog_to(const addrinfo& address, int socket_type, const logging_ta
     return failed(ETIMEDOUT);
   if (const int code = pending_error()) return failed(code);
   const auto deadline = tls::clock::now() + syslog_timeout;
-  for (const auto& one : entries)
-    if (auto sent = server.write_all(syslog_line(target, one), deadline); !sent) return sent;
+  for (const auto& one : entries) MUSTER_TRY(server.write_all(syslog_line(target, one), deadline));
   const int code = pending_error();
   return code == 0 ? ok() : failed(code);
 }
@@ -58,7 +57,7 @@ std::size_t batch_size(const logging_target& target) {
 }
 
 status outcome_of(const result<web::reply>& reply) {
-  if (!reply) return reply.error();
+  MUSTER_TRY(reply);
   if (reply->is_success()) return ok();
   const bool rejects_content = reply->status == 400 || reply->status == 413 || reply->status == 422;
   return fail(rejects_content ? errc::bad_request : errc::unavailable,

@@ -52,7 +52,7 @@ result<json_object> fetch_document(const std::string& address, const web::client
 result<oidc_provider> discover(const std::string& issuer, const web::client_options& with) {
   const auto about = fetch_document(
       issuer + (issuer.ends_with('/') ? "" : "/") + ".well-known/openid-configuration", with);
-  if (!about) return about.error();
+  MUSTER_TRY(about);
   for (const std::string field :
        {"issuer", "authorization_endpoint", "token_endpoint", "revocation_endpoint", "jwks_uri"})
     if (const auto value = about->text(field);
@@ -63,7 +63,7 @@ result<oidc_provider> discover(const std::string& issuer, const web::client_opti
     return fail(errc::unavailable,
                 "the provider names the issuer " + in_quotes(about->text("issuer")));
   const auto key_set = fetch_document(about->text("jwks_uri"), with);
-  if (!key_set) return key_set.error();
+  MUSTER_TRY(key_set);
   oidc_provider found{{},
                       issuer,
                       about->text("authorization_endpoint"),
@@ -94,7 +94,7 @@ oidc_provider provider::metadata(const std::string& issuer) const {
 status provider::fetch_and_store() {
   const auto stored = server_.local_view()->only<oidc_provider>().value_or(oidc_provider{});
   auto found = discover(current_settings().issuer, options_of(server_));
-  if (!found) return found.error();
+  MUSTER_TRY(found);
   found->head = stored.head;
   fetched_.publish(*found);
   // Without a quorum, this member uses its own copy, and the next leader fetches the keys again.
@@ -146,7 +146,7 @@ status provider::revoke(const std::string& refresh_token) {
       web::post(address, form_type,
                 web::encode_form({{"client_id", with.client_id}, {"token", refresh_token}}),
                 options_of(server_));
-  if (!reply) return reply.error();
+  MUSTER_TRY(reply);
   return reply->is_success()
              ? ok()
              : fail(errc::unavailable, "HTTP status " + std::to_string(reply->status));

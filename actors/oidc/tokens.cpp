@@ -164,8 +164,8 @@ result<user> verify_token(const std::string& token, const settings& with,
                           const std::vector<std::string>& keys, std::uint64_t now_ms,
                           const std::string& client_host) {
   const auto parsed = parse_token(token);
-  if (!parsed) return parsed.error();
-  if (auto valid = check_claims(parsed->claims.get(), with, now_ms); !valid) return valid.error();
+  MUSTER_TRY(parsed);
+  MUSTER_TRY(check_claims(parsed->claims.get(), with, now_ms));
   if (std::ranges::none_of(keys, [&](const std::string& key) {
         return has_signed(key, parsed->header.get(), parsed->signed_parts.get());
       }))

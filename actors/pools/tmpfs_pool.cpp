@@ -71,18 +71,17 @@ result<string_map> make_tmpfs_pool(const pool_request& w) {
   if (::geteuid() != 0)
     return fail(errc::refused, "a tmpfs pool needs root: this server runs as an ordinary user");
   const auto place = pool_place(w.data_dir, w.name);
-  auto made = is_mount_point(place) ? resize_tmpfs(w, place) : create_tmpfs(w, place);
-  if (made) made = claim_tmpfs(w, place);
-  return made ? result<string_map>(string_map{}) : made.error();
+  MUSTER_TRY(is_mount_point(place) ? resize_tmpfs(w, place) : create_tmpfs(w, place));
+  MUSTER_TRY(claim_tmpfs(w, place));
+  return result<string_map>(string_map{});
 }
 
 status remove_tmpfs_pool(const pool_request& w) {
   const auto place = pool_place(w.data_dir, w.name);
   if (is_mount_point(place)) {
-    if (auto alone = check_no_strangers(place); !alone) return alone;
-    if (auto emptied = empty_pool(w.data_dir, place); !emptied) return emptied;
-    if (auto gone = host::run_program({"umount", place}, memory_time_max); !gone)
-      return gone.error();
+    MUSTER_TRY(check_no_strangers(place));
+    MUSTER_TRY(empty_pool(w.data_dir, place));
+    MUSTER_TRY(host::run_program({"umount", place}, memory_time_max));
   }
   std::error_code failed;
   fs::remove(place, failed);

@@ -60,9 +60,9 @@ status check_prerequisites(const storage::volume_driver& of) {
 
 result<storage::opened_pool> mount_volume_pool(const storage::volume_driver& of,
                                                const pool_request& request) {
-  if (auto able = check_prerequisites(of); !able) return able.error();
+  MUSTER_TRY(check_prerequisites(of));
   const auto opened = of.open_pool(volume_source_of(request));
-  if (!opened) return opened;
+  MUSTER_TRY(opened);
   const auto place = pool_place(request.data_dir, request.name);
   const bool was_mounted = is_mount_point(place);
   std::error_code failed;
@@ -70,8 +70,8 @@ result<storage::opened_pool> mount_volume_pool(const storage::volume_driver& of,
   if (failed) return fail(errc::refused, "Failed to create " + place + ": " + failed.message());
   if (of.shared()) return opened;
   const auto active = of.activate({&of, place, opened->location}, nullptr);
-  if (!active) return active.error();
-  if (auto mounted = storage::mount_for_all(*active, place); !mounted) return mounted.error();
+  MUSTER_TRY(active);
+  MUSTER_TRY(storage::mount_for_all(*active, place));
   if (was_mounted && !is_mount_of(place, active->source))
     return fail(errc::refused, "another file system is mounted on " + place + ": unmount it");
   return opened;
@@ -80,12 +80,10 @@ result<storage::opened_pool> mount_volume_pool(const storage::volume_driver& of,
 result<string_map> make_volume_pool(const storage::volume_driver& of, const pool_request& request) {
   const auto place = pool_place(request.data_dir, request.name);
   const bool was_mounted = is_mount_point(place);
-  if (auto same =
-          of.shared() && request.before ? of.check_config(*request.before, request.config) : ok();
-      !same)
-    return same.error();
+  MUSTER_TRY(of.shared() && request.before ? of.check_config(*request.before, request.config)
+                                           : ok());
   const auto opened = mount_volume_pool(of, request);
-  if (!opened) return opened.error();
+  MUSTER_TRY(opened);
   auto claim = request;
   claim.has_mark = request.has_mark && !of.shared();  // there is no disk that could be missing
   const bool is_in_data_dir =
@@ -95,8 +93,7 @@ result<string_map> make_volume_pool(const storage::volume_driver& of, const pool
     return claimed.error();
   }
   const storage::volume_pool pool{&of, place, opened->location};
-  if (const auto registered = storage::register_volume_pool(pool, request.config); !registered)
-    return registered.error();
+  MUSTER_TRY(storage::register_volume_pool(pool, request.config));
   // One damaged volume must not make the pool unavailable. The periodic maintenance reports the
   // error.
   if (!of.shared() || !request.before) (void)storage::maintain_volume_pool(pool).ok();
@@ -116,7 +113,7 @@ result<std::string> inspect_volume_pool(const storage::volume_driver& of,
   auto damage = of.find_damage(volume_source_of(request));
   if (!damage || (!of.shared() && !of.facts().has_block_volumes)) return damage;
   const auto pool = mounted_volume_pool(request);
-  if (!pool) return pool.error();
+  MUSTER_TRY(pool);
   const auto stored =
       of.shared() ? storage::store_outage(*pool, *damage) : storage::update_stored_space(*pool);
   return stored || !damage->empty() ? damage : stored.error();
@@ -124,7 +121,7 @@ result<std::string> inspect_volume_pool(const storage::volume_driver& of,
 
 status remove_shared_files(const storage::volume_pool& pool) {
   const auto names = pool.driver->shared()->list_files(pool);
-  if (!names) return names.error();
+  MUSTER_TRY(names);
   for (const auto& name : *names)
     // The other members remove the same files at the same time.
     if (auto removed = pool.driver->shared()->remove_file(pool, name); !removed)
@@ -144,13 +141,12 @@ status remove_volume_pool(const storage::volume_driver& of, const pool_request& 
     if (!storage::outage_of(*pool).empty())
       if (const auto damage = inspect_volume_pool(of, request); !damage || !damage->empty())
         return damage ? fail(errc::unavailable, *damage) : damage.error();
-    auto emptied = check_no_strangers(place);
-    if (emptied && is_concurrent_driver(of.facts().name))
-      emptied = volumes::unmount_foreign(request.data_dir, request.name, {});
-    if (emptied) emptied = empty_pool(request.data_dir, place);
-    if (emptied) emptied = storage::maintain_volume_pool(*pool);
-    if (emptied && of.shared() && request.is_deleted) emptied = remove_shared_files(*pool);
-    if (!emptied) return emptied;
+    MUSTER_TRY(check_no_strangers(place));
+    if (is_concurrent_driver(of.facts().name))
+      MUSTER_TRY(volumes::unmount_foreign(request.data_dir, request.name, {}));
+    MUSTER_TRY(empty_pool(request.data_dir, place));
+    MUSTER_TRY(storage::maintain_volume_pool(*pool));
+    if (of.shared() && request.is_deleted) MUSTER_TRY(remove_shared_files(*pool));
     std::error_code failed;
     if (of.shared()) std::filesystem::remove_all(place + "/" + storage::volume_pool_files, failed);
     if (failed) return fail(errc::refused, "Failed to empty " + place + ": " + failed.message());
@@ -188,12 +184,12 @@ pool_driver volume_pool_driver(const storage::volume_driver& of) {
   d.maintain = [&of](const pool_request& request) -> status {
     if (of.is_stalled(volume_source_of(request))) return ok();  // `find_damage` reports this
     const auto pool = mounted_volume_pool(request);
-    if (!pool) return pool.error();
+    MUSTER_TRY(pool);
     if (!storage::outage_of(*pool).empty()) return ok();
     const auto maintained = storage::maintain_volume_pool(*pool);
     const auto grown = storage::grow_block_volumes(*pool);
     const auto freed = storage::cancel_reservations_in_trash(*pool);
-    if (!maintained) return maintained;
+    MUSTER_TRY(maintained);
     return grown ? freed : grown;
   };
   return d;

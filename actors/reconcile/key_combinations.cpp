@@ -8,9 +8,9 @@
 namespace muster::instances {
 
 status check_key_combinations(const string_map& config, bool of_machine) {
-  if (const auto credentials = credentials_of(config); !credentials) return credentials.error();
+  MUSTER_TRY(credentials_of(config));
   const auto rendered = of_machine ? oem_strings_of(config) : syscall_policy_of(config, {});
-  if (!rendered) return rendered.error();
+  MUSTER_TRY(rendered);
   if (of_machine) return vms::check_memory_hotplug(config, memory_total_bytes());
   return vms::topology_of(config).empty()
              ? ok()

@@ -23,7 +23,7 @@ std::uint64_t age_ms_of(const calls::data_age& age) {
 result<instance> instance_of_caller(const context& ctx, const incoming& from,
                                     const rpc::object_ref& of) {
   auto i = find_instance(ctx, of);
-  if (!i) return i;
+  MUSTER_TRY(i);
   const auto owner = ctx.server().local_view()->row<member>({}, {i->owner.value});
   if (owner && owner->fingerprint == from.fingerprint) return i;
   return fail(errc::conflict, "The instance belongs to another member now");
@@ -36,7 +36,7 @@ status serve(const context& ctx, const incoming&, const calls::ensure_image& r) 
 
 status serve(const context& ctx, const incoming& from, const calls::receive_image& r) {
   const auto i = find_arriving(ctx, r.of, r.fingerprint);
-  if (!i) return i.error();
+  MUSTER_TRY(i);
   const auto unpack = [&](const part_source& read) {
     fault_point("arrival.before_files");
     auto taken = ctx.drivers().store->receive_image(arriving_container(ctx, *i), read);
@@ -51,8 +51,7 @@ result<calls::replica_description> serve(const context& ctx, const incoming&,
   // A pool that is not mounted yet looks empty, which would make the owner send everything again.
   const auto s = ctx.server().local_view();
   for (const auto& i : s->referring<instance>(by_id(table::instance, r.of.id)))
-    if (auto usable = ctx.drivers().store->check_pool(root_pool_of(expand(*s, i).devices)); !usable)
-      return usable.error();
+    MUSTER_TRY(ctx.drivers().store->check_pool(root_pool_of(expand(*s, i).devices)));
   return describe_replica(ctx, r.of.id, r.still, std::chrono::milliseconds(age_ms_of(r.age)));
 }
 
@@ -75,7 +74,7 @@ status serve(const context& ctx, const incoming&, const calls::prepare_failover&
 
 status serve(const context& ctx, const incoming& from, const calls::receive_sync& r) {
   const auto i = instance_of_caller(ctx, from, r.of);
-  if (!i) return i.error();
+  MUSTER_TRY(i);
   const announced_sync announced{r.bytes, age_ms_of(r.age)};
   return from.receive(
       [&](const part_source& read) {

@@ -23,8 +23,7 @@ change_detector::change_detector(const std::string& store, const std::string& di
 
 status change_detector::flush_volumes() const {
   for (const auto& one : disks_)
-    if (auto flushed = one.live ? storage::write_error_watch(one.live_path).sync() : ok(); !flushed)
-      return flushed;
+    MUSTER_TRY(one.live ? storage::write_error_watch(one.live_path).sync() : ok());
   return ok();
 }
 

@@ -33,7 +33,7 @@ status context::order(const caller& by, const row_key& of, instances::orders::an
 
 result<instance> find_instance(const context& ctx, const rpc::object_ref& of) {
   auto state = ctx.server().read(node::freshness::strict);
-  if (!state) return state.error();
+  MUSTER_TRY(state);
   auto i = state->state->row<instance>(of.project, of.id);
   if (!i) return fail(errc::not_found, "Instance not found");
   return *std::move(i);

@@ -67,7 +67,7 @@ status seed_new_snapshots(const context& ctx, const caller& by, const replicatio
   box::print_unlisted request{list};
   for (const auto& [name, source] : sources) request.parts.push_back(name);
   const auto unlisted = list_by_helper(request);
-  if (!unlisted) return unlisted.error();
+  MUSTER_TRY(unlisted);
   std::istringstream lines(*unlisted);
   std::string seed;
   std::string pairs;
@@ -79,9 +79,9 @@ status seed_new_snapshots(const context& ctx, const caller& by, const replicatio
       ctx.peers().call(by, to.who,
                        calls::list_replica{rpc::ref_of(r.row), r.pool,
                                            storage::id_of_list(list) + "," + seed + pairs});
-  if (!answer) return answer.error();
+  MUSTER_TRY(answer);
   const auto path = list + ".added";
-  if (auto written = storage::write_passing_file(path, answer->data); !written) return written;
+  MUSTER_TRY(storage::write_passing_file(path, answer->data));
   return box::run(box::extend_list{list, path}, snapshot_timeout);
 }
 
@@ -93,7 +93,7 @@ result<std::uint64_t> size_of_mirror(const replication_source& r) {
     paths.push_back((part.is_volume ? instances::volumes_directory_of(r.store) : r.directory) +
                     "/" + part.dir);
   const auto sizes = measure_directories(paths);
-  if (!sizes) return sizes.error();
+  MUSTER_TRY(sizes);
   return std::accumulate(sizes->begin(), sizes->end(), std::uint64_t{0});
 }
 
@@ -109,7 +109,7 @@ result<sent_sync> send_to_mirror(const context& ctx, const caller& by, const rep
                                  sync_target& to) {
   const auto list = instances::list_of_mirror(r.store, to.who.id());
   if (to.is_full_copy) invalidate_list(list);
-  if (auto known = ensure_mirror_list(ctx, by, r, to, list); !known) return known.error();
+  MUSTER_TRY(ensure_mirror_list(ctx, by, r, to, list));
   if (auto seeded = seed_new_snapshots(ctx, by, r, to, list); !seeded) {
     to.needs_full_copy = true;
     return seeded.error();
@@ -123,7 +123,7 @@ result<sent_sync> send_to_mirror(const context& ctx, const caller& by, const rep
                                        r.purpose == move_sync_phase::final_sync}};
   if (!to.has.whole && r.purpose == move_sync_phase::replicas) {
     const auto size = size_of_mirror(r);
-    if (!size) return size.error();
+    MUSTER_TRY(size);
     source.announced.bytes = *size;
   }
   const auto posted = post_sync(ctx, by, r, to.who, source);
@@ -135,7 +135,7 @@ result<sent_sync> send_to_mirror(const context& ctx, const caller& by, const rep
   }
   if (*bytes != 0 || note.is_ahead) return sent_sync{note.number, *bytes};
   const auto reported = query_replica_member(ctx, r, to.who, held);
-  if (!reported) return reported.error();
+  MUSTER_TRY(reported);
   if (reported->whole && reported->whole->number == held) return sent_sync{held};
   invalidate_list(list);
   return fail(errc::changed, "the replica on \"" + to.who.name + "\" was changed during the sync");

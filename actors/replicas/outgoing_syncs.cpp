@@ -54,12 +54,12 @@ result<replication_source> inspect_files(const context& ctx, const acting_member
   replication_source r;
   r.as_of = clock::now();
   r.pool = instances::pool_of(data_dir, row.head.id);
-  if (auto there = ctx.drivers().store->check_pool(r.pool); !there) return there.error();
+  MUSTER_TRY(ctx.drivers().store->check_pool(r.pool));
   r.directory = instances::container_directory(data_dir, row.head.id);
   r.store = instances::replica_store(data_dir, r.pool, row.head.id);
   const auto who = instances::load_container_identity(r.directory);
-  if (!who) return who.error();
-  if (auto ours = instances::check_container_identity(*who, box); !ours) return ours.error();
+  MUSTER_TRY(who);
+  MUSTER_TRY(instances::check_container_identity(*who, box));
   instances::resume_after_interrupted_sync(r.directory);
   r.row = std::move(row);
   r.next.cluster = me.cluster;
@@ -135,15 +135,15 @@ private:
     if (r_.purpose == move_sync_phase::replicas && !ctx_.online().contains(to_.id()))
       return fail(errc::unavailable, "\"" + to_.name + "\" is offline");
     auto there = query_replica_member(ctx_, r_, to_, 0);
-    if (!there) return there.error();
-    if (auto brought = send_base_image(*there); !brought) return brought.error();
+    MUSTER_TRY(there);
+    MUSTER_TRY(send_base_image(*there));
     sync_target first{to_, *there, r_.is_full};
     auto sent = attempt(first);
     if (sent || !first.needs_full_copy || !claim_full_copy()) return sent;
     ctx_.log("warning",
              "The incremental " + title() + " failed, sending a full copy: " + sent.error().detail);
     there = query_replica_member(ctx_, r_, to_, 0);
-    if (!there) return there.error();
+    MUSTER_TRY(there);
     sync_target second{to_, *there, true};
     return attempt(second);
   }
@@ -170,8 +170,8 @@ private:
     const auto box =
         instances::container_of(*ctx_.server().local_view(), r_.row, ctx_.server().data_dir());
     const auto kind = transfer_kind_of(ctx_, r_, to_.id());
-    if (auto brought = ensure_image_on_target(ctx_, by_, r_.row, to_, box, kind); !brought)
-      return fail(brought.error().code, "Failed to send the base image: " + brought.error().detail);
+    MUSTER_TRY(ensure_image_on_target(ctx_, by_, r_.row, to_, box, kind)
+                   .context("Failed to send the base image"));
     update([](replica_progress& now) { now.has_image = true; });
     return ok();
   }
@@ -181,7 +181,7 @@ private:
                                  std::to_string(r_.row.head.id.value),
                                  std::min(r_.deadline, clock::now() + store_wait_max));
     if (!store) return fail(errc::timed_out, "Timed out waiting for another sync's snapshot");
-    if (auto begun = r_.strategy->begin(ctx_, r_, target); !begun) return begun.error();
+    MUSTER_TRY(r_.strategy->begin(ctx_, r_, target));
     store.unlock();
     return r_.strategy->send(ctx_, by_, r_, target);
   }
@@ -274,7 +274,7 @@ status run_requested_sync(const context& ctx, const row_key& of, const member& t
                                      sync_resource(of.id, to.id()), deadline);
   if (!alone) return fail(errc::timed_out, "an earlier sync is still running: try again later");
   auto r = inspect_for_replicas(ctx, of);
-  if (!r) return r.error();
+  MUSTER_TRY(r);
   r->is_requested = true;
   r->is_full = is_full;
   r->deadline = deadline;
@@ -375,7 +375,7 @@ result<sync_result> sync_for_move(const context& ctx, const caller& by, const ro
                                      "\": move the instance when that has finished");
   const auto begun = clock::now();
   auto r = inspect_instance(ctx, of);
-  if (!r) return r.error();
+  MUSTER_TRY(r);
   r->purpose = purpose;
   const auto s = ctx.server().local_view();
   for (const auto& v : volumes_of(*s, r->row))
@@ -383,10 +383,9 @@ result<sync_result> sync_for_move(const context& ctx, const caller& by, const ro
     if (has_volume_with_same_name(*s, v.row, to.id()))
       std::erase_if(r->next.volumes, [&](const auto& one) { return one.uuid == v.row.uuid; });
   if (purpose == move_sync_phase::final_sync)
-    if (auto ended = box::run(box::end_file_sessions{r->directory}, snapshot_timeout); !ended)
-      return ended.error();
+    MUSTER_TRY(box::run(box::end_file_sessions{r->directory}, snapshot_timeout));
   sync_run sync(ctx, by, *std::move(r), to);
-  if (auto done = sync.run(); !done) return done.error();
+  MUSTER_TRY(sync.run());
   const auto& sent = sync.source().next;
   return sync_result{sent.number, clock::now() - begun, uuids_after_failover(sent)};
 }

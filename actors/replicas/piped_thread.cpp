@@ -27,7 +27,7 @@ status drain_pipe(const storage::descriptor& from, std::chrono::milliseconds idl
       return fail(errc::unavailable,
                   std::string("Failed to read the changes: ") + std::strerror(errno));
     if (n == 0) return ok();
-    if (auto taken = take({part.get(), static_cast<std::size_t>(n)}); !taken) return taken;
+    MUSTER_TRY(take({part.get(), static_cast<std::size_t>(n)}));
   }
 }
 
@@ -42,7 +42,7 @@ status run_piped(const std::string& title, const std::function<status(int pipe)>
   ::close(ends[1]);
   auto drained = drain_pipe(storage::descriptor(ends[0]), idle_timeout, take);
   auto produced = producer.wait(std::chrono::seconds(10));
-  if (!drained) return drained;
+  MUSTER_TRY(drained);
   if (!produced && produced.error().code == errc::timed_out) return produced;
   exit_code = produced ? 0 : 1;
   return produced ? ok() : fail(errc::refused, produced.error().detail);

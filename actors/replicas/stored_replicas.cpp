@@ -212,18 +212,18 @@ status receive_replica_sync(const context& ctx, const instance& i, const std::st
   const auto now = wall_ms();
   const auto captured_ms = now - std::min(now, sync.age_ms);
   const auto store = store_for(ctx, i, pool);
-  if (!store) return store.error();
+  MUSTER_TRY(store);
   const bool is_mirror = !has_subvolume_syncs(*ctx.server().local_view(), pool);
   auto bytes = sync.bytes;
   if (is_mirror && bytes != 0) {
     // The directory may already hold copied files, or files from an interrupted first sync. The
     // sync reuses them, so reserve space only for the rest.
     const auto present = measure_directories({*store});
-    if (!present) return present.error();
+    MUSTER_TRY(present);
     bytes -= std::min(bytes, present->front());
   }
   auto space = space_reservation::reserve(ctx.server().data_dir(), *store, bytes);
-  if (!space) return space.error();
+  MUSTER_TRY(space);
   fault_point("arrival.before_files");
   auto taken =
       box::run_from(is_mirror ? box::request(box::receive_changes{*store, captured_ms})
@@ -245,7 +245,7 @@ status receive_replica_sync(const context& ctx, const instance& i, const std::st
 result<std::string> list_replica(const context& ctx, const instance& i, const std::string& pool,
                                  const std::string& seed_request) {
   const auto store = store_for(ctx, i, pool);
-  if (!store) return store.error();
+  MUSTER_TRY(store);
   if (!seed_request.empty()) return list_by_helper(box::seed_snapshots{*store, seed_request});
   return list_by_helper(
       box::list_mirror{*store, instances::container_directory(ctx.server().data_dir(), i.head.id)});
@@ -259,7 +259,7 @@ status open_replica(const context& ctx, const instance& i, std::uint64_t sync) {
   // An operator's promotion can overlap with an automatic failover. Opening the replica again
   // replaces the files that the first promotion has prepared, so they must not be in use yet.
   const auto before_creation = instances::lock_for_recovery(i.uuid);
-  if (!before_creation) return before_creation.error();
+  MUSTER_TRY(before_creation);
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   if (!now || now->generation != i.generation ||
       (now->owner == ctx.server().self() && !awaits_promotion(*now)))
@@ -268,7 +268,7 @@ status open_replica(const context& ctx, const instance& i, std::uint64_t sync) {
   const auto store = find_store(ctx, i.head.id);
   if (!store) return fail(errc::changed, "the replica of the instance is no longer on this member");
   const auto note = instances::load_sync_manifest(store->dir, instances::manifest_name);
-  if (!note) return note.error();
+  MUSTER_TRY(note);
   auto next = i;
   next.owner = ctx.server().self();
   ++next.generation;
@@ -277,24 +277,24 @@ status open_replica(const context& ctx, const instance& i, std::uint64_t sync) {
   const auto directory = instances::container_directory(data_dir, i.head.id);
   // `layout_for` creates the link to the instance's directory in the pool. That directory may still
   // hold files from before this server was reset, so check whose files they are.
-  if (const auto linked = ctx.drivers().store->layout_for(box); !linked) return linked.error();
+  MUSTER_TRY(ctx.drivers().store->layout_for(box));
   if (const auto who = instances::load_container_identity(directory)) {
     const auto carried = i.carried == 0 ? i.generation : i.carried;
     if (who->generation < carried)
       return fail(errc::refused,
                   directory + " contains files that belong to no instance: move them away");
-    if (auto noted = instances::note_if_lost(data_dir, i); !noted) return noted;
-    if (auto left = ctx.drivers().store->discard_outdated_files(box); !left) return left;
+    MUSTER_TRY(instances::note_if_lost(data_dir, i));
+    MUSTER_TRY(ctx.drivers().store->discard_outdated_files(box));
   }
   const auto how = ctx.drivers().store->layout_for(box);
-  if (!how) return how.error();
+  MUSTER_TRY(how);
   if (note->layout != (*how == instances::layout::copy ? "copy" : "overlay"))
     return fail(errc::refused,
                 "the replica needs overlayfs, which this member's storage pool does not support");
   if (!note->mark.empty())
     return box::run(box::open_mirror{store->dir, directory, sync}, mirror_time_max);
   auto opened = box::run(box::open_sync{store->dir, directory, sync}, open_timeout(*note));
-  if (!opened) return opened;
+  MUSTER_TRY(opened);
   volumes::places come;
   for (const auto& [old, uuid] : uuids_after_failover(*note))
     come.push_back({data_dir, store->pool, uuid});

@@ -103,9 +103,8 @@ status take_snapshots(const replication_source& r, bool pauses) {
 status drop_snapshots(const replication_source& r, const std::vector<std::string>& names) {
   if (storage::volume_pool_at(r.store))
     return box::run(box::drop_parts{r.store, names}, snapshot_timeout);
-  auto dropped = change_btrfs_store(r.store, [store = r.store, names] {
-    for (const auto& name : names)
-      if (auto gone = storage::drop_subvolume(store + "/" + name); !gone) return gone;
+  auto dropped = change_btrfs_store(r.store, [store = r.store, names]() -> status {
+    for (const auto& name : names) MUSTER_TRY(storage::drop_subvolume(store + "/" + name));
     return ok();
   });
   count_deleted_snapshot(r.store);
@@ -115,7 +114,7 @@ status drop_snapshots(const replication_source& r, const std::vector<std::string
 /// Takes read-only snapshots of the instance and its volumes for the next sync. A running instance
 /// that has volumes is paused briefly.
 status capture_state(const context& ctx, replication_source& r, const described_replica& there) {
-  if (auto ours = claim_store_of(ctx, r); !ours) return ours;
+  MUSTER_TRY(claim_store_of(ctx, r));
   const bool pauses =
       !r.next.volumes.empty() && ctx.drivers().processes->pid_of(r.row.head.id) != 0;
   // Flush in advance, so that little remains to be flushed while the instance is paused.
@@ -131,7 +130,7 @@ status capture_state(const context& ctx, replication_source& r, const described_
     return kept;
   }
   auto captured = instances::load_sync_manifest(r.store, instances::sent_name);
-  if (!captured) return captured.error();
+  MUSTER_TRY(captured);
   r.next = *std::move(captured);
   r.shared->newest = r.next.number;
   r.shared->captured_at = r.as_of;
@@ -155,7 +154,7 @@ void protect_unknown_bases(const context& ctx, const replication_source& r) {
 status begin_subvolumes(const context& ctx, replication_source& r, const sync_target& to) {
   protect_unknown_bases(ctx, r);
   if (r.purpose != move_sync_phase::replicas || r.is_full || !reuse_last_capture(ctx, r))
-    if (auto captured = capture_state(ctx, r, to.has); !captured) return captured;
+    MUSTER_TRY(capture_state(ctx, r, to.has));
   ctx.replicas().update(r.row.head.id, to.who.id(), [&](replica_progress& progress) {
     progress.parts.emplace(1, instance_part(r.next));
     progress.in_use = parts_of(r.next);
@@ -180,7 +179,7 @@ result<std::uint64_t> size_of_subvolumes(const replication_source& r,
     for (const auto& name : chain.snapshots)
       if (!there.parts.contains(name)) paths.push_back(r.store + "/" + name);
     const auto sizes = measure_directories(paths);
-    if (!sizes) return sizes.error();
+    MUSTER_TRY(sizes);
     bytes += *std::max_element(sizes->begin(), sizes->end());
   }
   return bytes;
@@ -201,7 +200,7 @@ result<std::uint64_t> post_subvolumes(const context& ctx, const caller& by,
   const bool is_incremental = !to.is_full_copy && has_common_part(r, to.has);
   if (!is_incremental && r.purpose == move_sync_phase::replicas) {
     const auto size = size_of_subvolumes(r, to.has);
-    if (!size) return size.error();
+    MUSTER_TRY(size);
     source.announced.bytes = *size;
   }
   if (is_incremental && !storage::volume_pool_at(r.store))
@@ -219,11 +218,10 @@ result<sent_sync> send_subvolumes(const context& ctx, const caller& by, const re
                                   sync_target& to) {
   sent_sync sent{r.next.number};
   if (to.has.whole && to.has.whole->of == r.next.of && to.has.whole->number == r.next.number) {
-    if (auto confirmed = query_replica_member(ctx, r, to.who, sent.number); !confirmed)
-      return confirmed.error();
+    MUSTER_TRY(query_replica_member(ctx, r, to.who, sent.number));
   } else {
     const auto bytes = post_subvolumes(ctx, by, r, to);
-    if (!bytes) return bytes.error();
+    MUSTER_TRY(bytes);
     sent.bytes = *bytes;
   }
   ctx.replicas().update(r.row.head.id, to.who.id(), [&](replica_progress& progress) {

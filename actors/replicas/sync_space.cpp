@@ -67,7 +67,7 @@ failure first_sync_does_not_fit(const std::string& data_dir, const std::string& 
 
 result<std::vector<std::uint64_t>> measure_directories(const std::vector<std::string>& paths) {
   const auto answer = list_by_helper(box::measure{paths});
-  if (!answer) return answer.error();
+  MUSTER_TRY(answer);
   std::istringstream numbers(*answer);
   std::vector<std::uint64_t> sizes(paths.size());
   for (auto& size : sizes)
@@ -106,9 +106,7 @@ result<space_reservation> space_reservation::reserve(const std::string& data_dir
   MUSTER_TRY(missing);
   if (*missing == 0) refusals_for_space().put(name, false);
   if (*missing == 0) return made;
-  if (auto reclaimed = box::run(box::reclaim_trash{data_dir, store, *missing}, reclaim_time_max);
-      !reclaimed)
-    return reclaimed.error();
+  MUSTER_TRY(box::run(box::reclaim_trash{data_dir, store, *missing}, reclaim_time_max));
   missing = try_to_reserve(store, made.remaining_);
   MUSTER_TRY(missing);
   refusals_for_space().put(name, *missing != 0);

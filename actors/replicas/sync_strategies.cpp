@@ -95,7 +95,7 @@ result<std::vector<object_id>> confirm_to_replica_member(const context& ctx, con
                                                          clock::time_point as_of) {
   auto reply = ctx.peers().call({}, to, calls::confirm_replicas{std::move(all), age_for(to, as_of)},
                                 {.timeout = std::chrono::seconds(5), .is_query = true});
-  if (!reply) return reply.error();
+  MUSTER_TRY(reply);
   replica_clocks().record(to.id(), reply->clock_ms);
   return std::move(reply->accepted);
 }
@@ -111,8 +111,8 @@ posted_sync post_sync(const context& ctx, const caller& by, const replication_so
   const auto post =
       ctx.peers().begin_upload(by, to, request, {r.pool, transfer_kind_of(ctx, r, to.id())});
   int exit_code = -1;
-  const auto pass_on = [&](std::string_view part) {
-    if (auto wanted = check_still_wanted(ctx, r, to, checked_at); !wanted) return wanted;
+  const auto pass_on = [&](std::string_view part) -> status {
+    MUSTER_TRY(check_still_wanted(ctx, r, to, checked_at));
     bytes += part.size();
     return post->write(part);
   };

@@ -39,7 +39,7 @@ member_client::member_client(node::node& server, legacy_translation legacy)
       liveness_([&server] { return server.online(); }) {}
 
 status status_of_response(const result<tls::http_response>& answer) {
-  if (!answer) return answer.error();
+  MUSTER_TRY(answer);
   if (answer->status == 200 || answer->status == 206) return ok();
   if (value_in(answer->headers, "content-type") == failure_type) {
     const auto sent = message<call_failure>::decode(answer->body);
@@ -107,7 +107,7 @@ result<std::string> member_client::send(const caller& by, const member& to,
     return unreachable(
         to.name, fail(errc::unavailable, detail.substr(0, detail.rfind("; the request may"))));
   }
-  if (auto served = status_of_response(answer); !served) return served.error();
+  MUSTER_TRY(status_of_response(answer));
   if (sent.encode_reply) return sent.encode_reply(std::move(answer->body));
   return std::move(answer->body);
 }
@@ -129,7 +129,7 @@ std::shared_ptr<upload> member_client::send_upload(const caller& by, const membe
 result<std::shared_ptr<tls::stream>> member_client::connect(const member& to,
                                                             const encoded_call& call) const {
   auto stream = dial_for_transfer(server_, to);
-  if (!stream) return stream;
+  MUSTER_TRY(stream);
   const auto limit = bandwidth_limit(*server_.local_view(), transfer_kind::move);
   if (limit != 0 &&
       ::setsockopt((*stream)->fd(), SOL_SOCKET, SO_MAX_PACING_RATE, &limit, sizeof limit) != 0)

@@ -55,11 +55,11 @@ status resumable_upload::connect(const std::string& more) {
   const auto idle =
       body_ || reuse_key_.empty() ? nullptr : idle_sync_connections().take(reuse_key_);
   auto way = idle ? idle : dial_for_transfer(client_.server_, to_);
-  if (!way) return way.error();
+  MUSTER_TRY(way);
   auto ask = ask_;
   ask.target += more;
   auto body = tls::upload::begin(**way, std::move(ask), part_time_max);
-  if (!body) return body.error();
+  MUSTER_TRY(body);
   body_ = *std::move(body);
   connection_ = *std::move(way);
   liveness_ = std::make_unique<liveness_guard>(client_.liveness(), to_.id(),
@@ -69,11 +69,11 @@ status resumable_upload::connect(const std::string& more) {
 
 result<std::uint64_t> resumable_upload::query_received_bytes() const {
   auto way = dial_for_transfer(client_.server_, to_);
-  if (!way) return way.error();
+  MUSTER_TRY(way);
   const auto sent = client_.as_http(encode_call(query_upload{id_}));
   const auto answer =
       tls::ask(**way, sent.request, {clock::now() + limits::forward_deadline, 1u << 20, {}});
-  if (!answer) return answer.error();
+  MUSTER_TRY(answer);
   if (const auto known = status_of_response(answer); !known)
     return fail(errc::not_found, known.error().detail);
   const auto progress = decode_reply<query_upload::reply>(
@@ -85,12 +85,12 @@ result<std::uint64_t> resumable_upload::query_received_bytes() const {
 /// @errors errc::not_found: the receiver no longer knows the transfer
 status resumable_upload::resend_buffered() {
   const auto received = query_received_bytes();
-  if (!received) return received.error();
+  MUSTER_TRY(received);
   const auto missing = sent_bytes_ - std::min(*received, sent_bytes_);
   if (missing > resend_buffer_.size())
     return fail(errc::not_found,
                 "cannot resume the transfer: the missing data is no longer buffered");
-  if (auto there = connect("&from=" + std::to_string(*received)); !there) return there;
+  MUSTER_TRY(connect("&from=" + std::to_string(*received)));
   // Send small chunks, so that an early response of the receiver is noticed between them.
   constexpr std::size_t part_bytes = 1U << 16;
   // If the receiver responds early, stop without an error: `write` reads that response.
@@ -127,8 +127,7 @@ status resumable_upload::write(std::string_view part) {
     next_at_ = clock::now() + std::chrono::nanoseconds(part.size() * std::nano::den / rate_);
   }
   pace_.wait_for(part.size());
-  if (!body_)
-    if (auto there = connect({}); !there) return there;
+  if (!body_) MUSTER_TRY(connect({}));
   sent_bytes_ += part.size();
   if (resend_buffer_.size() > 2 * resend_buffer_bytes)
     resend_buffer_.erase(0, resend_buffer_.size() - resend_buffer_bytes);
@@ -145,7 +144,7 @@ status resumable_upload::write(std::string_view part) {
     }
     if (said != transfer_too_early && (part.empty() || said != 200))
       return status_of_response(answer);
-    if (auto on = resume(); !on) return on;
+    MUSTER_TRY(resume());
     if (!part.empty()) return ok();
   }
 }

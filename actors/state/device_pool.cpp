@@ -84,8 +84,7 @@ result<string_map> device_pool::take(const device_request& request) {
                   named.first);
   string_map chosen;
   for (const auto& [matches, name] : order)
-    if (auto found = select(name, request.devices.at(name), request.is_exclusive, chosen); !found)
-      return found.error();
+    MUSTER_TRY(select(name, request.devices.at(name), request.is_exclusive, chosen));
   for (const auto& [address, name] : chosen)
     (request.is_exclusive ? claimed_ : shared_).insert(address);
   return chosen;

@@ -401,20 +401,20 @@ status check_nested_nics(const state_view& s, const instance_change& i) {
 }
 
 status check_devices(const state_view& s, const instance_change& i) {
-  if (auto good = check_nested_nics(s, i); !good) return good;
+  MUSTER_TRY(check_nested_nics(s, i));
   for (const auto& v : i.under ? kept_volumes_of(s, i.row) : std::vector<attached_volume>{})
     if (!uses_volume(i.now.devices, v.pool, v.row.name))
       return promotion_required("Cannot detach storage volume " + in_quotes(v.row.name), i.row);
   for (const auto& [name, device] : i.now.devices) {
-    if (auto good = check_dns_name(s, i, device); !good) return good;
+    MUSTER_TRY(check_dns_name(s, i, device));
     const auto before = i.was.devices.find(name);
     if (before != i.was.devices.end() && before->second == device) continue;
-    if (auto good = check_volume(s, i, name, device); !good) return good;
-    if (auto good = check_kept_volumes(s, i, device); !good) return good;
+    MUSTER_TRY(check_volume(s, i, name, device));
+    MUSTER_TRY(check_kept_volumes(s, i, device));
     if (s.only<cluster>().value_or(cluster{}).level >= levels::fifth)
-      if (auto good = check_type_supports_device(s, i.row, name, device); !good) return good;
-    if (auto good = check_nic_acls(s, i, name, device); !good) return good;
-    if (auto good = check_vlan_of(s, i, name, device); !good) return good;
+      MUSTER_TRY(check_type_supports_device(s, i.row, name, device));
+    MUSTER_TRY(check_nic_acls(s, i, name, device));
+    MUSTER_TRY(check_vlan_of(s, i, name, device));
     const auto& old = before == i.was.devices.end() ? string_map{} : before->second;
     if (const auto priority = value_in(device, "limits.priority");
         !priority.empty() && priority != value_in(old, "limits.priority") &&
@@ -423,7 +423,7 @@ status check_devices(const state_view& s, const instance_change& i) {
       return bad_device(name,
                         "limits.priority affects the traffic of other projects: it needs "
                         "restricted.devices.nic=allow");
-    if (auto good = check_addresses(s, i, name, device, old); !good) return good;
+    MUSTER_TRY(check_addresses(s, i, name, device, old));
   }
   if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return ok();
   return check_passthrough_change(s, i.row, i.was.devices, i.now.devices);
@@ -441,7 +441,7 @@ status check_instance(const state_view& s, const instance* old, const instance& 
     for (const auto& other : s.referrers(by_uuid(next.uuid), table::instance))
       if (other.id != next.head.id)
         return fail(errc::changed, "Another instance already has the UUID " + next.uuid);
-  if (auto good = check_profiles(s, old, next); !good) return good;
+  MUSTER_TRY(check_profiles(s, old, next));
   // In another project, the same names refer to other volumes.
   const bool stays = old && old->head.project == next.head.project;
   return check_devices(s, {next, expand(s, next), stays ? expand(s, *old) : expanded{},

@@ -202,10 +202,10 @@ bool has_own_policy(const string_map& nic) {
 status check_nic_on_network(const state_view& s, const instance& of, const string_map& nic) {
   if (value_in(nic, "type") != "nic") return ok();
   const auto on = find_network(s, of.head.project, link_of(nic));
-  if (auto good = check_nic_policy(s, of, nic, on); !good) return good;
+  MUSTER_TRY(check_nic_policy(s, of, nic, on));
   if (!on || !is_nic_on(*on, nic) || !kind_of_network(on->type).is_cluster_wide) return ok();
-  if (auto free = check_no_listen_address(s, nic, *on); !free) return free;
-  if (auto good = check_external_addresses(s, of, nic, *on); !good) return good;
+  MUSTER_TRY(check_no_listen_address(s, nic, *on));
+  MUSTER_TRY(check_external_addresses(s, of, nic, *on));
   return check_overlay_address6(s, of, nic, *on);
 }
 

@@ -51,8 +51,7 @@ status history_files::append(const std::vector<point>& points) const {
   if (points.empty()) return ok();
   if (::mkdir(directory_.c_str(), 0700) != 0 && errno != EEXIST)
     return file_failure("create", directory_);
-  for (const auto& range : {day, week})
-    if (auto done = downsample(range, points.front().time_s); !done) return done;
+  for (const auto& range : {day, week}) MUSTER_TRY(downsample(range, points.front().time_s));
   return append_to(hour, points);
 }
 
@@ -60,7 +59,7 @@ status history_files::append_to(const period& range, const std::vector<point>& p
   if (points.empty()) return ok();
   const auto path = path_of(range);
   auto extent = extent_of(path);
-  if (!extent) return extent.error();
+  MUSTER_TRY(extent);
   const std::string_view bytes(reinterpret_cast<const char*>(points.data()),
                                points.size() * sizeof(point));
   const auto [earlier_s, later_s] =
@@ -81,7 +80,7 @@ status history_files::append_to(const period& range, const std::vector<point>& p
 /// Works from the files alone, so that a restart loses no step.
 status history_files::downsample(const period& range, std::uint64_t now_s) const {
   const auto extent = extent_of(path_of(range));
-  if (!extent) return extent.error();
+  MUSTER_TRY(extent);
   const auto from_s = extent->last_s > now_s ? 0 : extent->last_s + range.step_s;
   const auto until_s = now_s - (now_s % range.step_s);
   if (from_s >= until_s) return ok();
@@ -120,11 +119,11 @@ result<std::vector<point>> history_files::read(const period& range, std::uint64_
     return p.subject == subject && p.time_s >= from_s && p.time_s <= now_s;
   };
   auto points = select(range, is_wanted);
-  if (!points) return points;
+  MUSTER_TRY(points);
   if (range.step_s != hour.step_s) {
     if (!points->empty()) from_s = points->back().time_s + range.step_s;
     const auto recent = select(hour, is_wanted);
-    if (!recent) return recent.error();
+    MUSTER_TRY(recent);
     points->insert(points->end(), recent->begin(), recent->end());
   }
   return combine(*points, range.step_s, combination::average);

@@ -16,7 +16,7 @@ result<backup_chain> backup_chain::open(const repository& repo, const vault& v,
   if (const auto id = storage::read_file(chain.list_ + ".id");
       id && !id->empty() && id->substr(id->find('\n') + 1) == layout) {
     const auto all = repo.list();
-    if (!all) return all.error();
+    MUSTER_TRY(all);
     for (const auto& backup : *all)
       if (backup.id.starts_with(id->substr(0, id->find('\n')))) chain.parent = backup.id;
   }

@@ -185,7 +185,7 @@ result<found_backup> resolve_backup(const state_view& s, const std::vector<saved
                                     const backup_query& query) {
   if (!query.id.empty()) return resolve_id(all, query);
   const auto own = of_one_cluster(all, s.only<cluster>().value_or(cluster{}).uuid, query.cluster);
-  if (!own) return own.error();
+  MUSTER_TRY(own);
   auto in = query.project.empty() ? std::string(default_project) : query.project;
   project_id home{s.find(table::project, {}, in).value_or(object_id{}).value};
   if (home && query.name.find('/') != std::string::npos) {

@@ -51,7 +51,7 @@ status preview_recovery(const vault_job& job, const std::string& file, const std
                         const std::vector<saved_backup>& all, const saved_backup& records,
                         const recovery_request& request) {
   const auto preview = node::preview_restore(scratch, file, request.member_name, request.keys);
-  if (!preview) return preview.error();
+  MUSTER_TRY(preview);
   job.add_output("This server would become " + request.member_name + " of cluster " +
                  records.cluster + ", with the records of " + format_minute(records.time_ms));
   print_member_keys(job, preview->keys);
@@ -191,14 +191,13 @@ status restore_records(const context& ctx, const vault_job& job, const vault& gi
   const auto all = repo.list();
   const auto b = all ? records_to_restore(*all, given, request) : all.error();
   const auto place = b ? staging_directory::begin(ctx.server().data_dir()) : b.error();
-  if (!place) return place.error();
+  MUSTER_TRY(place);
   const auto& directory = (*place)->path();
   const auto file = directory + "/records/" + records_file_name;
-  if (auto done = repo.restore(b->id, {.written = directory}, {}); !done) return done;
+  MUSTER_TRY(repo.restore(b->id, {.written = directory}, {}));
   if (request.is_dry_run) return preview_recovery(job, file, directory, *all, *b, request);
   fault_point("vault.before_records");
-  if (auto done = ctx.server().go_on_from(file, request.member_name, request.keys); !done)
-    return done;
+  MUSTER_TRY(ctx.server().go_on_from(file, request.member_name, request.keys));
   fault_point("vault.after_records");
   job.add_output("the cluster's records of " + format_minute(b->time_ms) +
                  " were restored; this server is " + request.member_name);
@@ -213,7 +212,7 @@ result<vault> relocate_vault(const context& ctx, const vault_job& job, vault own
   for (const auto& [name, secret] : given.secrets) next.secrets[name] = secret;
   if (next == own) return own;
   const auto there = job.open(next).list();
-  if (!there) return there.error();
+  MUSTER_TRY(there);
   const auto stored = ctx.submit(job.by(), replace_object{next, {}});
   return stored ? result<vault>(std::move(next)) : stored.error();
 }
@@ -221,14 +220,14 @@ result<vault> relocate_vault(const context& ctx, const vault_job& job, vault own
 status restore_member(const context& ctx, const vault_job& job, const vault& v,
                       const recovery_request& request) {
   auto all = backups_in(ctx, job.open(v), v);
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   const auto is_set_up = [&] {
     return !owes(*ctx.server().local_view(), ctx.server().self()) || !job.check();
   };
   ignore_error(ctx.wait_until(clock::now() + std::chrono::minutes(1),
                               "the pools and networks of this member", is_set_up),
                "the steps that need a missing pool or network report it");
-  if (auto same = check_effective_member_keys(ctx, job, request); !same) return same;
+  MUSTER_TRY(check_effective_member_keys(ctx, job, request));
   const auto steps = member_losses(ctx, job, v, request, *std::move(all)).steps();
   auto done = run_restore_steps(ctx, job, v, steps, 0);
   if (!done || request.is_dry_run) return done;

@@ -41,7 +41,7 @@ status deliver_path(const file_connector& connect, const vault_job& job, const i
                     const fs::path& from, const std::string& path, const std::string& left_out) {
   const auto stream = connect(i);
   const auto files = stream ? sftp_client::begin(*stream) : stream.error();
-  if (!files) return files.error();
+  MUSTER_TRY(files);
   auto to = path;
   for (int n = 1; (*files)->look(to, false); ++n)
     to = path + ".restored" + (n == 1 ? "" : std::to_string(n));
@@ -64,11 +64,11 @@ status restore_path(const context& ctx, const file_connector& connect, const vau
                 "--path must name a directory or file in the instance, such as /etc");
   clean.pop_back();
   const auto found = find_backup(ctx, job, v, options.query);
-  if (!found) return found.error();
+  MUSTER_TRY(found);
   const auto step = request_for(*found, options);
   const auto repo = job.open(v);
   const auto saved = read_saved_record(repo, step.id);
-  if (!saved) return saved.error();
+  MUSTER_TRY(saved);
   if (!saved->it || is_machine(*saved->it) || !step.volume.empty())
     return fail(errc::bad_request,
                 "--path is for containers only: restore the whole instance with --as NAME");
@@ -89,10 +89,10 @@ status restore_path(const context& ctx, const file_connector& connect, const vau
     return ok();
   }
   const auto place = staging_directory::begin(ctx.server().data_dir());
-  if (!place) return place.error();
+  MUSTER_TRY(place);
   std::error_code failed;
   const auto directory = fs::canonical((*place)->path(), failed).string();
-  if (auto done = repo.restore(step.id, {.written = directory}, {inside}); !done) return done;
+  MUSTER_TRY(repo.restore(step.id, {.written = directory}, {inside}));
   const fs::path from = directory + inside;
   if (fs::canonical(from.parent_path(), failed) != from.parent_path() ||
       !fs::exists(fs::symlink_status(from, failed)))

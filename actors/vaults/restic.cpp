@@ -112,7 +112,7 @@ std::string as_pattern(const std::string& path) {
 result<std::string> repository::run(restic_arguments words, box::restic w,
                                     std::string* said) const {
   const auto at = parse_vault_location(value_in(of_.config, "to"));
-  if (!at) return at.error();
+  MUSTER_TRY(at);
   const auto cache = data_dir_ + paths::vault_cache;
   ::mkdir(cache.c_str(), 0700);
   w.environment = {{"RESTIC_PASSWORD", value_in(of_.secrets, vault_key)},
@@ -220,7 +220,7 @@ saving_outcome repository::save(const box::restic& shown, const saved_backup& wh
 /// restic has read.
 status repository::check_parts_unchanged(const std::string& parent, const std::string& id) const {
   const auto text = run({"diff", "--json", parent, id});
-  if (!text) return text.error();
+  MUSTER_TRY(text);
   std::istringstream lines(*text);
   bool is_complete = false;
   for (std::string line; std::getline(lines, line);) {
@@ -241,7 +241,7 @@ status repository::check_parts_unchanged(const std::string& parent, const std::s
 
 result<std::vector<saved_backup>> repository::list() const {
   const auto text = run({"snapshots", "--json", "--no-lock"});
-  if (!text) return text.error();
+  MUSTER_TRY(text);
   const auto reported = json_object::parse("{\"all\":" + *text + "}", text->size() + 16);
   if (!reported)
     return fail(errc::unavailable,
@@ -295,16 +295,16 @@ status repository::restore(const std::string& id, box::restic into,
 
 status repository::check(const std::string& id) const {
   // Dumping the backup verifies it, because restic checks the digest of all data that it reads.
-  auto done =
-      run({"dump", id, "/", "--archive=tar", "--no-lock", "--no-cache"}, {.discards_output = true});
-  if (done) done = run({"check", "--no-lock"});
-  return done ? ok() : status(done.error());
+  MUSTER_TRY(run({"dump", id, "/", "--archive=tar", "--no-lock", "--no-cache"},
+                 {.discards_output = true}));
+  MUSTER_TRY(run({"check", "--no-lock"}));
+  return ok();
 }
 
 result<std::string> repository::add_key(const std::string& key) const {
   const auto text = run({"key", "list", "--json"});
   const auto keys = text ? json_object::parse("{\"all\":" + *text + "}") : text.error();
-  if (!keys) return keys.error();
+  MUSTER_TRY(keys);
   std::string current;
   for (const auto& one : keys->objects("all").value_or(std::vector<json_object>{}))
     if (one.flag("current")) current = one.text("id");
@@ -323,10 +323,10 @@ status repository::remove_key(const std::string& id) const {
 
 status repository::prune(const restic_arguments& flawed) const {
   const auto plan = plan_of(of_);
-  if (!plan) return plan.error();
+  MUSTER_TRY(plan);
   restic_arguments words{"forget"};
   words.insert(words.end(), flawed.begin(), flawed.end());
-  if (const auto gone = flawed.empty() ? std::string{} : run(words); !gone) return gone.error();
+  MUSTER_TRY(flawed.empty() ? std::string{} : run(words));
   words = {"forget", "--prune", "--group-by=host", tag_of("of", of_.uuid)};
   words.insert(words.end(), plan->keep.begin(), plan->keep.end());
   const auto done = run(std::move(words));

@@ -110,8 +110,7 @@ private:
     plan_.in = saved_.in;
     if (!request_.project.empty()) plan_.in.name = request_.project;
     if (!trial_.find(table::project, {}, plan_.in.name)) {
-      if (auto made = dry_run_create("project " + in_quotes(plan_.in.name), plan_.in); !made)
-        return made;
+      MUSTER_TRY(dry_run_create("project " + in_quotes(plan_.in.name), plan_.in));
       plan_.actions.push_back("create project " + plan_.in.name);
     }
     home_ = {trial_.find(table::project, {}, plan_.in.name).value_or(object_id{}).value};
@@ -124,9 +123,7 @@ private:
   /// attempt.
   status plan_name_conflict(const instance& there, bool is_same) {
     const auto what = "Instance " + in_quotes(there.name);
-    if (!is_copy_ || is_same)
-      if (auto online = check_owner_online(ctx_, *state_, there.owner, what); !online)
-        return online;
+    if (!is_copy_ || is_same) MUSTER_TRY(check_owner_online(ctx_, *state_, there.owner, what));
     const bool is_lost = there.status == instance_status::error;
     if (is_same && is_repeat_ && !is_lost && there.status != instance_status::creating) {
       plan_.is_complete = true;
@@ -150,7 +147,7 @@ private:
   status plan_identity() {
     auto next = *saved_.it;
     next.owner = ctx_.server().self();
-    if (auto runs = scheduler::check_architecture_of_owner(*state_, next); !runs) return runs;
+    MUSTER_TRY(scheduler::check_architecture_of_owner(*state_, next));
     if (!request_.name.empty()) next.name = request_.name;
     if (!state::is_valid_instance_name(next.name))
       return fail(errc::bad_request, in_quotes(next.name) + " is not a valid instance name");
@@ -158,10 +155,7 @@ private:
     const auto copy_uuid =
         with_mac_pattern(trial_, home_, uuid_of_copy(next.uuid, plan_.in.name + "/" + next.name));
     if (const auto there = trial_.by_name<instance>(home_, next.name)) {
-      if (auto may =
-              plan_name_conflict(*there, there->uuid == next.uuid || there->uuid == copy_uuid);
-          !may)
-        return may;
+      MUSTER_TRY(plan_name_conflict(*there, there->uuid == next.uuid || there->uuid == copy_uuid));
       is_copy_ = there->uuid != next.uuid;
     } else {
       is_copy_ = is_copy_ || trial_.is_referred<instance>(by_uuid(next.uuid));
@@ -226,8 +220,7 @@ private:
       devices_ = expand(trial_, *plan_.next).devices;
       return ok();
     }
-    for (const auto& p : saved_.profiles)
-      if (auto done = plan_profile(p); !done) return done;
+    for (const auto& p : saved_.profiles) MUSTER_TRY(plan_profile(p));
     for (const auto& [name, device] : plan_.next->devices) devices_[name] = device;
     keep_saved_disks();
     return ok();
@@ -309,8 +302,7 @@ private:
     if (plan_.next) pools.insert(root_pool_of(expand(trial_, *plan_.next).devices));
     for (const auto& v : saved_.volumes) pools.insert(request_.pools(v.pool));
     pools.erase("");
-    for (const auto& pool : pools)
-      if (auto ready = wait_for_pool(ctx_, pool); !ready) return ready;
+    for (const auto& pool : pools) MUSTER_TRY(wait_for_pool(ctx_, pool));
     return ok();
   }
 
@@ -449,7 +441,7 @@ private:
   status plan_instance() {
     release_surviving_volumes();
     const auto& next = *plan_.next;
-    if (auto there = check_references(trial_, plan_.in, next); !there) return there;
+    MUSTER_TRY(check_references(trial_, plan_.in, next));
     plan_.root = instances::container_of(trial_, next, ctx_.server().data_dir());
     needed_[plan_.root.pool] += saved_.root_bytes;
     plan_.actions.push_back(
@@ -458,7 +450,7 @@ private:
         (plan_.starts ? ", and start it" : ", stopped"));
     add_side_effects(trial_, next, plan_.remarks);
     if (plan_.has_record) return ok();
-    if (auto allowed = state::check_restrictions(trial_, nullptr, next); !allowed) return allowed;
+    MUSTER_TRY(state::check_restrictions(trial_, nullptr, next));
     return dry_run_create("instance " + in_quotes(next.name), next);
   }
 

@@ -60,7 +60,7 @@ status check_target_understands(const context& ctx, const restore_step& step,
 result<restore_step> step_for(const context& ctx, const found_backup& found,
                               const restore_selection& request) {
   const auto on = member_for(ctx, found, request);
-  if (!on) return on.error();
+  MUSTER_TRY(on);
   restore_step step{request_for(found, request), *on};
   const auto understood = check_target_understands(ctx, step, found.backup);
   return understood ? result<restore_step>(std::move(step)) : understood.error();
@@ -86,7 +86,7 @@ result<std::vector<saved_backup>> newest_of_project(const context& ctx, const va
   auto all = backups_in(ctx, job.open(v), v);
   if (all)
     all = of_one_cluster(*std::move(all), cluster_of(*ctx.server().local_view()), query.cluster);
-  if (!all) return all;
+  MUSTER_TRY(all);
   std::set<std::string> seen;
   std::erase_if(*all,
                 [&](auto& b) { return b.time_ms > query.at_ms || !seen.insert(b.of).second; });
@@ -108,7 +108,7 @@ result<std::string> origins_at_last_run(const repository& repo, const vault& v,
     if ((!vaults.empty() && b.vault_name != v.name) || !vaults.insert(b.vault_name).second)
       continue;
     const auto text = repo.read(b.id, project_file_name);
-    if (!text) return text;
+    MUSTER_TRY(text);
     all += *text;
   }
   return all;
@@ -152,7 +152,7 @@ status add_deleted_volumes(const context& ctx, const state_view& s, const saved_
       continue;
     auto step =
         step_for(ctx, {b, v.origin, v.shown, v.shown.substr(v.shown.find('/') + 1)}, request);
-    if (!step) return step.error();
+    MUSTER_TRY(step);
     steps.push_back(*std::move(step));
   }
   return ok();
@@ -163,10 +163,10 @@ status restore_project(const context& ctx, const vault_job& job, const vault& v,
   request.options.is_one_of_many = true;
   const auto all = newest_of_project(ctx, job, v, request.query);
   const auto had = all ? origins_at_last_run(job.open(v), v, *all) : all.error();
-  if (!had) return had.error();
+  MUSTER_TRY(had);
   warn_if_foreign(ctx, job, all->front());
   const auto now = ctx.server().read(node::freshness::strict);
-  if (!now) return now.error();
+  MUSTER_TRY(now);
   const auto& s = *now->state;
   std::vector<restore_step> steps;
   std::size_t failures = 0;
@@ -175,7 +175,7 @@ status restore_project(const context& ctx, const vault_job& job, const vault& v,
     const auto there = existing_for(s, b, request_for(found, request));
     if (there) found.shown = b.shown.substr(0, b.shown.rfind('/') + 1) + there->name;
     auto step = step_for(ctx, found, request);
-    if (!step) return step.error();
+    MUSTER_TRY(step);
     const bool is_wanted = is_outstanding(s, v, b.of, step->request.step);
     if (auto online = there ? check_owner_online(ctx, s, there->owner, b.shown) : ok(); !online) {
       ++failures;
@@ -183,7 +183,7 @@ status restore_project(const context& ctx, const vault_job& job, const vault& v,
     } else if (there && there->has_files && !is_wanted) {
       job.add_output((request.options.project.empty() ? b.shown : step->request.step) +
                      " already exists, and stays as it is");
-      if (auto added = add_deleted_volumes(ctx, s, b, request, steps); !added) return added;
+      MUSTER_TRY(add_deleted_volumes(ctx, s, b, request, steps));
     } else if (std::any_of(steps.begin(), steps.end(),
                            [&](auto& one) { return one.request.origin == b.of; })) {
       // A step already restores this volume from a newer backup of its instance.
@@ -203,7 +203,7 @@ status restore_project(const context& ctx, const vault_job& job, const vault& v,
 status load_volumes(const repository& repo, saved_backup& b) {
   if (b.lists_volumes || b.of == records_note || is_of_volume(b.of)) return ok();
   const auto record = read_saved_record(repo, b.id);
-  if (!record) return record.error();
+  MUSTER_TRY(record);
   b.volumes = record->contained();
   b.lists_volumes = true;
   return ok();
@@ -215,15 +215,15 @@ result<found_backup> find_backup(const context& ctx, const vault_job& job, const
                                  const backup_query& query) {
   const auto repo = job.open(v);
   auto all = backups_in(ctx, repo, v);
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   std::set<std::string> seen;
   const bool is_volume = query.name.find('/') != std::string::npos;
   for (auto& b : *all)
     if (is_volume && b.time_ms <= query.at_ms && b.id.starts_with(query.id) &&
         seen.insert(b.of).second)
-      if (auto loaded = load_volumes(repo, b); !loaded) return loaded.error();
+      MUSTER_TRY(load_volumes(repo, b));
   auto found = resolve_backup(*ctx.server().local_view(), *all, query);
-  if (!found) return found;
+  MUSTER_TRY(found);
   warn_if_foreign(ctx, job, found->backup);
   if (!found->remark.empty()) job.add_output(found->remark);
   return found;
@@ -250,13 +250,11 @@ status run_restore_steps(const context& ctx, const vault_job& job, const vault& 
                          const std::vector<restore_step>& steps, std::size_t failures) {
   const bool is_dry_run = !steps.empty() && steps[0].request.is_dry_run;
   for (const auto& step : steps)
-    if (auto stored =
-            is_dry_run ? ok() : store_restore_step(ctx, job.by(), v, step.request, step.on.name);
-        !stored)
-      return stored;
+    MUSTER_TRY(is_dry_run ? ok()
+                          : store_restore_step(ctx, job.by(), v, step.request, step.on.name));
   std::size_t number = 0;
   for (const auto& step : steps) {
-    if (auto wanted = job.check(); !wanted) return wanted;
+    MUSTER_TRY(job.check());
     job.progress((is_dry_run ? "Planning " : "Restoring ") + step.request.step, ++number,
                  steps.size());
     const auto done = run_restore_step(ctx, job, v, step);
@@ -281,7 +279,7 @@ status restore_from(const context& ctx, const vault_job& job, const vault& v,
     return restore_project(ctx, job, v, request);
   const auto found = find_backup(ctx, job, v, request.query);
   const auto step = found ? step_for(ctx, *found, request) : found.error();
-  if (!step) return step.error();
+  MUSTER_TRY(step);
   job.progress("Restoring " + step->request.step, 1, 1);
   return run_restore_step(ctx, job, v, *step);
 }

@@ -61,7 +61,7 @@ status finish_restore_journal(const context& ctx, const caller& by) {
     return fail(errc::refused,
                 "Cannot read " + path + ": " + journal.error().detail + ". Delete it");
   const auto now = ctx.server().read(node::freshness::strict);
-  if (!now) return now.error();
+  MUSTER_TRY(now);
   auto unfinished = journal->list("volumes").value_or(std::vector<std::string>{});
   for (const auto& i : now->state->referring<instance>(by_uuid(journal->text("instance")))) {
     if (i.tree != journal->text("tree")) continue;
@@ -70,8 +70,7 @@ status finish_restore_journal(const context& ctx, const caller& by) {
       unfinished.clear();
       continue;
     }
-    if (auto gone = ctx.submit(by, erase_object{key_of(i), i.head.modified}); !gone)
-      return gone.error();
+    MUSTER_TRY(ctx.submit(by, erase_object{key_of(i), i.head.modified}));
     // If this fails, the periodic maintenance removes the files.
     (void)ctx.order(by, key_of(i), instances::orders::remove{i}).ok();
   }
@@ -102,9 +101,9 @@ public:
     std::vector<std::string> paths;
     for (const auto& v : plan_.volumes) {
       const volumes::place place{ctx_.server().data_dir(), v.pool, v.row.uuid, v.row.config};
-      if (auto made = volumes::make(place, cluster_of(*current_view())); !made) return made;
+      MUSTER_TRY(volumes::make(place, cluster_of(*current_view())));
       auto held = volumes::volume_lock::take(place.directory());
-      if (!held) return held.error();
+      MUSTER_TRY(held);
       staged_.push_back({v.row, place, *std::move(held)});
       into_.destinations[v.from.folder()] = place.files();
       paths.push_back("/" + v.from.folder());
@@ -112,14 +111,14 @@ public:
     }
     if (plan_.next) {
       auto begun = staging_directory::begin(ctx_.server().data_dir(), plan_.root.pool);
-      if (!begun) return begun.error();
+      MUSTER_TRY(begun);
       stage_ = *std::move(begun);
       into_.target = plan_.root;
       into_.new_root = stage_->path() + "/own";
       paths.emplace_back("/rootfs");
       if (is_machine(*plan_.next)) into_.disks.push_back(into_.new_root + "/rootfs/root.img");
     }
-    if (auto done = repo.restore(id, into_, paths); !done) return done;
+    MUSTER_TRY(repo.restore(id, into_, paths));
     for (const auto& disk : into_.disks) punch_holes(disk);
     fault_point("vault.after_files");
     return ok();
@@ -127,7 +126,7 @@ public:
 
   status commit() {
     const auto held = lock_restore_journal();
-    if (!held) return held.error();
+    MUSTER_TRY(held);
     auto done = finish_restore_journal(ctx_, by_.for_rollback());
     if (done) done = make_project();
     if (done && plan_.next) done = write_journal();
@@ -169,17 +168,16 @@ private:
   }
 
   status make_project() {
-    if (auto made = make_if_missing(plan_.in); !made) return made;
+    MUSTER_TRY(make_if_missing(plan_.in));
     home_ = {current_view()->find(table::project, {}, plan_.in.name).value_or(object_id{}).value};
     for (auto p : plan_.profiles) {
       p.head.project = home_of(*current_view(), home_, "profiles");
       const auto there = current_view()->by_name<profile>(p.head.project, p.name);
       if (there && p.head.id && there->config.empty() && there->devices.empty()) {
         p.head = there->head;
-        if (const auto set = ctx_.submit(by_, replace_object{p, p.head.modified}); !set)
-          return set.error();
+        MUSTER_TRY(ctx_.submit(by_, replace_object{p, p.head.modified}));
       }
-      if (auto made = make_if_missing(p); !made) return made;
+      MUSTER_TRY(make_if_missing(p));
     }
     return ok();
   }
@@ -260,16 +258,15 @@ std::string finish_restore(const context& ctx, const caller& by, const restore_p
 
 result<std::string> restore_locally(const context& ctx, const vault_job& job, const vault& v,
                                     const restore_request& request) {
-  if (auto settled = request.is_dry_run ? ok() : roll_back_interrupted_restore(ctx); !settled)
-    return settled.error();
+  MUSTER_TRY(request.is_dry_run ? ok() : roll_back_interrupted_restore(ctx));
   const auto repo = job.open(v);
   auto saved = read_saved_record(repo, request.id);
   auto plan = saved ? plan_restore(ctx, job.by(), v, request, *std::move(saved)) : saved.error();
-  if (!plan) return plan.error();
+  MUSTER_TRY(plan);
   const auto as_of = request.step.empty() ? "" : " (as of " + format_minute(request.time_ms) + ")";
   if (!plan->replaced_by.empty()) {
     const auto erased = request.is_dry_run ? ok() : erase_restore_step(ctx, job.by(), v, request);
-    if (!erased) return erased.error();
+    MUSTER_TRY(erased);
     return request.step + " is left out: application " + plan->replaced_by + " has replaced it";
   }
   if (request.is_dry_run)

@@ -68,9 +68,8 @@ public:
     const bool has_directories =
         std::ranges::any_of(record.volumes, [](const auto& v) { return v.row.content.empty(); });
     const bool is_vm = record.it && is_machine(*record.it);
-    auto done = is_vm && has_directories ? copy(true, true) : ok();
-    if (done) done = copy(pauses_writers_ || (has_directories && !is_vm), false);
-    if (!done) return done;
+    MUSTER_TRY(is_vm && has_directories ? copy(true, true) : ok());
+    MUSTER_TRY(copy(pauses_writers_ || (has_directories && !is_vm), false));
     record = self->record;
     shown = self->shown;
     stages_ = self->stages_;
@@ -82,13 +81,11 @@ public:
     const auto& data_dir = ctx_.server().data_dir();
     const auto c = instances::container_of(*ctx_.server().local_view(), i, data_dir);
     const auto to = stage_in(c.pool);
-    if (!to) return to.error();
+    MUSTER_TRY(to);
     const auto store = instances::replica_store(data_dir, c.pool, c.id);
-    if (auto copied = box::run_into(box::copy_replica{store, *to}, std::chrono::minutes(10));
-        !copied)
-      return copied;
+    MUSTER_TRY(box::run_into(box::copy_replica{store, *to}, std::chrono::minutes(10)));
     const auto sync = instances::load_sync_manifest(*to, instances::manifest_name);
-    if (!sync) return sync.error();
+    MUSTER_TRY(sync);
     if (sync->instance != i.uuid || sync->of != instances::file_lineage{i.generation, i.tree})
       return fail(errc::unavailable,
                   "the replica is of an earlier state of the instance, whose files have since been "
@@ -100,7 +97,7 @@ public:
     for (const auto& v : record.volumes)
       shown.sources[v.folder()] = *to + "/" + std::to_string(v.row.head.id.value) + "/files";
     if (sync->layout == "overlay")
-      if (auto there = ctx_.drivers().store->provide_unpacked_image(c, c.id); !there) return there;
+      MUSTER_TRY(ctx_.drivers().store->provide_unpacked_image(c, c.id));
     expose_root(c, *to + "/0/files", sync->layout == "overlay");
     return ok();
   }
@@ -126,9 +123,9 @@ private:
   }
 
   result<std::string> stage_in(const std::string& pool) {
-    if (auto there = ctx_.drivers().store->check_pool(pool); !there) return there.error();
+    MUSTER_TRY(ctx_.drivers().store->check_pool(pool));
     const auto begun = staging_directory::begin(ctx_.server().data_dir(), pool);
-    if (!begun) return begun.error();
+    MUSTER_TRY(begun);
     return stages_.emplace_back(*begun)->path();
   }
 
@@ -147,14 +144,14 @@ private:
   status copy_volume(const saved_volume& v, const std::vector<row_key>& still, vm_volumes& later) {
     const auto from = place_of(ctx_, *ctx_.server().local_view(), v.row);
     auto held = volumes::volume_lock::take(from.directory());
-    if (!held) return held.error();
+    MUSTER_TRY(held);
     for (const auto& user : current_users())
       if (std::find(still.begin(), still.end(), user) == still.end())
         return fail(errc::changed, "another instance began to use its storage volume");
     if (!pauses_writers_ && has_several_writers(v.row, still))
       return fail(errc::changed, "another VM began to write to its storage volume");
     const auto to = stage_in(v.pool);
-    if (!to) return to.error();
+    MUSTER_TRY(to);
     const auto copy = *to + "/volume";
     shown.sources[v.folder()] = copy + "/files";
     const auto writer = vm_writing_to(ctx_, from, still);
@@ -201,22 +198,21 @@ private:
     vm_volumes later;
     for (const auto& v : record.volumes)
       if (!shown.sources.contains(v.folder()) && (!only_directories || v.row.content.empty()))
-        if (auto copied = copy_volume(v, still, later); !copied) return copied;
+        MUSTER_TRY(copy_volume(v, still, later));
     if (!record.it || only_directories) return ok();
     auto c = instances::container_of(*s, *record.it, ctx_.server().data_dir());
     c.pool = instances::pool_of(c.data_dir, c.id);
     const auto who =
         instances::load_container_identity(instances::container_directory(c.data_dir, c.id));
-    if (!who) return who.error();
+    MUSTER_TRY(who);
     const bool is_over_image = who->how == instances::layout::overlay;
-    if (is_over_image)
-      if (auto there = ctx_.drivers().store->provide_unpacked_image(c, c.id); !there) return there;
+    if (is_over_image) MUSTER_TRY(ctx_.drivers().store->provide_unpacked_image(c, c.id));
     const auto to = stage_in(c.pool);
-    if (!to) return to.error();
+    MUSTER_TRY(to);
     if (stage_parts(c, *to + "/parts", later.copies)) return ok();
     auto kept = later.copies.empty() ? ctx_.drivers().store->copy_files(c, "own", {}, *to)
                                      : instances::vms::copy_disks(c, "own", *to, later.copies);
-    if (!kept) return kept;
+    MUSTER_TRY(kept);
     expose_root(c, instances::files_in(*to + "/own"), is_over_image);
     return ok();
   }
@@ -276,9 +272,9 @@ bool is_saved_in_parts(const context& ctx, const state_view& s, const saved_reco
 
 result<saving_outcome> save_subject(const context& ctx, const vault_job& job, const vault& v,
                                     const row_key& what, std::uint64_t after_ms) {
-  if (auto wanted = job.check(); !wanted) return wanted.error();
+  MUSTER_TRY(job.check());
   const auto now = ctx.server().read(node::freshness::strict);
-  if (!now) return now.error();
+  MUSTER_TRY(now);
   const auto& s = *now->state;
   const auto plan = plan_of(v);
   const auto all = plan ? subjects_of(s, *plan) : std::vector<vault_subject>{};
@@ -304,12 +300,12 @@ result<saving_outcome> save_subject(const context& ctx, const vault_job& job, co
     auto chain = backup_chain::open(
         repo, v, instances::container_directory(ctx.server().data_dir(), what.id),
         volume_layout(files.record));
-    if (!chain) return chain.error();
+    MUSTER_TRY(chain);
     files.chain = *std::move(chain);
   }
   const auto kept = it->owner == ctx.server().self() ? files.capture_own(job.by(), what)
                                                      : files.capture_replica(*i, after_ms);
-  if (!kept) return kept.error();
+  MUSTER_TRY(kept);
   fault_point("vault.before_restic");
   describe_files(files, *plan);
   files.shown.texts[saved_record_name] = text_of(files.record);
@@ -333,7 +329,7 @@ result<saving_outcome> save_subject(const context& ctx, const vault_job& job, co
 
 status write_records(const context& ctx, const std::string& file) {
   const auto running = ctx.server().now();
-  if (!running) return running.error();
+  MUSTER_TRY(running);
   const auto pair = node::pair_to_keep(ctx.server().data_dir());
   return pair ? (*running)->write_backup(file, *pair) : pair.error();
 }

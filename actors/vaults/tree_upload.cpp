@@ -94,16 +94,14 @@ private:
     if (content.fd < 0) return fail(errc::refused, "the restored file cannot be read");
     const auto file = to_.open(path, sftp::with::write | sftp::with::create | sftp::with::exclusive,
                                {{}, {}, 0600, {}});
-    if (!file) return file.error();
+    MUSTER_TRY(file);
     std::string part(32U << 10, '\0');
     for (off_t at = 0; (at = ::lseek(content.fd, at, SEEK_DATA)) >= 0;) {
       const auto got = ::pread(content.fd, part.data(), part.size(), at);
       if (got <= 0) return fail(errc::refused, "the restored file cannot be read");
-      auto written = keep_going_();
-      if (written)
-        written = to_.write(*file, static_cast<std::uint64_t>(at),
-                            {part.data(), static_cast<std::size_t>(got)});
-      if (!written) return written;
+      MUSTER_TRY(keep_going_());
+      MUSTER_TRY(to_.write(*file, static_cast<std::uint64_t>(at),
+                           {part.data(), static_cast<std::size_t>(got)}));
       at += got;
     }
     if (errno != ENXIO) return fail(errc::refused, "the restored file cannot be read");
@@ -124,7 +122,7 @@ private:
     if (!is_clean) record_loss("ACLs and the permissions of group and others", path);
     if (!is_clean || xattrs.contains(access_acl))
       *wanted.mode &= ~static_cast<std::uint32_t>(S_IRWXG | S_IRWXO);
-    if (auto changed = to_.change(path, wanted); !changed) return changed;
+    MUSTER_TRY(to_.change(path, wanted));
     for (const auto& [name, value] : xattrs) {
       const auto set = to_.set_xattr(path, name, value);
       if (!set && to_.has_ended()) return set;
@@ -148,7 +146,7 @@ private:
     struct stat about{};
     if (::lstat(from.c_str(), &about) != 0) return fail(errc::refused, path + " cannot be read");
     auto sent = keep_going_();
-    if (!sent) return sent;
+    MUSTER_TRY(sent);
     if (S_ISDIR(about.st_mode)) {
       sent = to_.make_folder(path, {{}, {}, 0700, {}});
       directories_.push_back({from, path, about});

@@ -85,23 +85,23 @@ void delete_outdated_status_records(const context& ctx, const caller& by, const 
 result<std::vector<std::string>> expired_backups(const context& ctx, const vault_job& job,
                                                  const vault& v) {
   const auto plan = plan_of(v);
-  if (!plan) return plan.error();
+  MUSTER_TRY(plan);
   const auto all = plan->expire_ms == 0 ? std::vector<saved_backup>{} : job.open(v).list();
   const auto now = all ? ctx.server().read(node::freshness::strict) : all.error();
-  if (!now) return now.error();
+  MUSTER_TRY(now);
   const auto& s = *now->state;
   const auto deleted = backups_of_deleted(s, v, *all);
   const std::string prefix = deleted_note_prefix;
   for (const auto& n : s.all<vault_note>(project_id{v.head.id.value}))
     if (n.name.starts_with(prefix) && !deleted.contains(n.name.substr(prefix.size())))
-      if (auto gone = ctx.submit(job.by(), erase_object{key_of(n), {}}); !gone) return gone.error();
+      MUSTER_TRY(ctx.submit(job.by(), erase_object{key_of(n), {}}));
   std::vector<std::string> ids;
   for (const auto& [origin, backups] : deleted) {
     auto since = note_in(s, v, prefix + origin);
     if (since.tried_ms <= backups.front().time_ms) {
       since.shown = backups.front().shown;
       since.tried_ms = wall_ms();
-      if (auto noted = ctx.submit(job.by(), note_vault{since}); !noted) return noted.error();
+      MUSTER_TRY(ctx.submit(job.by(), note_vault{since}));
     } else if (since.tried_ms + plan->expire_ms <= wall_ms()) {
       for (const auto& b : backups) ids.push_back(b.id);
       job.add_output("the backups of " + since.shown + " expire: it was deleted before " +

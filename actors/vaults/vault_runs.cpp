@@ -254,7 +254,7 @@ private:
 status request_check(const context& ctx, const vault_job& job, const vault& v,
                      const vault_note& n) {
   const auto all = backups_in(ctx, job.open(v), v);
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   const auto s = ctx.server().local_view();
   const auto it = std::find_if(all->begin(), all->end(), [&](const saved_backup& b) {
     return b.of == n.name && b.cluster == cluster_of(*s);
@@ -276,9 +276,9 @@ status request_check(const context& ctx, const vault_job& job, const vault& v,
 /// The repository is not created here, because its share may not be mounted on this member.
 status resume_on_request(const context& ctx, const vault_job& job, object_id id) {
   const auto v = current_vault(ctx, id);
-  if (!v) return v.error();
+  MUSTER_TRY(v);
   const auto exists = is_unfinished(*v) ? job.open(*v).exists() : result<bool>(true);
-  if (!exists) return exists.error();
+  MUSTER_TRY(exists);
   if (*exists) return resume_vault(ctx, job.by(), id);
   return fail(errc::not_found, "The creation of vault " + v->name +
                                    " has not finished, and there is no repository in " +
@@ -290,7 +290,7 @@ status resume_on_request(const context& ctx, const vault_job& job, object_id id)
 
 result<vault> current_vault(const context& ctx, object_id id) {
   const auto now = ctx.server().read(node::freshness::strict);
-  if (!now) return now.error();
+  MUSTER_TRY(now);
   auto v = now->state->row<vault>({}, id);
   return v ? result<vault>(*std::move(v)) : fail(errc::not_found, "Vault not found");
 }
@@ -302,7 +302,7 @@ result<storage::resource_lock> lock_vault(const vault_job& job, object_id id) {
 
 status resume_vault(const context& ctx, const caller& by, object_id id) {
   auto v = current_vault(ctx, id);
-  if (!v) return v.error();
+  MUSTER_TRY(v);
   const auto s = ctx.server().local_view();
   if (!is_paused(*s, *v)) return ok();
   v->epoch = s->only<cluster>().value_or(cluster{}).epoch_counter;
@@ -312,8 +312,8 @@ status resume_vault(const context& ctx, const caller& by, object_id id) {
 
 status run_vault(const context& ctx, const vault_job& job, object_id id, bool is_requested) {
   const auto alone = lock_vault(job, id);
-  if (!alone) return alone.error();
-  if (auto awake = is_requested ? resume_on_request(ctx, job, id) : ok(); !awake) return awake;
+  MUSTER_TRY(alone);
+  MUSTER_TRY(is_requested ? resume_on_request(ctx, job, id) : ok());
   const auto v = current_vault(ctx, id);
   const auto plan = v ? plan_of(*v) : v.error();
   return plan ? vault_run(ctx, job, *v, *plan, is_requested).run() : plan.error();
@@ -321,10 +321,10 @@ status run_vault(const context& ctx, const vault_job& job, object_id id, bool is
 
 status check_vault(const context& ctx, const vault_job& job, object_id id) {
   const auto alone = lock_vault(job, id);
-  if (!alone) return alone.error();
+  MUSTER_TRY(alone);
   const auto& by = job.by();
   const auto v = current_vault(ctx, id);
-  if (!v) return v.error();
+  MUSTER_TRY(v);
   const auto s = ctx.server().local_view();
   auto notes = s->all<vault_note>(project_id{id.value});
   std::erase_if(notes, [](const vault_note& n) { return !is_backup_note(n) || n.saved_ms == 0; });
@@ -352,7 +352,7 @@ status check_vault(const context& ctx, const vault_job& job, object_id id) {
     n->checked_ms = run.checked_ms;
     n->check_error = whole ? "" : next->shown + ": " + whole.error().detail;
     if (whole) n->restored_ms = run.checked_ms;
-    if (const auto noted = ctx.submit(by, note_vault{*n}); !noted) return noted.error();
+    MUSTER_TRY(ctx.submit(by, note_vault{*n}));
   }
   warn_of_vault(ctx, by, *v, vault_unrestorable, run.check_error);
   if (!whole) return fail(errc::refused, run.check_error);
@@ -363,7 +363,7 @@ status check_vault(const context& ctx, const vault_job& job, object_id id) {
 result<std::vector<saved_backup>> backups_in(const context& ctx, const repository& repo,
                                              const vault& v) {
   auto all = repo.list();
-  if (!all) return all;
+  MUSTER_TRY(all);
   for (const auto& n : ctx.server().local_view()->all<vault_note>(project_id{v.head.id.value}))
     for (const auto& id : n.flawed)
       std::erase_if(*all, [&](const saved_backup& b) { return b.id.starts_with(id); });

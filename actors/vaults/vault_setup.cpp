@@ -58,7 +58,7 @@ status open_or_create(const context& ctx, const vault_job& job, const vault& v,
   const auto to = value_in(v.config, "to");
   const auto warning = own_disk_warning(ctx, v);
   const auto is_there = repo.exists();
-  if (!is_there) return is_there.error();
+  MUSTER_TRY(is_there);
   if (!*is_there && rule == new_repository::refused)
     return fail(errc::not_found,
                 "There is no repository in " + to + ": check that it is mounted or reachable");
@@ -70,7 +70,7 @@ status open_or_create(const context& ctx, const vault_job& job, const vault& v,
   if (!warning.empty()) job.add_output("Warning: " + warning);
   if (!*is_there) return ok();
   const auto all = repo.list();
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   const auto own = cluster_of(*ctx.server().local_view());
   const auto others =
       std::count_if(all->begin(), all->end(), [&](auto& b) { return b.cluster != own; });
@@ -92,7 +92,7 @@ status create_vault(const context& ctx, const vault_job& job, vault v, new_repos
   v.secrets.try_emplace(vault_key, node::random_hex(random_key_bytes));
   omit_records_if_scoped(ctx, job, v);
   const auto made = ctx.submit(job.by(), create_object{v});
-  if (!made) return made.error();
+  MUSTER_TRY(made);
   fault_point("vault.before_repository");
   auto begun = open_or_create(ctx, job, v, rule);
   if (begun) return resume_vault(ctx, job.by(), made->id);
@@ -114,8 +114,7 @@ status change_vault(const context& ctx, const vault_job& job, const vault& old, 
         "Warning: the vault still has records=false; restoring the whole cluster needs "
         "records=true");
   const bool has_moved = value_in(next.config, "to") != value_in(old.config, "to");
-  if (auto there = has_moved || next.secrets != old.secrets ? job.open(next).open() : ok(); !there)
-    return there;
+  MUSTER_TRY(has_moved || next.secrets != old.secrets ? job.open(next).open() : ok());
   const auto done = ctx.submit(job.by(), replace_object{next, old.head.modified});
   if (!done || !has_moved) return done ? ok() : status(done.error());
   if (const auto warning = own_disk_warning(ctx, next); !warning.empty())
@@ -134,7 +133,7 @@ status change_vault(const context& ctx, const vault_job& job, const vault& old, 
 status rotate_vault_key(const context& ctx, const vault_job& job, object_id id, std::string key) {
   const auto alone = lock_vault(job, id);
   auto v = alone ? current_vault(ctx, id) : alone.error();
-  if (!v) return v.error();
+  MUSTER_TRY(v);
   if (key.empty()) key = node::random_hex(random_key_bytes);
   for (const auto& other : ctx.server().local_view()->all<vault>())
     if (other.head.id != id && value_in(other.config, "to") == value_in(v->config, "to") &&
@@ -144,12 +143,11 @@ status rotate_vault_key(const context& ctx, const vault_job& job, object_id id, 
                                       "key with \"restic key add\" first");
   if (key == value_in(v->secrets, vault_key))
     return fail(errc::bad_request, "Vault " + v->name + " already has this key: give another one");
-  if (auto there = job.open(*v).open(); !there) return there;
+  MUSTER_TRY(job.open(*v).open());
   const auto old_id = job.open(*v).add_key(key);
-  if (!old_id) return old_id.error();
+  MUSTER_TRY(old_id);
   v->secrets[vault_key] = key;
-  if (auto stored = ctx.submit(job.by(), replace_object{*v, v->head.modified}); !stored)
-    return stored.error();
+  MUSTER_TRY(ctx.submit(job.by(), replace_object{*v, v->head.modified}));
   if (const auto removed = job.open(*v).remove_key(*old_id); !removed)
     return fail(removed.error().code, "The new key is in use (muster vault show " + v->name +
                                           " --key), but the old one still opens the repository: " +
@@ -164,7 +162,7 @@ status cancel_vault_work(const context& ctx, const vault_job& job, object_id id,
   bool was_running = false;
   for (;; storage::pause(std::chrono::milliseconds(200), "the cancelled jobs to end")) {
     const auto count = cancel_vault_jobs(ctx, job.by(), id, {});
-    if (!count) return count.error();
+    MUSTER_TRY(count);
     if (*count == 0) break;
     was_running = true;
     if (clock::now() > end)
@@ -176,10 +174,10 @@ status cancel_vault_work(const context& ctx, const vault_job& job, object_id id,
                              : "No run, check or restore is in progress");
   if (!drops_steps) return ok();
   const auto now = ctx.server().read(node::freshness::strict);
-  if (!now) return now.error();
+  MUSTER_TRY(now);
   for (const auto& n : now->state->all<vault_note>(project_id{id.value})) {
     if (!n.name.starts_with(restore_note_prefix)) continue;
-    if (auto gone = ctx.submit(job.by(), erase_object{key_of(n), {}}); !gone) return gone.error();
+    MUSTER_TRY(ctx.submit(job.by(), erase_object{key_of(n), {}}));
     job.add_output("The restore of " + n.shown + " is no longer outstanding");
   }
   return ok();

@@ -9,7 +9,7 @@ namespace muster::workflows {
 result<saving_outcome> do_vault_work(const context& ctx, const vault_job& job,
                                      const calls::save_to_vault& r) {
   const auto v = current_vault(ctx, r.part_of.vault);
-  if (!v) return v.error();
+  MUSTER_TRY(v);
   return save_locally(ctx, job, *v,
                       {r.is_volume ? table::volume : table::instance, r.of.project, r.of.id},
                       r.waits, r.after_ms);

@@ -52,7 +52,7 @@ result<std::shared_ptr<staging_directory>> staging_directory::begin(const std::s
     return fail(errc::unavailable,
                 "cannot create the directory " + directory + ": " + std::strerror(errno));
   auto held = instances::container_lock::take(directory);
-  if (!held) return held.error();
+  MUSTER_TRY(held);
   return std::make_shared<staging_directory>(data_dir, directory, *std::move(held));
 }
 

@@ -446,9 +446,8 @@ status check_disk_paths(const device_map& devices) {
 }
 
 status check_devices(const device_map& devices) {
-  if (auto good = text_rules::check_devices(devices); !good) return good;
-  for (const auto& [name, device] : devices)
-    if (auto good = check_device(name, device); !good) return good;
+  MUSTER_TRY(text_rules::check_devices(devices));
+  for (const auto& [name, device] : devices) MUSTER_TRY(check_device(name, device));
   return check_disk_paths(devices);
 }
 

@@ -127,7 +127,7 @@ status check_pools_and_networks(const state_view& s, project_id of, const device
         s.only<cluster>().value_or(cluster{}).level < levels::sixth)
       return fail(errc::unavailable, "Members of an earlier version do not support the device " +
                                          in_quotes(name) + ": upgrade them first");
-    if (auto good = check_filtered(s, of, name, device); !good) return good;
+    MUSTER_TRY(check_filtered(s, of, name, device));
     for (const char* family : {"ipv4", "ipv6"})
       if (auto good = check_fixed_address(s, of, device, family); !good)
         return fail(errc::bad_request, "Invalid devices: Device validation failed for " +
@@ -140,7 +140,7 @@ status check_forwards(const state_view& s, project_id of, const device_map& devi
   for (const auto& [name, device] : devices) {
     if (value_in(device, "type") != "proxy" || !units::is_true(value_in(device, "nat"))) continue;
     const auto to = instances::parse_proxy_address(value_in(device, "connect"));
-    if (!to) return to.error();
+    MUSTER_TRY(to);
     const std::string key = to->is_v6() ? "ipv6.address" : "ipv4.address";
     const bool is_wildcard = to->host == "0.0.0.0" || to->host == "::";
     const auto leads_there = [&](const auto& nic) {

@@ -140,7 +140,7 @@ status check_join_values(const state_view& s, const std::vector<member_key>& use
       if (is_value_of(one, row) && !one.value.empty() && own.at(one.key) != one.value)
         return fail(errc::bad_request, "The key " + in_quotes(one.key) + " of " + subject +
                                            " has two different values: give only one");
-    if (auto good = check_keys(noun, std::string(kind_of(row)), name, own); !good) return good;
+    MUSTER_TRY(check_keys(noun, std::string(kind_of(row)), name, own));
     if (const auto good = check_joiner_config(row, own); !good)
       return fail(errc::bad_request, "Invalid values for " + subject + ": " + good.error().detail);
   }

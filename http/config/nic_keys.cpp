@@ -390,8 +390,8 @@ status check_nic(const string_map& device) {
   const auto kind = value_in(device, "nictype");
   if (value_in(device, "network").empty() == kind.empty())
     return fail(errc::bad_request, "exactly one of \"network\" and \"nictype\" is needed");
-  if (auto good = check_addresses_of(device, kind); !good) return good;
-  if (auto good = check_nic_bursts(device); !good) return good;
+  MUSTER_TRY(check_addresses_of(device, kind));
+  MUSTER_TRY(check_nic_bursts(device));
   const auto has = [&](const char* key) { return !value_in(device, key).empty(); };
   if (has("queue.discipline.attach") && !has("queue.discipline"))
     return fail(errc::bad_request, "queue.discipline.attach needs queue.discipline");

@@ -77,7 +77,7 @@ const key_table& volume_keys() {
 }
 
 status check_volume_config(const string_map& config, const string_map& before) {
-  if (auto good = text_rules::check_config(config); !good) return good;
+  MUSTER_TRY(text_rules::check_config(config));
   if (units::is_true(value_in(config, "security.unmapped")) &&
       units::is_true(value_in(config, "security.shifted")))
     return fail(errc::bad_request,
@@ -122,8 +122,7 @@ void drop_foreign_keys(std::string_view driver, string_map& config) {
 
 status check_volume_in_pool(std::string_view driver, const string_map& config,
                             const string_map* before) {
-  if (auto good = check_driver_keys(driver, config, before ? *before : string_map{}); !good)
-    return good;
+  MUSTER_TRY(check_driver_keys(driver, config, before ? *before : string_map{}));
   const auto* of = volume_driver_named(driver);
   if (!of || !of->facts().check_volume) return ok();
   std::vector<std::string> fixed(std::begin(storage::creation_keys),
@@ -154,7 +153,7 @@ status apply_initial_keys(const state_view& s, instance& i) {
   // Earlier releases accepted any key for the drivers that they had.
   if (!volume_driver_named(pool.driver)) drop_foreign_keys(pool.driver, config);
   storage::add_driver_defaults(pool, config);
-  if (auto good = check_volume_in_pool(pool.driver, config); !good) return good;
+  MUSTER_TRY(check_volume_in_pool(pool.driver, config));
   for (const auto& [key, value] : config)
     i.config.try_emplace(std::string(volume_notes) + key, value);
   return ok();

@@ -121,7 +121,7 @@ result<std::vector<std::string>> oidc_logins::consult_provider(request& r) {
     return now && !now->user && now->user.error().code == errc::not_found ? provider_.reload()
                                                                           : ok();
   };
-  if (const auto loaded = load_missing_key(); !loaded) return loaded.error();
+  MUSTER_TRY(load_missing_key());
   const auto now = identify(r);
   // The response to an upgrade cannot carry the new refresh token.
   if (!now || now->user || now->is_bearer || r.headers.contains("upgrade") ||
@@ -129,7 +129,7 @@ result<std::vector<std::string>> oidc_logins::consult_provider(request& r) {
     return std::vector<std::string>{};
   const auto tokens = refresh(r);
   if (!tokens && tokens.error().code == errc::forbidden) return session_cookies({});
-  if (!tokens) return tokens.error();
+  MUSTER_TRY(tokens);
   r.headers["cookie"] = std::string(access_cookie) + "=" + tokens->access;
   (void)load_missing_key().ok();  // the browser needs the new tokens even if this request fails
   return session_cookies(*tokens);

@@ -47,7 +47,7 @@ std::string legacy_text(const workflows::member_load& l) {
 status read_legacy(const std::string& json, workflows::member_load& l) {
   if (!json.starts_with('{')) return read_encoded(json, l);
   const auto body = json_object::parse(json, limits::answer_bytes_max);
-  if (!body) return body.error();
+  MUSTER_TRY(body);
   l = {{number(*body, "id")},
        parse_capacity(body->object("cpus")),
        parse_capacity(body->object("memory")),
@@ -75,7 +75,7 @@ std::string legacy_text(const rpc::query_upload::reply& progress) {
 
 status read_legacy(const std::string& json, rpc::query_upload::reply& progress) {
   const auto body = json_object::parse(json, limits::answer_bytes_max);
-  if (!body) return body.error();
+  MUSTER_TRY(body);
   progress.bytes = number(*body, "metadata");
   return ok();
 }
@@ -89,7 +89,7 @@ std::string legacy_text(const workflows::calls::vm_support& support) {
 
 status read_legacy(const std::string& json, workflows::calls::vm_support& support) {
   const auto body = json_object::parse(json, limits::answer_bytes_max);
-  if (!body) return body.error();
+  MUSTER_TRY(body);
   support = {body->flag("machines"), body->flag("kvm"), body->text("why"),
              body->flag("lacks_personalities")};
   return ok();
@@ -107,7 +107,7 @@ std::string legacy_text(const workflows::calls::image_transfers& transfers) {
 
 status read_legacy(const std::string& json, workflows::calls::image_transfers& transfers) {
   const auto body = json_object::parse(json, limits::answer_bytes_max);
-  if (!body) return body.error();
+  MUSTER_TRY(body);
   for (const auto& fingerprint : body->names()) {
     const auto one = body->object(fingerprint);
     transfers.member = one.text("member");
@@ -130,7 +130,7 @@ std::string legacy_text(const replicas::calls::replica_description& d) {
 
 status read_legacy(const std::string& json, replicas::calls::replica_description& d) {
   const auto body = json_object::parse(json, limits::answer_bytes_max);
-  if (!body) return body.error();
+  MUSTER_TRY(body);
   d = {body->has("number"), number(*body, "generation"), body->text("tree"),
        number(*body, "number"), number(*body, "age_ms")};
   d.volumes = body->map("volumes").value_or(string_map{});
@@ -153,7 +153,7 @@ std::string legacy_text(const reports::instance_states& states) {
 
 status read_legacy(const std::string& json, reports::instance_states& states) {
   const auto body = json_object::parse(json, limits::answer_bytes_max);
-  if (!body) return body.error();
+  MUSTER_TRY(body);
   for (const auto& id : body->names())
     states.all.push_back({{units::number(id).value_or(0)}, body->text(id)});
   return ok();
@@ -173,7 +173,7 @@ std::string legacy_text(const reports::running_operations& operations) {
 
 status read_legacy(const std::string& json, reports::running_operations& operations) {
   const auto body = json_object::parse(json, limits::answer_bytes_max);
-  if (!body) return body.error();
+  MUSTER_TRY(body);
   for (const auto& uuid : body->names()) {
     const auto alone = body->text(uuid);  // the first release names no project
     const auto whole = body->object(uuid);
@@ -193,7 +193,7 @@ std::string legacy_text(const reports::dhcp_leases& leases) {
 
 status read_legacy(const std::string& json, reports::dhcp_leases& leases) {
   const auto body = json_object::parse("{\"all\":[" + json + "]}", limits::answer_bytes_max);
-  if (!body) return body.error();
+  MUSTER_TRY(body);
   for (const auto& l : body->objects("all").value_or(std::vector<json_object>{}))
     leases.all.push_back({l.text("hostname"), l.text("hwaddr"), l.text("address"), l.text("type"),
                           l.text("location")});
@@ -220,7 +220,7 @@ std::string legacy_text(const workflows::saving_outcome& saved) {
 
 status read_legacy(const std::string& json, workflows::saving_outcome& saved) {
   const auto fields = json_object::parse(json);
-  if (!fields) return fields.error();
+  MUSTER_TRY(fields);
   saved = {fields->text("id"), number(*fields, "bytes"), number(*fields, "time_ms"),
            fields->text("error")};
   return ok();

@@ -12,7 +12,7 @@ namespace muster::http {
 template <class Reply>
 status read_encoded(const std::string& bytes, Reply& reply) {
   auto decoded = rpc::message<Reply>::decode(bytes);
-  if (!decoded) return decoded.error();
+  MUSTER_TRY(decoded);
   reply = *std::move(decoded);
   return ok();
 }

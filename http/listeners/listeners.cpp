@@ -163,7 +163,7 @@ status listeners::serve_metrics(const std::string& address) {
 
 status listeners::serve_transfers(const std::string& address) {
   const auto checked = checked_or_empty(address);
-  if (!checked) return checked.error();
+  MUSTER_TRY(checked);
   if (address.empty() || !is_wildcard(*checked))
     return shared_->request(set_transfer_address{*checked});
   return fail(errc::bad_request, "Cannot use the wildcard \"" + address +

@@ -99,12 +99,12 @@ void send_to_members(const node::node& server, const reports::logged_line& line)
 result<received_event> decode_member_event(const codec::link_body& body) {
   if (const auto* typed = std::get_if<codec::member_event>(&body)) {
     const auto e = rpc::message<reports::member_event>::decode(typed->event.bytes());
-    if (!e) return e.error();
+    MUSTER_TRY(e);
     return std::visit([](const auto& one) { return as_received(one); }, *e);
   }
   const auto& json = std::get<codec::operation_event>(body).json;
   const auto document = json_object::parse(json, json.size());
-  if (!document) return document.error();
+  MUSTER_TRY(document);
   const auto project = document->text("project");
   if (document->text("type") == "lifecycle")
     return received_event{{events::kind::lifecycle, project}, json};

@@ -32,9 +32,7 @@ void spilling_writer::free_loaded_part() {
 
 status spilling_writer::send_some(std::string_view& bytes,
                                   std::chrono::milliseconds timeout) const {
-  if (auto allowed = timeout.count() > 0 && wait_budget_.count() <= 0 ? may_wait_() : ok();
-      !allowed)
-    return allowed;
+  MUSTER_TRY(timeout.count() > 0 && wait_budget_.count() <= 0 ? may_wait_() : ok());
   pollfd writable{socket_, POLLOUT, 0};
   if (::poll(&writable, 1, static_cast<int>(timeout.count())) <= 0) return ok();
   const auto sent = ::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -58,9 +56,7 @@ status spilling_writer::send_spilled(bool waits) {
       free_loaded_part();
     }
     const auto before = unsent_.size();
-    if (auto sent = send_some(unsent_, waits ? check_interval : std::chrono::milliseconds::zero());
-        !sent)
-      return sent;
+    MUSTER_TRY(send_some(unsent_, waits ? check_interval : std::chrono::milliseconds::zero()));
     if (!waits && unsent_.size() == before) break;
   }
   return ok();
@@ -89,9 +85,7 @@ status spilling_writer::finish() {
 status spilling_writer::write(std::string_view bytes) {
   while (!bytes.empty() && wait_budget_.count() > 0) {
     const auto began = std::chrono::steady_clock::now();
-    if (auto sent = send_some(bytes, std::chrono::ceil<std::chrono::milliseconds>(wait_budget_));
-        !sent)
-      return sent;
+    MUSTER_TRY(send_some(bytes, std::chrono::ceil<std::chrono::milliseconds>(wait_budget_)));
     wait_budget_ -= std::chrono::steady_clock::now() - began;
   }
   if (bytes.empty()) return ok();

@@ -102,7 +102,7 @@ front::~front() { stop(); }
 result<int> front::listen_tls(const std::string& host_port,
                               std::shared_ptr<tls::server_contexts> shown, listen_options with) {
   const auto opened = open_tcp(host_port, with.may_come);
-  if (!opened) return opened.error();
+  MUSTER_TRY(opened);
   parts_->hand_over(
       opened->fd,
       {.shown = std::move(shown), .address = host_port, .only_metrics = with.only_metrics});
@@ -111,7 +111,7 @@ result<int> front::listen_tls(const std::string& host_port,
 
 status front::listen_unix(const std::string& path) {
   const auto opened = open_unix(path);
-  if (!opened) return opened.error();
+  MUSTER_TRY(opened);
   parts_->hand_over(opened->fd, {.address = path});
   return ok();
 }

@@ -43,13 +43,13 @@ result<std::vector<port_range>> parse_ports(std::string_view text, number_syntax
   for (const auto& item : units::words(text)) {
     const auto dash = std::min(item.find('-'), item.size());
     const auto first = parse_port(item.substr(0, dash), "port", syntax);
-    if (!first) return first.error();
+    MUSTER_TRY(first);
     if (dash == item.size()) {
       ports.push_back({*first, *first});
       continue;
     }
     const auto last = parse_port(item.substr(dash + 1), "end port", syntax);
-    if (!last) return last.error();
+    MUSTER_TRY(last);
     if (*first >= *last)
       return fail(errc::bad_request, "Start port " + std::to_string(*first) +
                                          " must be lower than end port " + std::to_string(*last));

@@ -47,7 +47,7 @@ result<bool> scan_all(const std::vector<scan_root>& trees, tree_list& list,
   bool has_read = false;
   for (const auto& tree : trees) {
     const auto read = scan_tree(tree, list.trees[tree.name], how);
-    if (!read) return read;
+    MUSTER_TRY(read);
     has_read = has_read || *read;
   }
   return has_read;
@@ -71,15 +71,15 @@ public:
     };
     if (shares)
       how.defer_blocks = [this](int fd, listed_file& listed) { return share(fd, listed); };
-    if (const auto read = scan_all(trees, list, how); !read) return read.error();
+    MUSTER_TRY(scan_all(trees, list, how));
     steps_.flush();
     return how.keep_going();
   }
 
   status write_steps(const scan_options& how) {
     for (const auto& one : shared_) {
-      if (auto written = write_up_to(one.at, *how.to); !written) return written;
-      if (auto written = scan_blocks(one.copy.fd, *one.listed, how); !written) return written;
+      MUSTER_TRY(write_up_to(one.at, *how.to));
+      MUSTER_TRY(scan_blocks(one.copy.fd, *one.listed, how));
     }
     return write_up_to(kept_bytes(), *how.to);
   }
@@ -139,14 +139,14 @@ result<unread_estimate> catch_up(const std::vector<scan_root>& trees, tree_list&
     const bool stays = before && left.bytes > before->bytes / 2 && left.files > before->files / 2;
     if (is_little || stays || pass == passes_max) return left;
     before = left;
-    if (const auto read = scan_all(trees, list, how); !read) return read.error();
+    MUSTER_TRY(scan_all(trees, list, how));
   }
 }
 
 status finish_while_paused(const std::vector<scan_root>& trees, tree_list& list,
                            const scan_options& how, const pause_options& pause) {
   const auto left = catch_up(trees, list, how);
-  if (!left) return left.error();
+  MUSTER_TRY(left);
   if (left->files == 0) return ok();  // nothing had changed when the last scan ended
   const bool shares = shares_blocks(pause.scratch);
   if (!shares && left->bytes > pause_bytes_max)
@@ -176,9 +176,8 @@ result<bool> write_difference(const std::vector<scan_root>& trees, tree_list& li
                                    "Failed to send the files: the output stream was closed");
       }};
   const auto read = scan_all(trees, list, how);
-  if (!read) return read;
-  if (*read && pause)
-    if (auto ended = finish_while_paused(trees, list, how, *pause); !ended) return ended.error();
+  MUSTER_TRY(read);
+  if (*read && pause) MUSTER_TRY(finish_while_paused(trees, list, how, *pause));
   to.flush();
   return *read || gone != 0;
 }

@@ -31,14 +31,14 @@ public:
     while (steps_.has_more()) {
       const auto what = static_cast<step>(steps_.number());
       if (what == step::tree && open_path_.empty()) {
-        if (auto begun = begin_tree(); !begun) return begun;
+        MUSTER_TRY(begin_tree());
       } else if (what != step::nothing && !apply_step(what)) {
         return failed();
       }
       written_ += bytes_a_step;
       if (written_ < check_every_bytes) continue;
       written_ = 0;
-      if (auto may = how_.keep_going(); !may) return may;
+      MUSTER_TRY(how_.keep_going());
     }
     errno = EBADMSG;
     return steps_.is_good() && open_path_.empty() ? ok() : failed();
@@ -63,7 +63,7 @@ private:
 
   status begin_tree() {
     const auto directory = how_.directory_for(std::string(steps_.text()));
-    if (!directory) return directory.error();
+    MUSTER_TRY(directory);
     name_ = *directory;
     if (::mkdir(name_.c_str(), S_IRWXU) != 0 && errno != EEXIST) return failed();
     return open_path_.emplace_back(::open(name_.c_str(), as_directory)).fd >= 0 ? ok() : failed();

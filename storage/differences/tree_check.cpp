@@ -29,7 +29,7 @@ struct tree_checker {
 
   status check(int parent, const std::string& name, const std::string& path,
                const listed_file* expected) const {
-    if (auto wanted = keep_going(); !wanted) return wanted;
+    MUSTER_TRY(keep_going());
     const descriptor found(::openat(parent, name.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
     struct stat about{};
     const auto facts = found.fd >= 0 && ::fstat(found.fd, &about) == 0
@@ -52,7 +52,7 @@ struct tree_checker {
         opened.fd, listed, seed,
         {[&](auto, auto, auto) { differs = true; }, [&] { return keep_going().ok(); }});
     const auto read = was_read ? ok() : unreadable(path);
-    if (auto wanted = keep_going(); !wanted) return wanted;
+    MUSTER_TRY(keep_going());
     return read && expected && differs ? damage(path, "has the wrong content") : read;
   }
 
@@ -70,10 +70,8 @@ struct tree_checker {
     for (const auto& name : *names) {
       if (expected && !expected->within.contains(name))
         return damage(path + "/" + name, "should not exist");
-      if (auto same = check(directory, name, path + "/" + name,
-                            expected ? &expected->within.at(name) : nullptr);
-          !same)
-        return same;
+      MUSTER_TRY(check(directory, name, path + "/" + name,
+                       expected ? &expected->within.at(name) : nullptr));
     }
     return ok();
   }

@@ -156,14 +156,13 @@ private:
             !std::binary_search(names->begin(), names->end(), name))
           forget(listed, name);
     }
-    for (const auto& name : *names)
-      if (auto done = scan_name(fd, name, listed); !done) return done;
+    for (const auto& name : *names) MUSTER_TRY(scan_name(fd, name, listed));
     leave(listed);
     return ok();
   }
 
   status scan_name(int above, const std::string& name, listed_file& directory) {
-    if (auto may = how_.keep_going(); !may) return may;
+    MUSTER_TRY(how_.keep_going());
     auto& listed = directory.within[name];
     struct stat about{};
     const bool is_tracked = !tree_.tracked.empty() && tree_.tracked.contains(path_of(name));
@@ -264,7 +263,7 @@ private:
     }
     if (was_so && is_file) {
       const auto before = listed;
-      if (auto read = scan_file(fd, about, name, listed, false); !read) return read;
+      MUSTER_TRY(scan_file(fd, about, name, listed, false));
       if (listed.facts == before.facts && listed.blocks == before.blocks) return ok();
     }
     first.is_new = true;

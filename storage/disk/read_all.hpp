@@ -14,7 +14,7 @@ inline status read_all(int fd, const std::string& name, const part_sink& take) {
     if (!bytes)
       return fail(errc::unavailable, "Failed to read " + name + ": " + std::strerror(errno));
     if (*bytes == 0) return ok();
-    if (auto taken = take({chunk.data(), *bytes}); !taken) return taken;
+    MUSTER_TRY(take({chunk.data(), *bytes}));
     at += *bytes;
   }
 }

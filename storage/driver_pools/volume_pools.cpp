@@ -55,10 +55,8 @@ status register_volume_pool(const volume_pool& pool, const string_map& config) {
   std::erase_if(settings, [&](const auto& item) {
     return !item.first.starts_with(pool.driver->facts().name);
   });
-  if (auto stored =
-          write_if_changed(bookkeeping_file(pool.directory, "settings"), keys_as_lines(settings));
-      !stored)
-    return stored;
+  MUSTER_TRY(
+      write_if_changed(bookkeeping_file(pool.directory, "settings"), keys_as_lines(settings)));
   return write_if_changed(bookkeeping_file(pool.directory, "driver"),
                           std::string(pool.driver->facts().name) + " " + pool.location);
 }
@@ -75,7 +73,7 @@ std::optional<volume_pool> shared_pool_at(const std::string& path) {
 /// The target of a symbolic link needs no data block, so it can be written in a full thin pool.
 status update_stored_space(const volume_pool& pool) {
   const auto space = pool.driver->measure(pool);
-  if (!space) return space.error();
+  MUSTER_TRY(space);
   constexpr std::uint64_t mib = 1 << 20;  // rounding keeps an idle pool from being written to
   auto text = std::to_string(space->total / mib * mib);
   if (space->free) text += " " + std::to_string(*space->free / mib * mib);

@@ -64,8 +64,7 @@ status write_anchor(const anchor& what, bool is_borrowed) {
   const auto text = what.id.family + " " + what.id.name + (what.id.is_checkpoint ? " 1" : " 0");
   const auto link = what.path + "/" + anchor_link;
   if (::mkdir(what.path.c_str(), S_IRWXU) != 0) return anchor_failure("create", what.path);
-  if (auto marked = is_borrowed ? what.set_attribute(borrowed_attribute, "true") : ok(); !marked)
-    return marked;
+  MUSTER_TRY(is_borrowed ? what.set_attribute(borrowed_attribute, "true") : ok());
   if (::symlink(text.c_str(), link.c_str()) != 0 ||
       ::link(link.c_str(), proof_of(what).c_str()) != 0)
     return anchor_failure("create", what.path);
@@ -112,7 +111,7 @@ status delete_pending(const volume_pool& pool, const std::string& path) {
   const descriptor beneath(open_beneath_mount(path));
   if (beneath.fd < 0) return anchor_failure("open", path);
   const auto found = read_anchor(pool, path);
-  if (auto released = found ? release_volume(*found) : ok(); !released) return released;
+  MUSTER_TRY(found ? release_volume(*found) : ok());
   fault_point("anchor.after_release");
   if (found && ::unlink(proof_of(*found).c_str()) != 0)
     return anchor_failure("remove", proof_of(*found));

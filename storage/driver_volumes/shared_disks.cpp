@@ -57,7 +57,7 @@ status while_locked(const std::string& path, const std::function<status()>& work
 }
 
 status remove_anchor_only(const anchor& of) {
-  if (auto marked = of.set_attribute(borrowed_attribute, "true"); !marked) return marked;
+  MUSTER_TRY(of.set_attribute(borrowed_attribute, "true"));
   std::error_code failed;
   remove_tree(of.path, failed);
   return failed ? fail(errc::refused, "Failed to detach " + of.path + ": " + failed.message())
@@ -69,14 +69,14 @@ status remove_anchor_only(const anchor& of) {
 status enter_in_catalog(const anchor& of, const disk_claim& claim, catalog_entries before) {
   const auto& shared = storage_of(of.pool);
   const auto client = shared.client_of(of.pool, of.id);
-  if (!client) return client.error();
+  MUSTER_TRY(client);
   const catalog_entry own{of.id.name, *client};
   const bool is_new = std::exchange(before[claim.token], own) != own;
   auto done = of.set_attribute(announced_attribute, claim.disk + " " + claim.token);
   if (done && is_new) done = shared.write_entry(of.pool, claim.disk, claim.token, own);
   fault_point("shared.after_entry");
   const auto after = done ? read_catalog(of.pool, claim.disk) : done.error();
-  if (!after) return after.error();
+  MUSTER_TRY(after);
   if (*after != before) return taken_over(claim.disk);
   for (const auto& [token, entry] : before)
     if (done && token != claim.token && entry.volume == own.volume)
@@ -93,7 +93,7 @@ status fence_and_mount(const anchor& of, const disk_claim& claim, const catalog_
     if (done && entry.volume == of.id.name && !entry.client.empty())
       done = shared.revoke(of.pool, entry.client);
   const auto active = done ? of.pool.driver->activate(of.pool, &of.id) : done.error();
-  if (!active) return active.error();
+  MUSTER_TRY(active);
   // While the device is open, no cleanup can unmap it and let another volume take its number.
   const descriptor device(::open(active->source.c_str(), O_RDONLY | O_CLOEXEC));
   done = enter_in_catalog(of, claim, known);
@@ -110,8 +110,7 @@ status attach_from_catalog(const volume_pool& pool, const std::string& path,
   // the cluster state, a record may need a volume in the trash.
   for (const auto& directory : {pending_directory(pool), pool.directory + "/trash"})
     for (const auto& discarded : anchors_below(pool, directory))
-      if (auto removed = discarded.id.name == name ? remove_anchor_only(discarded) : ok(); !removed)
-        return removed;
+      MUSTER_TRY(discarded.id.name == name ? remove_anchor_only(discarded) : ok());
   return create_anchor(path, {{}, name},
                        [&](const anchor& made) { return fence_and_mount(made, claim, known); });
 }
@@ -122,7 +121,7 @@ result<bool> is_outdated(const anchor& of, const disk_claim& claim, const catalo
   const auto announced = claim_in(of, announced_attribute);
   const auto& last = confirmed.disk.empty() ? announced : confirmed;
   const auto all = last.disk == claim.disk ? known : read_catalog(of.pool, last.disk);
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   if (!confirmed.disk.empty() && !lists_volume(*all, of)) return true;
   return std::any_of(all->upper_bound(last.token), all->end(), [&](const auto& entry) {
     if (last.disk != claim.disk && entry.second.volume != of.id.name) return false;
@@ -137,7 +136,7 @@ status withdraw_old_name(const anchor& of, const disk_claim& claim) {
   auto done = of.set_attribute(confirmed_attribute, "");
   if (done) done = storage_of(of.pool).remove_entry(of.pool, old.disk, old.token, of.id);
   const auto left = done ? read_catalog(of.pool, old.disk) : done.error();
-  if (!left) return left.error();
+  MUSTER_TRY(left);
   return has_later_user(*left, old.token, of) ? taken_over(old.disk) : ok();
 }
 
@@ -147,14 +146,14 @@ status attach_locked(const std::string& path, const disk_claim& claim) {
   if (!pool || !pool->driver->shared())
     return fail(errc::unavailable, "the storage pool of " + path + " is not set up on this member");
   const auto known = read_catalog(*pool, claim.disk);
-  if (!known) return known.error();
+  MUSTER_TRY(known);
   if (has_later_owner(*known, claim.token)) return taken_over(claim.disk);
   const auto found = find_anchor(path);
   const auto outdated = found ? is_outdated(*found, claim, *known) : false;
-  if (!outdated) return outdated.error();
+  MUSTER_TRY(outdated);
   auto done = ok();
   if (found) done = *outdated ? remove_anchor_only(*found) : withdraw_old_name(*found, claim);
-  if (!done) return done;
+  MUSTER_TRY(done);
   if (!found || *outdated)
     done = attach_from_catalog(*pool, path, claim, *known);
   else
@@ -198,7 +197,7 @@ status cede_disk(const std::string& path, const std::string& token) {
     const auto own = found ? claim_in(*found, announced_attribute) : disk_claim{};
     if (own.disk.empty() || (!token.empty() && token <= own.token)) return ok();
     const auto all = read_catalog(found->pool, own.disk);
-    if (!all) return all.error();
+    MUSTER_TRY(all);
     const bool was_replaced =
         has_later_owner(*all, own.token) && all->rbegin()->second.volume != found->id.name;
     return was_replaced ? ok() : remove_anchor_only(*found);
@@ -211,7 +210,7 @@ status review_disk(const std::string& path) {
     const auto own = found ? claim_in(*found, confirmed_attribute) : disk_claim{};
     if (own.disk.empty()) return ok();
     const auto all = read_catalog(found->pool, own.disk);
-    if (!all) return all.error();
+    MUSTER_TRY(all);
     if (all->empty() || has_later_owner(*all, own.token)) return remove_anchor_only(*found);
     return is_mounted_on(path) ? ok() : fence_and_mount(*found, own, *all);
   });
@@ -222,7 +221,7 @@ status release_shared(const anchor& of) {
   if (!of.attribute(borrowed_attribute).empty()) return shared.disown(of.pool, of.id);
   const auto own = claim_in(of, announced_attribute);
   const auto all = read_catalog(of.pool, own.disk);
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   const bool was_withdrawn = !of.attribute(confirmed_attribute).empty() &&
                              !all->contains(own.token) && !lists_volume(*all, of);
   if (was_withdrawn || has_later_user(*all, own.token, of)) return shared.disown(of.pool, of.id);

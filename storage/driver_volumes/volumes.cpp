@@ -144,7 +144,7 @@ status set_keys_for_new_volumes(const std::string& directory, const string_map& 
   const auto pool = volume_pool_at(directory);
   if (!pool) return ok();
   const auto keys = keys_of_driver(*pool, config);
-  if (!keys) return keys.error();
+  MUSTER_TRY(keys);
   const anchor parent{*pool, {}, directory + "/."};
   const auto text = keys_as_lines(*keys);
   return parent.attribute(inherited_attribute) == text
@@ -165,7 +165,7 @@ status configure_volume(const std::string& path, const string_map& config) {
   const auto found = find_anchor(path);
   if (!found) return apply_btrfs_compression(path, config);
   auto keys = keys_of_driver(found->pool, config);
-  if (!keys) return keys.error();
+  MUSTER_TRY(keys);
   if (units::is_true(value_in(*keys, "zfs.reserve_space")) && config.contains("size"))
     (*keys)["size"] = config.at("size");
   const auto text = keys_as_lines(*keys);
@@ -189,7 +189,7 @@ status configure_volume(const std::string& path, const string_map& config) {
 }
 
 status capture_checkpoint(const anchor& of, const std::string& to) {
-  if (auto flushed = flush_volume(of); !flushed) return flushed;
+  MUSTER_TRY(flush_volume(of));
   return create_anchor(to, {of.id.family, {}, true}, [&](const anchor& made) {
     const auto state = made.pool.driver->capture(made.pool, of.id, made.id);
     const auto stored = state ? made.set_attribute(state_attribute, *state) : state.error();
@@ -202,8 +202,7 @@ status receive_checkpoint(const std::string& to, const std::string& family,
   const auto name_state = [&](const anchor& made) {
     return made.set_attribute(state_attribute, stream.state);
   };
-  if (stream.resume_token.empty())
-    if (auto made = create_anchor(to, {family, {}, true}, name_state); !made) return made;
+  if (stream.resume_token.empty()) MUSTER_TRY(create_anchor(to, {family, {}, true}, name_state));
   const auto target = find_anchor(to);
   if (!target || target->attribute(state_attribute) != stream.state)
     return fail(errc::changed,

@@ -38,7 +38,7 @@ status extract_disk(tarball& from, archive_entry* entry, const std::string& path
       report();
       if (::fdatasync(to.fd) != 0) return write_failure();
       const auto left = static_cast<std::uint64_t>(archive_entry_size(entry) - at);
-      if (auto room = check_room(directory, std::min(left, piece_bytes)); !room) return room;
+      MUSTER_TRY(check_room(directory, std::min(left, piece_bytes)));
     }
     while (!block.empty()) {
       const auto some = block.substr(0, page - static_cast<std::size_t>(at) % page);

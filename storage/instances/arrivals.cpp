@@ -25,7 +25,7 @@ std::string data_dir_above(const std::string& directory) {
 status begin_staging(const std::string& directory, unsigned owner) {
   if (::access(directory.c_str(), F_OK) != 0) {
     const auto files = begin_files(directory);
-    if (!files) return files.error();
+    MUSTER_TRY(files);
     if (*files == directory && ::mkdir(directory.c_str(), 0700) != 0)
       return creation_failure(directory);
   }
@@ -60,8 +60,8 @@ status install_arrived_trees(const container& c) {
       return fail(errc::refused,
                   "cannot create " + directory + "/" + tree + ": " + failed.message());
   }
-  if (auto synced = storage::sync_directory(directory + "/snapshots"); !synced) return synced;
-  if (auto synced = storage::sync_directory(directory); !synced) return synced;
+  MUSTER_TRY(storage::sync_directory(directory + "/snapshots"));
+  MUSTER_TRY(storage::sync_directory(directory));
   storage::remove_tree(whole, failed);
   return ok();
 }

@@ -84,13 +84,12 @@ status write_btrfs_stream(const box::send_sync& request, sync_manifest manifest,
   const auto live = (request.is_full ? request.store : request.directory) + "/" + manifest.dir;
   send_plan plan{request.store, request.remote_parts, request.is_full,
                  storage::inspect_btrfs_subvolume(live)};
-  for (const auto& chain : chains_of(manifest))
-    if (auto planned = plan.add(chain); !planned) return planned;
+  for (const auto& chain : chains_of(manifest)) MUSTER_TRY(plan.add(chain));
   manifest.incoming = plan.streams.size();
   if (!storage::write_all(to, text_of(manifest)))
     return fail(errc::unavailable, "Failed to send replica data: the output stream was closed");
   for (const auto& [part, parent] : plan.streams)
-    if (auto sent = storage::send_subvolume(part, parent, to); !sent) return sent;
+    MUSTER_TRY(storage::send_subvolume(part, parent, to));
   return ok();
 }
 

@@ -138,7 +138,7 @@ status store_device_record(const std::string& path, const device_record& record)
 
 result<device_record> load_device_record(const std::string& path) {
   const auto text = storage::read_file(path);
-  if (!text) return text.error();
+  MUSTER_TRY(text);
   device_record record;
   auto& c = record.has;
   word_reader from(*text);

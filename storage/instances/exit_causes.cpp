@@ -59,7 +59,7 @@ status trim_lxc_log(const std::string& directory) {
   // The monitor keeps the file open for appending, so the file must be shortened in place.
   const storage::descriptor log(::open(path.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC));
   const auto tail = lxc_log_tail(directory);
-  if (!tail) return tail.error();
+  MUSTER_TRY(tail);
   if (log.fd < 0 || ::ftruncate(log.fd, 0) != 0 || ::write(log.fd, tail->data(), tail->size()) < 0)
     return fail(errc::unavailable, "Failed to shorten " + path + ": " + std::strerror(errno));
   return ok();

@@ -194,7 +194,7 @@ result<std::vector<output_record>> read_output(const std::string& directory, std
   if (after != 0 && load_cursor(directory).last_number == after)
     return std::vector<output_record>{};
   const auto text = stored_text(directory);
-  if (!text) return text.error();
+  MUSTER_TRY(text);
   return parse_records(*text, after > load_cursor(directory).last_number ? 0 : after);
 }
 
@@ -227,9 +227,8 @@ status import_output(const std::string& directory, const std::string& exported) 
     console += record.text + (record.kind == output_kind::line ? "\r\n" : "");
   console.erase(0, console.size() - std::min(console.size(), output_file_bytes / 2));
   remove_files(directory, {"output.log", "output.log.1", "console.log.1"});
-  auto written = append_records(directory, records);
-  if (written) written = storage::write_passing_file(directory + "/console.log", console);
-  if (!written) return written;
+  MUSTER_TRY(append_records(directory, records));
+  MUSTER_TRY(storage::write_passing_file(directory + "/console.log", console));
   const console_file current(directory + "/console.log");
   return store_cursor(directory, {current.identity, current.size, records.back().number});
 }

@@ -37,11 +37,10 @@ result<std::string> data_directory_id(const std::string& data_dir) {
   if (const auto known = read_file(data_dir + paths::server_number, 4096); known && !known->empty())
     return first_line(*known);
   const auto fresh = read_file("/proc/sys/kernel/random/uuid");
-  if (!fresh) return fresh.error();
+  MUSTER_TRY(fresh);
   std::error_code failed;
   fs::create_directories(data_dir, failed);
-  if (auto stored = write_file_durably(data_dir + paths::server_number, *fresh); !stored)
-    return stored.error();
+  MUSTER_TRY(write_file_durably(data_dir + paths::server_number, *fresh));
   return first_line(*fresh);
 }
 
@@ -68,7 +67,7 @@ status store_pool_mark(const std::string& directory, const pool_mark& whose) {
                     "\ncluster: " + whose.cluster + "\nserver: " + whose.server + "\n";
   if (::setxattr(directory.c_str(), attribute(), text.data(), text.size(), 0) != 0)
     return write_file_durably(directory + "/" + pool_mark_name, text);
-  if (auto synced = sync_directory(directory); !synced) return synced;
+  MUSTER_TRY(sync_directory(directory));
   std::error_code failed;
   fs::remove(directory + "/" + pool_mark_name, failed);
   return ok();

@@ -57,7 +57,7 @@ std::string text_of(const provenance& what) {
 
 status begin_new_lineage(const std::string& data_dir) {
   const auto lineage_id = read_file("/proc/sys/kernel/random/uuid");
-  if (!lineage_id) return lineage_id.error();
+  MUSTER_TRY(lineage_id);
   return write_file_durably(data_dir + paths::lineage,
                             std::string(lineage_label) + *lineage_id +
                                 "While this file exists, older directories without a record are "

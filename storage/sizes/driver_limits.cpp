@@ -56,9 +56,9 @@ status limit_volume(const anchor& of, std::uint64_t bytes) {
     return fail(errc::unavailable,
                 "Failed to set the size of " + of.path + ": its storage is unavailable");
   if (const auto* quotas = quotas_of(of)) return quotas->hold(root.fd, bytes);
-  auto done = of.set_attribute(limit_attribute, "unknown");
-  if (done) done = of.pool.driver->set_limit(of.pool, of.id, bytes, of.with_config().config);
-  return done ? of.set_attribute(limit_attribute, std::to_string(bytes)) : done;
+  MUSTER_TRY(of.set_attribute(limit_attribute, "unknown"));
+  MUSTER_TRY(of.pool.driver->set_limit(of.pool, of.id, bytes, of.with_config().config));
+  return of.set_attribute(limit_attribute, std::to_string(bytes));
 }
 
 std::optional<counted_bytes> usage_of(const anchor& of) {

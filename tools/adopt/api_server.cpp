@@ -17,7 +17,7 @@ constexpr std::size_t answer_bytes_max = 256U << 20;
 tls::clock::time_point from_now(tls::clock::duration span) { return tls::clock::now() + span; }
 
 result<json_object> read_answer(const result<tls::http_response>& answer) {
-  if (!answer) return answer.error();
+  MUSTER_TRY(answer);
   auto json = json_object::parse(answer->body, answer_bytes_max);
   if (answer->status < 400) return json;
   return fail(answer->status == 404 ? errc::not_found : errc::refused,
@@ -42,7 +42,7 @@ result<std::shared_ptr<tls::stream>> api_server::dial() const {
 result<json_object> api_server::request(const std::string& method, const std::string& target,
                                         const std::string& body) const {
   const auto way = dial();
-  if (!way) return way.error();
+  MUSTER_TRY(way);
   const tls::http_request request{
       method, target, "muster", {{"Content-Type", "application/json"}}, body};
   return read_answer(tls::ask(**way, request, {from_now(5min), answer_bytes_max, {}}));
@@ -56,7 +56,7 @@ result<json_object> api_server::show(const std::string& target) const {
 result<std::vector<json_object>> api_server::list(const std::string& target) const {
   const auto answer =
       request("GET", target + (target.find('?') == std::string::npos ? "?" : "&") + "recursion=1");
-  if (!answer) return answer.error();
+  MUSTER_TRY(answer);
   return answer->objects("metadata").value_or(std::vector<json_object>{});
 }
 
@@ -84,7 +84,7 @@ status api_server::request_and_wait(const std::string& method, const std::string
 status api_server::upload(const std::string& target,
                           const std::function<status(int)>& write) const {
   const auto way = dial();
-  if (!way) return way.error();
+  MUSTER_TRY(way);
   auto body = tls::upload::begin(
       **way, {"POST", target, "muster", {{"Content-Type", "application/octet-stream"}}, {}}, 10min);
   int ends[2];
@@ -105,7 +105,7 @@ status api_server::upload(const std::string& target,
 
 status api_server::download(const std::string& target, int to) const {
   const auto way = dial();
-  if (!way) return way.error();
+  MUSTER_TRY(way);
   const auto keep = [to](std::string_view part) {
     return storage::write_all(to, part)
                ? ok()

@@ -56,7 +56,7 @@ status write_backup(archive* from, int fd, const std::string& index, const renam
     // `survey_tarball` has already reported the ACL entries that are lost.
     resolve_acl_names(entry);
     if (link) archive_entry_copy_hardlink(entry, name_of(*linked).c_str());
-    if (auto copied = copy_entry(from, entry, to.get()); !copied) return copied;
+    MUSTER_TRY(copy_entry(from, entry, to.get()));
   }
 }
 
@@ -115,7 +115,7 @@ result<std::string> read_leading_entry(const std::string& file, const std::strin
 status import_tarball(const adopt_context& with, const std::string& file, const std::string& index,
                       const renaming& name_of) {
   const auto from = open_archive(file, true);
-  if (!from) return from.error();
+  MUSTER_TRY(from);
   return with.local_server.upload("/1.0/instances" + in_project(with.project), [&](int to) {
     return write_backup(from->get(), to, index, name_of);
   });
@@ -144,7 +144,7 @@ status import_export_file(const adopt_context& with, const std::string& file,
 status adopt_export(const adopt_context& with) {
   const auto text = storage::read_backup_index(with.what);
   const auto index = text ? json_object::parse(*text, text->size()) : text.error();
-  if (!index) return index.error();
+  MUSTER_TRY(index);
   if (index->flag("optimized"))
     return fail(errc::bad_request,
                 "The export is in the format of its storage driver. Export the instance without "
@@ -158,7 +158,7 @@ status adopt_export(const adopt_context& with) {
   inherit_from_profiles(
       with, index->object("config").objects("profiles").value_or(std::vector<json_object>{}), one);
   prepare_standalone(with, one);
-  if (const auto read = survey_tarball(with.what, one.left_out); !read) return read.error();
+  MUSTER_TRY(survey_tarball(with.what, one.left_out));
   print(one);
   for (const auto& then : snapshots_in(*index)) print("    snapshot " + then.text("name"), {});
   if (auto may = check_import(with, one); !may || !with.is_confirmed) return may;

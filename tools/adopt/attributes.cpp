@@ -93,7 +93,7 @@ std::vector<std::string> resolve_acl_names(archive_entry* entry) {
 result<std::uint64_t> survey_tarball(const std::string& file, std::vector<std::string>& left_out) {
   constexpr std::size_t kinds_max = 100;
   const auto in = open_archive(file, true);
-  if (!in) return in.error();
+  MUSTER_TRY(in);
   // For each kind of loss: the first affected file, and the number of affected files.
   std::map<std::string, std::pair<std::string, std::uint64_t>> lost;
   std::uint64_t bytes = 0;
@@ -101,7 +101,7 @@ result<std::uint64_t> survey_tarball(const std::string& file, std::vector<std::s
   for (int code = 0; (code = archive_read_next_header(in->get(), &entry)) != ARCHIVE_EOF;) {
     if (code < ARCHIVE_WARN) return archive_failure(in->get());
     const auto name = storage::clean_name(archive_entry_pathname(entry));
-    if (!name) return name.error();
+    MUSTER_TRY(name);
     if (archive_entry_sparse_count(entry) == 0)
       bytes += static_cast<std::uint64_t>(archive_entry_size(entry));
     for (const auto& what : losses_of(entry)) {

@@ -75,11 +75,11 @@ void warn_of_snapshot_files(const std::filesystem::path& file, std::vector<std::
 
 status decompress(const adopt_context& with, disk_file& disk) {
   const auto in = open_archive(disk.path, false);
-  if (!in) return in.error();
+  MUSTER_TRY(in);
   if (archive_filter_code(in->get(), 0) == ARCHIVE_FILTER_NONE) return ok();
-  if (auto whole = check_gzip_checksum(disk.path); !whole) return whole;
+  MUSTER_TRY(check_gzip_checksum(disk.path));
   const auto scratch = scratch_file(with);
-  if (!scratch) return scratch.error();
+  MUSTER_TRY(scratch);
   disk.unpacked = std::make_shared<storage::descriptor>(*scratch);
   disk.path = path_of(*scratch);
   return write_sparse(in->get(), *scratch, with.work_dir);
@@ -98,11 +98,11 @@ bool has_vhd_footer(const std::string& file) {
 
 result<std::string> first_sectors(const adopt_context& with, const disk_file& disk) {
   const auto scratch = scratch_file(with);
-  if (!scratch) return scratch.error();
+  MUSTER_TRY(scratch);
   const storage::descriptor raw(*scratch);
   const auto read = qemu_img({"dd", "-f", disk.format, "-O", "raw", "bs=65536", "count=1",
                               "if=" + disk.path, "of=" + path_of(raw.fd)});
-  if (!read) return read.error();
+  MUSTER_TRY(read);
   std::string head(1U << 16, '\0');
   head.resize(storage::read_at(raw.fd, 0, head.data(), head.size()).value_or(0));
   return head;
@@ -119,7 +119,7 @@ status write_sparse(archive* from, int to, const std::string& work_dir) {
   };
   for (off_t at = 0; at <= bytes_max;) {
     const auto part = read_bytes(from, piece);
-    if (!part) return part.error();
+    MUSTER_TRY(part);
     if (part->empty()) return ::ftruncate(to, at) == 0 ? ok() : status(not_written());
     const bool is_zero =
         part->front() == 0 && std::memcmp(part->data(), part->data() + 1, part->size() - 1) == 0;
@@ -137,29 +137,29 @@ result<disk_file> inspect_disk(const adopt_context& with, const std::string& fil
   // The path is made absolute, so that qemu-img cannot read a protocol prefix into the name.
   disk_file disk{std::filesystem::absolute(file), ""};
   warn_of_snapshot_files(disk.path, left_out);
-  if (auto plain = decompress(with, disk); !plain) return plain.error();
+  MUSTER_TRY(decompress(with, disk));
   auto said = qemu_img({"info", "--output=json", disk.path});
   auto about = said ? json_object::parse(*said) : said.error();
   if (about && about->text("format") == "raw" && has_vhd_footer(disk.path)) {
     said = qemu_img({"info", "-f", "vpc", "--output=json", disk.path});
     about = said ? json_object::parse(*said) : said.error();
   }
-  if (!about) return about.error();
+  MUSTER_TRY(about);
   if (about->has("backing-filename") ||
       about->object("format-specific").object("data").has("data-file"))
     return fail(errc::bad_request, "the disk needs another file: merge them with qemu-img convert");
-  if (auto near = check_extents(*about, disk.path); !near) return near.error();
+  MUSTER_TRY(check_extents(*about, disk.path));
   for (const auto& one : about->objects("snapshots").value_or(std::vector<json_object>{}))
     left_out.push_back("the disk's internal snapshot " + one.text("name"));
   disk.format = about->text("format");
   disk.bytes = static_cast<std::uint64_t>(about->number("virtual-size"));
   const auto head = first_sectors(with, disk);
-  if (!head) return head.error();
+  MUSTER_TRY(head);
   disk.has_efi = has_efi_partition(*head);
   disk.name = std::filesystem::path(file).filename();
   const bool is_raw = disk.format == "raw";
-  if (auto plain = is_raw ? check_not_an_archive(file, *head) : ok(); !plain) return plain.error();
-  if (auto whole = check_not_truncated(file, disk, *about, *head); !whole) return whole.error();
+  MUSTER_TRY(is_raw ? check_not_an_archive(file, *head) : ok());
+  MUSTER_TRY(check_not_truncated(file, disk, *about, *head));
   std::error_code is_device;
   if (const auto size = std::filesystem::file_size(disk.path, is_device);
       is_raw && !is_device && (size == 0 || size % sector != 0))
@@ -173,7 +173,7 @@ status adopt_disk(const adopt_context& with) {
   const auto name = std::filesystem::path(with.what).stem();
   import_plan one{"", machine_type};
   const auto disk = inspect_disk(with, with.what, one.left_out);
-  if (!disk) return disk.error();
+  MUSTER_TRY(disk);
   if (!disk->has_efi && with.firmware.empty())
     return fail(errc::bad_request, with.what +
                                        " is not a bootable disk, a Proxmox backup or an Incus "

@@ -56,7 +56,7 @@ result<std::string> first_bytes(const std::string& file, std::size_t size) {
   if (head) return head;
   std::string plain(head_bytes, '\0');
   std::ifstream(file, std::ios::binary).read(plain.data(), head_bytes);
-  if (auto known = check_not_an_archive(file, plain); !known) return known.error();
+  MUSTER_TRY(check_not_an_archive(file, plain));
   return fail(errc::bad_request, "Cannot read " + file + ": " + head.error().detail);
 }
 
@@ -73,9 +73,9 @@ result<adopter> adopter_for_file(const std::string& file) {
   if (read_leading_entry(file, "etc/vzdump/pct.conf")) return adopt_proxmox_container;
   if (is_ova(file)) return adopt_ova;
   const auto head = first_bytes(file, head_bytes);
-  if (!head) return head.error();
+  MUSTER_TRY(head);
   if (head->starts_with(vma_mark)) return adopt_proxmox_vm;
-  if (auto disk = check_not_an_archive(file, *head); !disk) return disk.error();
+  MUSTER_TRY(check_not_an_archive(file, *head));
   const bool is_utf16 = head->starts_with("\xff\xfe") || head->starts_with("\xfe\xff");
   if (!is_utf16 && head->find('\0') != std::string::npos) return adopt_disk;
   const auto text = "\n" + texts::normalize_saved_text(*head);

@@ -263,7 +263,7 @@ status check_import(const adopt_context& with, const import_plan& one) {
     return fail(errc::conflict,
                 "an instance named " + one.name + " already exists: choose another --name");
   const auto server = with.local_server.show("/1.0");
-  if (!server) return server.error();
+  MUSTER_TRY(server);
   const auto about = server->object("environment");
   const auto known = about.list("architectures").value_or(std::vector<std::string>{});
   if (!one.architecture.empty() && std::ranges::count(known, one.architecture) == 0)

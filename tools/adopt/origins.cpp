@@ -29,7 +29,7 @@ bool has_run(const json_object& here) {
 
 result<std::string> renamed_copy_of(const adopt_context& with, const std::string& origin) {
   const auto all = with.local_server.list("/1.0/instances" + in_project(with.project));
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   for (const auto& i : *all)
     if (has_origin(i, origin)) return i.text("name");
   return std::string{};
@@ -38,7 +38,7 @@ result<std::string> renamed_copy_of(const adopt_context& with, const std::string
 result<std::string> started_user_of(const adopt_context& with, const std::string& pool,
                                     const std::string& volume) {
   const auto all = with.local_server.list("/1.0/instances?all-projects=true");
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   const auto sees_it = [&](const std::string& project) {
     if (project == with.project || with.project != "default") return project == with.project;
     const auto shown =

@@ -51,7 +51,7 @@ std::string xml_value(const xml_node& of, const std::string& name) {
 result<xml_node> read_xml(const std::string& file) {
   constexpr std::ptrdiff_t tags_max = 4096;  // also bounds the depth of the recursion
   const auto text = storage::read_file(file, descriptor_bytes_max);
-  if (!text) return text.error();
+  MUSTER_TRY(text);
   const auto invalid = [](const std::string& why) {
     return fail(errc::bad_request, "Cannot read the OVF descriptor: " + why);
   };
@@ -101,11 +101,11 @@ public:
     const auto name = xml_value(system, "Name");
     one_ = {instance_name_for(name.empty() ? xml_value(system, "id") : name), machine_type};
     one_.left_out = std::move(left_out);
-    if (auto added = add_items(system); !added) return added;
+    MUSTER_TRY(add_items(system));
     std::vector<disk_file> disks;
     for (const auto& id : disk_ids_) {
       auto disk = find_disk(id);
-      if (!disk) return disk.error();
+      MUSTER_TRY(disk);
       disk->bus = value_in(controllers_, value_in(parents_, id));
       disks.push_back(*std::move(disk));
     }
@@ -150,8 +150,8 @@ private:
         if (!options.empty() &&
             (" " + options + " ").find(" " + configuration + " ") == std::string::npos)
           of_other_options.insert(disk_id_of(*item));
-        else if (auto added = add_item(*item); !added)
-          return added;
+        else
+          MUSTER_TRY(add_item(*item));
       }
     for (const auto* disk : elements_named(envelope_, "Disk"))
       if (const auto id = xml_value(*disk, "diskId"); !of_other_options.contains(id)) add_disk(id);
@@ -200,7 +200,7 @@ private:
     } else if (type == "4") {
       const auto unit = xml_value(item, "AllocationUnits");
       const auto bytes = ovf_bytes(xml_value(item, "VirtualQuantity"), unit.empty() ? "mb" : unit);
-      if (!bytes) return bytes.error();
+      MUSTER_TRY(bytes);
       one_.config["limits.memory"] = std::to_string(*bytes >> 20) + "MiB";
     } else if (type == "10") {
       add_described_nic(one_, xml_value(item, "Connection"), xml_value(item, "Address"), model);
@@ -264,7 +264,7 @@ private:
 
 status adopt_descriptor(const adopt_context& with, const std::string& file) {
   const auto envelope = read_xml(file);
-  if (!envelope) return envelope.error();
+  MUSTER_TRY(envelope);
   std::vector<std::string> left_out;
   if (std::error_code none; exists(std::filesystem::path(file).replace_extension(".mf"), none))
     left_out.emplace_back("its manifest: checksums and signatures are not verified");
@@ -275,7 +275,7 @@ status adopt_descriptor(const adopt_context& with, const std::string& file) {
 result<std::string> unpack_ova(const adopt_context& with, const std::string& into) {
   constexpr int files_max = 256;
   const auto in = open_archive(with.what, true);
-  if (!in) return in.error();
+  MUSTER_TRY(in);
   std::string descriptor;
   archive_entry* entry = nullptr;
   for (int n = 0, code = 0; (code = archive_read_next_header(in->get(), &entry)) != ARCHIVE_EOF;
@@ -285,15 +285,14 @@ result<std::string> unpack_ova(const adopt_context& with, const std::string& int
                                          ": it is damaged, or has more than " +
                                          std::to_string(files_max) + " files");
     const auto name = storage::clean_name(archive_entry_pathname(entry));
-    if (!name) return name.error();
+    MUSTER_TRY(name);
     if (archive_entry_filetype(entry) != AE_IFREG) continue;
     const auto path = into + "/" + std::filesystem::path(*name).filename().string();
     const storage::descriptor file(
         ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
     if (file.fd < 0)
       return fail(errc::bad_request, "Cannot unpack " + *name + ": " + std::strerror(errno));
-    if (auto written = write_sparse(in->get(), file.fd, with.work_dir); !written)
-      return written.error();
+    MUSTER_TRY(write_sparse(in->get(), file.fd, with.work_dir));
     if (descriptor.empty() && has_extension(path, ".ovf")) descriptor = path;
   }
   return descriptor;

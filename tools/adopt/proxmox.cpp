@@ -233,7 +233,7 @@ std::uint64_t convert_count(string_map& config, const char* key) {
 
 status adopt_proxmox_container(const adopt_context& with) {
   const auto text = read_leading_entry(with.what, "etc/vzdump/pct.conf");
-  if (!text) return text.error();
+  MUSTER_TRY(text);
   import_plan one{"", "container"};
   auto config = read_guest_config(*text, one);
   one.name = extract_key(config, "hostname", "ct");
@@ -247,7 +247,7 @@ status adopt_proxmox_container(const adopt_context& with) {
   if (extract_key(features, "nesting") == "1") one.config["security.nesting"] = "true";
   list_unused_options("features", features, one);
   const auto used = survey_tarball(with.what, one.left_out);
-  if (!used) return used.error();
+  MUSTER_TRY(used);
   add_container_root(config, *used, one);
   convert_common_settings(with, config, one);
   prepare_standalone(with, one);
@@ -261,7 +261,7 @@ status adopt_proxmox_container(const adopt_context& with) {
 status adopt_proxmox_vm(const adopt_context& with) {
   const auto from = open_archive(with.what, false);
   auto in = from ? read_vma_header(from->get()) : from.error();
-  if (!in) return in.error();
+  MUSTER_TRY(in);
   import_plan one{"", machine_type};
   auto config = read_guest_config(value_in(in->texts, "qemu-server.conf"), one);
   one.name = extract_key(config, "name", "vm");
@@ -292,7 +292,7 @@ status adopt_proxmox_vm(const adopt_context& with) {
   for (const auto& [number, keep] : state_disks) order.push_back(number);
   for (const auto number : order) {
     const auto file = scratch_file(with);
-    if (!file) return file.error();
+    MUSTER_TRY(file);
     files.push_back(in->disks[number].to = held.emplace_back(*file).fd);
   }
   std::cout << "reading its disks" << std::endl;

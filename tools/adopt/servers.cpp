@@ -217,7 +217,7 @@ private:
   status request_push(const std::string& to, const std::string& body, const std::string& from,
                       const std::string& name) const {
     const auto waits = with_.local_server.request("POST", to, body);
-    if (!waits) return waits.error();
+    MUSTER_TRY(waits);
     const auto operation = "/1.0/operations/" + waits->object("metadata").text("id");
     json_writer w;
     w.begin_object()
@@ -422,11 +422,11 @@ private:
     const auto backups = "instances/" + percent_encode(one.name) + "/backups";
     const auto name = "adopt-" + std::to_string(wall_ms());
     const auto scratch = scratch_file(with_);
-    if (!scratch) return scratch.error();
+    MUSTER_TRY(scratch);
     const storage::descriptor file(*scratch);
     auto done =
         with_.source_server.request_and_wait("POST", path(backups), R"({"name":")" + name + "\"}");
-    if (!done) return done;
+    MUSTER_TRY(done);
     done = with_.source_server.download(path(backups + "/" + name + "/export"), file.fd);
     if (const auto gone =
             with_.source_server.request_and_wait("DELETE", path(backups + "/" + name));
@@ -435,12 +435,12 @@ private:
     const auto place = "/proc/self/fd/" + std::to_string(file.fd);
     const auto text = done ? storage::read_backup_index(place) : done.error();
     const auto index = text ? json_object::parse(*text, text->size()) : text.error();
-    if (!index) return index.error();
+    MUSTER_TRY(index);
     if (replaces) {
       const auto ours = with_.local_server.show(path("instances/" + percent_encode(one.name)));
       if (ours && (has_run(*ours) || !is_unused(*ours)))
         return fail(errc::refused, "it was started here meanwhile, and stays as it is");
-      if (auto gone = delete_copy(one.name); !gone) return gone;
+      MUSTER_TRY(delete_copy(one.name));
     }
     return import_export_file(with_, place, *index, one);
   }
@@ -488,7 +488,7 @@ private:
     const auto renamed = ours || (is_new_ && !with_.is_confirmed)
                              ? std::string{}
                              : renamed_copy_of(with_, one.config[origin_key]);
-    if (!renamed) return renamed.error();
+    MUSTER_TRY(renamed);
     if (!renamed->empty()) {
       print("    it is here already as " + *renamed + ", and gets no changes", {});
       return ok();
@@ -508,7 +508,7 @@ private:
     auto done = request_push(path("instances") + own_target(), body, target, one.name);
     if (!done || !has_new_settings) return done;
     const auto refreshed = with_.local_server.show(target);
-    if (!refreshed) return refreshed.error();
+    MUSTER_TRY(refreshed);
     for (const auto& [key, value] : config_of(*refreshed))
       if (key.starts_with("volatile.")) one.config[key] = value;
     json_writer settings;

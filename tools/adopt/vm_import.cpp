@@ -112,9 +112,9 @@ status plan_vm(const adopt_context& with, import_plan& one, const std::vector<vm
                                       " already: delete it, or choose another --name");
   }
   print(one);
-  auto may = check_import(with, checked);
-  if (may) may = check_hardware(one);
-  return may ? free : may;
+  MUSTER_TRY(check_import(with, checked));
+  MUSTER_TRY(check_hardware(one));
+  return free;
 }
 
 status import_vm(const adopt_context& with, const import_plan& one,
@@ -156,7 +156,7 @@ status adopt_vm(const adopt_context& with, import_plan one, const std::vector<di
   std::vector<int> raw;
   for (const auto& file : files) {
     const auto scratch = scratch_file(with);
-    if (!scratch) return scratch.error();
+    MUSTER_TRY(scratch);
     raw.push_back(held.emplace_back(*scratch).fd);
     if (::ftruncate(raw.back(), static_cast<off_t>(file.bytes)) != 0)
       return fail(errc::refused, "Cannot create a disk of " + std::to_string(file.bytes) +
@@ -166,7 +166,7 @@ status adopt_vm(const adopt_context& with, import_plan one, const std::vector<di
     const auto made = host::run_program(
         {"qemu-img", "convert", "-f", file.format, "-O", "raw", file.path, path_of(raw.back())},
         std::chrono::hours(24), "qemu-utils");
-    if (!made) return made.error();
+    MUSTER_TRY(made);
   }
   return import_vm(with, one, disks, raw);
 }

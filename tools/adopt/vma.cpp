@@ -71,14 +71,14 @@ result<vma_header> read_vma_header(archive* from) {
   constexpr std::size_t texts_at = 3068;
   constexpr std::size_t disks_at = 4096;
   auto head = read_bytes(from, fixed_bytes);
-  if (!head) return head.error();
+  MUSTER_TRY(head);
   if (head->size() != fixed_bytes || big_endian(*head, 4, 4) != 1)
     return damaged_vma("only version 1 of the VMA format is supported");
   const auto size = big_endian(*head, 56, 4);
   const auto rest = size >= fixed_bytes && size <= bytes_max
                         ? read_bytes(from, size - fixed_bytes)
                         : damaged_vma("its header has an invalid size");
-  if (!rest) return rest.error();
+  MUSTER_TRY(rest);
   *head += *rest;
   const auto blobs_at = big_endian(*head, 48, 4);
   if (!has_valid_checksum(*head, 32) || blobs_at > head->size())
@@ -102,7 +102,7 @@ status read_vma_disks(archive* from, const vma_header& of) {
                   "Cannot create a file as large as " + disk.name + ": choose another --work-dir");
   for (;;) {
     const auto head = read_bytes(from, extent_head_bytes);
-    if (!head) return head.error();
+    MUSTER_TRY(head);
     if (head->empty()) break;
     if (head->size() != extent_head_bytes || !head->starts_with("VMAE") ||
         head->substr(8, sum_bytes) != of.uuid || !has_valid_checksum(*head, 24))
@@ -113,9 +113,7 @@ status read_vma_disks(archive* from, const vma_header& of) {
       const auto disk = of.disks.find(number);
       if (disk == of.disks.end()) return damaged_vma("an extent refers to an unknown disk");
       const auto mask = static_cast<std::uint16_t>(big_endian(*head, at, 2));
-      if (auto written = write_cluster(from, disk->second, big_endian(*head, at + 4, 4), mask);
-          !written)
-        return written;
+      MUSTER_TRY(write_cluster(from, disk->second, big_endian(*head, at + 4, 4), mask));
       ++clusters[number];
     }
   }

@@ -63,7 +63,7 @@ status add_vmx_device(const adopt_context& with, const std::string& name, string
                       model.empty() ? "vlance" : model);
   } else if (name.find(':') != std::string::npos && has_extension(file, ".vmdk")) {
     auto disk = disk_beside(with, with.what, file, to);
-    if (!disk) return disk.error();
+    MUSTER_TRY(disk);
     disks.push_back(*std::move(disk));
     const auto controller = value_in(settings, name.substr(0, name.find(':')) + ".virtualdev");
     disks.back().bus = bus_for_controller(
@@ -108,7 +108,7 @@ void add_described_nic(import_plan& to, const std::string& network, const std::s
 
 status adopt_vmx(const adopt_context& with) {
   const auto text = storage::read_file(with.what, descriptor_bytes_max);
-  if (!text) return text.error();
+  MUSTER_TRY(text);
   auto config = read_vmx(texts::normalize_saved_text(*text));
   const auto name = extract_key(config, "displayname", std::filesystem::path(with.what).stem());
   import_plan one{instance_name_for(name), machine_type, extract_key(config, "annotation")};
@@ -126,8 +126,7 @@ status adopt_vmx(const adopt_context& with) {
   for (const auto& device : vmx_devices(config, boot_order.substr(0, boot_order.find(','))))
     if (const auto own = extract_vmx_device(config, device);
         text_rules::lower(value_in(own, "present")) == "true")
-      if (auto added = add_vmx_device(with, device, own, settings, one, disks); !added)
-        return added;
+      MUSTER_TRY(add_vmx_device(with, device, own, settings, one, disks));
   if (boot_order.empty()) put_boot_disk_first(disks);
   for (const char* about_file : {".encoding", "config.version", "virtualhw.version"})
     config.erase(about_file);

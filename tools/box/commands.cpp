@@ -114,7 +114,7 @@ int probe(const std::string& directory) {
 }
 
 status unpack(const box::unpack_image& r) {
-  if (auto whole = storage::check_fingerprint(r.file, r.fingerprint); !whole) return whole;
+  MUSTER_TRY(storage::check_fingerprint(r.file, r.fingerprint));
   if (::chdir(r.directory.c_str()) != 0) return fail(errc::refused, "cannot enter " + r.directory);
   const storage::write_error_watch disk(".");
   const auto has_room = [](std::uint64_t bytes) { return storage::check_room(".", bytes); };
@@ -240,8 +240,7 @@ status handle(const box::umoci& r) { return run_umoci(r); }
 status handle(const box::pack_bundle& r) { return instances::pack_bundle(r); }
 status handle(const box::restic& r) {
   return run_restic(r, [&]() -> status {
-    for (const auto& disk : r.disks)
-      if (auto joined = vms::join_disk_parts(disk); !joined) return joined;
+    for (const auto& disk : r.disks) MUSTER_TRY(vms::join_disk_parts(disk));
     return ok();
   });
 }

@@ -72,7 +72,7 @@ void print_rights(const json_object& answer) {
 status print_access(const access_options& with, const result<std::string>& json,
                     void (*print)(const json_object&)) {
   const auto answer = json ? json_object::parse(*json, json->size()) : json.error();
-  if (!answer) return answer.error();
+  MUSTER_TRY(answer);
   if (with.as_json)
     std::cout << *json << "\n";
   else
@@ -101,7 +101,7 @@ status change_access(const access_options& with) {
                      .value(string_map{
                          {"subject", with.subject}, {"role", with.role}, {"project", with.project}})
                      .take());
-  if (!done) return done.error();
+  MUSTER_TRY(done);
   std::cout << with.subject
             << (with.role == "none" ? " no longer has a grant" : " now has the role " + with.role)
             << " for " << scope_text(with.project) << "\n";
@@ -114,7 +114,7 @@ status reset_access(const access_options& with) {
   const auto done = ask_member(
       with.data_dir, "DELETE",
       std::string(grants_path) + "?subject=" + text_rules::percent_encode(with.subject), "");
-  if (!done) return done.error();
+  MUSTER_TRY(done);
   std::cout << with.subject << " no longer has any grant\n";
   if (with.subject.starts_with("certificate:"))
     std::cout << "The certificate has the rights of its entry in the trust store again: all "

@@ -52,14 +52,11 @@ status run_adopt(const adopt_options& given) {
     with.source_server.client = {*certificate, *key};
   }
   const auto source = source_of(with.what);
-  if (!source) return source.error();
-  if (auto there =
-          with.local_server.show("/1.0/projects/" + text_rules::percent_encode(with.project));
-      !there)
-    return there.error();
-  if (auto valid = adopt::check_options(with); !valid) return valid;
+  MUSTER_TRY(source);
+  MUSTER_TRY(with.local_server.show("/1.0/projects/" + text_rules::percent_encode(with.project)));
+  MUSTER_TRY(adopt::check_options(with));
   if (with.is_confirmed && *source != adopt::adopt_server && *source != adopt::adopt_disk)
-    if (auto whole = adopt::check_gzip_checksum(with.what); !whole) return whole;
+    MUSTER_TRY(adopt::check_gzip_checksum(with.what));
   (void)std::signal(SIGPIPE, SIG_IGN);
   auto done = (*source)(with);
   if (done)

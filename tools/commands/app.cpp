@@ -56,7 +56,7 @@ std::string joined_list(const json_object& of, const char* field) {
 /// field "metadata". Stores the raw JSON in `text`.
 result<json_object> fetch_applications(const app_options& with, std::string& text) {
   auto answer = ask_member_text(with.data_dir, "GET", application_path(with), "");
-  if (!answer) return answer.error();
+  MUSTER_TRY(answer);
   text = *std::move(answer);
   return json_object::parse(text, text.size());
 }
@@ -128,7 +128,7 @@ status show_status(const app_options& with) {
 status show_history(const app_options& with) {
   std::string text;
   const auto answer = fetch_applications(with, text);
-  if (!answer) return answer.error();
+  MUSTER_TRY(answer);
   if (with.as_json) {
     std::cout << json_at(text, "metadata.revisions").value_or("[]") << "\n";
     return ok();
@@ -144,12 +144,12 @@ status show_history(const app_options& with) {
 status request_action(const app_options& with, const char* action) {
   std::string text;
   const auto before = fetch_applications(with, text);
-  if (!before) return before.error();
+  MUSTER_TRY(before);
   json_writer body;
   body.begin_object().field("action", action).field("revision", std::uint64_t{with.revision});
   const auto done =
       ask_member(with.data_dir, "POST", application_path(with), body.end_object().take());
-  if (!done) return done.error();
+  MUSTER_TRY(done);
   const auto image = json_at(*done, "image").value_or("");
   const auto revisions = rows_in(before->object("metadata"), "revisions");
   if (std::string_view(action) == "undo" && !revisions.empty() &&

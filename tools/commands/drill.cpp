@@ -33,7 +33,7 @@ struct drill_options {
 /// Returns the operation's metadata. The server enforces the deadlines of the drills.
 result<json_object> await_drills(const drill_options& with) {
   if (const auto check = with.request.at("check"); !check.starts_with("http:"))
-    if (const auto words = parse_command_option("--check", check); !words) return words.error();
+    MUSTER_TRY(parse_command_option("--check", check));
   auto operation =
       request_object(with.data_dir, "POST", drills_route, json_writer().value(with.request).take());
   const auto url = operation ? "/1.0/operations/" + operation->text("id") : "";
@@ -54,7 +54,7 @@ result<json_object> await_drills(const drill_options& with) {
 ended run_or_list_drills(const drill_options& with) {
   const auto results =
       with.lists ? request_object(with.data_dir, "GET", drills_route) : await_drills(with);
-  if (!results) return results.error();
+  MUSTER_TRY(results);
   const auto all = results->objects("drills").value_or(std::vector<json_object>{});
   std::cout << (with.as_json  ? results->json() + "\n"
                 : all.empty() ? "No drill has run yet.\n"

@@ -11,10 +11,8 @@ namespace {
 status set_failover_suspended(const std::string& data_dir, bool is_suspended) {
   const auto body =
       json_writer().begin_object().field("suspended", is_suspended).end_object().take();
-  if (const auto done =
-          ask_member_text(data_dir, "PUT", "/1.0/cluster/failover", body, std::chrono::seconds(60));
-      !done)
-    return done.error();
+  MUSTER_TRY(
+      ask_member_text(data_dir, "PUT", "/1.0/cluster/failover", body, std::chrono::seconds(60)));
   std::cout << (is_suspended
                     ? "No instance is fenced or fails over until you run: muster failover resume\n"
                     : "Failover is resumed. To see when the instances are protected again, run: "

@@ -50,11 +50,9 @@ std::string timeline_line(const history_options& with, const json_object& json) 
 /// Prints the stored lifecycle events. The member sends an event of type "mark" after the last one.
 status show_history(const history_options& with) {
   const auto stream = dial_member(with.data_dir, tls::clock::now() + answer_within);
-  if (!stream) return stream.error();
+  MUSTER_TRY(stream);
   event_reader from(*stream);
-  if (auto begun = from.begin("/1.0/events?all-projects=true&type=lifecycle&since=0&partial=true");
-      !begun)
-    return begun;
+  MUSTER_TRY(from.begin("/1.0/events?all-projects=true&type=lifecycle&since=0&partial=true"));
   std::deque<std::string> lines;
   for (;;) {
     const auto text = from.next();

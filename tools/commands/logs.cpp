@@ -31,7 +31,7 @@ result<std::vector<std::string>> instances_named(const logs_options& with, const
   const auto text =
       ask_member_text(with.data_dir, "GET", "/1.0/instances" + in + "&recursion=1", "");
   const auto all = text ? json_object::parse(*text, text->size()) : text.error();
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   std::vector<std::string> names;
   for (const auto& i : all->objects("metadata").value_or(std::vector<json_object>{}))
     if (const auto profiles = i.list("profiles").value_or(names);
@@ -97,7 +97,7 @@ private:
   /// so the new part is found by searching for the end of the previous text.
   status print_console(const std::string& name, position& read) {
     const auto now = ask_member_text(with_.data_dir, "GET", path_of(name, "/console"), "");
-    if (!now) return now.error();
+    MUSTER_TRY(now);
     if (with_.has_timestamps)
       return fail(
           errc::bad_request,
@@ -145,7 +145,7 @@ status show_logs(const logs_options& with) {
   const auto in = "?project=" + text_rules::percent_encode(with.project);
   for (log_printer printer(with);; std::this_thread::sleep_for(std::chrono::milliseconds(500))) {
     const auto names = instances_named(with, in);
-    if (!names) return names.error();
+    MUSTER_TRY(names);
     for (const auto& name : *names) {
       auto printed = printer.print_new(name);
       if (!printed && name == with.name) return printed;

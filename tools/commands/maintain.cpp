@@ -53,7 +53,7 @@ ended request_plan(const maintain_options& with, const char* method, const std::
                    bool waits) {
   auto plan = request_object(with.data_dir, method, maintenance_route, body);
   if (plan && waits) plan = follow_plan(with, *plan);
-  if (!plan) return plan.error();
+  MUSTER_TRY(plan);
   std::cout << (with.as_json ? plan->json() + "\n" : plan_screen(*plan));
   return waits && plan->text("state") != "completed" ? 1 : 0;
 }
@@ -64,7 +64,7 @@ ended start_plan(const maintain_options& with) {
       command
           ? parse_command_option("--reboot-command", with.never_reboots ? "" : with.reboot_command)
           : command;
-  if (!reboot_command) return reboot_command.error();
+  MUSTER_TRY(reboot_command);
   json_writer w;
   w.begin_object()
       .field("command", *command)

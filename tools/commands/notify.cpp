@@ -19,7 +19,7 @@ ended send_test_message(const notify_options& with) {
                                     json_writer().value(string_map{{"name", with.target}}).take(),
                                     std::chrono::seconds(90));
   const auto answer = text ? json_object::parse(*text) : text.error();
-  if (!answer) return answer.error();
+  MUSTER_TRY(answer);
   int exit_code = 0;
   for (const auto& one :
        answer->object("metadata").objects("targets").value_or(std::vector<json_object>{})) {

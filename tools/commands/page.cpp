@@ -15,8 +15,7 @@ struct page_options {
 };
 
 status open_page(const page_options& with) {
-  if (auto there = ask_member(with.data_dir, "GET", "/internal/ready", ""); !there)
-    return there.error();
+  MUSTER_TRY(ask_member(with.data_dir, "GET", "/internal/ready", ""));
   (void)::signal(SIGPIPE, SIG_IGN);
   return run_local_proxy(with.data_dir, with.port, [](const std::string& address) {
     std::printf("Open this address in a browser on this server. Press Ctrl-C to stop:\n  %s\n",

@@ -86,7 +86,7 @@ status await_verdicts(const protect_options& with, const std::set<std::string>& 
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(with.timeout_s);
   for (progress_printer progress;; std::this_thread::sleep_for(std::chrono::seconds(1))) {
     const auto answer = request_object(with.data_dir, "GET", "/internal/failover/replicas");
-    if (!answer) return answer.error();
+    MUSTER_TRY(answer);
     auto verdicts = instances_in(*answer);
     std::erase_if(verdicts,
                   [&](const json_object& v) { return !labels.contains(instance_label(v)); });
@@ -110,7 +110,7 @@ status protect(const protect_options& with) {
       request_object(with.data_dir, "GET",
                      "/internal/failover/protection" + instance_query(with.project, with.name) +
                          "&replicas=" + std::to_string(with.replicas));
-  if (!plan) return plan.error();
+  MUSTER_TRY(plan);
   if (instances_in(*plan).empty())
     return fail(errc::not_found, "There are no instances to protect");
   print_protection_plan(with, *plan);

@@ -51,13 +51,13 @@ bool is_superseded(const json_object& one, const std::vector<json_object>& all) 
 /// Without a name, lists the deleted objects.
 status undelete(const undelete_options& with) {
   const auto json = ask_member(with.data_dir, "GET", "/internal/deleted", "");
-  if (!json) return json.error();
+  MUSTER_TRY(json);
   if (with.as_json) {
     std::cout << *json << "\n";
     return ok();
   }
   const auto answer = json_object::parse("{\"all\":" + *json + "}");
-  if (!answer) return answer.error();
+  MUSTER_TRY(answer);
   const auto all = answer->objects("all").value_or(std::vector<json_object>{});
   const json_object* newest = nullptr;
   const auto age_of = [](const json_object& one) {
@@ -90,7 +90,7 @@ status undelete(const undelete_options& with) {
   w.field("type", newest->text("type")).field("member", newest->text("member")).end_object();
   const auto done = ask_member_text(with.data_dir, "POST", "/internal/deleted", w.take(),
                                     std::chrono::minutes(3));
-  if (!done) return done.error();
+  MUSTER_TRY(done);
   std::cout << newest->text("type") << " " << with.name << " was restored on "
             << newest->text("member")
             << (newest->text("type") == "instance" ? ", stopped\n" : "\n");

@@ -44,7 +44,7 @@ struct vault_options {
 
 result<std::string> read_secret_file(const std::string& file) {
   const auto bytes = storage::read_file(file);
-  if (!bytes) return bytes;
+  MUSTER_TRY(bytes);
   auto text = decode_secret_file(*bytes);
   return text ? text : fail(errc::bad_request, "Cannot use " + file + ": " + text.error().detail);
 }
@@ -68,7 +68,7 @@ result<json_writer> begin_vault_body(const vault_options& with) {
   for (const auto& [name, file] : with.secret_files) {
     if (file.empty()) continue;
     const auto text = read_secret_file(file);
-    if (!text) return text.error();
+    MUSTER_TRY(text);
     secrets[name] = *text;
   }
   for (const auto& [name, variable] :
@@ -89,7 +89,7 @@ result<json_writer> begin_vault_body(const vault_options& with) {
 status follow_operation(const vault_options& with, const char* method, const std::string& url,
                         const std::string& body, std::ostream& out = std::cout) {
   auto shown = ask_member(with.data_dir, method, url, body);
-  if (!shown) return shown.error();
+  MUSTER_TRY(shown);
   const auto id = json_at(*shown, "id").value_or("");
   std::int64_t printed = 0;
   std::string progress;
@@ -124,7 +124,7 @@ result<std::string> key_of_vault(const vault_options& with) {
 
 status print_key_of_vault(const vault_options& with) {
   const auto key = key_of_vault(with);
-  if (!key) return key.error();
+  MUSTER_TRY(key);
   std::cout << "The key of vault " << with.name << ":\n\n  " << *key
             << "\n\nStore this key outside the cluster. If the cluster is lost, nothing can be "
                "restored without it.\n";
@@ -135,7 +135,7 @@ status print_key_of_vault(const vault_options& with) {
 /// scripts read the vault's key from standard output.
 status request_vault(const vault_options& with, bool refuses_own_disk) {
   auto body = begin_vault_body(with);
-  if (!body) return body.error();
+  MUSTER_TRY(body);
   body->field("name", with.name).field("refuse_own_disk", refuses_own_disk);
   return follow_operation(with, "POST", "/1.0/vaults", body->end_object().take(), std::cerr);
 }
@@ -158,7 +158,7 @@ status create_vault(const vault_options& with) {
 status rotate_key(const vault_options& with) {
   const auto& file = with.secret_files.at(vault_key);
   const auto key = file.empty() ? result<std::string>(file) : read_secret_file(file);
-  if (!key) return key.error();
+  MUSTER_TRY(key);
   json_writer w;
   const auto done =
       follow_operation(with, "POST", with.url("/key"),
@@ -190,7 +190,7 @@ status list_vaults(const vault_options& with) {
       with.data_dir, "GET", with.name.empty() ? "/1.0/vaults?recursion=1" : with.url("/backups"),
       "", std::chrono::minutes(15));
   const auto answer = text ? json_object::parse(*text, text->size()) : text.error();
-  if (!answer) return answer.error();
+  MUSTER_TRY(answer);
   const auto all = answer->objects("metadata").value_or(std::vector<json_object>{});
   if (with.as_json) {
     json_writer w;
@@ -207,7 +207,7 @@ status list_vaults(const vault_options& with) {
 status show_vault(const vault_options& with) {
   const auto text =
       with.shows_key ? key_of_vault(with) : ask_member(with.data_dir, "GET", with.url(), "");
-  if (!text) return text.error();
+  MUSTER_TRY(text);
   const auto one = json_object::parse(*text, text->size());
   std::cout << (with.shows_key || with.as_json || !one ? *text + "\n" : vault_screen(*one));
   return ok();
@@ -216,7 +216,7 @@ status show_vault(const vault_options& with) {
 status delete_vault(const vault_options& with) {
   const auto key = key_of_vault(with);
   const auto done = key ? ask_member(with.data_dir, "DELETE", with.url(), "") : key;
-  if (!done) return done.error();
+  MUSTER_TRY(done);
   std::cout << "No more backups are made to vault " << with.name
             << ". Its repository is kept, and this key opens it:\n\n  " << *key << "\n";
   return ok();
@@ -225,7 +225,7 @@ status delete_vault(const vault_options& with) {
 status restore_from_vault(const vault_options& with) {
   auto asked = with.asked;
   const auto at = api_time_of(asked["at"]);
-  if (!at) return at.error();
+  MUSTER_TRY(at);
   asked["at"] = *at;
   if (!with.token.empty()) {
     const auto joined =
@@ -234,17 +234,17 @@ status restore_from_vault(const vault_options& with) {
       return joined;
   } else if (!asked["address"].empty()) {
     const auto own = own_address(asked["address"], [] { ::usleep(200'000); });
-    if (!own) return own.error();
+    MUSTER_TRY(own);
     asked["address"] = *own;
   }
   auto body = begin_vault_body(with);
-  if (!body) return body.error();
+  MUSTER_TRY(body);
   for (const auto& [field, value] : asked)
     if (!value.empty()) body->field(field, value);
   if (!with.everything)
     body->field("pools", with.pools).field("networks", with.networks);
-  else if (auto written = write_member_config(*body, with.networks, with.pools); !written)
-    return written;
+  else
+    MUSTER_TRY(write_member_config(*body, with.networks, with.pools));
   auto done = follow_operation(with, "POST", with.url(with.everything ? "/everything" : "/restore"),
                                body->end_object().take());
   if (!with.everything || with.config.at("to").empty() || with.flags.at("dry_run")) return done;
@@ -254,7 +254,7 @@ status restore_from_vault(const vault_options& with) {
        (all ? all->objects("members") : std::nullopt).value_or(std::vector<json_object>{})) {
     if (m.flag("reachable")) continue;
     const auto token = join_token_for(with.data_dir, m.text("name"), true);
-    if (!token) return token.error();
+    MUSTER_TRY(token);
     std::cout << "\nOn the empty server that is to be " << m.text("name")
               << ":\n  muster vault restore " << with.name << " --everything"
               << (at->empty() ? "" : " --at " + *at) << " --token " << *token << "\n";

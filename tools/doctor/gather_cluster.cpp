@@ -125,7 +125,7 @@ peer_list gather_member(const std::string& data_dir, const json_object& environm
 
 result<peer_list> peers_of_token(const std::string& text, cluster_facts& to) {
   const auto token = node::decode_join_token(text);
-  if (!token) return token.error();
+  MUSTER_TRY(token);
   to.has_token = true;
   // Incus writes the year 1, which is read as 0, for a token that never expires.
   if (const auto end = node::ms_of_rfc3339(token->expires_at).value_or(0);
@@ -158,7 +158,7 @@ status gather_cluster(const std::string& data_dir, const std::string& address,
     return fail(errc::bad_request,
                 "Invalid address \"" + address + "\": use HOST:PORT or INTERFACE:PORT");
   auto peers = token.empty() ? peer_list{} : peers_of_token(token, to.cluster);
-  if (!peers) return peers.error();
+  MUSTER_TRY(peers);
   const auto server = query(data_dir, "/1.0");
   to.cluster.daemon =
       server ? daemon_state::running : state_without_answer(data_dir, server.error());

@@ -80,7 +80,7 @@ public:
     const auto moved =
         api_.request_and_wait("POST", url_ + target(member), R"({"migration":true,"live":true})");
     const auto seen = moved ? await_console("####") : moved.error();
-    if (!seen) return seen.error();
+    MUSTER_TRY(seen);
     return seen->find_first_of("SE") == std::string::npos
                ? ok()
                : fail(errc::refused, "the guest has rebooted, or cannot read its disk");
@@ -111,7 +111,7 @@ private:
          std::chrono::steady_clock::now() < end; std::this_thread::sleep_for(250ms)) {
       if (is_interrupted != 0) return fail(errc::refused, "the check was interrupted");
       const storage::descriptor log(::memfd_create("console", MFD_CLOEXEC));
-      if (auto read = api_.download(url_ + "/console", log.fd); !read) return read.error();
+      MUSTER_TRY(api_.download(url_ + "/console", log.fd));
       std::string text(64U << 10, '\0');
       text.resize(storage::read_at(log.fd, 0, text.data(), text.size()).value_or(0));
       if (text.find(wanted) != text.npos) return text;
@@ -204,7 +204,7 @@ private:
 /// A VM in a shared pool cannot move live.
 result<std::string> local_pool_of(const adopt::api_server& api) {
   const auto pools = api.list("/1.0/storage-pools");
-  if (!pools) return pools.error();
+  MUSTER_TRY(pools);
   std::string chosen;
   for (const auto& pool : *pools)
     if (const auto driver = pool.text("driver");

@@ -22,10 +22,9 @@ public:
       hello.append(name).append(": ").append(value).append("\r\n");
     hello += "\r\n";
     const auto until = tls::clock::now() + answer_time_max;
-    if (auto sent = on_->write_all(hello, until); !sent) return sent;
+    MUSTER_TRY(on_->write_all(hello, until));
     std::size_t end = std::string::npos;
-    while ((end = in_.find("\r\n\r\n")) == std::string::npos)
-      if (auto more = read_more(until); !more) return more;
+    while ((end = in_.find("\r\n\r\n")) == std::string::npos) MUSTER_TRY(read_more(until));
     const auto head = in_.substr(0, end);
     in_.erase(0, end + 4);
     if (head.starts_with("HTTP/1.1 101")) return ok();
@@ -38,15 +37,15 @@ public:
   /// @errors errc::unavailable: the connection has ended
   result<std::string> next() {
     for (;;) {
-      if (auto head = need(2); !head) return head.error();
+      MUSTER_TRY(need(2));
       const auto op = static_cast<ws_op>(in_[0] & 15);
       std::size_t size = in_[1] & 127;
       const std::size_t more = size == 126 ? 2 : size == 127 ? 8 : 0;
-      if (auto head = need(2 + more); !head) return head.error();
+      MUSTER_TRY(need(2 + more));
       if (more != 0) size = 0;
       for (std::size_t i = 0; i < more; ++i)
         size = size << 8 | static_cast<unsigned char>(in_[2 + i]);
-      if (auto whole = need(2 + more + size); !whole) return whole.error();
+      MUSTER_TRY(need(2 + more + size));
       auto text = in_.substr(2 + more, size);
       in_.erase(0, 2 + more + size);
       if (op == ws_op::text) return text;
@@ -62,14 +61,13 @@ private:
   status read_more(tls::clock::time_point until) {
     char part[65536];
     const auto got = on_->read(part, sizeof part, until);
-    if (!got) return got.error();
+    MUSTER_TRY(got);
     if (*got == 0) return fail(errc::unavailable, "the connection to the member was lost");
     in_.append(part, *got);
     return ok();
   }
   status need(std::size_t bytes) {
-    while (in_.size() < bytes)
-      if (auto more = read_more(tls::clock::now() + silence_max); !more) return more;
+    while (in_.size() < bytes) MUSTER_TRY(read_more(tls::clock::now() + silence_max));
     return ok();
   }
 

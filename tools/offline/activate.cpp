@@ -30,7 +30,7 @@ result<std::string> reason_to_run(const std::string& data_dir) {
 
 status activate_if_needed(const std::string& data_dir) {
   const auto why = reason_to_run(data_dir);
-  if (!why) return why.error();
+  MUSTER_TRY(why);
   if (why->empty()) {
     std::cout << "Nothing to do: the first client starts it\n";
     return ok();

@@ -29,7 +29,7 @@ result<std::string> fetch_verdicts(const replica_options& with) {
 
 result<std::vector<json_object>> parse_verdicts(const result<std::string>& json) {
   const auto answer = json ? json_object::parse(*json, limits::answer_bytes_max) : json.error();
-  if (!answer) return answer.error();
+  MUSTER_TRY(answer);
   return objects_in(*answer, "instances");
 }
 
@@ -115,7 +115,7 @@ std::string verdict_table(const std::vector<json_object>& verdicts) {
 status list_replicas(const replica_options& with) {
   const auto json = fetch_verdicts(with);
   const auto verdicts = parse_verdicts(json);
-  if (!verdicts) return verdicts.error();
+  MUSTER_TRY(verdicts);
   if (with.as_json)
     std::cout << *json << "\n";
   else if (verdicts->empty())
@@ -126,7 +126,7 @@ status list_replicas(const replica_options& with) {
 }
 
 status sync_replicas(const replica_options& with) {
-  if (auto done = request_action(with, "sync", with.member); !done) return done;
+  MUSTER_TRY(request_action(with, "sync", with.member));
   std::cout << (with.member.empty() ? "All replicas of " + with.name + " are"
                                     : "The replica of " + with.name + " on " + with.member + " is")
             << " up to date.\n";
@@ -135,7 +135,7 @@ status sync_replicas(const replica_options& with) {
 
 status promote_replica(const replica_options& with) {
   const auto verdicts = parse_verdicts(fetch_verdicts(with));
-  if (!verdicts) return verdicts.error();
+  MUSTER_TRY(verdicts);
   auto member = with.member;
   for (const auto& verdict : *verdicts) {
     const auto replicas = objects_in(verdict, "replicas");  // sorted with the best replica first
@@ -144,11 +144,11 @@ status promote_replica(const replica_options& with) {
     });
     // Without a usable replica, send the request anyway, so that the server's error says why.
     if (chosen == replicas.end() || !chosen->flag("usable")) break;
-    if (auto may = check_owner_may_be_down(with, verdict); !may) return may;
-    if (auto agreed = confirm_promotion(with, verdict, *chosen); !agreed) return agreed;
+    MUSTER_TRY(check_owner_may_be_down(with, verdict));
+    MUSTER_TRY(confirm_promotion(with, verdict, *chosen));
     member = chosen->text("member");
   }
-  if (auto done = request_action(with, "promote", member); !done) return done;
+  MUSTER_TRY(request_action(with, "promote", member));
   std::cout << with.name << (with.stays_stopped ? " is on " : " runs on ") << one_line(member)
             << (with.stays_stopped ? ", stopped.\n" : ".\n");
   return ok();

@@ -87,7 +87,7 @@ struct translation {
 };
 
 result<translation> parse_translation(const std::string& listen, const std::string& connect) {
-  if (auto valid = check_proxy(listen, connect); !valid) return valid.error();
+  MUSTER_TRY(check_proxy(listen, connect));
   const auto from = *parse_proxy_address(listen);
   const auto to = *parse_proxy_address(connect);
   if (!from.address || !to.address || from.is_v6() != to.is_v6())
@@ -117,12 +117,12 @@ status delete_flows(const device_rules& rules, bool keeps_correct_flows) {
   const auto space = rules.subject.find(' ');
   if (rules.of != rules_kind::forward || space == std::string::npos) return ok();
   const auto t = parse_translation(rules.subject.substr(0, space), rules.subject.substr(space + 1));
-  if (!t) return t.error();
+  MUSTER_TRY(t);
   if (t->protocol != net::transport::udp) return ok();
   std::set listened{t->listen};
   if (is_wildcard(t->listen)) {
     const auto own = host_net::addresses({});
-    if (!own) return own.error();
+    MUSTER_TRY(own);
     for (const auto& one : *own)
       if (one.value.host.family == t->listen.family) listened.insert(one.value.host);
   }
@@ -159,14 +159,13 @@ status enable_hairpin(const container& c) {
     const auto first = initial_name(c.uuid, n);
     const auto& port = interface_index({}, first) != 0 ? first : n.host_name;
     if (interface_index({}, port) == 0) continue;
-    if (auto set = host_net::set_link({}, port, {"type", "bridge_slave", "hairpin", "on"}); !set)
-      return set;
+    MUSTER_TRY(host_net::set_link({}, port, {"type", "bridge_slave", "hairpin", "on"}));
   }
   return ok();
 }
 
 status apply_rules(const container& c, const result<device_rules>& rules) {
-  if (!rules) return rules.error();
+  MUSTER_TRY(rules);
   const auto stored = stored_rules::lock(container_directory(c.data_dir, c.id));
   return stored ? stored->apply(*rules) : stored.error();
 }
@@ -202,9 +201,7 @@ status stored_rules::store(const device_rules& rules) const {
   // The name of the temporary file must not look like the rules file of another device.
   const auto next = directory_ + "/rules.next";
   const auto file = rules_file(directory_, rules.of, rules.device);
-  if (auto written = storage::write_passing_file(next, rules.subject + "\n" + rules.commands);
-      !written)
-    return written;
+  MUSTER_TRY(storage::write_passing_file(next, rules.subject + "\n" + rules.commands));
   if (::rename(next.c_str(), file.c_str()) == 0) return ok();
   return fail(errc::refused, "Failed to write " + file + ": " + std::strerror(errno));
 }
@@ -212,7 +209,7 @@ status stored_rules::store(const device_rules& rules) const {
 status stored_rules::apply(const device_rules& rules) const {
   const auto before = find(rules.of, rules.device);
   const bool leaves_rules = before && (before->subject != rules.subject || sets_priority(*before));
-  if (auto stored = store(rules); !stored) return stored;
+  MUSTER_TRY(store(rules));
   auto loaded = host_net::load_ruleset(
       {}, (leaves_rules ? rules_deletion(directory_, *before) : "") + rules.commands);
   if (loaded) return delete_misdirected_flows(rules);
@@ -224,8 +221,7 @@ status stored_rules::apply(const device_rules& rules) const {
 status stored_rules::remove(rules_kind of, const std::string& device) const {
   const auto rules = find(of, device);
   if (!rules) return ok();
-  if (auto deleted = host_net::load_ruleset({}, rules_deletion(directory_, *rules)); !deleted)
-    return deleted;
+  MUSTER_TRY(host_net::load_ruleset({}, rules_deletion(directory_, *rules)));
   ::unlink(rules_file(directory_, of, device).c_str());
   return delete_flows(*rules, false);
 }
@@ -258,7 +254,7 @@ result<device_rules> filter_of(const container& c, const nic& n, const std::stri
 
 result<device_rules> forward_of(const container& c, const proxy& p) {
   const auto t = parse_translation(p.listen, p.connect);
-  if (!t) return t.error();
+  MUSTER_TRY(t);
   if (is_wildcard(t->target))
     return fail(errc::refused, "The proxy device " + in_quotes(p.device) +
                                    " has no target: give a NIC of the instance a static address");

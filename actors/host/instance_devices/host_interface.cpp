@@ -96,11 +96,11 @@ status mark_host_interface(const std::string& uuid, const nic& n) {
 }
 
 status rename_host_interface(const std::string& uuid, const nic& was, const nic& n) {
-  if (auto free = check_name_is_free(uuid, n); !free) return free;
+  MUSTER_TRY(check_name_is_free(uuid, n));
   if (host_net::set_link({}, was.host_name, {"name", n.host_name}))
     return mark_host_interface(uuid, n);
   // Older kernels cannot rename an interface that is up.
-  if (auto down = host_net::set_link({}, was.host_name, {"down"}); !down) return down;
+  MUSTER_TRY(host_net::set_link({}, was.host_name, {"down"}));
   auto named = host_net::set_link({}, was.host_name, {"name", n.host_name});
   auto up = host_net::set_link({}, named ? n.host_name : was.host_name, {"up"});
   if (named) named = mark_host_interface(uuid, n);

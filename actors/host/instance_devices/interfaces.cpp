@@ -22,7 +22,7 @@ unsigned interface_index(const netns& where, const std::string& name) {
 
 result<host_net::link> read_interface(const netns& where, const std::string& name) {
   const auto all = host_net::links(where);
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   if (const auto* found = host_net::find_link(*all, name)) return *found;
   return fail(errc::not_found, "The network interface " + in_quotes(name) + " does not exist");
 }

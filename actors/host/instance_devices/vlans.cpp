@@ -20,7 +20,7 @@ std::string vlan_number(const nic& n) { return n.vlan.substr(n.vlan.rfind('.') +
 /// tagged packets would stop passing that bridge.
 status enable_vlan_filtering(const std::string& name) {
   const auto bridge = read_interface({}, name);
-  if (!bridge) return bridge.error();
+  MUSTER_TRY(bridge);
   if (bridge->filters_vlans) return ok();
   if (!bridge->alias.starts_with("muster:"))
     return fail(errc::refused, "VLAN filtering is disabled on the bridge: run `ip link set dev " +
@@ -41,17 +41,15 @@ status ensure_vlan_link(nic n) {
   auto made = host_net::add_link({}, n.link,
                                  {"link", vlan_parent(n), "type", "vlan", "id", vlan_number(n)});
   if (made) {
-    if (auto kept = keep_host_out_of_vlan(n); !kept) return kept;
+    MUSTER_TRY(keep_host_out_of_vlan(n));
     if (n.type == "phys")
-      if (auto marked = host_net::set_link({}, n.link, {"alias", exclusive_vlan_alias}); !marked)
-        return marked;
+      MUSTER_TRY(host_net::set_link({}, n.link, {"alias", exclusive_vlan_alias}));
   } else if (const auto there = read_interface({}, n.link);
              !there || std::to_string(there->tag) != vlan_number(n)) {
     return made;
   }
-  if (auto up = host_net::set_link({}, vlan_parent(n), {"up"}); !up) return up;
-  if (n.has_gvrp)
-    if (auto set = host_net::set_link({}, n.link, {"type", "vlan", "gvrp", "on"}); !set) return set;
+  MUSTER_TRY(host_net::set_link({}, vlan_parent(n), {"up"}));
+  if (n.has_gvrp) MUSTER_TRY(host_net::set_link({}, n.link, {"type", "vlan", "gvrp", "on"}));
   return host_net::set_link({}, n.link, {"up"});
 }
 
@@ -101,7 +99,7 @@ status prepare_vlan(const nic& n) {
 status join_vlan(const nic& n) {
   if ((n.vlan.empty() && n.tagged_vlans.empty()) || n.type != "veth") return ok();
   const auto bridge = read_interface({}, n.link);
-  if (!bridge) return bridge.error();
+  MUSTER_TRY(bridge);
   auto commands = host_net::batch::for_bridges();
   const auto usual = std::to_string(bridge->default_vlan);
   const auto untagged = n.vlan.empty() ? usual : vlan_number(n);
@@ -116,9 +114,7 @@ status join_vlan(const nic& n) {
 
 status configure_bridge_port(const nic& n) {
   if (n.mode == isolated_port)
-    if (auto set = host_net::set_link({}, n.host_name, {"type", "bridge_slave", "isolated", "on"});
-        !set)
-      return set;
+    MUSTER_TRY(host_net::set_link({}, n.host_name, {"type", "bridge_slave", "isolated", "on"}));
   return join_vlan(n);
 }
 

@@ -46,7 +46,7 @@ result<std::string> oem_strings_of(const string_map& config) {
   constexpr std::size_t bytes_max = 48U << 10;  // all SMBIOS structures share 64 KiB
   constexpr std::string_view prefix = "smbios11.";
   const auto credentials = credentials_of(config);
-  if (!credentials) return credentials.error();
+  MUSTER_TRY(credentials);
   std::string strings;
   for (const auto& [key, value] : config)
     if (key.starts_with(prefix) && !value.empty())

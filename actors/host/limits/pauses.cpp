@@ -34,7 +34,7 @@ void thaw_if_abandoned(const std::string& directory) {
 status while_frozen(const std::string& directory, const std::function<status()>& work) {
   constexpr int before_others = -15;
   const auto lock = container_lock::take(directory);
-  if (!lock) return lock.error();
+  MUSTER_TRY(lock);
   const auto data_dir = data_dir_above(directory);
   const auto id = instance_id_of(directory);
   thaw_if_abandoned(directory);

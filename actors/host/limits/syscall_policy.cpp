@@ -49,7 +49,7 @@ result<std::string> syscall_policy_of(const string_map& config, const std::strin
   auto denied = syscall_rules(syscall_setting(config, "deny", "blacklist"));
   if (!allowed || !denied) return allowed ? denied : allowed;
   const auto mounts = mount_policy_of(config);
-  if (!mounts) return mounts.error();
+  MUSTER_TRY(mounts);
   if (!denied->empty() && !mounts->fuse_programs.empty())
     return fail(errc::bad_request,
                 "security.syscalls.deny would not apply to the programs of "

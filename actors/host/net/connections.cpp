@@ -79,7 +79,7 @@ status delete_tracked_connections(const netns& where,
         if (!is_stale(connection_from(entry.values))) return std::nullopt;
         return deletion_request(entry);
       });
-  if (!deletions) return deletions.error();
+  MUSTER_TRY(deletions);
   netlink_socket socket(where, NETLINK_NETFILTER);
   for (const auto& request : *deletions)
     if (auto gone = socket.request_reply(request); !gone && gone.error().code != errc::not_found)

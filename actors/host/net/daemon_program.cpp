@@ -41,7 +41,7 @@ bool daemon_program::runs_as(const netns& where, const arguments& command) const
 }
 
 status daemon_program::start(const netns& where, const arguments& command) const {
-  if (auto started = run(where, command); !started) return started;
+  MUSTER_TRY(run(where, command));
   const auto deadline = std::chrono::steady_clock::now() + pid_file_timeout;
   if (storage::wait_until(deadline, "the PID file of " + command.front(),
                           storage::every(pid_file_poll), [this] { return pid() != 0; }))

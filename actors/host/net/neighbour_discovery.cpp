@@ -53,16 +53,14 @@ result<bool> is_address_in_use(const std::string& interface, const net::address&
   const auto index = ::if_nametoindex(interface.c_str());
   const auto is_listed = [&](unsigned states) -> result<bool> {
     const auto all = neighbours_in_state(index, states);
-    if (!all) return all.error();
+    MUSTER_TRY(all);
     return std::ranges::count(*all, address) != 0;
   };
   // The probe would replace the operator's static entry.
   if (auto is_static = is_listed(NUD_PERMANENT); !is_static || *is_static) return is_static;
-  auto asked = run_ip({}, {"neigh", "flush", "to", address.text(), "dev", interface});
-  if (asked)
-    asked =
-        run_ip({}, {"neigh", "replace", address.text(), "dev", interface, "nud", "none", "use"});
-  if (!asked) return asked.error();
+  MUSTER_TRY(run_ip({}, {"neigh", "flush", "to", address.text(), "dev", interface}));
+  MUSTER_TRY(
+      run_ip({}, {"neigh", "replace", address.text(), "dev", interface, "nud", "none", "use"}));
   storage::pause(std::chrono::milliseconds(100), "the answer of a neighbour");
   return is_listed(NUD_REACHABLE);
 }
@@ -70,10 +68,10 @@ result<bool> is_address_in_use(const std::string& interface, const net::address&
 result<std::set<net::address>> link_local_neighbours(const std::string& interface) {
   const auto index = ::if_nametoindex(interface.c_str());
   if (index == 0) return fail(errc::not_found, "the interface does not exist");
-  if (auto sent = ping_all_nodes(index); !sent) return sent.error();
+  MUSTER_TRY(ping_all_nodes(index));
   const auto all =
       neighbours_in_state(index, NUD_REACHABLE | NUD_STALE | NUD_DELAY | NUD_PROBE | NUD_PERMANENT);
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   std::set<net::address> found;
   for (const auto& one : *all)
     if (net::range::parse("fe80::/10")->contains(one)) found.insert(one);

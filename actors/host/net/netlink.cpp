@@ -118,7 +118,7 @@ netlink_socket::~netlink_socket() {
 }
 
 status netlink_socket::request_reply(const netlink_request& request, const reader& read) {
-  if (!opened_) return opened_;
+  MUSTER_TRY(opened_);
   const bool is_dump = (request.flags & NLM_F_DUMP) == NLM_F_DUMP;
   const nlmsghdr head{
       static_cast<std::uint32_t>(sizeof(nlmsghdr) + request.payload.size()),

@@ -83,7 +83,7 @@ result<std::string> sysctl(const netns& where, const std::string& name) {
   std::string value;
   const auto read = where.enter([&]() -> status {
     const auto text = storage::read_file("/proc/sys/net/" + name);
-    if (!text) return text.error();
+    MUSTER_TRY(text);
     value = text->substr(0, text->find('\n'));
     return ok();
   });

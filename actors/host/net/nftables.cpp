@@ -115,7 +115,7 @@ result<std::string> elements_of(const ruleset_part& part, const std::string& set
       dump_nftables<std::string>(part.where, request, [](const netlink_reply& reply) {
         return std::string(reply.values.bytes(NFTA_SET_ELEM_LIST_ELEMENTS));
       });
-  if (!pages) return pages.error();
+  MUSTER_TRY(pages);
   std::vector<std::string_view> elements;
   for (const auto& page : *pages) {
     const attributes list(page);
@@ -134,7 +134,7 @@ result<bool> is_dormant(const ruleset_part& part) {
   const auto flags = dump_nftables<std::uint64_t>(
       part.where, request,
       [](const netlink_reply& reply) { return reply.values.big_endian(NFTA_TABLE_FLAGS); });
-  if (!flags) return flags.error();
+  MUSTER_TRY(flags);
   return !flags->empty() && (flags->front() & NFT_TABLE_F_DORMANT) != 0;
 }
 
@@ -180,14 +180,14 @@ result<bool> names_interface(const netns& where, const table_name& table, const 
     return bytes.find(name + '\0') != std::string::npos;
   };
   const auto rules = firewall_rules(where, table);
-  if (!rules) return rules.error();
+  MUSTER_TRY(rules);
   for (const auto& rule : *rules)
     if (has_name(rule.expressions)) return true;
   const auto sets = set_names_of({where, table}, true);
-  if (!sets) return sets.error();
+  MUSTER_TRY(sets);
   for (const auto& set : *sets) {
     const auto elements = elements_of({where, table}, set);
-    if (!elements) return elements.error();
+    MUSTER_TRY(elements);
     if (has_name(*elements)) return true;
   }
   return false;
@@ -195,23 +195,23 @@ result<bool> names_interface(const netns& where, const table_name& table, const 
 
 result<std::string> digest_of(const ruleset_part& part) {
   const auto chains = chains_of(part);
-  if (!chains) return chains.error();
+  MUSTER_TRY(chains);
   const auto sets = set_names_of(part);
-  if (!sets) return sets.error();
+  MUSTER_TRY(sets);
   if (chains->empty() && sets->empty()) return std::string{};
   const auto dormant = is_dormant(part);
-  if (!dormant) return dormant.error();
+  MUSTER_TRY(dormant);
   std::string content = *dormant ? "dormant" : "active";
   for (const auto& chain : *chains) {
     const auto rules = firewall_rules(part.where, part.table, chain.name);
-    if (!rules) return rules.error();
+    MUSTER_TRY(rules);
     content += chain.name + (chain.drops_by_default ? " drop" : " accept");
     for (const auto& rule : *rules) content += rule.expressions;
     content = sha256_hex(content);
   }
   for (const auto& set : *sets) {
     const auto elements = elements_of(part, set);
-    if (!elements) return elements.error();
+    MUSTER_TRY(elements);
     content = sha256_hex(content + set + *elements);
   }
   return content;
@@ -219,9 +219,9 @@ result<std::string> digest_of(const ruleset_part& part) {
 
 result<std::string> deletion_of(const ruleset_part& part) {
   const auto chains = chains_of(part);
-  if (!chains) return chains.error();
+  MUSTER_TRY(chains);
   const auto sets = set_names_of(part);
-  if (!sets) return sets.error();
+  MUSTER_TRY(sets);
   const auto table = part.table.family + " " + part.table.name;
   if (chains->empty() && sets->empty()) return std::string{};
   if (part.suffix.empty()) return "add table " + table + "\ndelete table " + table + "\n";
@@ -237,12 +237,12 @@ result<std::string> deletion_of(const ruleset_part& part) {
 result<maintained_ruleset::outcome> maintained_ruleset::reconcile(const ruleset_part& part,
                                                                   const std::string& definition) {
   const auto generation = ruleset_generation(part.where);
-  if (!generation) return generation.error();
+  MUSTER_TRY(generation);
   const bool is_known = definition_ == definition && namespace_ == part.where.inode();
   if (is_known && *generation == generation_) return outcome::unchanged;
   if (is_known) {
     const auto digest = digest_of(part);
-    if (!digest) return digest.error();
+    MUSTER_TRY(digest);
     generation_ = *generation;
     if (*digest == digest_) return outcome::unchanged;
   }
@@ -270,13 +270,11 @@ result<bool> maintained_ruleset::load(const ruleset_part& part, const std::strin
   if (turn && !*turn) return turn->error();
   definition_.reset();
   const auto generation = ruleset_generation(part.where);
-  if (!generation) return generation.error();
+  MUSTER_TRY(generation);
   const auto deletion = deletion_of(part);
-  if (!deletion) return deletion.error();
+  MUSTER_TRY(deletion);
   const bool has_work = !deletion->empty() || !definition.empty();
-  if (has_work)
-    if (auto loaded = load_ruleset(part.where, *deletion + definition); !loaded)
-      return loaded.error();
+  if (has_work) MUSTER_TRY(load_ruleset(part.where, *deletion + definition));
   const auto digest = digest_of(part);
   const auto after = ruleset_generation(part.where);
   if (!digest || !after) return digest ? after.error() : digest.error();

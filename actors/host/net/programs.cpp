@@ -26,7 +26,7 @@ result<std::string> output_of(const netns& where, const arguments& command) {
   std::string output;
   const auto done = where.enter([&]() -> status {
     auto said = host::run_program(command, program_timeout);
-    if (!said) return said.error();
+    MUSTER_TRY(said);
     output = *std::move(said);
     return ok();
   });

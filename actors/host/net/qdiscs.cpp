@@ -15,7 +15,7 @@ result<added_qdiscs> qdiscs_of(const netns& where, unsigned link_index) {
             static_cast<unsigned>(header.tcm_ifindex) == link_index && header.tcm_handle != 0;
         return is_added ? std::optional(header.tcm_parent) : std::nullopt;
       });
-  if (!parents) return parents.error();
+  MUSTER_TRY(parents);
   added_qdiscs found;
   for (const auto parent : *parents) {
     found.has_root = found.has_root || parent == TC_H_ROOT;

@@ -7,7 +7,7 @@ namespace muster::box {
 namespace {
 
 status status_of(const result<host::process_end>& ended, int* exit_code = nullptr) {
-  if (!ended) return ended.error();
+  MUSTER_TRY(ended);
   if (exit_code) *exit_code = ended->code;
   if (ended->code == 0) return ok();
   if (!ended->text.empty()) return fail(errc::refused, ended->text);

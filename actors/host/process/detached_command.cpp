@@ -46,13 +46,12 @@ result<std::optional<int>> detached_command::poll(
       ::open(log_path().c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0600));
   if (log.fd < 0)
     return fail(errc::refused, "cannot create " + log_path() + ": " + std::strerror(errno));
-  if (auto noted = storage::write_file_durably(prefix_ + ".run", run_, 0600); !noted)
-    return noted.error();
+  MUSTER_TRY(storage::write_file_durably(prefix_ + ".run", run_, 0600));
   std::vector<std::string> wrapped{"setsid", "--fork",         "/bin/sh",
                                    "-c",     detached_wrapper, prefix_ + ".exit"};
   wrapped.insert(wrapped.end(), command.begin(), command.end());
   const auto child = start_program(wrapped, environment, {lock.fd, log.fd, log.fd}, nullptr);
-  if (!child) return child.error();
+  MUSTER_TRY(child);
   if (wait_for_end(*child) != 0) return fail(errc::refused, "the command could not be started");
   return std::optional<int>();
 }

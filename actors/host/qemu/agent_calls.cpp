@@ -48,7 +48,7 @@ result<int> call_agent(const container& c, message_type what, std::string_view c
 
 status check_agent(const container& c, int within_s) {
   const auto called = call_agent(c, message_type::ping);
-  if (!called) return called.error();
+  MUSTER_TRY(called);
   const storage::descriptor line(*called);
   if (pollfd answered{line.fd, POLLIN, 0}; ::poll(&answered, 1, within_s * 1000) != 0) return ok();
   return fail(errc::timed_out, "The VM agent of " + in_quotes(c.host_name) +
@@ -75,7 +75,7 @@ std::string query_agent(const container& c, message_type what, int within_s) {
 result<int> freeze_guest(const container& c) {
   constexpr int frozen_within_s = 20;
   const auto called = call_agent(c, message_type::freeze);
-  if (!called) return called;
+  MUSTER_TRY(called);
   storage::descriptor line(*called);
   set_socket_timeout(line.fd, frozen_within_s);
   char frozen = 0;
@@ -96,7 +96,7 @@ status check_still_frozen(int line) {
 result<int> connect_in_guest(const container& c, const std::string& address, std::uint16_t port) {
   const auto called =
       call_agent(c, message_type::connect, encode_strings({address, std::to_string(port)}));
-  if (!called) return called;
+  MUSTER_TRY(called);
   storage::descriptor line(*called);
   // One deadline covers the whole answer, however slowly the guest sends it.
   auto reader =

@@ -16,7 +16,7 @@ result<std::vector<std::string>> ask_confined(std::initializer_list<std::string_
   if (sent) sent = process.send(scriptlet::encode('V', request), deadline);
   while (sent) {
     auto next = process.receive(deadline);
-    if (!next) return next.error();
+    MUSTER_TRY(next);
     auto& parts = next->parts;
     if (next->what == 'D' && parts.size() >= parts_min) return std::move(parts);
     if (parts.size() != 2) break;

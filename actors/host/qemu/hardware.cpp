@@ -249,7 +249,7 @@ result<base_hardware> plan_base_hardware(const container& c, const host_facts& o
   if (!raw) return fail(errc::bad_request, "raw.qemu has an unterminated quote");
   b.raw = *std::move(raw);
   auto firmware = firmware_of(c, b.raw);
-  if (!firmware) return firmware.error();
+  MUSTER_TRY(firmware);
   b.firmware = *std::move(firmware);
   b.has_kvm = on.has_kvm;
   b.has_screen = on.has_screens;
@@ -261,7 +261,7 @@ result<base_hardware> plan_base_hardware(const container& c, const host_facts& o
       !b.topology.empty() ? b.cpus : std::max(b.cpus, std::clamp<std::uint64_t>(on.cpus, 2, 64));
   b.mib = b.first_mib = mib_of(c.config, on.memory_bytes);
   b.most_mib = b.mib + std::clamp(on.memory_bytes / mebibyte, room_mib_min, room_mib_max);
-  if (auto fits = check_memory_hotplug(c.config, on.memory_bytes); !fits) return fits.error();
+  MUSTER_TRY(check_memory_hotplug(c.config, on.memory_bytes));
   b.memory_hotplug = value_in(c.config, "limits.memory.hotplug");
   if (units::flag(b.memory_hotplug) == false) b.most_mib = b.mib;
   if (const auto limit = hotplug_limit_mib(c.config)) {
@@ -363,7 +363,7 @@ status find_slot(const hardware& there, vm_device& one) {
 
 result<hardware> plan_hardware(const container& c, const host_facts& on, bool has_agent) {
   auto base = plan_base_hardware(c, on);
-  if (!base) return base.error();
+  MUSTER_TRY(base);
   hardware all{*std::move(base), {}};
   auto devices = vm_devices_of(c);
   if (has_agent) devices[agent_part] = make_builtin_cdrom(c, "agent:config", "virtio-scsi");

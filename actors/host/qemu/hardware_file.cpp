@@ -60,7 +60,7 @@ status store_hardware(const std::string& directory, const hardware& of) {
 result<hardware> load_hardware(const std::string& directory) {
   const auto text = storage::read_file(directory + hardware_name);
   const auto json = text ? json_object::parse(*text) : text.error();
-  if (!json) return json.error();
+  MUSTER_TRY(json);
   hardware all;
   auto& b = all.base;
   // Fields that an earlier release did not write keep their defaults.

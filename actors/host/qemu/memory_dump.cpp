@@ -36,7 +36,7 @@ public:
     std::string part(64U << 10, '\0');
     const auto size = ::read(output_, part.data(), part.size());
     if (size < 0) return errno_failure("read the memory dump");
-    if (const auto done = size == 0 ? outcome() : ok(); !done) return done.error();
+    MUSTER_TRY(size == 0 ? outcome() : ok());
     part.resize(static_cast<std::size_t>(size));
     return part;
   }
@@ -46,7 +46,7 @@ private:
     qmp qemu(run_);
     const auto is_over = [&]() -> result<bool> {
       const auto now = qemu.query_status("query-dump");
-      if (!now) return now.error();
+      MUSTER_TRY(now);
       if (*now == "failed") return fail(errc::refused, "QEMU failed to dump the memory");
       return *now != "active";
     };
@@ -76,12 +76,10 @@ result<dump_reader> dump_memory(const std::string& directory, const std::string&
   if (::pipe2(ends, O_CLOEXEC) != 0) return errno_failure("create a pipe");
   const auto dump = std::make_shared<running_dump>(directory + run_name, *std::move(lock), ends[0]);
   qmp qemu(directory + run_name);
-  auto done = qemu.pass_descriptor("dump", storage::descriptor(ends[1]).fd);
-  if (done)
-    done = qemu.execute(
-        "dump-guest-memory",
-        {{"paging", false}, {"protocol", "fd:dump"}, {"format", format}, {"detach", true}});
-  if (!done) return done.error();
+  MUSTER_TRY(qemu.pass_descriptor("dump", storage::descriptor(ends[1]).fd));
+  MUSTER_TRY(qemu.execute(
+      "dump-guest-memory",
+      {{"paging", false}, {"protocol", "fd:dump"}, {"format", format}, {"detach", true}}));
   return dump_reader([dump] { return dump->next(); });
 }
 

@@ -48,8 +48,7 @@ status clone_while_paused(qmp& qemu, const std::string& directory, const nbd_dis
 status copy_by_backup_jobs(qmp& qemu, const nbd_disks& disks) {
   arguments steps;
   for (const auto& disk : disks) {
-    if (auto added = qemu.add_file(copy_node_of(disk.node), disk.copy.fd, "unsafe"); !added)
-      return added;
+    MUSTER_TRY(qemu.add_file(copy_node_of(disk.node), disk.copy.fd, "unsafe"));
     steps.push_back(
         argument::object("", {{"type", "blockdev-backup"},
                               argument::object("data", {{"job-id", job_of(disk.node)},
@@ -59,8 +58,7 @@ status copy_by_backup_jobs(qmp& qemu, const nbd_disks& disks) {
                                                         {"auto-dismiss", false}})}));
   }
   const auto has_room = [&]() -> status {
-    for (const auto& disk : disks)
-      if (auto room = storage::check_room(directory_with(disk), 0); !room) return room;
+    for (const auto& disk : disks) MUSTER_TRY(storage::check_room(directory_with(disk), 0));
     return ok();
   };
   auto done = qemu.execute("transaction", {argument::list("actions", steps)});
@@ -124,14 +122,14 @@ status open_idle_disk(nbd_disk& disk, bool is_writable) {
 
 status copy_for_export(const std::string& directory, nbd_disks& disks) {
   const auto alone = container_lock::take(directory);
-  if (!alone) return alone.error();
+  MUSTER_TRY(alone);
   if (const auto why = storage::read_file(directory + halted_name); why && *why != halted_by_pause)
     return fail(errc::busy, "The VM is being moved or saved: try again");
   qmp qemu(directory + run_name);
   cancel_copies(qemu);
   for (auto& disk : disks) {
     const auto size = node_bytes(qemu, disk.node);
-    if (!size) return size.error();
+    MUSTER_TRY(size);
     disk.original.fd = ::open(disk.path.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     disk.copy.fd = unnamed_file_beside(disk);
     if (disk.original.fd < 0 || disk.copy.fd < 0 ||

@@ -74,9 +74,8 @@ status add_nbd_export(qmp& qemu, const std::string& node, const nbd_disk& disk, 
   arguments bitmaps;
   for (const auto& name : disk.bitmaps)
     bitmaps.push_back(argument::object("", {{"node", node + "-bitmaps"}, {"name", name}}));
-  auto done = qemu.add_file(node, disk.copy.fd >= 0 ? disk.copy.fd : disk.original.fd);
-  if (done && !bitmaps.empty()) done = add_bitmap_node(qemu, node + "-bitmaps", disk);
-  if (!done) return done;
+  MUSTER_TRY(qemu.add_file(node, disk.copy.fd >= 0 ? disk.copy.fd : disk.original.fd));
+  if (!bitmaps.empty()) MUSTER_TRY(add_bitmap_node(qemu, node + "-bitmaps", disk));
   return qemu.execute("block-export-add", {{"type", "nbd"},
                                            {"id", node},
                                            {"node-name", node},
@@ -90,7 +89,7 @@ status add_nbd_export(qmp& qemu, const std::string& node, const nbd_disk& disk, 
 status nbd_server::start_in(const std::string& directory,
                             const std::shared_ptr<const nbd_disks>& disks, unsigned user) {
   const auto monitor = listen_on_unix_socket(directory, "qmp");
-  if (!monitor) return monitor.error();
+  MUSTER_TRY(monitor);
   const int log = ::open((directory + "/qemu.log").c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
   storage::start_task("NBD server", [monitor = *monitor, log, user, disks,
                                      ended = lifetime_.get_future()] {
@@ -101,7 +100,7 @@ status nbd_server::start_in(const std::string& directory,
 
 status nbd_server::start(const std::shared_ptr<const nbd_disks>& disks, bool is_writable,
                          unsigned user) {
-  if (auto there = check_qemu(); !there) return there;
+  MUSTER_TRY(check_qemu());
   std::string directory = "/tmp/muster-nbd.XXXXXX";
   if (!::mkdtemp(directory.data())) return errno_failure("create " + directory);
   auto done = start_in(directory, disks, user);

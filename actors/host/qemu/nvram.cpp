@@ -25,7 +25,7 @@ nvram::nvram(const container& c, const base_hardware& of, const std::string& tre
 result<nvram> nvram::of(const container& c) {
   const auto running = running_hardware(c);
   const auto has = running ? result<hardware>(*running) : plan_hardware(c, inspect_host(), false);
-  if (!has) return has.error();
+  MUSTER_TRY(has);
   if (firmware_variables(has->base).empty())
     return fail(errc::bad_request, "The VM has a BIOS, and therefore no NVRAM: unset security.csm");
   if (!path_exists(files_of(c) + root_name))
@@ -67,7 +67,7 @@ result<std::vector<uefi_variable>> nvram::variables() const {
   constexpr std::ptrdiff_t fields = 6;
   const auto now = image();
   const auto parts = now ? ask_confined({"list", *now}, 0) : now.error();
-  if (!parts) return parts.error();
+  MUSTER_TRY(parts);
   std::vector<uefi_variable> all;
   for (auto at = parts->begin(); parts->end() - at >= fields; at += fields)
     all.push_back({at[0], at[1], at[2], at[3], at[4], at[5]});

@@ -34,14 +34,14 @@ private:
 /// @errors errc::not_found: there is no such job
 result<json_object> query_mirror_job(qmp& of, const std::string& node) {
   const auto all = of.query("query-jobs");
-  if (!all) return all;
+  MUSTER_TRY(all);
   for (const auto& job : list_of(all))
     if (job.text("id") == job_of(node)) return job;
   return fail(errc::not_found, "the QEMU job that copies the VM's disk no longer exists");
 }
 
 result<bool> has_mirror_status(const result<json_object>& job, const char* wanted) {
-  if (!job) return job.error();
+  MUSTER_TRY(job);
   if (job->has("error"))
     return fail(errc::refused, "failed to copy the VM's disk: " + job->text("error"));
   return job->text("status") == wanted;
@@ -54,9 +54,9 @@ status wait_for_job(qmp& to, const std::string& node, const char* wanted,
     const auto job = query_mirror_job(to, node);
     auto is_so = has_mirror_status(job, wanted);
     if (!is_so || *is_so) return is_so;
-    auto may = copied.check(job->number("current-progress"));
-    if (may) may = keep_going();
-    return may ? result<bool>(false) : may.error();
+    MUSTER_TRY(copied.check(job->number("current-progress")));
+    MUSTER_TRY(keep_going());
+    return result<bool>(false);
   };
   return wait_until(is_reached, copy_time_max, "copying the VM's disk timed out after one day");
 }
@@ -67,9 +67,9 @@ status wait_for_job(qmp& to, const std::string& node, const char* wanted,
 status stop_if_writes_are_missed(qmp& of) {
   const auto kvm = of.query("query-kvm");
   const auto modules = kvm ? of.query("query-memory-devices") : kvm;
-  if (!modules) return modules.error();
+  MUSTER_TRY(modules);
   const auto sizes = of.query("query-memory-size-summary");
-  if (!sizes) return sizes.error();
+  MUSTER_TRY(sizes);
   const bool has_any =
       !list_of(modules).empty() || sizes->object("return").number("base-memory") % (256 << 10) == 0;
   return has_any && !kvm->object("return").flag("enabled") ? of.execute("stop") : ok();
@@ -80,7 +80,7 @@ status wait_for_memory(qmp& of, const char* wanted, const progress& keep_going) 
   return wait_until(
       [&]() -> result<bool> {
         const auto answer = of.query("query-migrate");
-        if (!answer) return answer.error();
+        MUSTER_TRY(answer);
         const auto now = answer->object("return");
         if (now.text("status") == wanted) return true;
         if (now.text("status") == "failed" || now.text("status") == "cancelled")
@@ -89,9 +89,9 @@ status wait_for_memory(qmp& of, const char* wanted, const progress& keep_going) 
         const auto ram = now.object("ram");
         if (ram.number("transferred") > ram.number("total") * memory_passes_max)
           return fail(errc::timed_out, "the VM changes its memory faster than it can be copied");
-        auto may = sent.check(ram.number("transferred"));
-        if (may) may = keep_going();
-        return may ? result<bool>(false) : may.error();
+        MUSTER_TRY(sent.check(ram.number("transferred")));
+        MUSTER_TRY(keep_going());
+        return result<bool>(false);
       },
       copy_time_max, "copying the VM's memory timed out after one day");
 }
@@ -108,7 +108,7 @@ std::string copy_node_of(const std::string& node) {
 
 result<std::uint64_t> node_bytes(qmp& of, const std::string& node) {
   const auto all = of.query("query-named-block-nodes", {{"flat", true}});
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   for (const auto& one : list_of(all))
     if (one.text("node-name") == node)
       return static_cast<std::uint64_t>(one.object("image").number("virtual-size"));
@@ -117,14 +117,13 @@ result<std::uint64_t> node_bytes(qmp& of, const std::string& node) {
 
 status begin_mirrors(qmp& to, const std::vector<std::string>& nodes, const progress& keep_going) {
   for (const auto& node : nodes) {
-    auto done = to.execute("blockdev-mirror", {{"job-id", job_of(node)},
-                                               {"device", node},
-                                               {"target", copy_node_of(node)},
-                                               {"sync", "full"},
-                                               {"copy-mode", "write-blocking"},
-                                               {"auto-dismiss", false}});
-    if (done) done = wait_for_job(to, node, "ready", keep_going);
-    if (!done) return done;
+    MUSTER_TRY(to.execute("blockdev-mirror", {{"job-id", job_of(node)},
+                                              {"device", node},
+                                              {"target", copy_node_of(node)},
+                                              {"sync", "full"},
+                                              {"copy-mode", "write-blocking"},
+                                              {"auto-dismiss", false}}));
+    MUSTER_TRY(wait_for_job(to, node, "ready", keep_going));
   }
   return ok();
 }
@@ -132,7 +131,7 @@ status begin_mirrors(qmp& to, const std::vector<std::string>& nodes, const progr
 status end_mirrors(qmp& to, const std::vector<std::string>& nodes) {
   for (const auto& node : nodes) {
     const auto is_ready = has_mirror_status(query_mirror_job(to, node), "ready");
-    if (!is_ready) return is_ready.error();
+    MUSTER_TRY(is_ready);
     // Cancelling a mirror job in the state "ready" makes QEMU finish the copy instead of aborting
     // it.
     auto ended = to.execute("block-job-cancel", {{"device", job_of(node)}});
@@ -142,22 +141,21 @@ status end_mirrors(qmp& to, const std::vector<std::string>& nodes) {
                      copy_silence_max, "timed out waiting for the copy of the VM's disk to finish");
     if (ended) ended = to.execute("job-dismiss", {{"id", job_of(node)}});
     if (ended) ended = to.execute("blockdev-del", {{"node-name", copy_node_of(node)}});
-    if (!ended) return ended;
+    MUSTER_TRY(ended);
   }
   return ok();
 }
 
 status finish_backup_job(qmp& to, const std::string& node, const progress& keep_going) {
-  auto done = wait_for_job(to, node, "concluded", keep_going);
-  if (done) done = to.execute("job-dismiss", {{"id", job_of(node)}});
-  return done ? to.execute("blockdev-del", {{"node-name", copy_node_of(node)}}) : done;
+  MUSTER_TRY(wait_for_job(to, node, "concluded", keep_going));
+  MUSTER_TRY(to.execute("job-dismiss", {{"id", job_of(node)}}));
+  return to.execute("blockdev-del", {{"node-name", copy_node_of(node)}});
 }
 
 status start_nbd_server(qmp& to, const std::string& directory) {
   const auto listens = listen_on_unix_socket(directory, "disk");
-  if (!listens) return listens.error();
-  if (auto passed = to.pass_descriptor("disk", storage::descriptor(*listens).fd); !passed)
-    return passed;
+  MUSTER_TRY(listens);
+  MUSTER_TRY(to.pass_descriptor("disk", storage::descriptor(*listens).fd));
   return to.execute(
       "nbd-server-start",
       {argument::object("addr", {{"type", "fd"}, argument::object("data", {{"str", "disk"}})})});
@@ -175,23 +173,22 @@ status send_memory(qmp& to, int socket, const std::vector<std::string>& nodes,
                    const progress& keep_going) {
   constexpr std::uint64_t still_ms = 100;
   constexpr std::uint64_t no_bound = 1ULL << 36;
-  auto done = set_migration_options(to);
-  if (done)
-    done = to.execute("migrate-set-parameters",
-                      {{"downtime-limit", still_ms}, {"max-bandwidth", no_bound}});
-  if (done) done = to.pass_descriptor("memory", socket);
-  if (done) done = stop_if_writes_are_missed(to);
-  if (done) done = to.execute("migrate", {{"uri", "fd:memory"}});
-  if (done) done = wait_for_memory(to, "pre-switchover", keep_going);
-  if (done) done = end_mirrors(to, nodes);
-  if (done) done = to.execute("migrate-continue", {{"state", "pre-switchover"}});
-  return done ? wait_for_memory(to, "completed", keep_going) : done;
+  MUSTER_TRY(set_migration_options(to));
+  MUSTER_TRY(to.execute("migrate-set-parameters",
+                        {{"downtime-limit", still_ms}, {"max-bandwidth", no_bound}}));
+  MUSTER_TRY(to.pass_descriptor("memory", socket));
+  MUSTER_TRY(stop_if_writes_are_missed(to));
+  MUSTER_TRY(to.execute("migrate", {{"uri", "fd:memory"}}));
+  MUSTER_TRY(wait_for_memory(to, "pre-switchover", keep_going));
+  MUSTER_TRY(end_mirrors(to, nodes));
+  MUSTER_TRY(to.execute("migrate-continue", {{"state", "pre-switchover"}}));
+  return wait_for_memory(to, "completed", keep_going);
 }
 
 void cancel_copies(qmp& of) {
   const auto is_over = [&]() -> result<bool> {
     const auto now = of.query_status("query-migrate");
-    if (!now) return now.error();
+    MUSTER_TRY(now);
     for (const auto& job : list_of(of.query("query-jobs")))
       if (job.text("status") != "concluded") return false;
     return now->empty() || *now == "completed" || *now == "failed" || *now == "cancelled";
@@ -223,7 +220,7 @@ status roll_back_sending(const std::string& directory) {
   qmp to(directory + run_name);
   cancel_copies(to);
   const auto state = to.query_status("query-status");
-  if (!state) return state.error();
+  MUSTER_TRY(state);
   // After a migration, QEMU reopens the disks only when the guest resumes.
   auto done = *state == "paused" ? ok() : to.execute("cont");
   if (done) done = to.execute("stop");

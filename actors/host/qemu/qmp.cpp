@@ -116,8 +116,7 @@ result<json_object> qmp::query(const char* command, const arguments& with, int f
 }
 
 result<json_object> qmp::query_json(const std::string& request, int fd) {
-  if (!std::exchange(has_begun_, true))
-    if (auto greeted = query("qmp_capabilities"); !greeted) return greeted;
+  if (!std::exchange(has_begun_, true)) MUSTER_TRY(query("qmp_capabilities"));
   if (!send_with_descriptor(line_.fd, request + "\n", fd)) return connection_lost();
   auto answer = next_answer();
   if (!answer || !answer->has("error")) return answer;
@@ -131,14 +130,14 @@ status qmp::execute(const char* command, const arguments& with, int fd) {
 
 result<std::string> qmp::query_status(const char* command) {
   const auto answer = query(command);
-  if (!answer) return answer.error();
+  MUSTER_TRY(answer);
   return answer->object("return").text("status");
 }
 
 status qmp::add_file(const std::string& node, int fd, const std::string& cache,
                      const std::string& io_engine) {
   const auto added = query("add-fd", {}, fd);
-  if (!added) return added.error();
+  MUSTER_TRY(added);
   const auto set = static_cast<std::uint64_t>(added->object("return").number("fdset-id"));
   auto made = execute("blockdev-add", file_node(node, fd, set, cache, io_engine));
   (void)execute("remove-fd", {{"fdset-id", set}}).ok();  // the node has its own descriptor

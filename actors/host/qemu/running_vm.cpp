@@ -81,9 +81,9 @@ result<int> incoming_socket(const std::string& directory, bool for_memory) {
   storage::descriptor ours(ends[0]);
   const storage::descriptor theirs(ends[1]);
   qmp to(directory + incoming_name);
-  auto listens = to.pass_descriptor("memory", theirs.fd);
-  if (listens) listens = to.execute("migrate-incoming", {{"uri", "fd:memory"}});
-  return listens ? result<int>(std::exchange(ours.fd, -1)) : listens.error();
+  MUSTER_TRY(to.pass_descriptor("memory", theirs.fd));
+  MUSTER_TRY(to.execute("migrate-incoming", {{"uri", "fd:memory"}}));
+  return result<int>(std::exchange(ours.fd, -1));
 }
 
 status confirm_incoming(const std::string& directory) {

@@ -26,11 +26,11 @@ result<std::string> call_qemu_hook(const container& c, const base_hardware& of,
   const nvram variables(c, of, files_of(c));
   const auto image =
       firmware_variables(of).empty() ? result<std::string>(std::string{}) : variables.image();
-  if (!image) return image.error();
+  MUSTER_TRY(image);
   const auto after = ask_confined(
       {"hook", source, value_in(c.config, scriptlet_instance_key), stage, setup, *image}, 2,
       container_directory(c.data_dir, c.id) + run_name + "/qemu.log", qemu);
-  if (!after) return after.error();
+  MUSTER_TRY(after);
   const auto stored = qemu || after->back() == *image ? ok() : variables.store(after->back());
   return stored ? result<std::string>(after->front()) : stored.error();
 }
@@ -56,10 +56,8 @@ status run_startup_commands(qmp& to, const container& c, const base_hardware& of
                             const std::string& stage) {
   const auto key = "raw.qemu.qmp." + stage;
   const auto all = startup_commands_of(c.config, key);
-  if (!all) return all.error();
-  for (const auto& command : *all)
-    if (const auto reply = to.query_json(command.json()); !reply)
-      return fail(reply.error().code, key + ": " + reply.error().detail);
+  MUSTER_TRY(all);
+  for (const auto& command : *all) MUSTER_TRY(to.query_json(command.json()).context(key));
   if (value_in(c.config, "raw.qemu.scriptlet").empty()) return ok();
   auto setup = storage::read_file(container_directory(c.data_dir, c.id) + run_name + setup_name);
   if (setup) setup = call_qemu_hook(c, of, stage, *setup, &to);
@@ -78,11 +76,10 @@ result<qemu_setup> customized_setup(const container& c, const base_hardware& of)
   const auto text =
       first ? call_qemu_hook(c, of, "config", first->front(), nullptr) : first.error();
   const auto setup = text ? json_object::parse(*text) : text.error();
-  if (!setup) return setup.error();
+  MUSTER_TRY(setup);
   const auto run = container_directory(c.data_dir, c.id) + run_name;
-  auto stored = storage::write_passing_file(run + setup_name, *text);
-  if (stored) stored = storage::write_passing_file(run + "/qemu.conf", setup->text("file"));
-  if (!stored) return stored.error();
+  MUSTER_TRY(storage::write_passing_file(run + setup_name, *text));
+  MUSTER_TRY(storage::write_passing_file(run + "/qemu.conf", setup->text("file")));
   return qemu_setup{setup->list("arguments").value_or(std::vector<std::string>{}),
                     setup->text("file")};
 }

@@ -36,10 +36,8 @@ status run_swtpm_setup(const container& c, const std::string& work, const std::s
       "create_certs_tool = /usr/bin/swtpm_localca\ncreate_certs_tool_config = " + authority +
       "\ncreate_certs_tool_options = " + options);
   if (!are_written) return errno_failure("write the configuration of swtpm_setup");
-  if (auto written =
-          storage::write_passing_file(work + "/serial", std::to_string(std::random_device{}() / 2));
-      !written)
-    return written;
+  MUSTER_TRY(
+      storage::write_passing_file(work + "/serial", std::to_string(std::random_device{}() / 2)));
   const auto done = host::run_program(
       {"swtpm_setup", "--tpm2", "--tpmstate", work, "--create-ek-cert", "--create-platform-cert",
        "--lock-nvram", "--vmid", c.uuid, "--config", setup},

@@ -12,7 +12,7 @@ namespace muster::instances::vms {
 
 result<std::vector<user_bitmap>> user_bitmaps_of(qmp& qemu, const std::string& node) {
   const auto nodes = qemu.query("query-named-block-nodes", {{"flat", true}});
-  if (!nodes) return nodes.error();
+  MUSTER_TRY(nodes);
   std::vector<user_bitmap> all;
   for (const auto& one : list_of(nodes))
     for (const auto& bitmap : one.objects("dirty-bitmaps").value_or(std::vector<json_object>{}))
@@ -30,7 +30,7 @@ status add_user_bitmap(qmp& qemu, const std::vector<std::string>& nodes, const u
   // Bitmaps take memory of the host that no project limit counts.
   constexpr std::size_t bitmaps_max = 16;
   constexpr std::uint64_t bits_max = 1U << 27;
-  if (auto valid = text_rules::check_path_name("bitmap", added.name); !valid) return valid;
+  MUSTER_TRY(text_rules::check_path_name("bitmap", added.name));
   if (!std::has_single_bit(added.granularity) || added.granularity < 512 ||
       added.granularity > 1U << 30)
     return fail(errc::bad_request,
@@ -39,7 +39,7 @@ status add_user_bitmap(qmp& qemu, const std::vector<std::string>& nodes, const u
   for (const auto& node : nodes) {
     const auto size = node_bytes(qemu, node);
     const auto others = size ? user_bitmaps_of(qemu, node) : size.error();
-    if (!others) return others.error();
+    MUSTER_TRY(others);
     if (std::ranges::count(*others, added.name, &user_bitmap::name) != 0)
       return fail(errc::conflict, "Bitmap " + in_quotes(added.name) + " already exists");
     if (others->size() >= bitmaps_max)

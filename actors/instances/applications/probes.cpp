@@ -56,7 +56,7 @@ status probe_by_command(const instance_drivers& drivers, const container& c,
   what.gid = static_cast<unsigned>(units::number(value_in(c.config, "oci.gid")).value_or(0));
   what.is_probe = true;
   const auto helper = drivers.runtime_of(c).exec(c, what, {.out = output, .err = output});
-  if (!helper) return helper.error();
+  MUSTER_TRY(helper);
   const auto running = mark_of(*helper);
   const bool is_late =
       running && !wait_until_ended(*running, static_cast<int>(how.timeout_s * 1000));

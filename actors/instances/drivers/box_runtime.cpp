@@ -26,7 +26,7 @@ status box_runtime::start(const container& c) {
   const auto active = store_->activate_root(c);
   if (!active && active.error().code == errc::not_found)
     return fail(errc::refused, active.error().detail);
-  if (!active) return active;
+  MUSTER_TRY(active);
   reserve(c);
   return run(c, box::start{c}, start_time_max);
 }

@@ -65,7 +65,7 @@ result<int> qemu_runtime::files(const container& c) {
         "Instance is not running: access to the files of a virtual machine needs its agent");
   if (vms::is_halted(container_directory(c.data_dir, c.id)))
     return fail(errc::busy, "the instance is paused, or being moved; try again");
-  if (auto answers = vms::check_agent(c); !answers) return answers.error();
+  MUSTER_TRY(vms::check_agent(c));
   return vms::call_agent(c, vms::message_type::files);
 }
 

@@ -44,7 +44,7 @@ status store_base_image(instance_store& store, const storage::volume_pool& pool,
     const storage::descriptor archive(
         ::open(file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
     const auto packed = store.send_image(c, [&](std::string_view part) -> status {
-      if (auto room = storage::check_room(c.data_dir, part.size()); !room) return room;
+      MUSTER_TRY(storage::check_room(c.data_dir, part.size()));
       return storage::write_all(archive.fd, part) ? ok() : archive_failure("write", file);
     });
     return packed ? pool.driver->shared()->store_file(pool, c.image, file) : packed;
@@ -55,7 +55,7 @@ status load_base_image(instance_store& store, const storage::volume_pool& pool,
                        const container& c) {
   return with_archive(pool, c, [&](const std::string& file) -> status {
     if (::access(unpacked_directory(c.data_dir, c.pool, c.image).c_str(), F_OK) == 0) return ok();
-    if (auto loaded = pool.driver->shared()->load_file(pool, c.image, file); !loaded) return loaded;
+    MUSTER_TRY(pool.driver->shared()->load_file(pool, c.image, file));
     const storage::descriptor archive(::open(file.c_str(), O_RDONLY | O_CLOEXEC));
     return store.receive_image(c, [&](const part_sink& take) -> status {
       std::string part(1 << 20, 0);
@@ -63,7 +63,7 @@ status load_base_image(instance_store& store, const storage::volume_pool& pool,
         const auto got = storage::read_at(archive.fd, at, part.data(), part.size());
         if (!got) return archive_failure("read", file);
         if (*got == 0) return ok();
-        if (auto taken = take({part.data(), *got}); !taken) return taken;
+        MUSTER_TRY(take({part.data(), *got}));
       }
     });
   });

@@ -75,10 +75,9 @@ status attach_shared_disks(instance_store& store, const state_view& s, const std
   const auto stored =
       shared->path + "/stored-" + container_name(row.head.id) + "-" + row.image_fingerprint;
   if (::access(stored.c_str(), F_OK) != 0) {
-    auto done = store.check_pool(pool_of(data_dir, row.head.id));
-    if (done) done = store_base_image(store, shared->pool, container_of(s, row, data_dir));
-    if (done) done = storage::write_passing_file(stored, "");
-    if (!done) return done;
+    MUSTER_TRY(store.check_pool(pool_of(data_dir, row.head.id)));
+    MUSTER_TRY(store_base_image(store, shared->pool, container_of(s, row, data_dir)));
+    MUSTER_TRY(storage::write_passing_file(stored, ""));
   }
   status missing = ok();
   for (const auto& tree : shared->trees)
@@ -125,12 +124,12 @@ status detach_shared_disks(const state_view& s, const std::string& data_dir, con
 status take_over_shared_disks(instance_store& store, const state_view& s, const container& c,
                               const instance& row) {
   if (!is_shared_pool(s, c.pool)) return ok();
-  if (auto prepared = store.prepare_takeover(c); !prepared) return prepared;
+  MUSTER_TRY(store.prepare_takeover(c));
   const auto shared = shared_directory_of(s, c.data_dir, row);
   if (!shared)
     return fail(errc::unavailable,
                 "the storage pool \"" + c.pool + "\" is not set up on this member");
-  if (auto attached = shared->attach(shared->trees.front()); !attached) return attached;
+  MUSTER_TRY(shared->attach(shared->trees.front()));
   // If the pool lacks the archive, the creation that follows fetches the image itself.
   const auto loaded = load_base_image(store, shared->pool, c);
   return loaded || loaded.error().code == errc::not_found ? ok() : loaded;

@@ -36,19 +36,18 @@ status dependent_restore::prepare(const state_view& s, const orders::restore& ho
                       "with dependent=true to restore it too");
     }
     const auto uuid = storage::read_file("/proc/sys/kernel/random/uuid");
-    if (!uuid) return uuid.error();
+    MUSTER_TRY(uuid);
     const auto& data_dir = of_.with.data_dir;
     const replacement one{v.row,
                           {data_dir, v.pool, v.row.uuid},
                           {data_dir, v.pool, uuid->substr(0, uuid->find('\n'))}};
-    auto done = of_.with.drivers.store->check_pool(v.pool);
-    if (done) done = volumes::attach_shared(s, data_dir, v.row, true);
-    if (done) done = volumes::copy({data_dir, v.pool, from->uuid}, one.new_files, of_.box.cluster);
-    if (done) done = volumes::attach_new(s, {one.new_files});
-    if (!done) return done;
+    MUSTER_TRY(of_.with.drivers.store->check_pool(v.pool));
+    MUSTER_TRY(volumes::attach_shared(s, data_dir, v.row, true));
+    MUSTER_TRY(volumes::copy({data_dir, v.pool, from->uuid}, one.new_files, of_.box.cluster));
+    MUSTER_TRY(volumes::attach_new(s, {one.new_files}));
     for (const auto& files : {one.new_files, one.old_files}) {
       auto held = vms::lock_volume(files.directory(), v.row.name);
-      if (!held) return held.error();
+      MUSTER_TRY(held);
       locks_.push_back(*std::move(held));
     }
     all_.push_back(one);

@@ -72,16 +72,16 @@ private:
     auto unnamed = v.row;
     unnamed.config.erase("snapshots.pattern");
     auto row = volumes::next_snapshot(s, unnamed, wall_ms());
-    if (!row) return row.error();
+    MUSTER_TRY(row);
     row->name = of_.row.name + "-" + made_.name;
     if (s.find(table::volume_snapshot, row->head.project, row->name))
       row->name += "-" + std::to_string(wall_ms());
     row->config = v.row.config;
     row->description = state::description_for(made_);
     row->expires_ms = made_.expires_ms;
-    if (auto named = is_dependent ? tie_to_instance(s, v.row, *row) : ok(); !named) return named;
+    MUSTER_TRY(is_dependent ? tie_to_instance(s, v.row, *row) : ok());
     const volumes::place to{from.data_dir, from.pool, row->uuid};
-    if (auto there = of_.with.drivers.store->check_pool(v.pool); !there) return there;
+    MUSTER_TRY(of_.with.drivers.store->check_pool(v.pool));
     places_.push_back(to);
     rows_.push_back(*std::move(row));
     if (!is_vm_disk) {
@@ -89,9 +89,9 @@ private:
       return lock(from, v.row.name);
     }
     copies_.emplace_back(from.directory(), to.files());
-    auto done = volumes::make(to, of_.box.cluster);
-    if (done) done = lock(from, v.row.name);
-    return done ? lock(to, v.row.name) : done;
+    MUSTER_TRY(volumes::make(to, of_.box.cluster));
+    MUSTER_TRY(lock(from, v.row.name));
+    return lock(to, v.row.name);
   }
 
   /// Gives the snapshot of a dependent volume the name and the lifetime of the instance's snapshot.
@@ -102,16 +102,14 @@ private:
     const auto left = s.by_name<volume_snapshot>(row.head.project, row.name);
     if (left && left->description.starts_with(state::description_for({})) &&
         !s.find(table::instance_snapshot, made_.head.project, made_.name))
-      if (auto erased = of_.with.write(erase_object{key_of(*left), left->head.modified},
-                                       of_.what.who, of_.what.trace);
-          !erased)
-        return erased.error();
+      MUSTER_TRY(of_.with.write(erase_object{key_of(*left), left->head.modified}, of_.what.who,
+                                of_.what.trace));
     return volumes::attach_shared(s, of_.box.data_dir, v, false);
   }
 
   status lock(const volumes::place& files, const std::string& name) {
     auto held = lock_volume(files.directory(), name);
-    if (!held) return held.error();
+    MUSTER_TRY(held);
     locks_.push_back(*std::move(held));
     return ok();
   }
@@ -177,9 +175,8 @@ status drop_volume_snapshots(const subject& of, const instance_snapshot& gone) {
       if (gone.uuid.empty() || one.description != state::description_for(gone)) continue;
       const auto erased =
           of.with.write(erase_object{key_of(one), one.head.modified}, of.what.who, of.what.trace);
-      if (!erased) return erased.error();
-      if (auto moved = volumes::move_to_trash({of.box.data_dir, v.pool, one.uuid}); !moved)
-        return moved;
+      MUSTER_TRY(erased);
+      MUSTER_TRY(volumes::move_to_trash({of.box.data_dir, v.pool, one.uuid}));
     }
   return ok();
 }

@@ -15,7 +15,7 @@ struct blocking_websocket::frame {
 status blocking_websocket::fill(char* to, std::size_t size, deadline_at deadline) {
   while (size > 0) {
     const auto n = on_->read(to, size, deadline);
-    if (!n) return n.error();
+    MUSTER_TRY(n);
     if (*n == 0) return fail(errc::unavailable, "the remote server closed the connection");
     to += *n;
     size -= *n;
@@ -25,24 +25,22 @@ status blocking_websocket::fill(char* to, std::size_t size, deadline_at deadline
 
 result<blocking_websocket::frame> blocking_websocket::next_frame(deadline_at deadline) {
   unsigned char head[2];
-  if (auto got = fill(reinterpret_cast<char*>(head), sizeof head, deadline); !got)
-    return got.error();
+  MUSTER_TRY(fill(reinterpret_cast<char*>(head), sizeof head, deadline));
   frame f{static_cast<ws_op>(head[0] & 15), (head[0] & 0x80) != 0, {}};
   std::uint64_t size = head[1] & 127;
   if (size > 125) {
     unsigned char more[8];
     const std::size_t bytes = size == 126 ? 2 : 8;
-    if (auto got = fill(reinterpret_cast<char*>(more), bytes, deadline); !got) return got.error();
+    MUSTER_TRY(fill(reinterpret_cast<char*>(more), bytes, deadline));
     size = 0;
     for (std::size_t i = 0; i < bytes; ++i) size = size << 8 | more[i];
   }
   if (size > limits::websocket_message_bytes_max)
     return fail(errc::too_large, "a message from the remote server exceeds the size limit");
   char mask[4]{};
-  if ((head[1] & 0x80) != 0)
-    if (auto got = fill(mask, sizeof mask, deadline); !got) return got.error();
+  if ((head[1] & 0x80) != 0) MUSTER_TRY(fill(mask, sizeof mask, deadline));
   f.data.resize(static_cast<std::size_t>(size));
-  if (auto got = fill(f.data.data(), f.data.size(), deadline); !got) return got.error();
+  MUSTER_TRY(fill(f.data.data(), f.data.size(), deadline));
   for (std::size_t i = 0; i < f.data.size(); ++i)
     f.data[i] = static_cast<char>(f.data[i] ^ mask[i % 4]);
   return f;
@@ -52,11 +50,10 @@ result<blocking_websocket::message> blocking_websocket::receive(deadline_at dead
   message whole;
   for (;;) {
     auto f = next_frame(deadline);
-    if (!f) return f.error();
+    MUSTER_TRY(f);
     if (f->op == ws_op::close)
       return fail(errc::unavailable, "the remote server closed the connection");
-    if (f->op == ws_op::ping)
-      if (auto answered = send(ws_op::pong, f->data, deadline); !answered) return answered.error();
+    if (f->op == ws_op::ping) MUSTER_TRY(send(ws_op::pong, f->data, deadline));
     if (f->op == ws_op::ping || f->op == ws_op::pong) continue;
     if (f->op != ws_op::more) whole.op = f->op;
     if (whole.data.size() + f->data.size() > limits::websocket_message_bytes_max)

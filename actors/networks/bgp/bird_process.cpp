@@ -43,7 +43,7 @@ status bird_process::load(const std::string& config) const {
   std::filesystem::create_directories(directory_ + "/run", failed);
   if (failed)
     return fail(errc::refused, "Failed to create " + directory_ + ": " + failed.message());
-  if (auto written = storage::write_passing_file(file, config); !written) return written;
+  MUSTER_TRY(storage::write_passing_file(file, config));
   for (const auto& [path, owner, mode] :
        {std::tuple<std::string, uid_t, mode_t>{directory_ + "/..", 0, 0711},
         {directory_, 0, 0711},
@@ -56,7 +56,7 @@ status bird_process::load(const std::string& config) const {
     return program_.start(
         {}, {"bird", "-u", "bird", "-g", "bird", "-c", file, "-s", socket_, "-P", pid_file_});
   const auto reply = host_net::output_of({}, {"birdc", "-s", socket_, "configure"});
-  if (!reply) return reply.error();
+  MUSTER_TRY(reply);
   // The exit code of birdc 2.0 does not tell whether the command has succeeded.
   return reply->find("\nReconfigur") != std::string::npos
              ? ok()
@@ -64,7 +64,7 @@ status bird_process::load(const std::string& config) const {
 }
 
 status bird_process::remove() const {
-  if (auto stopped = program_.stop(); !stopped) return stopped;
+  MUSTER_TRY(program_.stop());
   std::error_code failed;
   std::filesystem::remove_all(directory_, failed);
   return failed ? fail(errc::refused, "Failed to delete " + directory_ + ": " + failed.message())

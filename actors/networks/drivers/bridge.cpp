@@ -27,12 +27,12 @@ host_net::ruleset_part part_of(bridge_table which, const std::string& bridge) {
 /// never mentions the bridge. Returns an empty string otherwise.
 result<std::string> blocking_chain(const std::string& bridge) {
   const auto chains = host_net::firewall_chains({});
-  if (!chains) return chains.error();
+  MUSTER_TRY(chains);
   for (const auto& chain : *chains) {
     if (!chain.drops_by_default || chain.attached_to == host_net::firewall_chain::hook::other)
       continue;
     const auto is_named = host_net::names_interface({}, chain.table, bridge);
-    if (!is_named) return is_named.error();
+    MUSTER_TRY(is_named);
     if (!*is_named)
       return "The chain " + chain.name + " of the firewall (table " + chain.table.family + " " +
              chain.table.name + ") drops packets by default, and none of its rules names " +
@@ -76,17 +76,15 @@ public:
   status remove(const network& built) override {
     if (::geteuid() != 0) return ok();  // without root, the bridge was never created
     const bridge_link link(data_dir_, built.name);
-    if (auto gone = link.remove(); !gone) return gone;
+    MUSTER_TRY(link.remove());
     // If an interface of this name was not created by this member, the chains for that name in the
     // shared nftables table may belong to its creator too, so they are not deleted.
     if (link.find())
       for (const auto which :
            {bridge_table::filter, bridge_table::nat4, bridge_table::nat6, bridge_table::ports})
-        if (auto gone = host_net::maintained_ruleset().reconcile(part_of(which, built.name), {});
-            !gone)
-          return gone.error();
+        MUSTER_TRY(host_net::maintained_ruleset().reconcile(part_of(which, built.name), {}));
     rulesets_.clear();
-    if (auto forgotten = connections_.delete_stale({}, {}); !forgotten) return forgotten;
+    MUSTER_TRY(connections_.delete_stale({}, {}));
     return dhcp_server(data_dir_, built.name).remove();
   }
 
@@ -117,7 +115,7 @@ private:
                           config.ipv4.has_nat || !task.model.services.empty();
     if (done && config.ipv4.gateway && forwards) done = enable_ipv4_forwarding();
     if (done && config.ipv6.gateway) done = enable_ipv6_forwarding();
-    if (!done) return done;
+    MUSTER_TRY(done);
     const dhcp_server dhcp(data_dir_, name.text());
     auto arguments = bridge_dnsmasq_arguments(name, config);
     // Earlier releases served no DNS with these settings, so another server may need the port.
@@ -136,10 +134,10 @@ private:
       return ok();
     }
     const auto generation = host_net::ruleset_generation({});
-    if (!generation) return generation.error();
+    MUSTER_TRY(generation);
     if (checked_generation_ == *generation) return ok();
     const auto chain = blocking_chain(model.row.name);
-    if (!chain) return chain.error();
+    MUSTER_TRY(chain);
     blocked_ = *chain;
     checked_generation_ = *generation;
     return ok();

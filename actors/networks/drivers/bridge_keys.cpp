@@ -194,7 +194,7 @@ status check_bridge(const string_map& before, const string_map& config) {
       if (tunnel.is_gre && !value_in(config, stem + key).empty())
         return fail(errc::bad_request, stem + key + " needs the protocol vxlan");
   }
-  if (auto valid = check_uplink_ranges(config); !valid) return valid;
+  MUSTER_TRY(check_uplink_ranges(config));
   return check_dhcp(before, config);
 }
 

@@ -56,7 +56,7 @@ net::network_config previous_config(const network_task& task) {
 /// port no longer answers at its own addresses.
 status check_not_cluster_link(const network_task& task, const host_net::link& port) {
   const auto addresses = host_net::addresses({});
-  if (!addresses) return addresses.error();
+  MUSTER_TRY(addresses);
   for (const auto& [index, address] : *addresses)
     for (const auto& host : task.model.hosts)
       if (index == port.index && host.id == task.model.self && host.tunnel_address == address.host)
@@ -126,20 +126,19 @@ status bridge_link::create(const network_task& task) const {
 status bridge_link::set_properties(const network_task& task, const host_net::link& bridge) const {
   const auto& config = task.model.config;
   const auto mtu = config.mtu.value_or(default_bridge_mtu);
-  if (mtu != bridge.mtu)
-    if (auto set = host_net::set_link({}, name_, {"mtu", std::to_string(mtu)}); !set) return set;
+  if (mtu != bridge.mtu) MUSTER_TRY(host_net::set_link({}, name_, {"mtu", std::to_string(mtu)}));
   constexpr unsigned ipv6_mtu_min = 1280;  // below this MTU, an interface has no IPv6 sysctls
   if (host_net::has_ipv6() && mtu >= ipv6_mtu_min)
     for (const auto& [key, value] : {std::pair{"/accept_ra", "0"}, std::pair{"/autoconf", "0"},
                                      std::pair{"/disable_ipv6", config.ipv6.gateway ? "0" : "1"}})
-      if (auto set = host_net::set_sysctl({}, "ipv6/conf/" + name_ + key, value); !set) return set;
+      MUSTER_TRY(host_net::set_sysctl({}, "ipv6/conf/" + name_ + key, value));
   host_net::batch commands;
   const auto set = [&](host_net::arguments what) {
     what.insert(what.begin(), {"link", "set", "dev", name_});
     commands.add(what);
   };
   if (const bool filters = has_acls(task.model); filters != bridge.passes_bridged_to_firewall) {
-    if (auto loaded = filters ? load_bridge_netfilter() : ok(); !loaded) return loaded;
+    MUSTER_TRY(filters ? load_bridge_netfilter() : ok());
     set({"type", "bridge", "nf_call_iptables", filters ? "1" : "0", "nf_call_ip6tables",
          filters ? "1" : "0"});
   }
@@ -161,24 +160,23 @@ status bridge_link::set_ports(const network_task& task, const host_net::link& br
                               const additions& added) const {
   const auto wanted = port_names(name_, task.model.config);
   const auto defined = defined_ports(name_, task.model.config);
-  if (!defined) return defined.error();
+  MUSTER_TRY(defined);
   // Former ports are deleted first, because a new port may need their VLAN or tunnel id.
   for (const bool is_defined : {false, true})
     for (const auto& name : added.ports)
       if (defined->contains(name) == is_defined)
-        if (auto done = reconcile_created_port(port_mark(data_dir_, name_), name, *defined); !done)
-          return done;
+        MUSTER_TRY(reconcile_created_port(port_mark(data_dir_, name_), name, *defined));
   host_net::batch commands;
   for (const auto& name : added.ports) {
     const auto port = host_net::link_named({}, name.text());
-    if (!port) return port.error();
+    MUSTER_TRY(port);
     const bool is_wanted = wanted.contains(name);
     const bool is_port = *port && (*port)->master == bridge.index;
     if (is_wanted && !*port)
       return fail(errc::refused, "External interface " + in_quotes(name.text()) + " not found");
     if (is_port && !is_wanted) commands.add({"link", "set", "dev", name.text(), "nomaster"});
     if (is_port || !is_wanted) continue;
-    if (auto free = check_not_cluster_link(task, **port); !free) return free;
+    MUSTER_TRY(check_not_cluster_link(task, **port));
     commands.add({"link", "set", "dev", name.text(), "master", name_, "up"});
   }
   return commands.run({});
@@ -187,7 +185,7 @@ status bridge_link::set_ports(const network_task& task, const host_net::link& br
 status bridge_link::set_addresses(const network_task& task, const host_net::link& bridge,
                                   const additions& added, std::string& missing) const {
   const auto all = host_net::addresses({});
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   const auto& config = task.model.config;
   host_net::batch commands;
   host_net::batch new_addresses;
@@ -236,10 +234,10 @@ status bridge_link::reconcile(const network_task& task, std::string& missing) co
   const bool is_new = bridge && !*bridge;
   if (is_new) {
     missing = "the bridge was missing";
-    if (auto created = create(task); !created) return created;
+    MUSTER_TRY(create(task));
     bridge = find();
   }
-  if (!bridge) return bridge.error();
+  MUSTER_TRY(bridge);
   if (!*bridge) return fail(errc::refused, "The bridge " + name_ + " was deleted meanwhile");
   if (!is_new && !(*bridge)->is_up) missing = "the bridge was down";
   const auto additions_of = [this](const net::network_config& config, additions to) {
@@ -250,12 +248,12 @@ status bridge_link::reconcile(const network_task& task, std::string& missing) co
   };
   const auto added =
       additions_of(task.model.config, additions_of(previous_config(task), recorded()));
-  auto done = record(added);
-  if (done) done = set_properties(task, **bridge);
-  if (done) done = set_addresses(task, **bridge, added, missing);
-  if (done && is_new) done = reconnect_instances();
-  if (done) done = set_ports(task, **bridge, added);
-  return done ? record(additions_of(task.model.config, {})) : done;
+  MUSTER_TRY(record(added));
+  MUSTER_TRY(set_properties(task, **bridge));
+  MUSTER_TRY(set_addresses(task, **bridge, added, missing));
+  if (is_new) MUSTER_TRY(reconnect_instances());
+  MUSTER_TRY(set_ports(task, **bridge, added));
+  return record(additions_of(task.model.config, {}));
 }
 
 status bridge_link::rename_to(const bridge_link& next) const {
@@ -264,7 +262,7 @@ status bridge_link::rename_to(const bridge_link& next) const {
   auto renamed = host_net::set_link({}, name_, {"down"});
   if (renamed) renamed = host_net::set_link({}, name_, {"name", next.name_});
   if (renamed) return next.record(recorded());
-  if (auto up = host_net::set_link({}, name_, {"up"}); !up) return up;
+  MUSTER_TRY(host_net::set_link({}, name_, {"up"}));
   return fail(errc::refused, "failed to rename the bridge " + name_ + " (" +
                                  renamed.error().detail + "): choose another name");
 }
@@ -272,10 +270,9 @@ status bridge_link::rename_to(const bridge_link& next) const {
 status bridge_link::remove() const {
   const auto added = recorded();
   for (const auto& port : added.ports)
-    if (auto gone = reconcile_created_port(port_mark(data_dir_, name_), port, {}); !gone)
-      return gone;
+    MUSTER_TRY(reconcile_created_port(port_mark(data_dir_, name_), port, {}));
   const auto bridge = host_net::link_named({}, name_);
-  if (!bridge) return bridge.error();
+  MUSTER_TRY(bridge);
   if (!*bridge || (*bridge)->alias != interface_mark(data_dir_)) return ok();
   return host_net::delete_link({}, name_);
 }

@@ -15,7 +15,7 @@ namespace {
 /// Returns the interface of the preferred default route; empty if there is none.
 result<std::string> default_interface(int family) {
   auto routes = host_net::routes({});
-  if (!routes) return routes.error();
+  MUSTER_TRY(routes);
   std::ranges::stable_sort(*routes, {}, &host_net::route::metric);
   char name[IF_NAMESIZE] = "";
   for (const auto& route : *routes)
@@ -40,7 +40,7 @@ result<host_net::arguments> tunnel_definition(const net::bridge_tunnel& tunnel, 
   if (tunnel.remote && !tunnel.interface) return all;
   const auto interface =
       tunnel.interface ? tunnel.interface->text() : default_interface(destination.family);
-  if (!interface) return interface.error();
+  MUSTER_TRY(interface);
   if (interface->empty())
     return fail(errc::refused,
                 "The host has no default route for the multicast tunnel: set tunnel." +
@@ -85,7 +85,7 @@ result<port_definitions> defined_ports(const std::string& bridge,
       return fail(errc::refused, "The interface name " + in_quotes(bridge + "-" + tunnel.name) +
                                      " exceeds 15 characters: shorten the name of the tunnel");
     auto definition = tunnel_definition(tunnel, *config.mtu);
-    if (!definition) return definition.error();
+    MUSTER_TRY(definition);
     all[*name] = *std::move(definition);
   }
   return all;
@@ -94,7 +94,7 @@ result<port_definitions> defined_ports(const std::string& bridge,
 status reconcile_created_port(const std::string& mark, const net::interface_name& name,
                               const port_definitions& wanted) {
   const auto link = host_net::link_named({}, name.text());
-  if (!link) return link.error();
+  MUSTER_TRY(link);
   const bool is_own = *link && (*link)->alias.starts_with(mark + "/");
   const auto definition = wanted.find(name);
   if (definition == wanted.end()) return is_own ? host_net::delete_link({}, name.text()) : ok();
@@ -106,7 +106,7 @@ status reconcile_created_port(const std::string& mark, const net::interface_name
   if (*link && !is_own)
     return fail(errc::refused, "Network interface " + in_quotes(name.text()) +
                                    " already exists: choose another name for the port");
-  if (auto gone = is_own ? host_net::delete_link({}, name.text()) : ok(); !gone) return gone;
+  MUSTER_TRY(is_own ? host_net::delete_link({}, name.text()) : ok());
   return create_marked_link(name.text(), alias, definition->second);
 }
 

@@ -76,19 +76,18 @@ status dhcp_server::reconcile(const host_net::netns& where, const host_net::argu
   command.insert(command.end(), own.begin(), own.end());
   const auto raw_lines = raw_config + "\n";
   if (program_.runs_as(where, command) && file_has(raw_file, raw_lines)) return ok();
-  if (auto prepared = prepare_directories(user->second); !prepared) return prepared;
+  MUSTER_TRY(prepare_directories(user->second));
   // Test the new configuration before stopping dnsmasq: a server with the former configuration is
   // better than none.
   auto test = command;
   test[1] = "--test";
   test.push_back("--conf-file=" + raw_file + ".next");
-  if (auto written = storage::write_passing_file(raw_file + ".next", raw_lines); !written)
-    return written;
+  MUSTER_TRY(storage::write_passing_file(raw_file + ".next", raw_lines));
   if (auto valid = host_net::run(where, test); !valid) {
     ::unlink((raw_file + ".next").c_str());
     return valid;
   }
-  if (auto stopped = program_.stop(); !stopped) return stopped;
+  MUSTER_TRY(program_.stop());
   if (::rename((raw_file + ".next").c_str(), raw_file.c_str()) != 0)
     return fail(errc::refused, "Failed to replace " + raw_file);
   auto started = program_.start(where, command);
@@ -98,14 +97,14 @@ status dhcp_server::reconcile(const host_net::netns& where, const host_net::argu
 
 status dhcp_server::set_names(const std::string& lines) const {
   if (file_has(names_file(), lines)) return ok();
-  if (auto written = storage::write_passing_file(names_file(), lines); !written) return written;
+  MUSTER_TRY(storage::write_passing_file(names_file(), lines));
   ::chmod(names_file().c_str(), 0644);
   program_.reload();
   return ok();
 }
 
 status dhcp_server::remove() const {
-  if (auto stopped = program_.stop(); !stopped) return stopped;
+  MUSTER_TRY(program_.stop());
   std::error_code failed;
   std::filesystem::remove_all(directory_, failed);
   return failed ? fail(errc::refused, "Failed to delete " + directory_ + ": " + failed.message())

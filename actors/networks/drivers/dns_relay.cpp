@@ -48,7 +48,7 @@ dns_relay::dns_relay(const std::string& directory)
 
 result<host_net::arguments> dns_relay::reconcile(const std::optional<uplink>& link) const {
   if (!link || !needs_dns_relay()) {
-    if (auto stopped = stop(); !stopped) return stopped.error();
+    MUSTER_TRY(stop());
     if (!uses_systemd_resolved(host_name_servers())) return host_net::arguments{};
     return host_net::arguments{std::string("--resolv-file=") + resolved_upstreams};
   }
@@ -67,9 +67,8 @@ result<host_net::arguments> dns_relay::reconcile(const std::optional<uplink>& li
                                     "--listen-address=" + address,
                                     "--port=" + port};
   if (!program_.runs_as({}, command)) {
-    auto restarted = stop();
-    if (restarted) restarted = program_.start({}, command);
-    if (!restarted) return restarted.error();
+    MUSTER_TRY(stop());
+    MUSTER_TRY(program_.start({}, command));
   }
   return host_net::arguments{"--no-resolv", "--server=" + address + "#" + port};
 }

@@ -32,7 +32,7 @@ status enable_ipv6_forwarding() {
         host_sysctl_is(settings + "/forwarding", "1") ||
         !host_sysctl_is(settings + "/accept_ra", "1"))
       continue;
-    if (auto kept = host_net::set_sysctl({}, settings + "/accept_ra", "2"); !kept) return kept;
+    MUSTER_TRY(host_net::set_sysctl({}, settings + "/accept_ra", "2"));
   }
   return host_net::set_sysctl({}, "ipv6/conf/all/forwarding", "1");
 }
@@ -50,7 +50,7 @@ status load_bridge_netfilter() {
                 "security.acls needs the kernel module br_netfilter: " + loaded.error().detail);
   // Loading the module enables these sysctls for all bridges, so disable them again.
   for (const char* tables : {"iptables", "ip6tables", "arptables"})
-    if (auto off = host_net::set_sysctl({}, switches + tables, "0"); !off) return off;
+    MUSTER_TRY(host_net::set_sysctl({}, switches + tables, "0"));
   return ok();
 }
 

@@ -24,7 +24,7 @@ status configure_nested_port(const overlay_router& router, const network_port& p
   const auto& name = port.interfaces.front().text();
   for (const auto& [setting, value] : {std::pair{"ipv4/conf/" + name + "/proxy_arp", "1"},
                                        {"ipv4/neigh/" + name + "/proxy_delay", "0"}})
-    if (auto set = host_net::set_sysctl(router.space, setting, value); !set) return set;
+    MUSTER_TRY(host_net::set_sysctl(router.space, setting, value));
   host_net::batch commands;
   if (const auto& gateway = router.model.config.hwaddr)
     commands.add({"link", "set", "dev", name, "address", gateway->text()});
@@ -64,14 +64,14 @@ status reconcile_nested_ports(const overlay_router& router) {
     if (port.nested && port.owner == router.model.self && !port.interfaces.empty())
       missing[port.interfaces.front().text()] = &port;
   const auto links = host_net::links(router.space);
-  if (!links) return links.error();
+  MUSTER_TRY(links);
   for (const auto& link : *links) {
     if (link.kind != "vlan") continue;
     const auto at = missing.find(link.name);
     if (at != missing.end() && link.is_up && link.alias == nested_alias(router.model, *at->second))
       missing.erase(at);
-    else if (auto gone = instances::delete_interface(router.space, link.name); !gone)
-      return gone;
+    else
+      MUSTER_TRY(instances::delete_interface(router.space, link.name));
   }
   status all = ok();
   for (const auto& [name, port] : missing)

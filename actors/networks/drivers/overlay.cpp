@@ -87,14 +87,14 @@ public:
     const auto space = namespace_of(built);
     if (space.exists()) {
       const auto links = host_net::links(space);
-      if (!links) return links.error();
+      MUSTER_TRY(links);
       host_net::batch commands;
       for (const char* name : {"tun0", "out0", "gw0"})
         if (host_net::find_link(*links, name)) commands.add({"link", "del", "dev", name});
-      if (auto gone = commands.run(space); !gone) return gone;
+      MUSTER_TRY(commands.run(space));
       space.remove();
     }
-    if (auto removed = remove_unused_edges(data_dir_); !removed) return removed;
+    MUSTER_TRY(remove_unused_edges(data_dir_));
     auto stopped = dns_relay(paths::network(data_dir_, local_network_name(built))).stop();
     return stopped ? dhcp_server(data_dir_, local_network_name(built)).remove() : stopped;
   }
@@ -142,7 +142,7 @@ private:
     const auto place = local_network_name(model.row);
     const dhcp_server dhcp(data_dir_, place);
     if (missing.empty() && !dhcp.is_running()) missing = "its DHCP server had exited";
-    if (auto written = dhcp.set_names(overlay_names(model)); !written) return written;
+    MUSTER_TRY(dhcp.set_names(overlay_names(model)));
     const auto link = model.config.has_uplink && !model.uplink
                           ? std::optional(uplink_of(data_dir_, model.row))
                           : std::nullopt;

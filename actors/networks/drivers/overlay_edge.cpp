@@ -17,9 +17,9 @@ namespace {
 constexpr const char* edge_link_mtu = "16384";
 
 status prepare_edge(const host_net::netns& edge) {
-  if (auto created = edge.create(); !created) return created;
+  MUSTER_TRY(edge.create());
   const auto rules = host_net::firewall_rules(edge, {"inet", "edge"});
-  if (!rules) return rules.error();
+  MUSTER_TRY(rules);
   auto done = rules->empty() ? host_net::load_ruleset(edge, edge_rules()) : ok();
   return done ? enable_routing(edge) : done;
 }
@@ -29,15 +29,15 @@ result<bool> connect_to_edge(const overlay_router& router, const host_net::netns
                              const std::string& name, const std::string& alias) {
   const auto alone = lock_edges(router.data_dir);
   MUSTER_TRY(alone);
-  if (auto ready = prepare_edge(edge); !ready) return ready.error();
+  MUSTER_TRY(prepare_edge(edge));
   const auto inside = host_net::link_named(router.space, "out0");
-  if (!inside) return inside.error();
+  MUSTER_TRY(inside);
   auto outside = host_net::link_named(edge, name);
   if (outside && *outside && *inside && (*inside)->alias == alias) return false;
   if (auto gone = *inside ? host_net::delete_link(router.space, "out0") : ok(); !gone)
     return gone.error();
   outside = host_net::link_named(edge, name);
-  if (!outside) return outside.error();
+  MUSTER_TRY(outside);
   auto done = *outside ? host_net::delete_link(edge, name) : ok();
   if (done)
     done = host_net::add_link(edge, name,
@@ -77,7 +77,7 @@ status reconcile_edge(const overlay_router& router) {
   const auto link = uplink_of(router.data_dir, model.row);
   const auto alias = "uplink:" + std::to_string(model.uplink->id.value);
   const auto is_new = connect_to_edge(router, edge, link.host_name, alias);
-  if (!is_new) return is_new.error();
+  MUSTER_TRY(is_new);
   std::vector inside{link.router4, link.router6, net::prefix::of(resolver_address6(model.self))};
   for (const auto& own : {model.config.ipv4.outside_address, model.config.ipv6.outside_address})
     if (own) inside.push_back(net::prefix::of(*own));
@@ -95,10 +95,10 @@ status remove_unused_edges(const std::string& data_dir) {
     const host_net::netns edge(data_dir + paths::uplink_edges + "/" + name);
     if (edge.exists()) {
       const auto links = host_net::links(edge);
-      if (!links) return links.error();
+      MUSTER_TRY(links);
       if (std::ranges::any_of(*links, [](const auto& one) { return one.name.starts_with("muo"); }))
         continue;
-      if (auto gone = delete_port(edge); !gone) return gone;
+      MUSTER_TRY(delete_port(edge));
       edge.remove();
     }
     ::unlink(edge.file().c_str());

@@ -24,7 +24,7 @@ status set_peer_links(const overlay_router& router) {
                                      storage::program_lock_timeout);
   MUSTER_TRY(alone);
   const auto links = host_net::links(router.space);
-  if (!links) return links.error();
+  MUSTER_TRY(links);
   host_net::batch commands;
   std::set<std::string> wanted;
   for (const auto& peer : router.model.peers) {
@@ -33,12 +33,10 @@ status set_peer_links(const overlay_router& router) {
     const host_net::netns other(instances::router_of(router.data_dir, peer.local_name));
     if (own ? own->is_up : !other.exists()) continue;
     if (!own)
-      if (auto added =
-              host_net::add_link(router.space, name,
-                                 {"type", "veth", "peer", "name",
-                                  link_to_peer(router.model.row.head.id), "netns", other.file()});
-          !added)
-        return added;
+      MUSTER_TRY(
+          host_net::add_link(router.space, name,
+                             {"type", "veth", "peer", "name",
+                              link_to_peer(router.model.row.head.id), "netns", other.file()}));
     commands.add({"link", "set", "dev", name, "address", peer_link_hwaddr, "mtu", peer_link_mtu,
                   "arp", "off", "up"});
   }
@@ -53,12 +51,12 @@ status set_peer_links(const overlay_router& router) {
 status reconcile_peers(const overlay_router& router) {
   if (auto linked = set_peer_links(router); !linked || router.model.peers.empty()) return linked;
   const auto actual = host_net::routes(router.space);
-  if (!actual) return actual.error();
+  MUSTER_TRY(actual);
   host_net::batch commands;
   for (const auto& peer : router.model.peers) {
     const auto name = link_to_peer(peer.id);
     const auto link = host_net::link_named(router.space, name);
-    if (!link) return link.error();
+    MUSTER_TRY(link);
     if (!*link || !(*link)->is_up) continue;  // the peer's router was not there yet
     std::set<host_net::route> missing;
     for (const auto& destination : peer.routes)

@@ -60,7 +60,7 @@ status restore_nic_routes(const overlay_router& router,
     }
     const auto link = missing.empty() ? std::optional<host_net::link>{}
                                       : host_net::link_named(router.space, name);
-    if (!link) return link.error();
+    MUSTER_TRY(link);
     if (!*link || !(*link)->is_up) continue;  // the instance does not run
     for (const auto& command : missing) commands.add(command);
   }
@@ -91,8 +91,8 @@ void set_addresses(host_net::batch& commands, const std::vector<host_net::link_a
 }
 
 status reconcile_gateway(const overlay_router& router) {
-  if (auto enabled = enable_routing(router.space); !enabled) return enabled;
-  if (auto there = set_gateway_link(router); !there) return there;
+  MUSTER_TRY(enable_routing(router.space));
+  MUSTER_TRY(set_gateway_link(router));
   const auto gateway = host_net::link_named(router.space, "gw0");
   const auto addresses = host_net::addresses(router.space);
   if (!gateway || !addresses) return gateway ? addresses.error() : gateway.error();
@@ -122,7 +122,7 @@ status reconcile_routes(const overlay_router& router, std::set<host_net::route>&
   // Try twice, because an instance that starts or stops meanwhile can make a command fail.
   for (int attempt = 0; attempt < 2; ++attempt) {
     const auto actual = host_net::routes(router.space);
-    if (!actual) return actual.error();
+    MUSTER_TRY(actual);
     const auto changes = compare_routes(*actual, wanted, applied, is_of_nic);
     host_net::batch commands;
     for (const auto& one : changes.to_replace) {
@@ -149,7 +149,7 @@ status enable_routing(const host_net::netns& space) {
           std::pair{"ipv4/conf/default/rp_filter", "0"}, std::pair{"ipv6/conf/all/forwarding", "1"},
           std::pair{"ipv6/conf/default/accept_dad", "0"}}) {
       if (std::string_view(name).starts_with("ipv6") && !host_net::has_ipv6()) continue;
-      if (auto set = host_net::set_sysctl({}, name, value); !set) return set;
+      MUSTER_TRY(host_net::set_sysctl({}, name, value));
     }
     return ok();
   });

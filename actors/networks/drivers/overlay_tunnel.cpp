@@ -28,27 +28,23 @@ result<host_net::link> set_tunnel_link(const overlay_router& router, const host_
   const std::string kind = model.config.is_encrypted ? encrypted_alias : "plain";
   const auto id = model.row.head.id.value % state::tunnel_id_count;
   auto tunnel = host_net::link_named(router.space, "tun0");
-  if (!tunnel) return tunnel.error();
+  MUSTER_TRY(tunnel);
   if (const auto& has = *tunnel; !has || has->tunnel_source != source || has->tag != id ||
                                  has->tunnel_port != self.port || has->alias != kind) {
-    auto made = has ? delete_tunnel(router) : ok();
-    if (made)
-      made =
-          host_net::add_link(carrier, "tun0",
-                             {"netns", router.space.file(), "address", tunnel_mac(self.id).text(),
-                              "type", "vxlan", "id", std::to_string(id), "dstport",
-                              std::to_string(self.port), "local", source.text(), "nolearning"});
-    if (!made) return made.error();
+    MUSTER_TRY(has ? delete_tunnel(router) : ok());
+    MUSTER_TRY(
+        host_net::add_link(carrier, "tun0",
+                           {"netns", router.space.file(), "address", tunnel_mac(self.id).text(),
+                            "type", "vxlan", "id", std::to_string(id), "dstport",
+                            std::to_string(self.port), "local", source.text(), "nolearning"}));
     tunnel = host_net::link_named(router.space, "tun0");
   }
-  if (!tunnel) return tunnel.error();
+  MUSTER_TRY(tunnel);
   if (!*tunnel) return fail(errc::refused, "The tunnel was deleted meanwhile");
   const auto mtu = model.config.mtu.value_or(default_overlay_mtu);
   if (!(*tunnel)->is_up || (*tunnel)->mtu != mtu || (*tunnel)->alias != kind)
-    if (auto up = host_net::set_link(router.space, "tun0",
-                                     {"mtu", std::to_string(mtu), "alias", kind, "up"});
-        !up)
-      return up.error();
+    MUSTER_TRY(host_net::set_link(router.space, "tun0",
+                                  {"mtu", std::to_string(mtu), "alias", kind, "up"}));
   return **tunnel;
 }
 
@@ -56,7 +52,7 @@ result<host_net::link> set_tunnel_link(const overlay_router& router, const host_
 template <class Entry, class Remove, class Add>
 status compare_entries(const result<std::vector<Entry>>& actual, std::set<Entry> wanted,
                        const Remove& remove, const Add& add) {
-  if (!actual) return actual.error();
+  MUSTER_TRY(actual);
   for (const auto& entry : *actual)
     if (wanted.erase(entry) == 0) remove(entry);
   std::for_each(wanted.begin(), wanted.end(), add);
@@ -77,7 +73,7 @@ public:
     for (const auto step :
          {&peer_entries::endpoints, &peer_entries::neighbours, &peer_entries::next_hops,
           &peer_entries::return_rules, &peer_entries::own_address})
-      if (auto done = (this->*step)(); !done) return done;
+      MUSTER_TRY((this->*step)());
     return ok();
   }
 
@@ -159,10 +155,10 @@ private:
                   std::to_string(one.table)});
       };
     };
-    auto done = compare_entries(host_net::mark_rules(router_.space), wanted, command("del"),
-                                command("add"));
-    if (done) done = v4.run(router_.space);
-    return done ? v6.run(router_.space) : done;
+    MUSTER_TRY(compare_entries(host_net::mark_rules(router_.space), wanted, command("del"),
+                               command("add")));
+    MUSTER_TRY(v4.run(router_.space));
+    return v6.run(router_.space);
   }
 
   [[nodiscard]] status own_address() const {
@@ -204,11 +200,11 @@ status reconcile_tunnel(const overlay_router& router, const host_net::netns& car
   std::optional<host_net::link> tunnel;
   if (self != hosts.end() && self->tunnel_address && !tunnel_peers(router.model).empty()) {
     auto made = set_tunnel_link(router, carrier, *self);
-    if (!made) return made.error();
+    MUSTER_TRY(made);
     tunnel = *std::move(made);
   } else {
     const auto left = host_net::link_named(router.space, "tun0");
-    if (!left) return left.error();
+    MUSTER_TRY(left);
     if (auto gone = *left ? delete_tunnel(router) : ok(); !gone) return gone;
   }
   auto done = peer_entries(router, tunnel).reconcile();
@@ -217,7 +213,7 @@ status reconcile_tunnel(const overlay_router& router, const host_net::netns& car
 
 status remove_plain_tunnel(const overlay_router& router) {
   const auto tunnel = host_net::link_named(router.space, "tun0");
-  if (!tunnel) return tunnel.error();
+  MUSTER_TRY(tunnel);
   return *tunnel && (*tunnel)->alias != encrypted_alias ? delete_tunnel(router) : ok();
 }
 

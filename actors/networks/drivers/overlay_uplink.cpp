@@ -22,8 +22,7 @@ status set_uplink_pair(const overlay_router& router, const uplink& link) {
   if (is_wanted && *inside && (*inside)->alias.empty() && *outside &&
       (*inside)->peer == (*outside)->index)
     return ok();
-  if (*inside)
-    if (auto gone = host_net::delete_link(router.space, "out0"); !gone) return gone;
+  if (*inside) MUSTER_TRY(host_net::delete_link(router.space, "out0"));
   if (auto removed = *inside ? remove_unused_edges(router.data_dir) : ok(); !removed)
     return removed;
   if (!is_wanted) return ok();
@@ -34,7 +33,7 @@ status set_uplink_pair(const overlay_router& router, const uplink& link) {
   // The host's end of the veth pair is left from an earlier router namespace of this network, which
   // some process keeps alive.
   if (*outside) commands.add({"link", "del", "dev", link.host_name});
-  if (auto gone = commands.run({}); !gone) return gone;
+  MUSTER_TRY(commands.run({}));
   return host_net::add_link({}, link.host_name,
                             {"type", "veth", "peer", "name", "out0", "netns", router.space.file()});
 }
@@ -106,10 +105,10 @@ status reconcile_uplink(const overlay_router& router) {
 status reconcile_host_routes(const overlay_router& router) {
   const auto link = uplink_of(router.data_dir, router.model.row);
   const auto end = host_net::link_named({}, link.host_name);
-  if (!end) return end.error();
+  MUSTER_TRY(end);
   if (!*end || (*end)->alias != uplink_mark(router)) return ok();  // there is no uplink
   auto others = host_net::routes({});
-  if (!others) return others.error();
+  MUSTER_TRY(others);
   auto missing = uplink_destinations(router.model);
   host_net::batch commands;
   std::erase_if(*others, [&](const host_net::route& one) {

@@ -41,7 +41,7 @@ status wireguard::create_interface() const {
                   "the kernel does not support WireGuard, and " + started.error().detail);
   // Wait until wireguard-go answers, which it does once it has found its interface. The interface
   // must not move to the namespace before that.
-  if (auto runs = host_net::run({}, {"wg", "show", name_, "listen-port"}); !runs) return runs;
+  MUSTER_TRY(host_net::run({}, {"wg", "show", name_, "listen-port"}));
   return host_net::set_link({}, name_, {"netns", space().file()});
 }
 
@@ -73,12 +73,12 @@ status wireguard::open(const std::string& cluster, const network_model& model) {
   const storage::resource_lock one_at_a_time(storage::lock_kind::wireguard, directory_,
                                              storage::program_lock_timeout);
   MUSTER_TRY(one_at_a_time);
-  if (auto there = space().create(); !there) return there;
+  MUSTER_TRY(space().create());
   if (!host::has_program("wg"))
     return fail(errc::refused,
                 "the program wg is missing: install the Debian package wireguard-tools");
   const auto link = host_net::link_named(space(), name_);
-  if (!link) return link.error();
+  MUSTER_TRY(link);
   if (!*link || !(*link)->is_up) configured_.clear();
   if (auto made = *link ? ok() : create_interface(); !made) return made;
   // Skip the update if WireGuard was already configured from the same or a newer cluster state,
@@ -87,7 +87,7 @@ status wireguard::open(const std::string& cluster, const network_model& model) {
   const auto self = std::find_if(model.hosts.begin(), model.hosts.end(),
                                  [&](const auto& host) { return host.id == model.self; });
   const auto keys = key_pair_of(data_dir_, cluster);
-  if (!keys) return keys.error();
+  MUSTER_TRY(keys);
   auto text = wireguard_text(model.encrypted_networks, model.hosts, *self, keys->secret);
   const bool is_inherited =
       configured_.empty() && *link && (*link)->is_up && has_configuration(text, keys->public_key);
@@ -105,7 +105,7 @@ status wireguard::close(const std::function<bool()>& is_needed) {
   if (!std::filesystem::exists(directory_, failed) || is_needed()) return ok();
   configured_.clear();
   if (const auto link = host_net::link_named(space(), name_); link && *link)
-    if (auto gone = host_net::delete_link(space(), name_); !gone) return gone;
+    MUSTER_TRY(host_net::delete_link(space(), name_));
   space().remove();
   std::filesystem::remove_all(directory_, failed);
   return ok();

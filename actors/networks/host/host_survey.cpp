@@ -38,7 +38,7 @@ std::vector<std::string> first_texts(const std::set<Value>& values) {
 
 status add_routes(host_report& report, const std::string& data_dir, const host_links& host) {
   const auto routes = host_net::routes({});
-  if (!routes) return routes.error();
+  MUSTER_TRY(routes);
   std::set<net::prefix> destinations;
   std::set<net::address> gateways;
   for (const auto& route : *routes) {
@@ -58,7 +58,7 @@ status add_routes(host_report& report, const std::string& data_dir, const host_l
 
 status add_listeners(host_report& report, const std::set<net::prefix>& addresses) {
   const auto sockets = host_net::listeners({});
-  if (!sockets) return sockets.error();
+  MUSTER_TRY(sockets);
   for (const auto& [protocol, local] : std::set(sockets->begin(), sockets->end())) {
     const auto& bound = local.address;
     const bool is_reachable =
@@ -139,9 +139,9 @@ result<host_report> survey_host(const std::string& data_dir, const acting_member
     if (shared.is_shared(one.value)) held.insert(one.value.host);
   for (const auto& address : held) report.shared_addresses.push_back(address.text());
   report.tunnel_address = tunnel_address_of(me, host, resolves_name);
-  auto done = add_routes(report, data_dir, host);
-  if (done) done = add_listeners(report, addresses);
-  return done ? result<host_report>(std::move(report)) : done.error();
+  MUSTER_TRY(add_routes(report, data_dir, host));
+  MUSTER_TRY(add_listeners(report, addresses));
+  return result<host_report>(std::move(report));
 }
 
 }  // namespace muster::networks

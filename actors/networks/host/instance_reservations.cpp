@@ -92,9 +92,9 @@ status instance_reservations::reconcile_routes() const {
   const auto mark = data_dir_ + paths::routes;
   const bool is_marked = ::access(mark.c_str(), F_OK) == 0;
   if (routes_.empty() && (!is_marked || !seen_)) return ok();
-  if (auto noted = is_marked ? ok() : storage::write_passing_file(mark, {}); !noted) return noted;
+  MUSTER_TRY(is_marked ? ok() : storage::write_passing_file(mark, {}));
   const auto actual = host_net::routes({});
-  if (!actual) return actual.error();
+  MUSTER_TRY(actual);
   status all = ok();
   const auto change = [&](const char* action, const host_net::route& route,
                           const std::string& link) {

@@ -31,7 +31,7 @@ other_firewalls::other_firewalls(const std::string& data_dir)
 result<std::string> other_firewalls::changes_to(const host_net::firewall_chain& chain,
                                                 const std::vector<std::string>& matches) const {
   const auto rules = host_net::firewall_rules({}, chain.table, chain.name);
-  if (!rules) return rules.error();
+  MUSTER_TRY(rules);
   const auto comment_for = [&](const std::string& match) {
     return comment_ + sha256_hex(match).substr(0, 4);
   };
@@ -62,10 +62,10 @@ result<std::string> other_firewalls::changes_to(const host_net::firewall_chain& 
 status other_firewalls::reconcile(const firewall_openings& wanted) {
   using hook = host_net::firewall_chain::hook;
   const auto generation = host_net::ruleset_generation({});
-  if (!generation) return generation.error();
+  MUSTER_TRY(generation);
   if (generation_ == *generation && applied_ == wanted) return ok();
   const auto chains = host_net::firewall_chains({});
-  if (!chains) return chains.error();
+  MUSTER_TRY(chains);
   status all = ok();
   for (const auto& chain : *chains) {
     const auto& family = chain.table.family;
@@ -83,7 +83,7 @@ status other_firewalls::reconcile(const firewall_openings& wanted) {
                                     ". Add them yourself and set network.firewall_rules=false: " +
                                     done.error().detail);
   }
-  if (!all) return all;
+  MUSTER_TRY(all);
   ::unlink(legacy_mark_.c_str());
   applied_ = wanted;
   generation_ = *generation;

@@ -89,7 +89,7 @@ status overlay_host::apply(const std::string& chains, const host_model& model,
                            const firewall_openings& openings) {
   const auto name = "muster_" + sha256_hex(data_dir_).substr(0, 8);
   const auto loaded = ruleset_.reconcile({{}, {"inet", name}}, nft::table("inet " + name, chains));
-  if (!loaded) return loaded.error();
+  MUSTER_TRY(loaded);
   auto opened = others_.reconcile(openings);
   auto forgotten = delete_stale_connections(model);
   return opened ? forgotten : opened;

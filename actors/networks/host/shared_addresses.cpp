@@ -116,7 +116,7 @@ status shared_addresses::delete_leftovers(const std::set<net::address>& kept, bo
   const auto deadline = std::chrono::steady_clock::now() + reload_timeout;
   for (;; storage::pause(reload_poll, "keepalived to release its addresses")) {
     const auto host = host_links::read();
-    if (!host) return host.error();
+    MUSTER_TRY(host);
     host_net::batch commands;
     for (const auto& [index, address] : host->addresses)
       if (const auto* link = host->by_index(index);
@@ -129,8 +129,8 @@ status shared_addresses::delete_leftovers(const std::set<net::address>& kept, bo
 
 status shared_addresses::release() {
   const auto file = directory_ + "/chassis.conf";
-  if (auto stopped = keepalived_.stop(); !stopped) return stopped;
-  if (auto gone = delete_leftovers({}, false); !gone) return gone;
+  MUSTER_TRY(keepalived_.stop());
+  MUSTER_TRY(delete_leftovers({}, false));
   ::unlink(file.c_str());
   ::unlink((directory_ + vrrp_pid_name).c_str());
   configured_.clear();
@@ -141,11 +141,11 @@ status shared_addresses::release() {
 status shared_addresses::apply(const std::string& config) {
   const bool is_running = keepalived_.pid() != 0;
   if (is_running && config == loaded_) return ok();
-  if (auto gone = is_running ? ok() : delete_leftovers({}, false); !gone) return gone;
+  MUSTER_TRY(is_running ? ok() : delete_leftovers({}, false));
   const auto listed = addresses_in_config(config);
   const std::set<net::address> wanted(listed.begin(), listed.end());
   const auto file = directory_ + "/chassis.conf";
-  if (auto written = storage::write_passing_file(file, config); !written) return written;
+  MUSTER_TRY(storage::write_passing_file(file, config));
   configured_.insert(wanted.begin(), wanted.end());
   if (!is_running) ::unlink((directory_ + vrrp_pid_name).c_str());
   auto done = ok();
@@ -156,7 +156,7 @@ status shared_addresses::apply(const std::string& config) {
         keepalived_.start({}, {"keepalived", "--vrrp", "--use-file=" + file, "--pid=" + pid_file_,
                                "--vrrp_pid=" + directory_ + vrrp_pid_name});
   if (done) done = delete_leftovers(wanted, is_running);
-  if (!done) return done;
+  MUSTER_TRY(done);
   configured_ = wanted;
   loaded_ = config;
   return ok();

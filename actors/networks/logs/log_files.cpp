@@ -46,7 +46,7 @@ status migrate_log(const fs::path& file, const network_acl& acl, const std::stri
   if (::renameat2(AT_FDCWD, file.c_str(), AT_FDCWD, target.c_str(), RENAME_NOREPLACE) == 0)
     return ok();
   const auto lines = storage::read_file(file, read_bytes_max);
-  if (!lines) return lines.error();
+  MUSTER_TRY(lines);
   if (::stat(target.c_str(), &about) != 0) about.st_size = 0;
   if (std::ofstream output(target, std::ios::app); output << *lines << std::flush)
     return delete_log(file);

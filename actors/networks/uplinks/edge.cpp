@@ -22,7 +22,7 @@ std::map<object_id, host_net::netns> existing_edges(const std::string& data_dir)
 
 status delete_port(const host_net::netns& edge) {
   const auto port = host_net::link_named(edge, "port");
-  if (!port) return port.error();
+  MUSTER_TRY(port);
   auto deleted = *port ? host_net::delete_link(edge, "port") : ok();
   if (deleted) return deleted;
   // The gateway's lease and the removal of the edge can delete the port at the same time.

@@ -72,7 +72,7 @@ status gateway_lease::prepare(const acting_member& me, const network& uplink,
                         clock::now() + ticket_lifetime + ticket_margin});
   auto& held = held_.at(id);
   const auto stage = held.port.prepare(me, uplink, parent);
-  if (!stage) return stage.error();
+  MUSTER_TRY(stage);
   if (*stage == uplink_port::stage::connected || held.term == 1) held.usable_from = {};
   if (*stage == uplink_port::stage::created) {
     held.next_ticket.reset();
@@ -112,7 +112,7 @@ status gateway_lease::renew(held_uplink& held, const network& uplink, bool is_on
     const auto commands =
         ticket_activation(is_only_member ? std::nullopt : std::optional(ticket_number(ticket))) +
         ticket_creation(ticket_number(now), ticket_lifetime);
-    if (auto loaded = host_net::load_ruleset(held.port.edge(), commands); !loaded) return loaded;
+    MUSTER_TRY(host_net::load_ruleset(held.port.edge(), commands));
     if (now > held.active_until) held.announces_until = now + announcing_time;
     held.active_until = is_only_member ? clock::time_point::max() : ticket + ticket_lifetime;
   }

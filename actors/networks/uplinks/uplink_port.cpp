@@ -34,7 +34,7 @@ status create_port(const host_net::netns& edge, const network& uplink, const hos
   way.host_name = "muop" + sha256_hex(edge.file()).substr(0, 8);
   way.has_gvrp = units::is_true(value_in(uplink.config, "gvrp"));
   instances::assign_vlan(way, value_in(uplink.config, "vlan"));
-  if (auto prepared = instances::prepare_vlan(way); !prepared) return prepared;
+  MUSTER_TRY(instances::prepare_vlan(way));
   const auto mtu = std::to_string(net::parse_uplink_config(uplink.config).mtu.value_or(parent.mtu));
   if (way.type == "macvlan")
     return host_net::add_link({}, "port",
@@ -66,10 +66,10 @@ result<host_net::link> usable_parent(const network& uplink, member_id self) {
   const auto name = uplink_parent(uplink, self);
   auto parent = host_net::link_named({}, name);
   if (parent && *parent && !(*parent)->is_up) {
-    if (auto up = host_net::set_link({}, name, {"up"}); !up) return up.error();
+    MUSTER_TRY(host_net::set_link({}, name, {"up"}));
     parent = host_net::link_named({}, name);
   }
-  if (!parent) return parent.error();
+  MUSTER_TRY(parent);
   const auto subject = "The parent interface " + in_quotes(name);
   if (!*parent)
     return fail(errc::refused, subject + " does not exist: create it, or change the key parent");
@@ -85,7 +85,7 @@ result<uplink_port::stage> uplink_port::prepare(const acting_member& me, const n
                                                 const host_net::link& parent) {
   const auto identity = port_identity(me, uplink, parent);
   auto found = host_net::link_named(edge_, "port");
-  if (!found) return found.error();
+  MUSTER_TRY(found);
   port_ = found->value_or(host_net::link{});
   if (port_.alias == identity) return port_.is_up ? stage::connected : stage::waiting;
   const auto done = instances::run_steps(
@@ -96,7 +96,7 @@ result<uplink_port::stage> uplink_port::prepare(const acting_member& me, const n
        [&] { return host_net::load_ruleset(edge_, closed_port_rules()); },
        [&] { return host_net::set_link(edge_, "port", {"alias", identity}); }});
   found = done ? host_net::link_named(edge_, "port") : done.error();
-  if (!found) return found.error();
+  MUSTER_TRY(found);
   port_ = found->value_or(host_net::link{});
   return stage::created;
 }
@@ -104,7 +104,7 @@ result<uplink_port::stage> uplink_port::prepare(const acting_member& me, const n
 status uplink_port::bring_up(const net::uplink_config& config) const {
   for (const auto& [name, value] : port_sysctls)
     if (name.starts_with("ipv4") || host_net::has_ipv6())
-      if (auto set = host_net::set_sysctl(edge_, std::string(name), value); !set) return set;
+      MUSTER_TRY(host_net::set_sysctl(edge_, std::string(name), value));
   host_net::batch commands;
   commands.add({"link", "set", "dev", "port", "up"});
   commands.add({"neigh", "flush", "proxy", "dev", "port"});
@@ -122,7 +122,7 @@ status uplink_port::bring_up(const net::uplink_config& config) const {
 
 status uplink_port::connect(const net::uplink_config& config) {
   const auto routes = host_net::routes(edge_);
-  if (!routes) return routes.error();
+  MUSTER_TRY(routes);
   std::set<net::prefix> wanted;
   for (const auto& route : *routes)
     if (route.protocol == answered_protocol) wanted.insert(route.destination);

@@ -119,7 +119,7 @@ status nsd_process::start() {
 
 status nsd_process::check_clauses(const std::string& clauses) const {
   const auto file = directory_ + "/check.conf";
-  if (auto written = storage::write_passing_file(file, clauses); !written) return written;
+  MUSTER_TRY(storage::write_passing_file(file, clauses));
   const auto checked = host::run_program({"nsd-checkconf", file}, nsd_timeout, "nsd");
   ::unlink(file.c_str());
   return checked ? ok() : status(checked.error());
@@ -141,7 +141,7 @@ bool nsd_process::reconfigure() const {
 status nsd_process::serve(const std::string& address, const std::string& zones,
                           bool has_new_files) {
   const auto server = nsd_server_clauses(address, writable_directory(), control_socket());
-  if (!server) return server.error();
+  MUSTER_TRY(server);
   const auto config = *server + zones;
   const auto old_config = nsd_file_text(config_file());
   const auto mark = read_nsd_process_id(process_id_file());
@@ -150,7 +150,7 @@ status nsd_process::serve(const std::string& address, const std::string& zones,
     if (auto valid = check_clauses(config); !valid)
       return fail(errc::refused,
                   "The DNS server keeps its previous configuration: " + valid.error().detail);
-    if (auto written = storage::write_passing_file(config_file(), config); !written) return written;
+    MUSTER_TRY(storage::write_passing_file(config_file(), config));
     keeps_running = keeps_running && reconfigure();
   }
   if (!keeps_running) {

@@ -27,7 +27,7 @@ constexpr auto publish_interval = std::chrono::milliseconds(250);
 status install_zone_file(const net::zone_name& origin, const std::string& file,
                          const std::string& text) {
   const auto next = file + ".new";
-  if (auto written = storage::write_passing_file(next, text); !written) return written;
+  MUSTER_TRY(storage::write_passing_file(next, text));
   const auto checked =
       host::run_program({"nsd-checkzone", "--", origin.text(), next}, zone_check_timeout, "nsd");
   if (!checked) {
@@ -153,7 +153,7 @@ status zone_server::reconcile(const acting_member& me) {
   const auto self = me.view->row<member>({}, {me.self.value});
   const auto address = self ? value_in(self->own_config, "core.dns_address") : std::string{};
   if (address.empty()) return stop(), ok();
-  if (auto installed = check_nsd_installed(); !installed) return installed;
+  MUSTER_TRY(check_nsd_installed());
   std::error_code failed;
   fs::create_directories(directory_, failed);
   if (failed)

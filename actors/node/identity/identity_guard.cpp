@@ -45,9 +45,9 @@ incarnation recorded_run(const state_view& view, member_id of) {
 result<storage::identity> identity_guard::begin_run() {
   auto who = storage::load_identity(server_.data_dir() + paths::identity);
   auto history = who ? load_run_history(server_.data_dir(), *who) : who.error();
-  if (!history) return history.error();
+  MUSTER_TRY(history);
   add_run(*history, random_number());
-  if (auto stored = store_run_history(server_.data_dir(), *history); !stored) return stored.error();
+  MUSTER_TRY(store_run_history(server_.data_dir(), *history));
   who->started = history->runs.back();
   const auto reason = std::exchange(history->exclusion, {});
   {
@@ -185,14 +185,14 @@ result<tls::http_response> identity_guard::request_with_claim(tls::stream& on, m
 status identity_guard::announce_address_to(const member& other) {
   const auto dialled_by = clock::now() + limits::dial_deadline;
   auto stream = server_.dial_member(recorded_address(other), other.fingerprint, dialled_by);
-  if (!stream) return stream.error();
+  MUSTER_TRY(stream);
   tls::http_request request;
   request.method = "POST";
   request.target = "/internal/cluster/address";
   request.body = server_.address();
   const auto answer = request_with_claim(**stream, other.id(), request,
                                          {dialled_by + limits::write_deadline, 4096, {}});
-  if (!answer) return answer.error();
+  MUSTER_TRY(answer);
   return answer->status == 200
              ? ok()
              : fail(answer->status == 409 ? errc::conflict : errc::unavailable, answer->body);
@@ -226,7 +226,7 @@ identity_guard::address_occupant identity_guard::occupant_of_address(const membe
 status identity_guard::admit(member_id who, const std::string& header,
                              const std::string& new_address) {
   const auto r = server_.now();
-  if (!r) return r.error();
+  MUSTER_TRY(r);
   const auto view = (*r)->view();
   const auto m = view->row<member>({}, {who.value});
   const auto claim = parse_claim(header);

@@ -30,7 +30,7 @@ bool run_history::contains_or_predates(incarnation recorded) const {
 /// restarts with the current run.
 result<run_history> load_run_history(const std::string& data_dir, const storage::identity& who) {
   const auto text = storage::read_file(data_dir + paths::identity);
-  if (!text) return text.error();
+  MUSTER_TRY(text);
   run_history history;
   std::istringstream lines(*text);
   for (std::string line; std::getline(lines, line);) {
@@ -46,7 +46,7 @@ result<run_history> load_run_history(const std::string& data_dir, const storage:
 status store_run_history(const std::string& data_dir, const run_history& history) {
   const auto path = data_dir + paths::identity;
   const auto before = storage::read_file(path);
-  if (!before) return before.error();
+  MUSTER_TRY(before);
   std::ostringstream text;
   std::istringstream lines(*before);
   for (std::string line; std::getline(lines, line);)

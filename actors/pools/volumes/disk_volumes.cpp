@@ -20,18 +20,17 @@ constexpr const char* disk_suffix = ".img";
 /// Extracts the regular files that `targets` names. Nothing else in the backup is unpacked.
 status extract_disks(const std::string& file, const string_map& targets) {
   auto backup = storage::open_disk_archive(file);
-  if (!backup) return backup.error();
+  MUSTER_TRY(backup);
   for (;;) {
     const auto entry = backup->next();
     if (!entry || !*entry) return entry ? ok() : status(entry.error());
     const auto name = storage::clean_name(archive_entry_pathname(*entry));
-    if (!name) return name.error();
+    MUSTER_TRY(name);
     const auto target = targets.find(*name);
     if (target == targets.end() || archive_entry_filetype(*entry) != AE_IFREG ||
         archive_entry_hardlink(*entry))
       continue;
-    if (auto written = storage::extract_disk(*backup, *entry, target->second, [] {}); !written)
-      return written;
+    MUSTER_TRY(storage::extract_disk(*backup, *entry, target->second, [] {}));
   }
 }
 
@@ -74,19 +73,19 @@ status unpack_disks(const std::string& file, const std::vector<std::string>& nam
   std::vector<volume_lock> held;  // keeps the cleanup from deleting the files
   string_map targets;
   for (std::size_t n = 0; n < to.size(); ++n) {
-    if (auto made = make(to[n], cluster); !made) return made;
+    MUSTER_TRY(make(to[n], cluster));
     auto lock = volume_lock::take(to[n].directory());
-    if (!lock) return lock.error();
+    MUSTER_TRY(lock);
     held.push_back(*std::move(lock));
     targets[names[n] + disk_suffix] = targets[names[n] + "/disk"] = disk_in(to[n]);
   }
-  if (auto extracted = extract_disks(file, targets); !extracted) return extracted;
+  MUSTER_TRY(extract_disks(file, targets));
   for (std::size_t n = 0; n < to.size(); ++n) {
     if (::access(disk_in(to[n]).c_str(), F_OK) != 0)
       return fail(errc::bad_request, "The backup contains no regular file " + names[n] +
                                          disk_suffix +
                                          ": export the volume again, without --optimized-storage");
-    if (auto synced = storage::sync_directory(to[n].files()); !synced) return synced;
+    MUSTER_TRY(storage::sync_directory(to[n].files()));
   }
   return ok();
 }

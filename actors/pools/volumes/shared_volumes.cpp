@@ -97,7 +97,7 @@ result<storage::resource_lock> detach_shared(const state_view& s, const std::str
   storage::resource_lock moving(storage::lock_kind::volume_move, v.uuid, std::chrono::seconds(1));
   if (!moving) return being_moved(v);
   for (const auto& [path, claim] : claims_of(s, data_dir, v)) {
-    if (auto detached = storage::detach_disk(path); !detached) return detached.error();
+    MUSTER_TRY(storage::detach_disk(path));
     storage::remove_provenance(data_dir, path);
   }
   return moving;

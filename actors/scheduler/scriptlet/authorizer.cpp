@@ -9,12 +9,12 @@ result<std::vector<std::string>> authorizer::run(const std::string& source,
   constexpr std::chrono::seconds timeout{10};
   const storage::resource_lock turn(storage::lock_kind::authorization_scriptlet, {}, timeout);
   if (!turn) return fail(errc::busy, "the scriptlet is busy with other requests");
-  if (auto started = helper_.is_there() ? ok() : helper_.start(); !started) return started.error();
+  MUSTER_TRY(helper_.is_there() ? ok() : helper_.start());
   const auto deadline = clock::now() + timeout;
-  if (auto sent = helper_.send(encode('U', {source, query}), deadline); !sent) return sent.error();
+  MUSTER_TRY(helper_.send(encode('U', {source, query}), deadline));
   for (;;) {
     auto next = helper_.receive(deadline);
-    if (!next) return next.error();
+    MUSTER_TRY(next);
     auto& parts = next->parts;
     if (next->what == 'D') return std::move(parts);
     parts.resize(2);

@@ -51,7 +51,7 @@ status move_volumes_with_instance(transaction& tx, const requestor& who, const i
     if (is_taken)
       return fail(errc::conflict,
                   "the target member has another storage volume \"" + v.row.name + "\": rename it");
-    if (auto may = plan_volume(tx, v, to, directories, next); !may) return may;
+    MUSTER_TRY(plan_volume(tx, v, to, directories, next));
   }
   for (auto& row : next) {
     tx.put(row);

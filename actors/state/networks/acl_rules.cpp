@@ -94,7 +94,7 @@ status check_one_acl(const network_acl& acl, std::size_t items, bool has_grown) 
                     " subjects and port ranges, and the limit is " + std::to_string(acl_items_max) +
                     ": put long lists of addresses into address sets");
   const auto parsed = parse_acl(acl);
-  if (!parsed) return parsed.error();
+  MUSTER_TRY(parsed);
   for (const auto* rules : {&parsed->ingress, &parsed->egress})
     for (const auto& rule : *rules)
       if (std::max(rule.source.names.size(), rule.destination.names.size()) > rule_names_max)
@@ -133,7 +133,7 @@ status check_acl_limits(const state_view& s, const object* old, const object& ne
   auto items = item_count(next);
   const bool has_grown = !old || items > item_count(*old);
   if (const auto* acl = std::get_if<network_acl>(&next))
-    if (auto good = check_one_acl(*acl, items, has_grown); !good) return good;
+    MUSTER_TRY(check_one_acl(*acl, items, has_grown));
   const auto home = head_of(next).project;
   const auto owner = s.row<project>({}, {home.value});
   if (!has_grown || !owner || !is_restricted(*owner)) return ok();

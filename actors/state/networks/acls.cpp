@@ -145,7 +145,7 @@ struct rule_check {
          {check_families(r, *source, *destination), check_port(r, "Source port", r.source_port),
           check_port(r, "Destination port", r.destination_port),
           check_icmp(r, "ICMP type", r.icmp_type), check_icmp(r, "ICMP code", r.icmp_code)})
-      if (!good) return good;
+      MUSTER_TRY(good);
     return ok();
   }
 };
@@ -170,8 +170,8 @@ status check_rules(const state_view& s, const network_acl& acl, bool is_ingress)
 
 status check_acl(const state_view& s, const object& row) {
   const auto& acl = std::get<network_acl>(row);
-  if (auto good = check_user_config(acl.config); !good) return good;
-  if (auto good = check_rules(s, acl, true); !good) return good;
+  MUSTER_TRY(check_user_config(acl.config));
+  MUSTER_TRY(check_rules(s, acl, true));
   return check_rules(s, acl, false);
 }
 status check_changed_acl(const state_view& s, const object&, const object& next) {
@@ -180,7 +180,7 @@ status check_changed_acl(const state_view& s, const object&, const object& next)
 
 status check_set(const state_view&, const object& row) {
   const auto& set = std::get<address_set>(row);
-  if (auto good = check_user_config(set.config); !good) return good;
+  MUSTER_TRY(check_user_config(set.config));
   const auto& all = set.addresses;
   const auto bad = [](const std::string& why) { return acl_failure("Invalid addresses: " + why); };
   if (all.size() > addresses_max)

@@ -133,20 +133,18 @@ status check_forward_keys(const listener_check& of, const network_forward& f) {
 status check_forward(const state_view& s, const object& row) {
   const auto& f = std::get<network_forward>(row);
   const auto of = check_listener(s, f.home, f.head.project, f.name, "forward");
-  if (!of) return of.error();
-  if (auto free = check_listen_is_free(s, f, "Forward"); !free) return free;
-  if (auto good = check_forward_keys(*of, f); !good) return good;
+  MUSTER_TRY(of);
+  MUSTER_TRY(check_listen_is_free(s, f, "Forward"));
+  MUSTER_TRY(check_forward_keys(*of, f));
   if (f.ports.size() > ports_max) return forward_failure("There are too many ports");
   std::set<std::string> taken;
   for (std::size_t i = 0; i < f.ports.size(); ++i) {
     const auto& p = f.ports[i];
     const auto at = " in port specification " + std::to_string(i);
     const auto listens = of->ports(taken, p.protocol, p.listen_port, i);
-    if (!listens) return listens.error();
-    if (auto good = of->target(p.target_address, at,
-                               "port specification " + std::to_string(i) + " target address");
-        !good)
-      return good;
+    MUSTER_TRY(listens);
+    MUSTER_TRY(of->target(p.target_address, at,
+                          "port specification " + std::to_string(i) + " target address"));
     if (p.target_address == value_in(f.config, "target_address"))
       return forward_failure("Target address is same as default target address" + at);
     const auto targets = parse_port_list(p.target_port);
@@ -202,12 +200,12 @@ status check_backends(const state_view& s, const listener_check& of, const load_
 status check_balancer(const state_view& s, const object& row) {
   const auto& b = std::get<load_balancer>(row);
   const auto of = check_listener(s, b.home, b.head.project, b.name, "load balancer");
-  if (!of) return of.error();
-  if (auto free = check_listen_is_free(s, b, "Load balancer"); !free) return free;
-  if (auto good = check_balancer_config(b.config); !good) return good;
+  MUSTER_TRY(of);
+  MUSTER_TRY(check_listen_is_free(s, b, "Load balancer"));
+  MUSTER_TRY(check_balancer_config(b.config));
   if (b.backends.size() > ports_max || b.ports.size() > ports_max)
     return forward_failure("There are too many ports or backends");
-  if (auto good = check_backends(s, *of, b); !good) return good;
+  MUSTER_TRY(check_backends(s, *of, b));
   std::map<std::string, std::uint64_t> port_counts;
   for (const auto& one : b.backends)
     port_counts[one.name] = count_of(*parse_port_list(one.target_port));
@@ -216,7 +214,7 @@ status check_balancer(const state_view& s, const object& row) {
     const auto& p = b.ports[i];
     const auto at = " in port specification " + std::to_string(i);
     const auto listens = of->ports(taken, p.protocol, p.listen_port, i);
-    if (!listens) return listens.error();
+    MUSTER_TRY(listens);
     const auto listen_count = count_of(*listens);
     for (const auto& name : p.backends) {
       const auto to = port_counts.find(name);

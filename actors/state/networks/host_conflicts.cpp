@@ -266,13 +266,13 @@ status check_subnets(const state_view& s, const network* old, const network& nex
     if (const auto use = net::reserved_use(subnet.addresses());
         !use.empty() && !is_among(had, subnet) && !is_among(routed_before, subnet))
       return refused(subnet, "it contains " + std::string(use) + " addresses");
-  if (auto free = check_dns_addresses(s, old, next); !free) return free;
+  MUSTER_TRY(check_dns_addresses(s, old, next));
   if (routed == routed_before) return ok();
   const auto hosts = member_hosts(s);
   for (const auto& subnet : routed) {
     if (is_among(routed_before, subnet)) continue;
     if (const auto why = route_conflict(hosts, subnet); !why.empty()) return refused(subnet, why);
-    if (auto free = check_other_networks(s, next, subnet); !free) return free;
+    MUSTER_TRY(check_other_networks(s, next, subnet));
   }
   return ok();
 }

@@ -56,19 +56,17 @@ status check_publisher(const state_view& s, const requestor& who, const object& 
 
 status check_published(const state_view& s, const requestor& who, const object* old,
                        const object& next) {
-  if (auto may = check_publisher(s, who, next); !may) return may;
-  if (auto fits = check_published_limits(s, old, next); !fits) return fits;
+  MUSTER_TRY(check_publisher(s, who, next));
+  MUSTER_TRY(check_published_limits(s, old, next));
   const auto parent = parent_of(next);
   const auto on = s.row<network>(parent.project, parent.id);
   const auto after = published_in(next);
   if (!on) return fail(errc::not_found, "Network not found");
-  if (!after) return after.error();
-  if (auto free = old ? ok() : check_listener_on_uplink(s, *on, after->listen); !free) return free;
+  MUSTER_TRY(after);
+  MUSTER_TRY(old ? ok() : check_listener_on_uplink(s, *on, after->listen));
   if (!old && !net::parse_network_config(on->config).is_in_subnet(after->listen))
-    if (auto free = check_not_captured_by_peer(s, on->head.project, on->head.id,
-                                               {net::range::of(after->listen)});
-        !free)
-      return free;
+    MUSTER_TRY(check_not_captured_by_peer(s, on->head.project, on->head.id,
+                                          {net::range::of(after->listen)}));
   const auto before = published_in(old ? *old : next);
   return check_listen_address(s, *on, old && before ? &*before : nullptr, *after);
 }
@@ -111,18 +109,16 @@ status check_gateway_stays_reachable(const state_view& s, const network& old, co
 
 status check_network_row(const state_view& s, const requestor& who, const network* old,
                          const network& next) {
-  if (auto may = check_isolation_change(s, who, old, next); !may) return may;
-  if (auto free = check_subnets(s, old, next); !free) return free;
-  if (auto valid = check_uplink_relations(s, who, old, next); !valid) return valid;
-  if (auto free =
-          check_not_captured_by_peer(s, next.head.project, next.head.id, outside_ranges_of(s, next),
-                                     old ? outside_ranges_of(s, *old) : std::vector<net::range>{});
-      !free)
-    return free;
+  MUSTER_TRY(check_isolation_change(s, who, old, next));
+  MUSTER_TRY(check_subnets(s, old, next));
+  MUSTER_TRY(check_uplink_relations(s, who, old, next));
+  MUSTER_TRY(
+      check_not_captured_by_peer(s, next.head.project, next.head.id, outside_ranges_of(s, next),
+                                 old ? outside_ranges_of(s, *old) : std::vector<net::range>{}));
   if (!old) return check_network_count(s, next);
-  if (auto distinct = check_peered_change(s, who, *old, next); !distinct) return distinct;
-  if (auto stays = check_uplink_stays(s, *old, next); !stays) return stays;
-  if (auto stays = check_gateway_stays_reachable(s, *old, next); !stays) return stays;
+  MUSTER_TRY(check_peered_change(s, who, *old, next));
+  MUSTER_TRY(check_uplink_stays(s, *old, next));
+  MUSTER_TRY(check_gateway_stays_reachable(s, *old, next));
   return check_nics_stay_valid(s, *old, next);
 }
 
@@ -152,10 +148,7 @@ status assign_id_and_numbers(transaction& tx, const object* old, object& next) {
     id = tx.next_object();
   if (auto* peer = std::get_if<network_peer>(&next); peer && !old) resolve_peer_targets(tx, *peer);
   if (auto* changed = std::get_if<network>(&next))
-    if (auto given =
-            allocate_outside_addresses(tx, old ? &std::get<network>(*old) : nullptr, *changed);
-        !given)
-      return given;
+    MUSTER_TRY(allocate_outside_addresses(tx, old ? &std::get<network>(*old) : nullptr, *changed));
   auto numbered = allocate_numbers(tx, old, next);
   if (const auto* created = std::get_if<network>(&next); numbered && created && !old)
     bind_waiting_peers(tx, *created);

@@ -96,19 +96,16 @@ status check_network(const state_view& s, const network* old, const network& nex
   if (s.only<cluster>().value_or(cluster{}).level < levels::fourth) return ok();
   const auto in = next.head.project ? s.row<project>({}, {next.head.project.value}) : std::nullopt;
   if (next.head.project && !in) return fail(errc::not_found, "Project not found");
-  if (in && !old)
-    if (auto good = check_own_network(s, *in, next); !good) return good;
+  if (in && !old) MUSTER_TRY(check_own_network(s, *in, next));
   constexpr std::array of_ranges{"ipv4.address", "ipv4.nat", "ipv6.address", "ipv6.nat", "network"};
   const bool has_others = !old || std::any_of(of_ranges.begin(), of_ranges.end(), [&](auto* key) {
     return value_in(old->config, key) != value_in(next.config, key);
   });
-  if (in && has_others)
-    if (auto good = check_external_ranges(s, *in, next); !good) return good;
+  if (in && has_others) MUSTER_TRY(check_external_ranges(s, *in, next));
   const auto acls = value_in(next.config, "security.acls");
   if (!old || value_in(old->config, "security.acls") != acls)
-    if (auto good = check_acl_names(s, home_of_acls(s, next), acls); !good) return good;
-  if (!old || old->config != next.config)
-    if (auto good = check_zones_of(s, next); !good) return good;
+    MUSTER_TRY(check_acl_names(s, home_of_acls(s, next), acls));
+  if (!old || old->config != next.config) MUSTER_TRY(check_zones_of(s, next));
   return old ? check_targets_within(s, next) : ok();
 }
 

@@ -150,7 +150,7 @@ status check_new_peer(const state_view& s, const object& row) {
   if (!is_valid_name(peer.target_network) || peer.target_project.size() > target_name_max ||
       !text_rules::is_line(peer.target_project))
     return refused("target_network or target_project is not a valid name");
-  if (auto valid = check_peer_config(s, row, row); !valid) return valid;
+  MUSTER_TRY(check_peer_config(s, row, row));
   const auto others = peers_in(s, own.head.id);
   if (others.size() >= network_peers_max)
     return refused("the network has reached the limit of " + std::to_string(network_peers_max) +
@@ -266,7 +266,7 @@ status check_peered_change(const state_view& s, const requestor& who, const netw
                   "A restricted client cannot change the subnets of network " +
                       in_quotes(next.name) +
                       " while it is peered with another project: delete the peer first");
-    if (auto distinct = check_distinct_subnets(s, other, next); !distinct) return distinct;
+    MUSTER_TRY(check_distinct_subnets(s, other, next));
   }
   return ok();
 }

@@ -106,7 +106,7 @@ status check_port_syntax(const object& row) {
   }
   for (const auto& list : lists) {
     const auto ports = net::parse_ports(list);
-    if (!ports) return ports.error();
+    MUSTER_TRY(ports);
     if (net::count_of(*ports) > UINT16_MAX)
       return fail(errc::bad_request, "A port list has more than 65535 ports");
     if (std::any_of(ports->begin(), ports->end(), [](const auto& one) { return one.first == 0; }))
@@ -160,7 +160,7 @@ result<published_address> parse_published(const load_balancer& balancer, bool by
 }
 
 status check_published_limits(const state_view& s, const object* old, const object& next) {
-  if (auto good = check_port_syntax(next); !good) return good;
+  MUSTER_TRY(check_port_syntax(next));
   auto entries = entries_of(next);
   if (old && entries <= entries_of(*old)) return ok();
   const auto too_large = [&](const std::string& what) {

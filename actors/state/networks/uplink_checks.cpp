@@ -112,7 +112,7 @@ status check_external_prefixes(const state_view& s, const network& overlay, proj
 status check_external_destinations(const state_view& s, const network& on, project_id user,
                                    object_id except, const std::vector<net::prefix>& added) {
   if (added.empty() || !uplink_network_of(s, on)) return ok();
-  if (auto free = check_external_prefixes(s, on, user, added); !free) return free;
+  MUSTER_TRY(check_external_prefixes(s, on, user, added));
   auto used = external_listen_addresses(s, on);
   each_instance_on(s, on, [&](const instance& other, const device_map& nics) {
     for (const auto& [name, nic] : nics)
@@ -152,8 +152,7 @@ status check_overlay_on_uplink(const state_view& s, const requestor& who, const 
   const auto before = old ? old->config : string_map{};
   const bool has_other_uplink = !old || old->across.is_pending ||
                                 value_in(before, "network") != value_in(next.config, "network");
-  if (auto allowed = has_other_uplink ? check_uplink_choice(s, next) : ok(); !allowed)
-    return allowed;
+  MUSTER_TRY(has_other_uplink ? check_uplink_choice(s, next) : ok());
   if (!uplink_network_of(s, next)) return ok();
   for (const int family : {4, 6})
     if (const std::string key = net::outside_address_key(family);
@@ -190,10 +189,10 @@ status check_changed_uplink(const state_view& s, const network& old, const netwo
 /// session.
 status check_shared_bgp_peers(const state_view& s, const network& next) {
   const auto own = net::parse_bgp_peers(next.config);
-  if (!own) return own.error();
+  MUSTER_TRY(own);
   for (const auto& other : own->empty() ? std::vector<network>{} : s.all<network>(project_id{})) {
     const auto theirs = other.head.id == next.head.id ? own : net::parse_bgp_peers(other.config);
-    if (!theirs) return theirs.error();
+    MUSTER_TRY(theirs);
     for (const auto& a : *own)
       for (const auto& b : *theirs)
         if (a.is_complete() && b.is_complete() && a.endpoint() == b.endpoint() &&
@@ -213,7 +212,7 @@ status check_uplink_relations(const state_view& s, const requestor& who, const n
                               const network& next) {
   if (next.across.is_pending) return ok();
   if (next.type == "ovn") return check_overlay_on_uplink(s, who, old, next);
-  if (auto agreed = check_shared_bgp_peers(s, next); !agreed) return agreed;
+  MUSTER_TRY(check_shared_bgp_peers(s, next));
   return old ? check_changed_uplink(s, *old, next) : ok();
 }
 

@@ -195,7 +195,7 @@ result<std::vector<network>> readdressed_overlays(const state_view& s, const net
   outside_pool pool(s, uplink, {});
   for (const auto& overlay : overlays_on(s, uplink)) {
     auto next = overlay;
-    if (auto assigned = pool.assign(next); !assigned) return assigned.error();
+    MUSTER_TRY(pool.assign(next));
     if (next != overlay) changed.push_back(std::move(next));
   }
   return changed;

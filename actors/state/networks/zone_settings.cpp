@@ -80,7 +80,7 @@ result<zone_settings> parse_zone(const network_zone& zone) {
   if (!contact)
     return invalid_zone_value("dns.contact", not_a_dns_name(mailbox) + "; set a shorter address");
   auto peers = parse_zone_peers(zone);
-  if (!peers) return peers.error();
+  MUSTER_TRY(peers);
   return zone_settings{*origin, std::move(servers), *contact, *std::move(peers)};
 }
 

@@ -152,7 +152,7 @@ status check_key_names(const state_view& s, const network_zone& z, const zone_se
 status check_zone_settings(const state_view& s, const network_zone& z) {
   if (auto good = check_zone_config(z.config); !good || !checks_expanded_zones(s)) return good;
   const auto settings = parse_zone(z);
-  if (!settings) return settings.error();
+  MUSTER_TRY(settings);
   if (units::words(value_in(z.config, "dns.contact")).size() > 1)
     return bad_zone("Invalid value for \"dns.contact\": name a single address");
   if (settings->peers.size() > zone_peers_max ||
@@ -167,7 +167,7 @@ status check_zone(const state_view& s, const object& row) {
   const auto& z = std::get<network_zone>(row);
   if (const auto there = find_zone(s, z.name); there && there->head.id != z.head.id)
     return bad_zone("The network zone already exists");
-  if (auto may = check_zone_of_project(s, z.head.project, z); !may) return may;
+  MUSTER_TRY(check_zone_of_project(s, z.head.project, z));
   return check_zone_settings(s, z);
 }
 status check_changed_zone(const state_view& s, const object&, const object& next) {
@@ -227,7 +227,7 @@ status check_expanded_record(const state_view& s, const zone_record& r) {
   const auto z = s.row<network_zone>(r.home, {r.head.project.value});
   const auto origin = z ? net::zone_name::parse(z->name) : std::nullopt;
   if (!origin) return fail(errc::not_found, "Network zone not found");
-  if (const auto name = record_name_in(*origin, r); !name) return name.error();
+  MUSTER_TRY(record_name_in(*origin, r));
   if (std::any_of(r.entries.begin(), r.entries.end(), has_several_caa_values))
     return bad_zone("Bad zone record entry: a CAA entry has one value; put it in quotes");
   for (const auto& e : r.entries)
@@ -244,7 +244,7 @@ status check_record(const state_view& s, const object& row) {
   if (r.entries.size() > entries_max) return bad_zone("There are too many entries");
   std::set<std::pair<std::string, std::string>> seen;
   for (const auto& e : r.entries) {
-    if (auto good = check_entry(e); !good) return good;
+    MUSTER_TRY(check_entry(e));
     if (!seen.insert({e.type, e.value}).second)
       return bad_zone("Duplicate record for type " + in_quotes(e.type) + " and value " +
                       in_quotes(e.value));
@@ -290,7 +290,7 @@ status check_zones_of(const state_view& s, const network& n) {
       if (!z)
         return bad_zone("Invalid " + in_quotes(key) + ", network zone " + in_quotes(name) +
                         " not found");
-      if (auto may = check_zone_of_network(s, n, *z); !may) return may;
+      MUSTER_TRY(check_zone_of_network(s, n, *z));
       if (!projects.insert(z->head.project).second)
         return bad_zone("Invalid " + in_quotes(key) +
                         ", contains multiple zones from the same project");

@@ -97,7 +97,7 @@ status check_principal(const state_view& s, const requestor& who, const command_
 
 result<requestor> principal_before_upgrade(const state_view& s, requestor who,
                                            const command_body& body) {
-  if (auto may = check_principal(s, who, body); !may) return may.error();
+  MUSTER_TRY(check_principal(s, who, body));
   if (const auto now = s.row<certificate>({}, who.certificate_id)) who.username = now->fingerprint;
   return requestor{who.username, who.protocol, who.address};
 }

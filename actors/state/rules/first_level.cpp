@@ -67,7 +67,7 @@ status may_rename_group_at_first_level(const state_view& s, const object& row,
 status may_create_instance(const state_view& s, const object& row) {
   const auto& i = std::get<instance>(row);
   if (!is_valid_instance_name(i.name)) return fail(errc::bad_request, "Invalid instance name");
-  if (auto good = check_first_letter(s, i.name); !good) return good;
+  MUSTER_TRY(check_first_letter(s, i.name));
   const auto owner = s.row<member>({}, {i.owner.value});
   if (!owner) return fail(errc::not_found, "Cluster member not found");
   if (owner->state != member_state::created)

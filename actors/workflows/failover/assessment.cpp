@@ -73,7 +73,7 @@ result<std::vector<assessed>> assess(const workflows::context& ctx, const state_
                                      const std::vector<instance>& all, const outage& assumed,
                                      facts* gathered) {
   auto known = gather_facts(ctx, s, inquiry_about(s, all, assumed.lost));
-  if (!known) return known.error();
+  MUSTER_TRY(known);
   std::vector<assessed> judged;
   add_verdicts(s, all, *known, assumed, judged);
   if (gathered) *gathered = *std::move(known);
@@ -84,7 +84,7 @@ result<std::vector<assessed>> assess_each_member(const workflows::context& ctx, 
                                                  const std::vector<instance>& all,
                                                  facts* gathered) {
   auto known = gather_facts(ctx, s, inquiry_about(s, all, {}));
-  if (!known) return known.error();
+  MUSTER_TRY(known);
   std::map<member_id, std::vector<instance>> by_owner;
   for (const auto& i : all) by_owner[i.owner].push_back(i);
   std::vector<assessed> judged;

@@ -195,7 +195,7 @@ workflows::calls::host_facts answer_fact_request(const context& ctx, const fact_
 
 result<facts> gather_facts(const context& ctx, const state_view& s, const inquiry& about) {
   const auto voters = ctx.server().voters();
-  if (!voters) return voters.error();
+  MUSTER_TRY(voters);
   facts known{ctx.online(), *voters};
   const auto asked = fact_requests_for(s, about, known.online);
   std::vector<member> others;
@@ -210,7 +210,7 @@ result<facts> gather_facts(const context& ctx, const state_view& s, const inquir
       if (known.silent.contains(m.id())) ask_older_member(ctx, m, asked.at(m.id()), known);
   if (about.placed.empty()) return known;
   auto members = ctx.fleet(true);
-  if (!members) return members.error();
+  MUSTER_TRY(members);
   known.fleet = *std::move(members);
   return known;
 }

@@ -71,7 +71,7 @@ result<std::uint64_t> replica_bytes(const workflows::context& ctx, const state_v
       all.push_back(paths::volume(data_dir, v.pool, one.uuid));
   }
   const auto sizes = replicas::measure_directories(all);
-  if (!sizes) return sizes.error();
+  MUSTER_TRY(sizes);
   return std::accumulate(sizes->begin(), sizes->end(), std::uint64_t{0});
 }
 

@@ -18,7 +18,7 @@ bool is_accepted(const scheduler::placement& ranked, member_id id) {
 result<start_planner> start_planner::gather(const workflows::context& ctx, const state_view& s,
                                             const std::vector<instance>& all) {
   auto known = gather_facts(ctx, s, {.placed = all});
-  if (!known) return known.error();
+  MUSTER_TRY(known);
   return start_planner(ctx, s, *std::move(known), nullptr);
 }
 
@@ -96,7 +96,7 @@ result<planned_start> start_planner::decide(const instance& i, const scheduler::
 result<planned_start> start_planner::choose(const instance& i, const obstacle_of_member& further,
                                             const std::optional<planned_start>& earlier) {
   auto all = rank(move_of(state_, i));
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   const auto ranked = reject_obstructed(state_, i, known_, further, *std::move(all));
   if (!ranked.chosen)
     return fail(errc::unavailable,
@@ -113,7 +113,7 @@ result<planned_start> start_planner::choose_replica(const instance& i, const ver
   // Only an operator's request uses a replica that is unfit for an automatic failover.
   if (move.replicas.empty()) return assign(i, {newest, usual_reason});
   auto ranked = rank(std::move(move));
-  if (!ranked) return ranked.error();
+  MUSTER_TRY(ranked);
   // The verdict has assumed that the earlier instances start on the scheduler's choices.
   if (has_followed_scriptlet_)
     for (auto& one : ranked->verdicts)

@@ -19,13 +19,13 @@ namespace {
 
 result<refresh_notice> notice_of(const context& ctx, const calls::refresh& r) {
   const auto i = replicas::find_instance(ctx, r.of);
-  if (!i) return i.error();
+  MUSTER_TRY(i);
   return refresh_notice{*i, r.source.project, r.source.id, r.image, r.tree, r.with_snapshots};
 }
 
 status serve(const context& ctx, const rpc::incoming& from, const calls::relocate& r) {
   const auto i = replicas::find_instance(ctx, r.of);
-  if (!i) return i.error();
+  MUSTER_TRY(i);
   const auto to = ctx.server().local_view()->by_name<member>({}, r.to);
   if (!to) return fail(errc::not_found, "Cluster member not found");
   return relocate_or_stay(ctx, from.by, *i, *to,
@@ -34,7 +34,7 @@ status serve(const context& ctx, const rpc::incoming& from, const calls::relocat
 
 status serve(const context& ctx, const rpc::incoming& from, const calls::receive_instance& r) {
   const auto i = replicas::find_arriving(ctx, r.of, r.fingerprint);
-  if (!i) return i.error();
+  MUSTER_TRY(i);
   if (i->owner == ctx.server().self())
     return fail(errc::conflict, "The instance is already on this member");
   const auto unpack = [&](const part_source& read) {
@@ -56,7 +56,7 @@ status serve(const context& ctx, const rpc::incoming&, const calls::check_arriva
 
 status serve(const context& ctx, const rpc::incoming& from, const calls::complete_arrival& r) {
   const auto i = replicas::find_instance(ctx, r.of);
-  if (!i) return i.error();
+  MUSTER_TRY(i);
   // A user who stops the instance removes `was_running_key`.
   const bool is_cancelled = r.is_resumption && !i->config.contains(was_running_key);
   return complete_arrival(ctx, from.by, *i, r.start && !is_cancelled);
@@ -64,7 +64,7 @@ status serve(const context& ctx, const rpc::incoming& from, const calls::complet
 
 result<rpc::bulk> serve(const context& ctx, const rpc::incoming&, const calls::export_log& r) {
   const auto i = replicas::find_instance(ctx, r.of);
-  if (!i) return i.error();
+  MUSTER_TRY(i);
   return rpc::as_bulk(instances::export_output(
       instances::container_directory(ctx.server().data_dir(), i->head.id)));
 }
@@ -76,7 +76,7 @@ status serve(const context& ctx, const rpc::incoming& from, const calls::fetch_l
 
 status serve(const context& ctx, const rpc::incoming& from, const calls::advance_live_move& r) {
   const auto i = replicas::find_instance(ctx, r.of);
-  if (!i) return i.error();
+  MUSTER_TRY(i);
   if (!is_machine(*i)) return fail(errc::bad_request, "The instance is not a virtual machine");
   return receive_live_move(ctx, from.by, *i, r.step, r.expected);
 }
@@ -88,7 +88,7 @@ result<rpc::bulk> serve(const context& ctx, const rpc::incoming&, const calls::b
 
 status serve(const context& ctx, const rpc::incoming& from, const calls::receive_refresh& r) {
   auto about = notice_of(ctx, r.what);
-  if (!about) return about.error();
+  MUSTER_TRY(about);
   about->is_difference = r.is_difference;
   return from.receive(
       [&](const part_source& read) { return receive_refresh(ctx, *about, r.how, read); },

@@ -20,7 +20,7 @@ result<volumes::places> directories_of(const context& ctx, const calls::volume_d
   };
   if (r.uuids.empty() || !std::ranges::all_of(r.uuids, is_uuid))
     return fail(errc::bad_request, "the request lacks the UUIDs of the volumes");
-  if (auto there = ctx.drivers().store->check_pool(r.pool); !there) return there.error();
+  MUSTER_TRY(ctx.drivers().store->check_pool(r.pool));
   return places_of(ctx, r.pool, r.uuids);
 }
 
@@ -30,7 +30,7 @@ status as_conflict(const status& checked) {
 
 status serve(const context& ctx, const rpc::incoming& from, const calls::receive_volumes& r) {
   auto all = directories_of(ctx, r.what);
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   for (auto& one : *all) one.config = storage::keys_in_lines(r.driver_keys);
   const auto unpack = [&](const part_source& read) {
     auto taken = volumes::take(*all, cluster_of(*ctx.server().local_view()), read);
@@ -54,9 +54,9 @@ status serve(const context& ctx, const rpc::incoming&, const calls::keep_volumes
 
 status serve(const context& ctx, const rpc::incoming&, const calls::drop_volumes& r) {
   auto gone = directories_of(ctx, r.what);
-  if (!gone) return gone.error();
+  MUSTER_TRY(gone);
   const auto state = ctx.server().read(node::freshness::strict);
-  if (!state) return state.error();
+  MUSTER_TRY(state);
   const auto keep = [&](const std::string& uuid) {
     std::erase_if(*gone, [&](const volumes::place& one) { return one.uuid == uuid; });
   };
@@ -68,11 +68,11 @@ status serve(const context& ctx, const rpc::incoming&, const calls::drop_volumes
 
 status serve(const context& ctx, const rpc::incoming& from, const calls::receive_volume_backup& r) {
   const auto read = ctx.server().read(node::freshness::strict);
-  if (!read) return read.error();
+  MUSTER_TRY(read);
   const auto v = read->state->row<volume>(r.of.project, r.of.id);
   if (!v || v->owner != ctx.server().self())
     return fail(errc::not_found, "The storage volume is not on this member");
-  if (auto good = text_rules::check_path_name("backup", r.name); !good) return good;
+  MUSTER_TRY(text_rules::check_path_name("backup", r.name));
   const auto directory = backups_of(ctx, *read->state, *v);
   volume_backup as{r.name, 0, r.expires_ms, r.volume_only};
   for (int n = 2; inspect_backup(directory, as.name); ++n)

@@ -30,9 +30,8 @@ result<storage::image_metadata> inspect(const storage::image_upload& file,
   } const taken;
   const host::background quiet;
   auto metadata = storage::inspect_image_for_import(file.path(), file.root_at(), left_out);
-  if (!metadata) return metadata;
-  if (auto exact = storage::check_image_boundary(file.path(), file.root_at()); !exact)
-    return exact.error();
+  MUSTER_TRY(metadata);
+  MUSTER_TRY(storage::check_image_boundary(file.path(), file.root_at()));
   return metadata;
 }
 
@@ -56,7 +55,7 @@ status add_aliases(const context& ctx, const caller& by, const image_request& w,
     alias.name = wanted.name;
     alias.description = wanted.description;
     alias.target = image_id;
-    if (auto done = ctx.submit(by, create_object{alias}); !done) return done.error();
+    MUSTER_TRY(ctx.submit(by, create_object{alias}));
   }
   return ok();
 }
@@ -68,8 +67,8 @@ namespace {
 result<bool> repair_image(const context& ctx, storage::image_upload& file) {
   const auto fingerprint = file.finish();
   if (ctx.images().is_whole_somewhere(fingerprint)) return false;
-  if (auto kept = file.keep(); !kept) return kept.error();
-  if (auto noted = ctx.images().fetch_file(fingerprint, {}); !noted) return noted.error();
+  MUSTER_TRY(file.keep());
+  MUSTER_TRY(ctx.images().fetch_file(fingerprint, {}));
   // Check the copies again. This deletes the damaged copies, which were kept as long as there was
   // no intact copy.
   (void)ctx.images().is_whole_somewhere(fingerprint);
@@ -86,7 +85,7 @@ status add_image(const context& ctx, const caller& by, const image_request& w,
                 "fingerprints don't match, got " + fingerprint + " expected " + w.fingerprint);
   std::set<std::string> left_out;
   auto metadata = inspect(file, left_out);
-  if (!metadata) return metadata.error();
+  MUSTER_TRY(metadata);
   image i;
   i.head.project = w.project;
   i.fingerprint = fingerprint;
@@ -100,7 +99,7 @@ status add_image(const context& ctx, const caller& by, const image_request& w,
   i.properties = metadata->properties;
   if (!metadata->runtime_config.empty()) {
     auto said = properties_in_runtime_config(metadata->runtime_config);
-    if (!said) return said.error();
+    MUSTER_TRY(said);
     i.properties.merge(*said);
   }
   for (const auto& [key, value] : w.properties) i.properties[key] = value;
@@ -110,7 +109,7 @@ status add_image(const context& ctx, const caller& by, const image_request& w,
   i.locations = {ctx.server().self()};
   const auto view = ctx.server().local_view();
   if (metadata->is_disk) {
-    if (auto known = check_all_support_vms(*view); !known) return known;
+    MUSTER_TRY(check_all_support_vms(*view));
     i.type = machine_type;
   }
   record_origin(*view, w, i);
@@ -119,7 +118,7 @@ status add_image(const context& ctx, const caller& by, const image_request& w,
     i.last_used_ms = w.last_used_ms;
   if (view->by_name<image>(i.head.project, i.fingerprint)) {
     const auto is_repaired = repair_image(ctx, file);
-    if (!is_repaired) return is_repaired.error();
+    MUSTER_TRY(is_repaired);
     return fail(
         errc::refused,
         std::string("Image with same fingerprint already exists") +
@@ -129,11 +128,11 @@ status add_image(const context& ctx, const caller& by, const image_request& w,
   // Runs while the file is still being written to disk.
   const auto cut = storage::describe_image(file.path());
   // Store the file first, so that a record never names a missing file.
-  if (auto kept = file.keep(); !kept) return kept;
+  MUSTER_TRY(file.keep());
   if (cut) storage::note_chunks(ctx.server().data_dir(), i.fingerprint, *cut);
   auto done = ctx.submit(by, create_object{i});
-  if (!done) return done.error();
-  if (auto named = add_aliases(ctx, by, w, done->id); !named) return named;
+  MUSTER_TRY(done);
+  MUSTER_TRY(add_aliases(ctx, by, w, done->id));
   await_copies(ctx, i.fingerprint, [&](const string_map& more) {
     json_writer to;
     to.begin_object().field("fingerprint", i.fingerprint);

@@ -32,7 +32,7 @@ status image_body::begin(const std::string& name, const std::string& file_name) 
 
 status image_body::finish() const {
   if (!form_) return ok();
-  if (auto whole = form_->finish(); !whole) return whole;
+  MUSTER_TRY(form_->finish());
   return files_ == 2 ? ok() : status(fail(errc::bad_request, "Invalid multipart image"));
 }
 

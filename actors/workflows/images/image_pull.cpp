@@ -51,9 +51,7 @@ status update_existing_image(const context& ctx, const caller& by, image there,
   for (const auto& [key, value] : w.properties) there.properties[key] = value;
   drop_empty(there.properties);
   if (w.expires_ms != 0) there.expires_ms = w.expires_ms;
-  if (there != before)
-    if (auto done = ctx.submit(by, replace_object{there, before.head.modified}); !done)
-      return done.error();
+  if (there != before) MUSTER_TRY(ctx.submit(by, replace_object{there, before.head.modified}));
   json_writer to;
   h.set_metadata(to.begin_object().field("fingerprint", w.fingerprint).end_object().take());
   return add_aliases(ctx, by, w, there.head.id);
@@ -63,12 +61,12 @@ status update_existing_image(const context& ctx, const caller& by, image there,
 status pull_file(const context& ctx, const remote_image& from, project_id where,
                  node::operations::handle& h) {
   auto file = storage::image_upload::begin(ctx.server().data_dir());
-  if (!file) return file.error();
-  if (auto come = download(from, **file, h); !come) return come;
+  MUSTER_TRY(file);
+  MUSTER_TRY(download(from, **file, h));
   if ((*file)->finish() != from.what.fingerprint)
     return fail(errc::refused,
                 "the file from the image server does not match the expected fingerprint");
-  if (auto kept = (*file)->keep(); !kept) return kept;
+  MUSTER_TRY((*file)->keep());
   return ctx.images().fetch(where, from.what.fingerprint);
 }
 
@@ -84,8 +82,8 @@ std::vector<std::string> known_profiles(const state_view& s, project_id in,
 status download_new_image(const context& ctx, const caller& by, const remote_image& from,
                           const image_request& w, node::operations::handle& h) {
   auto file = storage::image_upload::begin(ctx.server().data_dir());
-  if (!file) return file.error();
-  if (auto come = download(from, **file, h); !come) return come;
+  MUSTER_TRY(file);
+  MUSTER_TRY(download(from, **file, h));
   return add_image(ctx, by, w, **file, h);
 }
 
@@ -113,7 +111,7 @@ status ensure_image(const context& ctx, const caller& by, const image_query& que
   const bool is_known = view->by_name<image>(where, fingerprint).has_value();
   if (is_known && ctx.images().fetch(where, fingerprint)) return ok();
   auto from = find_remote_image(query);
-  if (!from) return from.error();
+  MUSTER_TRY(from);
   if (from->what.fingerprint != fingerprint)
     return fail(errc::refused, "the image has changed on the image server; try again");
   if (is_known) return pull_file(ctx, *from, where, h);
@@ -137,7 +135,7 @@ status ensure_image(const context& ctx, const caller& by, const image_query& que
 status copy_from_registry(const context& ctx, const caller& by, const image_query& query,
                           image_request w, node::operations::handle& h) {
   const auto pulled = pull_from_registry(ctx, by, query, w, h);
-  if (!pulled) return pulled.error();
+  MUSTER_TRY(pulled);
   w.fingerprint = pulled->row.fingerprint;
   w.origin = query.from;
   const auto changed = pulled->is_new ? ok() : update_existing_image(ctx, by, pulled->row, w, h);

@@ -15,7 +15,7 @@ result<image> ask_image_server(const context& ctx, const caller& by, const state
     return pull_for_instance(ctx, by, query, where, no_operation);
   }
   auto from = find_remote_image(query);
-  if (!from) return from.error();
+  MUSTER_TRY(from);
   if (auto known = s.by_name<image>(where, from->what.fingerprint)) return *std::move(known);
   if (from->what.architecture.empty()) from->what.architecture = query.architecture;
   return std::move(from->what);

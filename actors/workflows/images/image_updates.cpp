@@ -30,8 +30,7 @@ status move_aliases(const context& ctx, const caller& by, const image& from, con
     if (alias.target != from.head.id) continue;
     alias.target = to.head.id;
     const auto seen = alias.head.modified;
-    if (auto done = ctx.submit(by, replace_object{std::move(alias), seen}); !done)
-      return done.error();
+    MUSTER_TRY(ctx.submit(by, replace_object{std::move(alias), seen}));
   }
   return ok();
 }
@@ -93,8 +92,8 @@ result<std::string> download_newest(const context& ctx, const caller& by, const 
     return pulled ? result<std::string>(pulled->row.fingerprint) : pulled.error();
   }
   const auto from = find_remote_image(query);
-  if (!from) return from.error();
-  if (auto same = check_same_architecture(old, from->what); !same) return same.error();
+  MUSTER_TRY(from);
+  MUSTER_TRY(check_same_architecture(old, from->what));
   w.fingerprint = from->what.fingerprint;
   w.filename = from->what.filename;
   w.properties = from->what.properties;
@@ -175,8 +174,7 @@ result<bool> refresh_image(const context& ctx, const caller& by, const image& ol
         errc::not_found,
         "Image source not found: only public images that were copied by alias can be refreshed");
   const auto view = ctx.server().local_view();
-  if (auto may = state::check_image_server(*view, old.head.project, old.origin.server); !may)
-    return may.error();
+  MUSTER_TRY(state::check_image_server(*view, old.head.project, old.origin.server));
   const bool is_trusted = !by.is_restricted() && !has_restricted_source(*view, old);
   const auto newest = download_newest(ctx, by, old,
                                       {old.origin,
@@ -187,20 +185,18 @@ result<bool> refresh_image(const context& ctx, const caller& by, const image& ol
                                        web_proxy_of(*view),
                                        old.type == machine_type},
                                       h);
-  if (!newest) return newest.error();
+  MUSTER_TRY(newest);
   if (state::is_raised(*view, image_update_failed, {}, key_of(old)))
-    if (auto settled = ctx.submit(by, settle_warning{image_update_failed, {}, key_of(old)});
-        !settled)
-      return settled.error();
+    MUSTER_TRY(ctx.submit(by, settle_warning{image_update_failed, {}, key_of(old)}));
   if (*newest == old.fingerprint) return false;
   const auto next = ctx.server().local_view()->by_name<image>(old.head.project, *newest);
   if (!next)
     return fail(errc::unavailable,
                 "the updated image was deleted before it could replace the old image");
-  if (auto same = check_same_architecture(old, *next); !same) return same.error();
-  if (auto inherited = inherit(ctx, by, old, *next); !inherited) return inherited.error();
-  if (auto moved = move_aliases(ctx, by, old, *next); !moved) return moved.error();
-  if (auto retired = retire_image(ctx, by, old); !retired) return retired.error();
+  MUSTER_TRY(check_same_architecture(old, *next));
+  MUSTER_TRY(inherit(ctx, by, old, *next));
+  MUSTER_TRY(move_aliases(ctx, by, old, *next));
+  MUSTER_TRY(retire_image(ctx, by, old));
   return true;
 }
 

@@ -45,7 +45,7 @@ status multipart_reader::write(std::string_view part) {
   kept_.append(part);
   for (;;) {
     auto more = step();
-    if (!more) return more.error();
+    MUSTER_TRY(more);
     if (!*more) return ok();
   }
 }
@@ -74,8 +74,7 @@ result<bool> multipart_reader::step() {
   const auto head = kept_.substr(0, end);
   kept_.erase(0, end + 4);
   at_ = place::content;
-  if (auto begun = to_.begin(parameter_of(head, "name"), parameter_of(head, "filename")); !begun)
-    return begun.error();
+  MUSTER_TRY(to_.begin(parameter_of(head, "name"), parameter_of(head, "filename")));
   return true;
 }
 
@@ -85,8 +84,7 @@ result<bool> multipart_reader::read_content() {
   const auto end = kept_.find(between_);
   const bool is_last = end != std::string::npos;
   const auto size = is_last ? end : kept_.size() - std::min(kept_.size(), between_.size());
-  if (size > 0)
-    if (auto taken = to_.take({kept_.data(), size}); !taken) return taken.error();
+  if (size > 0) MUSTER_TRY(to_.take({kept_.data(), size}));
   kept_.erase(0, is_last ? end + between_.size() : size);
   if (is_last) at_ = place::head;
   return is_last;

@@ -84,7 +84,7 @@ status create_with_files(const context& ctx, const caller& by, instance i,
     i.config[state::destination_key] = to.name;
   auto made = ctx.submit(by, kept.empty() ? command_body{create_object{i}}
                                           : command_body{remake_object{fresh, {}, i, true, kept}});
-  if (!made) return made.error();
+  MUSTER_TRY(made);
   fault_point("copy.after_record");
   i.head.id = made->id;
   const auto claim = has_to_move ? ctx.replicas().begin_move(i.head.id) : nullptr;
@@ -134,7 +134,7 @@ namespace {
 status attach_for_deletion(const context& ctx, const caller& by, instance i) {
   if (i.status == instance_status::creating && i.carried != 0 &&
       has_shared_root(*ctx.server().local_view(), i)) {
-    if (auto arrived = ctx.order(by, key_of(i), orders::create{}); !arrived) return arrived;
+    MUSTER_TRY(ctx.order(by, key_of(i), orders::create{}));
     i.status = instance_status::stopped;
   }
   const bool is_due =
@@ -146,7 +146,7 @@ status attach_for_deletion(const context& ctx, const caller& by, instance i) {
 
 status delete_instance(const context& ctx, const caller& by, const instance& i) {
   if (i.wanted != power::stopped)  // the instance is down, but was about to be restarted
-    if (auto given_up = ctx.order(by, key_of(i), orders::stop{true, 0}); !given_up) return given_up;
+    MUSTER_TRY(ctx.order(by, key_of(i), orders::stop{true, 0}));
   if (auto attached = attach_for_deletion(ctx, by, i);
       !attached && attached.error().code != errc::not_found)
     return attached;
@@ -238,11 +238,8 @@ status apply_to_running_instance(const context& ctx, const caller& by, const ins
     return ok();
   }
   const auto view = [&ctx] { return ctx.server().local_view(); };
-  if (auto held = instances::hold_to_limits(ctx.drivers(), view, ctx.server().data_dir(), key);
-      !held)
-    return fail(held.error().code,
-                "The change was saved, but the limits apply only from the next start: " +
-                    held.error().detail);
+  MUSTER_TRY(instances::hold_to_limits(ctx.drivers(), view, ctx.server().data_dir(), key)
+                 .context("The change was saved, but the limits apply only from the next start"));
   auto fitted = apply_instance_devices(ctx, by, key);
   if (!fitted && is_machine(written) && only_others_failed(ctx, before, written)) fitted = ok();
   const auto of_interfaces = [](const instance& i) {

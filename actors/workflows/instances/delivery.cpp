@@ -67,7 +67,7 @@ result<bool> deliver_instance(const context& ctx, const caller& by, const instan
     string_map notes{{choice_key, value_in(now->config, choice_key)}};
     if (now->config.contains(state::destination_key))
       notes[state::destination_key] = to.id() == i.owner ? "" : to.name;
-    if (auto noted = edit_config(ctx, by, key_of(i), notes); !noted) return noted.error();
+    MUSTER_TRY(edit_config(ctx, by, key_of(i), notes));
     if (to.id() == i.owner) return false;
   }
 }

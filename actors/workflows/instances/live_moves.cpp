@@ -55,8 +55,8 @@ public:
       return fail(errc::bad_request,
                   "The instance cannot be moved while it runs, as " + may.error().detail);
     const auto has = machines::load_hardware(directory_ + machines::run_name);
-    if (!has) return has.error();
-    if (auto fits = check_cpu(has->base); !fits) return fits;
+    MUSTER_TRY(has);
+    MUSTER_TRY(check_cpu(has->base));
     nodes_ = machines::writable_nodes(*has);
     auto done = volumes_.plan(row_, *has);
     if (done) done = volumes_.send();
@@ -132,7 +132,7 @@ private:
   result<int> connect_to_target(bool for_memory, link::pump& carrier) const {
     const auto way = ctx_.peers().connect(
         to_, rpc::encode_call(calls::connect_to_vm{rpc::ref_of(row_), for_memory}));
-    if (!way) return way.error();
+    MUSTER_TRY(way);
     int ends[2];
     if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
       return machines::errno_failure("create a socket");
@@ -155,9 +155,8 @@ private:
   status connect_disk(machines::qmp& to, const std::string& node, link::pump& carrier) const {
     using machines::argument;
     const auto disk = connect_to_target(false, carrier);
-    if (!disk) return disk.error();
-    if (auto passed = to.pass_descriptor("disk", storage::descriptor(*disk).fd); !passed)
-      return passed;
+    MUSTER_TRY(disk);
+    MUSTER_TRY(to.pass_descriptor("disk", storage::descriptor(*disk).fd));
     return to.execute("blockdev-add",
                       {{"driver", "nbd"},
                        {"node-name", machines::copy_node_of(node)},
@@ -176,7 +175,7 @@ private:
     if (done) volumes_.mark_moved();
     fault_point("live.after_disk");
     const auto memory = done ? connect_to_target(true, carrier) : done.error();
-    if (!memory) return memory.error();
+    MUSTER_TRY(memory);
     const storage::descriptor line(*memory);
     next_heartbeat_ = clock::now() + heartbeat_interval;
     return machines::send_memory(to, line.fd, nodes_, [this] { return check_target(); });
@@ -184,7 +183,7 @@ private:
 
   status copy_and_hand_over() {
     const auto alone = instances::container_lock::take(directory_);
-    if (!alone) return alone.error();
+    MUSTER_TRY(alone);
     const auto halted = directory_ + machines::halted_name;
     auto carrier = std::make_unique<link::pump>();
     auto done = storage::write_passing_file(halted, machines::halted_to_send);
@@ -201,8 +200,7 @@ private:
       done = request_step(live_step::resume, last.head.modified);
       fault_point("live.after_wake");
       is_handed_over_ = done.ok();
-      if (!done)
-        if (auto known = resolve_unknown_outcome(); !known) return known;
+      if (!done) MUSTER_TRY(resolve_unknown_outcome());
     }
     if (is_handed_over_)
       return done ? done
@@ -252,19 +250,18 @@ private:
 status resume_moved_vm(const context& ctx, const caller& by, const instance& i,
                        log_index expected) {
   const auto directory = instances::container_directory(ctx.server().data_dir(), i.head.id);
-  if (auto there = check_arrived_files(ctx, i); !there) return there;
-  if (auto whole = machines::confirm_incoming(directory); !whole) return whole;
+  MUSTER_TRY(check_arrived_files(ctx, i));
+  MUSTER_TRY(machines::confirm_incoming(directory));
   const auto moved = machines::moved_volumes_in(directory + machines::incoming_name);
   const auto s = ctx.server().local_view();
   for (const auto& v : volumes_of(*s, i))
     if (moved.contains(v.row.uuid))
-      if (auto there = volumes::check_there(places_of(ctx, v.pool, {moved.at(v.row.uuid)})); !there)
-        return there;
+      MUSTER_TRY(volumes::check_there(places_of(ctx, v.pool, {moved.at(v.row.uuid)})));
   fault_point("live.before_record");
   const auto taken =
       ctx.submit(by, carry_instance{key_of(i), ctx.server().self(), expected, moved});
   fault_point("live.after_record");
-  if (!taken) return taken.error();
+  MUSTER_TRY(taken);
   const auto made = ctx.order(by, key_of(i), instances::orders::create{});
   if (!made || ctx.drivers().processes->pid_of(i.head.id) != 0) return made;
   return fail(errc::refused,
@@ -340,7 +337,7 @@ status live_volumes::plan(const instance& i, const instances::vms::hardware& has
   for (const auto& v : volumes_of(*s, i)) {
     const auto files = place_of(ctx_, *s, v.row);
     const auto bytes = written_bytes(run, files, has);
-    if (!bytes) return bytes.error();
+    MUSTER_TRY(bytes);
     if (has_volume_with_same_name(*s, v.row, to_.id())) {
       // A volume that the VM only reads stays behind. The target checks that its own volume of the
       // same name has the same contents.
@@ -355,7 +352,7 @@ status live_volumes::plan(const instance& i, const instances::vms::hardware& has
                   "The new size of storage volume " + in_quotes(v.row.name) +
                       " takes effect at the instance's next start: restart the instance first");
     auto held = instances::vms::lock_volume(files.directory(), v.row.name);
-    if (!held) return held.error();
+    MUSTER_TRY(held);
     locks_.push_back(*std::move(held));
     moving_volume one{key_of(v.row), {files}, {to_, {v.pool}}, *bytes};
     for (const auto& kept : s->all<volume_snapshot>(within(v.row)))
@@ -399,16 +396,14 @@ status live_volumes::send_one(const moving_volume& v) const {
 
 status live_volumes::send() const {
   for (const auto& v : volumes_) {
-    auto sent = send_one(v);
-    if (sent) sent = confirm_files(ctx_, by_, v.there, true);
-    if (!sent) return sent;
+    MUSTER_TRY(send_one(v));
+    MUSTER_TRY(confirm_files(ctx_, by_, v.there, true));
   }
   return ok();
 }
 
 status live_volumes::keep_waiting() const {
-  for (const auto& v : volumes_)
-    if (auto kept = confirm_files(ctx_, by_, v.there, true); !kept) return kept;
+  for (const auto& v : volumes_) MUSTER_TRY(confirm_files(ctx_, by_, v.there, true));
   return ok();
 }
 

@@ -39,7 +39,7 @@ status fetch_log(const context& ctx, const caller& by, const instance& i) {
   const auto owner = ctx.server().local_view()->row<member>({}, {i.owner.value});
   auto text = ctx.peers().call(by, owner.value_or(member{}), calls::export_log{rpc::ref_of(i)},
                                {std::chrono::seconds(30)});
-  if (!text) return text.error();
+  MUSTER_TRY(text);
   std::map<clock::time_point, object_id> by_age;
   logs_in_transit().for_each(
       [&](object_id id, const fetched_log& log) { by_age[log.fetched_at] = id; });

@@ -181,12 +181,12 @@ status check_move(const state_view& s, const instance& i, const member& to, bool
     return fail(errc::unavailable, "Cluster member \"" + to.name + "\" is evacuated");
   if (to.id() == i.owner)
     return fail(errc::bad_request, "Requested target server is the same as current server");
-  if (auto runs = scheduler::check_architecture(i, *now); !runs) return runs;
+  MUSTER_TRY(scheduler::check_architecture(i, *now));
   if (awaits_promotion(i)) return needs_promotion(i);
   if (s.only<cluster>().value_or(cluster{}).level < levels::sixth &&
       !s.all<backup>(within(i)).empty())
     return fail(errc::bad_request, "Instances with backups cannot be moved");
-  if (auto there = check_pool_on(s, i, to.id()); !there) return there;
+  MUSTER_TRY(check_pool_on(s, i, to.id()));
   if (const auto why = state::device_obstacle(s, i, to.id(), state::device_usage::starting);
       !why.empty() && intent_of(i) != power::stopped)
     return fail(errc::bad_request, "Cannot move \"" + i.name + "\" to \"" + to.name + "\": " + why);
@@ -219,11 +219,9 @@ status send_instance_directories(const context& ctx, const caller& by, const out
   const auto box = instances::container_of(*now, d.of, ctx.server().data_dir());
   const auto who =
       instances::load_container_identity(instances::container_directory(box.data_dir, box.id));
-  if (!who) return who.error();
+  MUSTER_TRY(who);
   const bool is_overlay = who->how == instances::layout::overlay;
-  if (is_overlay)
-    if (auto there = replicas::ensure_image_on_target(ctx, by, d.becomes, d.to, box); !there)
-      return there;
+  if (is_overlay) MUSTER_TRY(replicas::ensure_image_on_target(ctx, by, d.becomes, d.to, box));
   const auto post =
       begin_transfer(ctx, by, d, who->how, {instances::pool_of(box.data_dir, box.id)});
   auto transfer = std::make_shared<const instances::transfer_request>(
@@ -293,24 +291,24 @@ status move_stopped_instance(const context& ctx, const caller& by, const instanc
     const auto s = ctx.server().local_view();
     const auto now = s->row<instance>(i.head.project, i.head.id);
     if (!now) return fail(errc::not_found, "Instance not found");
-    if (auto may = check_move(*s, *now, to, true); !may) return may;
-    if (auto may = check_volumes_movable(ctx, *now, to); !may) return may;
+    MUSTER_TRY(check_move(*s, *now, to, true));
+    MUSTER_TRY(check_volumes_movable(ctx, *now, to));
 
     std::vector<object_id> disks{i.head.id};
     for (const auto& v : volumes_of(*s, *now)) disks.push_back(v.row.head.id);
     const auto unwritten = instances::vms::exclude_nbd_writers(disks);
-    if (!unwritten) return unwritten.error();
+    MUSTER_TRY(unwritten);
     offer_log(ctx, by, *now, to);
     auto sent = has_shared_root(*s, *now) ? hand_over_shared(ctx, by, *now, to)
                                           : send_files(ctx, by, *now, to);
     if (!sent && sent.error().code == errc::changed && attempt < attempts_max) continue;
-    if (!sent) return sent;
+    MUSTER_TRY(sent);
     // If a user stops the instance during the transfer, that stop removes `was_running_key`.
     const auto moved = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
     const bool is_cancelled =
         i.config.contains(was_running_key) && moved && !moved->config.contains(was_running_key);
     const bool starts = start && !is_cancelled;
-    if (auto settled = complete_arrival_on(ctx, by, *now, to, starts); !settled) return settled;
+    MUSTER_TRY(complete_arrival_on(ctx, by, *now, to, starts));
     remove_moved_files(ctx, by, *now);
     // If the volumes' backups cannot be sent to the new owner, the move is still complete. The
     // periodic task that `make_backup_cleaner` returns sends them later.
@@ -326,7 +324,7 @@ status edit_config(const context& ctx, const caller& by, const row_key& key,
   constexpr int attempts_max = 10;
   for (int attempt = 1;; ++attempt) {
     const auto state = ctx.server().read(node::freshness::strict);
-    if (!state) return state.error();
+    MUSTER_TRY(state);
     auto now = state->state->row<instance>(key.project, key.id);
     if (!now) return fail(errc::not_found, "Instance not found");
     auto config = now->config;
@@ -372,9 +370,7 @@ status stop_for_move(const context& ctx, const caller& by, const instance& i, bo
   // An instance that is not meant to run may still be running, if an earlier stop was interrupted.
   const bool is_wanted = intent_of(i) != power::stopped;
   if (!is_wanted && ctx.drivers().processes->pid_of(i.head.id) == 0) return ok();
-  if (is_wanted)
-    if (auto noted = edit_config(ctx, by, key_of(i), {{was_running_key, stopped_from(i)}}); !noted)
-      return noted;
+  if (is_wanted) MUSTER_TRY(edit_config(ctx, by, key_of(i), {{was_running_key, stopped_from(i)}}));
   return shut_down_or_kill(ctx, by, i, force, false);
 }
 
@@ -392,9 +388,9 @@ result<instance> movable_record(const context& ctx, const instance& asked, const
     return fail(errc::changed, "The instance was moved to another member during the operation");
   auto in_transit = *now;
   if (!is_live) in_transit.wanted = power::stopped;
-  auto may = check_move(*s, in_transit, to, true);
-  if (may && !is_live) may = check_volumes_movable(ctx, *now, to);
-  return may ? result<instance>(*now) : may.error();
+  MUSTER_TRY(check_move(*s, in_transit, to, true));
+  if (!is_live) MUSTER_TRY(check_volumes_movable(ctx, *now, to));
+  return result<instance>(*now);
 }
 
 /// Checks that the host of `to` has the ports, interfaces and paths that the running instance
@@ -434,8 +430,7 @@ result<instance> change_project(const context& ctx, const caller& by, const inst
   auto next = i;
   next.head.project = project;
   const auto request = remake_for(ctx, *ctx.server().local_view(), i, next, false, false);
-  if (auto changed = remake_and_move(ctx, by, i, request, std::nullopt, {}); !changed)
-    return changed.error();
+  MUSTER_TRY(remake_and_move(ctx, by, i, request, std::nullopt, {}));
   return replicas::find_instance(ctx, {project, i.head.id});
 }
 
@@ -447,7 +442,7 @@ status move_running_vm(const context& ctx, const caller& by, const instance& i, 
   if (!moved &&
       !value_in(before, state::move_pool_key).empty())  // or the next move replaces the key
     (void)edit_config(ctx, by.for_rollback(), key_of(i), {{state::move_pool_key, ""}}).ok();
-  if (!moved) return moved;
+  MUSTER_TRY(moved);
   remove_moved_files(ctx, by, i);
   if (const auto passed = has_volumes ? hand_over_volume_backups(ctx) : ok(); !passed)
     ctx.log("warning", passed.error().detail);
@@ -477,7 +472,7 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
   }
   auto i = movable_record(ctx, asked, to, true);
   if (i && !policy.is_aimed_by_user)
-    if (auto keeps = check_keeps_disks(*ctx.server().local_view(), *i, to); !keeps) return keeps;
+    MUSTER_TRY(check_keeps_disks(*ctx.server().local_view(), *i, to));
   auto reason = policy.restart_reason;
   if (i && reason.empty() && wants_live_move(*ctx.server().local_view(), *i) &&
       ctx.drivers().processes->pid_of(i->head.id) != 0) {
@@ -497,28 +492,27 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
   if (i) i = movable_record(ctx, asked, to, false);
   if (i && ctx.drivers().processes->pid_of(i->head.id) != 0) {
     // The plans of evacuations and restores have checked the target's host already.
-    if (policy.is_aimed_by_user)
-      if (auto fits = check_target_host(ctx, *i, to); !fits) return fits;
+    if (policy.is_aimed_by_user) MUSTER_TRY(check_target_host(ctx, *i, to));
     presync_to_target(ctx, by, *i, to);
     i = movable_record(ctx, asked, to, false);
   }
-  if (!i) return i.error();
+  MUSTER_TRY(i);
   const bool is_wanted = i->wanted != power::stopped;
   if (is_wanted) before[was_running_key] = ran;
-  if (auto noted = edit_config(ctx, by, key_of(*i), before); !noted) return noted;
+  MUSTER_TRY(edit_config(ctx, by, key_of(*i), before));
   const bool needs_stop = is_wanted || ctx.drivers().processes->pid_of(i->head.id) != 0;
   auto down = needs_stop ? shut_down_or_kill(ctx, by, *i, false, true) : ok();
   // A user's stop that began just before `was_running_key` was set could not remove that key. The
   // move's own stop may then have failed with "already stopped", which is no reason to give up.
   if (is_wanted && was_stopped_by_user(ctx, *i))
     down = edit_config(ctx, by, key_of(*i), {{was_running_key, ""}});
-  if (!down) return down;
+  MUSTER_TRY(down);
   i = replicas::find_instance(
       ctx, {i->head.project, i->head.id});  // the current record, after both stops
   if (i) i = change_project(ctx, by, *i, policy.new_project);
-  if (!i) return i.error();
+  MUSTER_TRY(i);
   const bool starts = start == start_after_move::at_once && i->config.contains(was_running_key);
-  if (auto moved = move_stopped_instance(ctx, by, *i, to, starts); !moved) return moved;
+  MUSTER_TRY(move_stopped_instance(ctx, by, *i, to, starts));
   if (!reason.empty()) record_restart(ctx, by, *i, to, reason);
   return edit_config(ctx, by, key_of(*i), after);
 }
@@ -562,8 +556,7 @@ status relocate(const context& ctx, const caller& by, const instance& i, const m
 status start_on_new_owner(const context& ctx, const caller& by, const instance& i) {
   const auto on = ctx.server().local_view()->row<member>({}, {i.owner.value});
   if (!on) return fail(errc::not_found, "Cluster member not found");
-  if (i.wanted == power::stopped)
-    if (auto started = complete_arrival_on(ctx, by, i, *on, true); !started) return started;
+  if (i.wanted == power::stopped) MUSTER_TRY(complete_arrival_on(ctx, by, i, *on, true));
   return edit_config(ctx, by, key_of(i), {{was_running_key, ""}});
 }
 

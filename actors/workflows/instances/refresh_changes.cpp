@@ -25,13 +25,11 @@ result<own_files> find_own_files(const context& ctx, const instance& i) {
   if (::geteuid() != 0)
     return fail(errc::refused, "an incremental refresh needs a member that runs as root");
   const auto box = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
-  if (auto there = ctx.drivers().store->check_pool(instances::pool_of(box.data_dir, box.id));
-      !there)
-    return there.error();
+  MUSTER_TRY(ctx.drivers().store->check_pool(instances::pool_of(box.data_dir, box.id)));
   const auto directory = instances::container_directory(box.data_dir, box.id);
   const auto who = instances::load_container_identity(directory);
-  if (!who) return who.error();
-  if (auto ours = instances::check_container_identity(*who, box); !ours) return ours.error();
+  MUSTER_TRY(who);
+  MUSTER_TRY(instances::check_container_identity(*who, box));
   return own_files{directory, instances::tree_name(box, who->how), who->how};
 }
 
@@ -57,7 +55,7 @@ status send_refresh(const context& ctx, const caller& by, const outgoing_transfe
 result<std::string> list_for_refresh(const context& ctx, const instance& i, const instance& from,
                                      const std::string& own_tree, bool with_snapshots) {
   const auto own = find_own_files(ctx, i);
-  if (!own) return own.error();
+  MUSTER_TRY(own);
   const auto s = ctx.server().local_view();
   box::offer_trees request{own->directory, {{own->tree, own_tree}}};
   if (with_snapshots)
@@ -72,7 +70,7 @@ result<std::string> list_for_refresh(const context& ctx, const instance& i, cons
 status receive_refresh_changes(const context& ctx, const instance& i, instances::layout how,
                                const part_source& read) {
   const auto own = find_own_files(ctx, i);
-  if (!own) return own.error();
+  MUSTER_TRY(own);
   if (own->how != how) return instances::different_layouts();
   return box::run_from(box::receive_tree_changes{own->directory}, std::chrono::minutes(2), read);
 }

@@ -35,7 +35,7 @@ result<instance> remake_once(const context& ctx, const caller& by, const instanc
     done = order_remake(ctx, by, key_of(i), request);
   else if (auto written = ctx.submit(by, request.what); !written)
     done = written.error();
-  if (!done) return done.error();
+  MUSTER_TRY(done);
   const auto now = ctx.server().local_view();
   ctx.update_name_links(project_name(*now, next.head.project), "/1.0/instances/" + next.name);
   auto row = now->row<instance>(next.head.project, i.head.id);
@@ -60,7 +60,7 @@ result<instance> remake_locally(const context& ctx, const caller& by, const inst
   first.devices[root_disk_of(expand(*s, i).devices).first] =
       root_disk_of(expand(*s, wanted).devices).second;
   const auto now = remake_once(ctx, by, i, carried);
-  if (!now) return now.error();
+  MUSTER_TRY(now);
   auto next = *now;
   next.head.project = wanted.head.project;
   next.name = wanted.name;
@@ -111,9 +111,9 @@ std::optional<remake> remake_for(const context& ctx, const state_view& s, const 
 status remake_and_move(const context& ctx, const caller& by, const instance& i,
                        const std::optional<remake>& request, const std::optional<member>& to,
                        const string_map& notes) {
-  if (auto delivered = state::check_delivered(i); !delivered) return delivered;
+  MUSTER_TRY(state::check_delivered(i));
   const auto now = request ? remake_locally(ctx, by, i, *request) : result<instance>(i);
-  if (!now) return now.error();
+  MUSTER_TRY(now);
   if (!to) return ok();
   if (auto moved = move_stopped_instance(ctx, by, *now, *to); !moved)
     return request
@@ -188,7 +188,7 @@ status refresh_on_other_member(const context& ctx, const caller& by, instance i,
                                with_snapshots};
   i.image_fingerprint = from.image_fingerprint;
   const outgoing_transfer files{from, std::move(i), *to, refresh, own_tree, with_snapshots, {}};
-  if (auto sent = send_refresh(ctx, by, files); !sent) return sent;
+  MUSTER_TRY(send_refresh(ctx, by, files));
   return ctx.peers().call(by, *to, calls::end_refresh{refresh, excludes_older});
 }
 
@@ -233,14 +233,14 @@ status refresh_instance(const context& ctx, const caller& by, const instance& i,
 
 result<std::string> begin_refresh(const context& ctx, const refresh_notice& about) {
   const auto request = requested_refresh(ctx, about);
-  if (!request) return request.error();
+  MUSTER_TRY(request);
   return list_for_refresh(ctx, about.of, request->from, about.tree, about.with_snapshots);
 }
 
 status receive_refresh(const context& ctx, const refresh_notice& about, instances::layout how,
                        const part_source& read) {
   const auto request = requested_refresh(ctx, about);
-  if (!request) return request.error();
+  MUSTER_TRY(request);
   if (about.is_difference) return receive_refresh_changes(ctx, about.of, how, read);
   const auto& i = std::get<instance>(request->what.value);
   const auto box = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
@@ -249,7 +249,7 @@ status receive_refresh(const context& ctx, const refresh_notice& about, instance
 
 status end_refresh(const context& ctx, const caller& by, const refresh_notice& about) {
   auto request = requested_refresh(ctx, about);
-  if (!request) return request.error();
+  MUSTER_TRY(request);
   const auto key = request->what.key;
   return order_remake(ctx, by, key, *std::move(request));
 }

@@ -17,14 +17,13 @@ status hand_over_shared(const context& ctx, const caller& by, const instance& i,
     const auto s = ctx.server().local_view();
     for (const auto& v : volumes_of(*s, i)) {
       // The lock is an open file in the volume, so it cannot be held while the volume is detached.
-      if (const auto unused = lock_for_replacement(ctx, v.row); !unused) return unused.error();
+      MUSTER_TRY(lock_for_replacement(ctx, v.row));
       auto detached = volumes::detach_shared(*s, ctx.server().data_dir(), v.row);
-      if (!detached) return detached.error();
+      MUSTER_TRY(detached);
       detached->hand_over();
       held->push_back(*std::move(detached));
     }
-    if (auto detached = instances::detach_shared_disks(*s, ctx.server().data_dir(), i); !detached)
-      return detached.error();
+    MUSTER_TRY(instances::detach_shared_disks(*s, ctx.server().data_dir(), i));
     return unchanged_uuids(*s, i);
   };
   return ctx.order(by, key_of(i),
@@ -40,11 +39,11 @@ status take_from_offline_member(const context& ctx, const caller& by, const inst
                                        "\" may still run on its offline cluster member: wait for "
                                        "the failover, or run \"muster replica promote\"");
   const auto s = ctx.server().local_view();
-  if (auto may = check_move(*s, i, to, true); !may) return may;
+  MUSTER_TRY(check_move(*s, i, to, true));
   const auto moved =
       ctx.submit(by, carry_instance{key_of(i), to.id(), i.head.modified, unchanged_uuids(*s, i)});
   const auto read = moved ? ctx.server().read(node::freshness::strict) : moved.error();
-  if (!read) return read.error();
+  MUSTER_TRY(read);
   const auto now = read->state->row<instance>(i.head.project, i.head.id);
   return now ? request_arrival_completion(ctx, by, *now, to, false)
              : fail(errc::not_found, "Instance not found");

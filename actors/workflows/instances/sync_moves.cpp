@@ -128,21 +128,19 @@ status send_final_sync(const context& ctx, const caller& by, const instance& i, 
   std::vector<volumes::volume_lock> rest;  // keeps the volumes locked during the transfer
   for (const auto& v : go) {
     auto held = lock_for_replacement(ctx, v);
-    if (!held) return held.error();
+    MUSTER_TRY(held);
     rest.push_back(*std::move(held));
   }
   // Check again, because a volume backup may have started meanwhile.
-  if (auto may = check_volumes_movable(ctx, i, to); !may) return may;
+  MUSTER_TRY(check_volumes_movable(ctx, i, to));
   instances::transfer_request transfer{i, "", true, to.id(), {}, is_there};
   transfer.bring = [&ctx, by, key = key_of(i), generation = i.generation, to,
                     go]() -> result<string_map> {
     const auto last =
         replicas::sync_for_move(ctx, by, key, to, replicas::move_sync_phase::final_sync);
-    if (!last) return last.error();
-    if (auto laid = ctx.peers().call(
-            by, to, replicas::calls::open_replica{{key.project, key.id}, last->number, generation});
-        !laid)
-      return laid.error();
+    MUSTER_TRY(last);
+    MUSTER_TRY(ctx.peers().call(
+        by, to, replicas::calls::open_replica{{key.project, key.id}, last->number, generation}));
     mark_volumes_moving(ctx, go, last->volumes);
     return last->volumes;
   };

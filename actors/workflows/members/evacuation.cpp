@@ -20,7 +20,7 @@ bool stores_plans(const state_view& s) {
 /// survives a crash.
 status enter_evacuation(const context& ctx, const caller& by, const member& me,
                         const std::string& mode) {
-  if (auto cleared = clear_lost_state(ctx, by); !cleared) return cleared;
+  MUSTER_TRY(clear_lost_state(ctx, by));
   if (!stores_plans(*ctx.server().local_view()))
     return change_own_state(ctx, by, me.state, member_state::evacuating);
   evacuation_plan undecided;
@@ -56,7 +56,7 @@ void log_start(const context& ctx, const caller& by, const member& me,
 status carry_out_evacuation(const context& ctx, const caller& by, const std::string& mode,
                             node::operations::handle& h) {
   const auto s = confirmed_view(ctx, h);
-  if (!s) return s.error();
+  MUSTER_TRY(s);
   const auto me = (*s)->row<member>({}, {ctx.server().self().value});
   if (!me || me->state != member_state::evacuating)
     return fail(errc::changed, "The cluster member is not being evacuated any more");
@@ -86,8 +86,7 @@ result<node::operation> evacuate(const context& ctx, const caller& by, const mem
     return fail(errc::conflict, "Cluster member is being restored");
   auto reserved = begin_maintenance(ctx, me);
   if (!reserved) return fail(errc::conflict, "Cluster member is being evacuated");
-  if (me.state != member_state::evacuating)
-    if (auto entered = enter_evacuation(ctx, by, me, mode); !entered) return entered.error();
+  if (me.state != member_state::evacuating) MUSTER_TRY(enter_evacuation(ctx, by, me, mode));
   auto o = ctx.new_operation("Evacuating cluster member");
   o.resources["cluster_members"] = {"/1.0/cluster/members/" + me.name};
   const auto held = std::make_shared<std::shared_ptr<void>>(std::move(reserved));

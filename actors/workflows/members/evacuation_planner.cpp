@@ -115,7 +115,7 @@ result<evacuation_plan> plan_for_member(const context& ctx, const state_view& s,
                                         const std::string& mode) {
   const auto all = s.referring<instance>(by_id(table::member, from.id()));
   auto planner = failover::start_planner::gather(ctx, s, all);
-  if (!planner) return planner.error();
+  MUSTER_TRY(planner);
   std::vector<string_map> configs;
   configs.reserve(all.size());
   for (const auto& i : all) configs.push_back(expand(s, i).config);
@@ -134,7 +134,7 @@ result<failover::planned_start> plan_again(const context& ctx, const state_view&
     // The planner checks the candidate hosts only for instances that are meant to run.
     to_run.wanted = power::running;
   auto planner = failover::start_planner::gather(ctx, s, {to_run});
-  if (!planner) return planner.error();
+  MUSTER_TRY(planner);
   return planner->choose(i, [&](const member& m) {
     return failed.contains(m.id()) ? failed.at(m.id()) : move_obstacle(s, i, m);
   });

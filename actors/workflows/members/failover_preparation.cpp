@@ -27,7 +27,7 @@ status prepare_failover(const workflows::context& ctx, member_id silent,
   const auto s = ctx.server().local_view();
   auto judged =
       plan_failover(ctx, *s, all, {{silent}, silent_ms_of(ctx, silent), true}, stage::preparation);
-  if (!judged) return judged.error();
+  MUSTER_TRY(judged);
   std::erase_if(*judged,
                 [](const assessed& one) { return !one.outcome.is_possible() || !one.start; });
   auto by = workflows::internal_caller("healing");

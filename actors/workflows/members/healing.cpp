@@ -28,17 +28,12 @@ using failover::assessed;
 status recreate_elsewhere(const context& ctx, const caller& by, const state_view& s,
                           const instance& i, const member& lost,
                           const failover::planned_start& to) {
-  if (auto noted =
-          edit_config(ctx, by, key_of(i),
-                      {{origin_key, origin_on_leaving(s, i, lost)}, {choice_key, to.reason}});
-      !noted)
-    return noted;
+  MUSTER_TRY(edit_config(ctx, by, key_of(i),
+                         {{origin_key, origin_on_leaving(s, i, lost)}, {choice_key, to.reason}}));
   if (s.only<cluster>().value_or(cluster{}).level <
       levels::third)  // later levels do this in the move
-    if (auto creating =
-            ctx.submit(by, report_instance{key_of(i), i.generation, instance_status::creating, ""});
-        !creating)
-      return creating.error();
+    MUSTER_TRY(
+        ctx.submit(by, report_instance{key_of(i), i.generation, instance_status::creating, ""}));
   // Do not wait for the start: the new owner starts the instance by itself. An unresponsive owner
   // therefore does not delay the failover of other instances.
   const auto moved = ctx.submit(by, move_instance{key_of(i), to.target.id(), i.generation});
@@ -48,11 +43,8 @@ status recreate_elsewhere(const context& ctx, const caller& by, const state_view
 /// Gives an instance with shared disks to another member, which starts the instance by itself.
 status reassign_shared(const context& ctx, const caller& by, const state_view& s, const instance& i,
                        const member& lost, const failover::planned_start& to, bool is_requested) {
-  if (auto noted =
-          edit_config(ctx, by, key_of(i),
-                      {{origin_key, origin_on_leaving(s, i, lost)}, {choice_key, to.reason}});
-      !noted)
-    return noted;
+  MUSTER_TRY(edit_config(ctx, by, key_of(i),
+                         {{origin_key, origin_on_leaving(s, i, lost)}, {choice_key, to.reason}}));
   const auto moved =
       ctx.submit(by, heal_instance{key_of(i), to.target.id(), i.generation, 0, {}, is_requested});
   return moved ? ok() : status(moved.error());
@@ -93,10 +85,8 @@ bool has_other_outage(const context& ctx, member_id lost) {
 /// until the member has applied the entry and has returned to service.
 status mark_lost(const context& ctx, const caller& by, const member& lost) {
   if (lost.state == member_state::evacuated) return ok();
-  if (auto noted =
-          ctx.submit(by, set_config{{}, {}, lost.id(), {{lost_key, name_of_state(lost.state)}}});
-      !noted)
-    return noted.error();
+  MUSTER_TRY(
+      ctx.submit(by, set_config{{}, {}, lost.id(), {{lost_key, name_of_state(lost.state)}}}));
   const auto out = ctx.submit(by, turn_member{lost.id(), lost.state, member_state::evacuated});
   return out ? ok() : status(out.error());
 }
@@ -115,7 +105,7 @@ public:
         add_task(*s, one.row, [this, &s = *s, &one] { return hand_over(s, one); });
       else
         failures_.add(*s, one.row, one.outcome.reason);
-    if (auto marked = mark_lost(ctx_, by_, lost_); !marked) return marked;
+    MUSTER_TRY(mark_lost(ctx_, by_, lost_));
     // The limit keeps a tenant with many priorities from holding up other tenants and members.
     const std::chrono::seconds waits_max(has_other_outage(ctx_, lost_.id()) ? 5 : 30);
     failover::run_in_priority_order(ctx_, *s, std::exchange(tasks_, {}), clock::now() + waits_max);
@@ -209,7 +199,7 @@ status promote_one(const context& ctx, const caller& by, const instance& i, cons
   auto judged = how.only
                     ? failover::assess(ctx, *s, {i}, how.assumed)
                     : failover::plan_failover(ctx, *s, {i}, how.assumed, failover::stage::failover);
-  if (!judged) return judged.error();
+  MUSTER_TRY(judged);
   const auto& outcome = judged->front().outcome;
   const auto from = std::ranges::find_if(
       outcome.replicas, [&](const auto& r) { return !how.only || r.on == how.only; });
@@ -223,10 +213,8 @@ status promote_one(const context& ctx, const caller& by, const instance& i, cons
     return fail(errc::unavailable,
                 cannot + s->row<member>({}, {from->on.value}).value_or(member{}).name + ": " +
                     from->unusable);
-  if (!awaits_promotion(i))
-    if (auto marked = mark_lost(ctx, by, owner); !marked) return marked;
-  if (auto promoted = failover::promote_replica(ctx, by, judged->front(), how); !promoted)
-    return promoted;
+  if (!awaits_promotion(i)) MUSTER_TRY(mark_lost(ctx, by, owner));
+  MUSTER_TRY(failover::promote_replica(ctx, by, judged->front(), how));
   if (!how.only) failover::report_scriptlet_errors(ctx, by, *s, *judged);
   const auto now = ctx.server().local_view();
   const auto moved = now->row<instance>(i.head.project, i.head.id);

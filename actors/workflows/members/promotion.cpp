@@ -88,7 +88,7 @@ status commit_promotion(const context& ctx, const caller& by, const state_view& 
   string_map notes{{workflows::choice_key,
                     is_planned ? what.start->reason : on.name + ": had its newest replica"}};
   if (!awaits_promotion(i)) notes[origin_key] = origin_on_leaving(s, i, lost);
-  if (auto noted = workflows::edit_config(ctx, by, key_of(i), notes); !noted) return noted;
+  MUSTER_TRY(workflows::edit_config(ctx, by, key_of(i), notes));
   if (how.is_owner_back()) return fail(errc::conflict, "Cluster member " + lost.name + " is back");
   heal_instance command{key_of(i), from.on, i.generation, from.loss_ms,
                         promoted_volumes(s, i, from)};
@@ -97,7 +97,7 @@ status commit_promotion(const context& ctx, const caller& by, const state_view& 
     command.wanted = how.wanted.value_or(intent_of(i));
     command.tree = from.contents.tree;
   }
-  if (const auto done = ctx.submit(by, std::move(command)); !done) return done.error();
+  MUSTER_TRY(ctx.submit(by, std::move(command)));
   warn_of_loss(ctx, by, s, i, from);
   return ok();
 }
@@ -130,7 +130,7 @@ status promote_replica(const context& ctx, const caller& by, assessed what, cons
     });
     if (from == what.outcome.replicas.end())
       return first_error ? fail(errc::unavailable, what.outcome.reason) : first_error;
-    if (auto may = check_level_allows(*s, i, *from); !may) return may;
+    MUSTER_TRY(check_level_allows(*s, i, *from));
     const auto on = s->row<member>({}, {from->on.value}).value_or(member{});
     const auto opened = open_replica_on(ctx, by, i, on, from->contents.sync);
     if (opened) return commit_promotion(ctx, by, *s, what, *from, how);

@@ -80,7 +80,7 @@ result<member_id> destination_of(const context& ctx, const state_view& s, const 
   scheduler::placement_wish request{i.head.project, i.name, p.movable[move.which].what};
   request.bounds.away_from = i.owner;
   auto all = ctx.rank({.bounds = request.bounds, .by_usage = true});
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   auto& ranked = *all;
   const auto load_of = [&](const scheduler::verdict& one) {
     const auto host = std::ranges::find(p.hosts, one.id, &scheduler::host::id);
@@ -98,7 +98,7 @@ result<member_id> destination_of(const context& ctx, const state_view& s, const 
 status run_balance_plan(const context& ctx, const caller& by, const state_view& s,
                         node::operations::handle& h) {
   const auto planned = plan_balance(ctx, s);
-  if (!planned) return planned.error();
+  MUSTER_TRY(planned);
   const auto& p = *planned;
   for (const auto& m : p.moves) {
     const auto& what = p.movable[m.which];
@@ -108,15 +108,14 @@ status run_balance_plan(const context& ctx, const caller& by, const state_view& 
     const auto i = there->row<instance>(what.home, what.id);
     if (!from || !i || i->owner != what.on || h.is_cancelled()) continue;
     const auto to = destination_of(ctx, *there, p, m, *i, scriptlet_purpose::placement);
-    if (!to) return to.error();
+    MUSTER_TRY(to);
     json_writer w;
     w.begin_object().field("rebalance_progress",
                            "Migrating \"" + what.name + "\" to " + name_of_host(p, *to));
     h.set_metadata(w.end_object().take());
-    if (auto moved = request_relocation(ctx, by, *i, *from, name_of_host(p, *to)); !moved)
-      return moved;
+    MUSTER_TRY(request_relocation(ctx, by, *i, *from, name_of_host(p, *to)));
     const auto now = std::to_string(wall_ms() / 1000);
-    if (auto noted = edit_config(ctx, by, key_of(*i), {{last_move_key, now}}); !noted) return noted;
+    MUSTER_TRY(edit_config(ctx, by, key_of(*i), {{last_move_key, now}}));
   }
   return ok();
 }
@@ -125,12 +124,12 @@ status run_balance_plan(const context& ctx, const caller& by, const state_view& 
 
 result<balance_plan> predict_balance(const context& ctx, const state_view& s) {
   auto p = plan_balance(ctx, s);
-  if (!p) return p;
+  MUSTER_TRY(p);
   for (auto& move : p->moves) {
     const auto& what = p->movable[move.which];
     const auto i = s.row<instance>(what.home, what.id).value_or(instance{});
     const auto to = destination_of(ctx, s, *p, move, i, scriptlet_purpose::prediction);
-    if (!to) return to.error();
+    MUSTER_TRY(to);
     if (std::exchange(move.to, *to) == *to) continue;
     for (const auto& h : p->hosts)
       if (h.id == *to) move.to_score = scheduler::score_of(h.has).value_or(move.to_score);

@@ -54,8 +54,7 @@ status move_instance_back(const context& ctx, const caller& by, const instance& 
 }
 
 status start_here(const context& ctx, const caller& by, const instance& i) {
-  if (i.wanted == power::stopped)
-    if (auto started = ensure_running(ctx, by, i); !started) return started;
+  if (i.wanted == power::stopped) MUSTER_TRY(ensure_running(ctx, by, i));
   return edit_config(ctx, by, key_of(i), {{was_running_key, ""}});
 }
 
@@ -65,15 +64,14 @@ status resolve_evacuation_warnings(const context& ctx, const caller& by) {
     if (w.type != stopped_by_evacuation || w.location != ctx.server().self() ||
         w.status == warning_status::resolved)
       continue;
-    if (const auto done = ctx.submit(by, settle_warning{w.type, w.location, w.about}); !done)
-      return done.error();
+    MUSTER_TRY(ctx.submit(by, settle_warning{w.type, w.location, w.about}));
   }
   return ok();
 }
 
 status restore_instances(const context& ctx, const caller& by, node::operations::handle& h) {
   const auto view = confirmed_view(ctx, h);
-  if (!view) return view.error();
+  MUSTER_TRY(view);
   const auto& s = **view;
   const auto self = ctx.server().self();
   const auto all = instances_to_restore(s, self);
@@ -97,7 +95,7 @@ status restore_instances(const context& ctx, const caller& by, node::operations:
         failures.add(s, i, started.error().detail);
     });
   };
-  if (auto started = start_waiting(false); !started) return started;
+  MUSTER_TRY(start_waiting(false));
   in_stop_order(s, all, [&](const instance& i) {
     if (origin_of(s, i) != self) return;
     report_progress(h, "Migrating \"" + i.name + "\" to " + ctx.server().name());
@@ -106,7 +104,7 @@ status restore_instances(const context& ctx, const caller& by, node::operations:
         ordered.contains(i.head.id) ? start_after_move::later : start_after_move::at_once);
     if (!back) failures.add(s, i, back.error().detail);
   });
-  if (auto started = start_waiting(true); !started) return started;
+  MUSTER_TRY(start_waiting(true));
   return failures.empty() ? resolve_evacuation_warnings(ctx, by)
                           : fail(errc::refused, failures.text());
 }
@@ -137,8 +135,7 @@ result<node::operation> restore(const context& ctx, const caller& by, const memb
     return fail(errc::bad_request, "Cluster member is not evacuated");
   auto reserved = begin_maintenance(ctx, me);
   if (!reserved) return fail(errc::conflict, "Cluster member is being restored");
-  if (me.state != member_state::restoring)
-    if (auto entered = enter_restore(ctx, by, me); !entered) return entered.error();
+  if (me.state != member_state::restoring) MUSTER_TRY(enter_restore(ctx, by, me));
   // If the restore fails, a member that an operator had evacuated returns to the state "evacuated".
   const auto on_failure = was_lost || me.state == member_state::created ? member_state::created
                                                                         : member_state::evacuated;

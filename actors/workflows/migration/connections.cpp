@@ -26,7 +26,7 @@ migration_connections connections_from(std::map<std::string, std::shared_ptr<tls
 result<remote_operation> parse_remote_operation(const json_object& from, bool is_near) {
   remote_operation to{from.text("operation"), from.text("certificate"),
                       from.map("secrets").value_or(string_map{}), is_near};
-  if (auto good = from.good(); !good) return good.error();
+  MUSTER_TRY(from.good());
   for (const char* name : websocket_names)
     if (!to.secrets.contains(name))
       return fail(errc::bad_request, std::string("the secret of the other server's connection \"") +
@@ -36,11 +36,11 @@ result<remote_operation> parse_remote_operation(const json_object& from, bool is
 
 result<migration_connections> open_connections(const remote_operation& to) {
   auto at = server_at(to.operation, to.certificate, to.is_near);
-  if (!at) return at.error();
+  MUSTER_TRY(at);
   std::map<std::string, std::shared_ptr<tls::stream>> streams;
   for (const char* name : websocket_names) {
     auto stream = connect_to_server(*at);
-    if (!stream) return stream.error();
+    MUSTER_TRY(stream);
     tls::http_request ask;
     ask.host = at->host_port;
     ask.target = at->path + "/websocket?secret=" + text_rules::percent_encode(to.secrets.at(name));

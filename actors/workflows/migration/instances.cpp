@@ -122,7 +122,7 @@ status resume_received_vm(const context& ctx, const caller& by, instance i) {
                (files + vms::saved_state_name).c_str()) != 0)
     return vms::errno_failure("use the received memory");
   const auto saved = vms::load_hardware(files + vms::saved_state_name);
-  if (!saved) return saved.error();
+  MUSTER_TRY(saved);
   auto devices = expand(*s, i).devices;
   for (const auto& [name, one] : saved->devices)
     if (one.kind() == "nic" && devices.contains(name) &&
@@ -151,7 +151,7 @@ status resume_or_delete(const context& ctx, const caller& by, const instance& pl
 
 status receive_new_instance_files(const context& ctx, const caller& by, const instance& i,
                                   const wire::offer& agreed, const transfer_channel& way) {
-  if (auto fits = check_offered_type(by, i, agreed); !fits) return fits;
+  MUSTER_TRY(check_offered_type(by, i, agreed));
   if (const auto disks = dependent_disks_in(i.devices); !disks.empty())
     return fail(errc::bad_request,
                 "Cannot attach the existing volume of the disk \"" + disks.begin()->first +
@@ -166,7 +166,7 @@ status receive_new_instance_files(const context& ctx, const caller& by, const in
 status receive_refreshed_files(const context& ctx, const caller& by, const instance& i,
                                const wire::offer& agreed, const transfer_channel& way,
                                wanted_snapshots wanted) {
-  if (auto fits = check_offered_type(by, i, agreed); !fits) return fits;
+  MUSTER_TRY(check_offered_type(by, i, agreed));
   string_map notes;
   if (const auto base = value_in(i.config, state::base_image_key); !base.empty())
     notes[state::base_image_key] = base;
@@ -213,7 +213,7 @@ status send_instance_files(const context& ctx, const caller& by, const instance&
   std::set<std::string> unsent;
   auto read = storage::take_left_out(ctx.server().data_dir(), unsent,
                                      storage::unsent_report_name(i.head.id.value));
-  if (!sent) return sent;
+  MUSTER_TRY(sent);
   return read ? warn_of_unsent(ctx, i.head.project, "instance \"" + i.name + "\"", unsent) : read;
 }
 

@@ -29,9 +29,9 @@ result<wire::offer> answer_offer(blocking_websocket& control, bool with_snapshot
                                  bool may_compress) {
   const auto deadline = clock::now() + offer_time_max;
   auto said = control.receive(deadline);
-  if (!said) return said.error();
+  MUSTER_TRY(said);
   auto agreed = wire::decode_offer(said->data);
-  if (!agreed) return agreed;
+  MUSTER_TRY(agreed);
   if (!with_snapshots) agreed->snapshots.clear();
   if (!may_compress) agreed->is_compressed = false;
   auto sent = control.send(ws_op::binary, wire::encode(*agreed), deadline);
@@ -61,8 +61,7 @@ status receive_over(const migration_connections& by, bool with_snapshots, bool m
 /// @errors errc::refused with the target's message
 result<wire::offer> offer_to(blocking_websocket& control, const wire::offer& what) {
   const auto deadline = clock::now() + offer_time_max;
-  if (auto sent = control.send(ws_op::binary, wire::encode(what), deadline); !sent)
-    return sent.error();
+  MUSTER_TRY(control.send(ws_op::binary, wire::encode(what), deadline));
   auto said = control.receive(deadline);
   auto agreed = said ? wire::decode_offer(said->data) : said.error();
   if (agreed && agreed->is_vm != what.is_vm)

@@ -88,7 +88,7 @@ status send_volume_files(const context& ctx, const caller& by, const volume& v, 
                          volumes::places files, const transfer_channel& way) {
   if (is_at_rest) return send_and_warn(ctx, v, files, way);
   const auto now = stable_copy::take(ctx, by, v);
-  if (!now) return now.error();
+  MUSTER_TRY(now);
   files.back() = (*now)->files();
   return send_and_warn(ctx, v, files, way);
 }
@@ -112,17 +112,18 @@ result<node::operation> receive_volume(const context& ctx, const caller& by, con
   const auto own = v.head.id && wanted == wanted_snapshots::newer
                        ? s.all<volume_snapshot>(within(v))
                        : std::vector<volume_snapshot>{};
-  return begin_receiving(
-      ctx, std::move(o), from, wanted != wanted_snapshots::none,
-      allows_compression(s, place_of(ctx, s, v).pool),
-      [&ctx, by, v, is_good, own](const wire::offer& agreed, const transfer_channel& way) {
-        std::vector<volume_snapshot> kept;
-        for (const auto& one : agreed.snapshots) {
-          kept.push_back(arriving(v, one));
-          if (auto good = is_good(kept.back().config); !good) return good;
-        }
-        return receive_volume_files(ctx, by, v, kept, older_missing_snapshots(kept, own), way);
-      });
+  return begin_receiving(ctx, std::move(o), from, wanted != wanted_snapshots::none,
+                         allows_compression(s, place_of(ctx, s, v).pool),
+                         [&ctx, by, v, is_good, own](const wire::offer& agreed,
+                                                     const transfer_channel& way) -> status {
+                           std::vector<volume_snapshot> kept;
+                           for (const auto& one : agreed.snapshots) {
+                             kept.push_back(arriving(v, one));
+                             MUSTER_TRY(is_good(kept.back().config));
+                           }
+                           return receive_volume_files(ctx, by, v, kept,
+                                                       older_missing_snapshots(kept, own), way);
+                         });
 }
 
 result<node::operation> send_volume(const context& ctx, const caller& by, const state_view& s,

@@ -71,7 +71,7 @@ std::vector<std::string> wait_for_networks(const context& ctx,
 void add_network_handler(rpc::handlers& calls, const context& ctx) {
   calls.on<calls::reconcile_networks>(
       [&ctx](const rpc::incoming&, const calls::reconcile_networks& r) -> result<rpc::flag> {
-        if (auto current = ctx.server().wait_readable(); !current) return current.error();
+        MUSTER_TRY(ctx.server().wait_readable());
         using networks::reconcile_scope;
         return rpc::flag{ctx.reconcile_local_networks(
             r.project ? reconcile_scope::of(r.project, r.with_zones) : reconcile_scope{})};
@@ -105,7 +105,7 @@ result<string_map> members_that_failed(const context& ctx, const std::vector<row
 result<std::vector<std::string>> names_that_failed(const context& ctx, const row_key& about,
                                                    const std::vector<std::string>& silent) {
   const auto failed = members_that_failed(ctx, {about}, silent);
-  if (!failed) return failed.error();
+  MUSTER_TRY(failed);
   std::vector<std::string> names;
   for (const auto& [name, why] : *failed) names.push_back(name);
   return names;
@@ -114,7 +114,7 @@ result<std::vector<std::string>> names_that_failed(const context& ctx, const row
 status check_applied(const context& ctx, const std::vector<row_key>& about,
                      const std::vector<std::string>& silent) {
   const auto failed = members_that_failed(ctx, about, silent);
-  if (!failed) return failed.error();
+  MUSTER_TRY(failed);
   if (failed->empty()) return ok();
   const auto& [name, why] = *failed->begin();
   return fail(errc::refused, "The change was saved, but is not yet in force on " + name +

@@ -54,7 +54,7 @@ result<member> named_member(const state_view& s, const std::string& name, const 
   if (m->is_witness) return witness_refusal(name);
   if (m->state != member_state::created)
     return fail(errc::forbidden, "Cluster member \"" + name + "\" is evacuated");
-  if (auto runs = scheduler::check_architecture(what, *m); !runs) return runs.error();
+  MUSTER_TRY(scheduler::check_architecture(what, *m));
   return *std::move(m);
 }
 
@@ -191,7 +191,7 @@ result<scheduler::placement> choose_with_scriptlet(const context& ctx, const sta
                                             .source = request.source,
                                             .start = request.start,
                                             .instance_type = request.instance_type});
-  if (!set) return set.error();
+  MUSTER_TRY(set);
   if (*set) asked.target = *set;
   if (named && asked.bounds.takes.beside.empty()) return scheduler::placement{named, {}};
   auto placed = choose(ctx, asked);
@@ -215,7 +215,7 @@ result<member> decide(const context& ctx, const state_view& s, instance& what,
                       scheduler::placement_wish asked, const placement_options& request) {
   const auto named = asked.target;
   auto placed = choose_with_scriptlet(ctx, s, what, asked, request);
-  if (!placed) return placed.error();
+  MUSTER_TRY(placed);
   auto why = scheduler::told(*placed);
   const bool stays =
       !placed->chosen && !asked.target && may_keep_copy(s, asked.bounds, request.copied_on);
@@ -223,7 +223,7 @@ result<member> decide(const context& ctx, const state_view& s, instance& what,
     asked.target = request.copied_on;
     asked.bounds.must_fit = false;
     placed = choose_with_scriptlet(ctx, s, what, asked, request);
-    if (!placed) return placed.error();
+    MUSTER_TRY(placed);
   }
   const auto m = s.row<member>({}, {placed->chosen.value});
   if (!m) return fail(errc::unavailable, "no member can take the instance (" + why + ")");
@@ -276,9 +276,9 @@ result<strings> image_architectures_for(const context& ctx, const state_view& s,
       asked.bounds.architecture = configured = "";
       seen = rank_members(ctx, asked);
     }
-    if (!seen) return seen.error();
+    MUSTER_TRY(seen);
     const auto with_volumes = members_with_volumes(s, i);
-    if (!with_volumes) return with_volumes.error();
+    MUSTER_TRY(with_volumes);
     ranked = with_volumes->value_or(std::vector<member>{});
     // Ignore a refusal by the placement scriptlet: it runs again when the image is known, and only
     // that run can refuse the request.
@@ -342,8 +342,7 @@ result<member> choose_member(const context& ctx, const caller& by, const state_v
   restrictions.away_from = what.owner;
   restrictions.unsuitable = request.unsuitable;
   if (request.made) return named_member(s, target, restrictions.allowed_groups, what);
-  if (auto may = target.empty() ? ok() : check_may_target(s, by, what.head.project); !may)
-    return may.error();
+  MUSTER_TRY(target.empty() ? ok() : check_may_target(s, by, what.head.project));
   scheduler::placement_wish asked{what.head.project, what.name, restrictions};
   asked.only_look = request.is_dry_run;
   asked.devices = device_request_of(s, what);
@@ -353,16 +352,15 @@ result<member> choose_member(const context& ctx, const caller& by, const state_v
     note(choice_key, target + ": asked for by name");
     if (named && asked.only_look && !ctx.online().contains(named->id()))
       return fail(errc::unavailable, "Cluster member \"" + target + "\" is offline");
-    if (!named) return named;
+    MUSTER_TRY(named);
     asked.target = named->id();
     asked.bounds.must_fit = false;
   }
-  if (auto good = check_group(s, restrictions); !good) return good.error();
+  MUSTER_TRY(check_group(s, restrictions));
   if (!asked.target && request.reason == "new" && !request.copied_on)
-    if (auto good = filter_by_volumes(ctx, s, what, asked); !good) return good.error();
-  if (is_machine(what))
-    if (auto able = filter_by_vm_support(ctx, s, asked); !able) return able.error();
-  if (auto able = filter_by_personality(ctx, s, asked); !able) return able.error();
+    MUSTER_TRY(filter_by_volumes(ctx, s, what, asked));
+  if (is_machine(what)) MUSTER_TRY(filter_by_vm_support(ctx, s, asked));
+  MUSTER_TRY(filter_by_personality(ctx, s, asked));
   if (s.cluster_level() >= levels::seventh) asked.copied_on = request.copied_on;
   return decide(ctx, s, what, std::move(asked), request);
 }

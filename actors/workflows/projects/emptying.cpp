@@ -38,10 +38,10 @@ status may_empty(const context& ctx, const state_view& s, const project& p) {
     if (!check_protection(s, i))
       return fail(errc::bad_request, "Nothing was deleted: instance \"" + i.name +
                                          "\" is protected by security.protection.delete");
-    if (auto there = check_owner("instance \"" + i.name + "\"", i.owner); !there) return there;
+    MUSTER_TRY(check_owner("instance \"" + i.name + "\"", i.owner));
   }
   for (const auto& v : s.all<volume>(within))
-    if (auto there = check_owner("volume \"" + v.name + "\"", v.owner); !there) return there;
+    MUSTER_TRY(check_owner("volume \"" + v.name + "\"", v.owner));
   // Members of an earlier version do not support the request.
   if (!online.empty() && online != std::set<member_id>{ctx.server().self()} &&
       s.only<cluster>().value_or(cluster{}).level < levels::third)
@@ -62,7 +62,7 @@ status delete_on_owner(
   constexpr int attempts_max = 5;
   for (int attempt = 1;; ++attempt) {
     const auto now = ctx.server().read(node::freshness::strict);
-    if (!now) return now.error();
+    MUSTER_TRY(now);
     const auto owner = owner_now(*now->state);
     if (!owner) return ok();
     const auto at = now->state->row<member>({}, {owner->value});
@@ -94,7 +94,7 @@ status ok_if_deleted(const result<outcome>& done) {
 status empty_records(const context& ctx, const caller& by, const state_view& s, project_id within) {
   const auto images = s.all<image>(within);
   for (const auto& i : images)
-    if (auto done = ok_if_deleted(ctx.submit(by, erase_object{key_of(i), {}})); !done) return done;
+    MUSTER_TRY(ok_if_deleted(ctx.submit(by, erase_object{key_of(i), {}})));
   if (!images.empty()) await_file_deleted(ctx);
   for (const auto& one : s.all<profile>(within)) {
     auto empty = one;
@@ -106,7 +106,7 @@ status empty_records(const context& ctx, const caller& by, const state_view& s, 
     auto done = ok_if_deleted(ctx.submit(
         by, one.name == default_project ? command_body{replace_object{empty, one.head.modified}}
                                         : command_body{erase_object{key_of(one), {}}}));
-    if (!done) return done;
+    MUSTER_TRY(done);
   }
   return ok();
 }
@@ -144,8 +144,7 @@ status empty_networks(const context& ctx, const caller& by, const state_view& s,
   for (const auto kind :
        {table::network, table::network_acl, table::address_set, table::network_zone})
     erase_all(kind);
-  for (auto& step : steps)
-    if (auto done = ok_if_deleted(ctx.submit(by, std::move(step))); !done) return done;
+  for (auto& step : steps) MUSTER_TRY(ok_if_deleted(ctx.submit(by, std::move(step))));
   const auto are_removed = [&] {
     const auto left = ctx.server().local_view()->all<leftover>();
     return std::none_of(left.begin(), left.end(), [&](const leftover& l) {
@@ -163,7 +162,7 @@ status empty_networks(const context& ctx, const caller& by, const state_view& s,
 template <class Row>
 result<std::optional<Row>> own_row(const context& ctx, const row_key& key) {
   const auto now = ctx.server().read(node::freshness::strict);
-  if (!now) return now.error();
+  MUSTER_TRY(now);
   auto row = now->state->row<Row>(key.project, key.id);
   if (row && row->owner != ctx.server().self())
     return fail(errc::changed, "the object was moved to another member during the deletion");
@@ -175,14 +174,14 @@ result<std::optional<Row>> own_row(const context& ctx, const row_key& key) {
 status force_delete_instance(const context& ctx, const caller& by, const row_key& key) {
   const auto i = own_row<instance>(ctx, key);
   if (!i || !*i) return i ? ok() : status(i.error());
-  if (auto may = check_protection(*ctx.server().local_view(), **i); !may) return may;
+  MUSTER_TRY(check_protection(*ctx.server().local_view(), **i));
   const auto stopped =
       (*i)->wanted == power::stopped ? ok() : ctx.order(by, key, instances::orders::stop{true, 0});
   // Read the record again: stopping an ephemeral instance has deleted it.
   const auto left = own_row<instance>(ctx, key);
   if (!left || !*left) return left ? ok() : status(left.error());
   const auto s = ctx.server().local_view();
-  if (auto may = check_protection(*s, **left); !may) return may;
+  MUSTER_TRY(check_protection(*s, **left));
   const auto done = delete_instance(ctx, by, **left);
   ctx.update_name_links(project_name(*s, key.project), state::path_of(*s, **left));
   return done || stopped ? done : stopped;
@@ -195,12 +194,12 @@ status force_delete_volume(const context& ctx, const caller& by, const row_key& 
 }
 
 status empty_project(const context& ctx, const caller& by, const state_view& s, const project& p) {
-  if (auto may = may_empty(ctx, s, p); !may) return may;
+  MUSTER_TRY(may_empty(ctx, s, p));
   const project_id within{p.head.id.value};
   const auto refused = [](const std::string& what, const status& why) {
     return fail(errc::refused, what + ": " + why.error().detail);
   };
-  if (auto ended = disable_applications(ctx, by, s, within); !ended) return ended;
+  MUSTER_TRY(disable_applications(ctx, by, s, within));
   // The second pass deletes application instances that were being created during the first pass.
   for (int pass = 0; pass < 2; ++pass)
     for (const auto& i : ctx.server().local_view()->all<instance>(within))

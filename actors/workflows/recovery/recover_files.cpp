@@ -72,13 +72,11 @@ status recover_volume(const context& ctx, const caller& by, const state_view& s,
   v.pool = s.by_name<storage_pool>({}, lost.pool)->head.id;
   const auto kept = recreated_snapshots<volume_snapshot>(lost, home);
   const auto made = ctx.submit(by, remake_object{{table::volume, home, {}}, {}, v, true, kept});
-  if (!made) return made.error();
+  MUSTER_TRY(made);
   std::vector<std::string> uuids{v.uuid};
   for (const auto& one : kept) uuids.push_back(std::get<volume_snapshot>(one).uuid);
   for (const auto& uuid : uuids)
-    if (auto ours = volumes::adopt({ctx.server().data_dir(), lost.pool, uuid}, cluster_of(s));
-        !ours)
-      return ours;
+    MUSTER_TRY(volumes::adopt({ctx.server().data_dir(), lost.pool, uuid}, cluster_of(s)));
   const auto now = ctx.server().local_view();
   if (const auto row = now->row<volume>(home, made->id))
     adopt_backups(ctx, *now, lost.who.cluster, std::get<volume>(lost.was.row), *row);
@@ -113,8 +111,7 @@ result<outcome> replace_records(const context& ctx, const caller& by,
   if (!replaced.empty())
     if (auto made = state::handle(trial, by.who, next); !made.done) return made.why;
   for (const auto& old : replaced)
-    if (auto gone = ctx.submit(by, erase_object{key_of(old), old.head.modified}); !gone)
-      return gone.error();
+    MUSTER_TRY(ctx.submit(by, erase_object{key_of(old), old.head.modified}));
   return ctx.submit(by, next);
 }
 
@@ -171,7 +168,7 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   i.status = instance_status::creating;
   if (i.tree.empty() && !instances::has_no_files_yet(lost)) i.tree = "tree-" + i.uuid;
   auto undisturbed = instances::lock_for_recovery(i.uuid);
-  if (!undisturbed) return undisturbed.error();
+  MUSTER_TRY(undisturbed);
   const auto backups = instances::backups_directory(ctx.server().data_dir(), i.uuid);
   const bool were_thrown_away = instances::take_backup_from_trash(ctx.server().data_dir(), backups);
   auto kept = recreated_snapshots<instance_snapshot>(lost, home);
@@ -180,7 +177,7 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
       replace_records(ctx, by, replaced, {{table::instance, home, {}}, {}, i, true, kept});
   if (!made && were_thrown_away && made.error().code != errc::unknown_outcome)
     (void)instances::move_backup_to_trash(ctx.server().data_dir(), backups).ok();
-  if (!made) return made.error();
+  MUSTER_TRY(made);
   fault_point("recovery.after_instance_record");
   i.head.id = made->id;
   const auto next = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());

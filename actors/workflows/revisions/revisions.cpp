@@ -131,7 +131,7 @@ std::optional<profile> application_managing(const state_view& s, const instance&
 
 result<application_revision> described_revision(const state_view& s, const profile& p) {
   const auto of = image_of_application(s, p);
-  if (!of) return of.error();
+  MUSTER_TRY(of);
   return revision_with_image(s, p, of->fingerprint);
 }
 
@@ -180,7 +180,7 @@ result<instance> replica_from(const state_view& s, const profile& p,
 
 result<profile> rolled_back_profile(const state_view& s, const profile& p, std::uint64_t number) {
   const auto revision = revision_to_return_to(s, p, number);
-  if (!revision) return revision.error();
+  MUSTER_TRY(revision);
   const auto refusal = "Cannot return application " + in_quotes(p.name) + " to revision " +
                        std::to_string(revision->number()) + ": ";
   if (!s.find(table::image, home_of(s, p.head.project, "images"), revision->image))

@@ -36,14 +36,12 @@ status spread_replicas_again(const context& ctx) {
     for (const auto& i : crowded_replicas(replicas_of(*s, application), ctx.server().self())) {
       if (exclusive_resources_of(*s, application, i).has_any() || !check_protection(*s, i))
         continue;
-      if (auto marked = edit_config(ctx, by, key_of(i), {{replica_displaced_key, "true"}}); !marked)
-        return marked;
+      MUSTER_TRY(edit_config(ctx, by, key_of(i), {{replica_displaced_key, "true"}}));
       const auto replaced = await_replacement(ctx, i);
       if (replaced) continue;
       ctx.log("warning", "Failed to spread the application " + application.name +
                              " again: " + replaced.error().detail);
-      if (auto cleared = edit_config(ctx, by, key_of(i), {{replica_displaced_key, ""}}); !cleared)
-        return cleared;
+      MUSTER_TRY(edit_config(ctx, by, key_of(i), {{replica_displaced_key, ""}}));
       break;
     }
   }

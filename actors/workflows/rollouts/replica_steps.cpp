@@ -28,7 +28,7 @@ result<member> place_replica(const context& ctx, const state_view& s, const prof
   next.name = (state::is_valid_instance_name(stem + "0") ? stem : "replica-") + node::random_hex(3);
   next.uuid = with_mac_pattern(s, next.head.project, node::make_uuid({0}));
   auto unsuitable = unsuitable_members(s, p, latest, others, next);
-  if (!unsuitable) return unsuitable.error();
+  MUSTER_TRY(unsuitable);
   placement_options request;
   request.unsuitable = *std::move(unsuitable);
   request.start = true;
@@ -50,7 +50,7 @@ status add_replica(const context& ctx, const caller& by, const profile& p,
                    const application_revision& from, const application_revision& latest) {
   const auto s = ctx.server().local_view();
   auto next = replica_from(*s, p, from);
-  if (!next) return next.error();
+  MUSTER_TRY(next);
   const auto to = place_replica(ctx, *s, p, latest, replicas_of(*s, p), *next);
   return to ? create_on(ctx, by, *std::move(next), *to, true) : to.error();
 }
@@ -75,8 +75,7 @@ status retire_replica(const context& ctx, const caller& by, const instance& repl
   if (auto may = check_protection(*s, replica); !may)
     return fail(may.error().code, "Cannot delete the replica " + replica.name +
                                       ": unset its security.protection.delete");
-  if (auto noted = edit_config(ctx, by, key_of(replica), {{replica_leaves_key, "true"}}); !noted)
-    return noted;
+  MUSTER_TRY(edit_config(ctx, by, key_of(replica), {{replica_leaves_key, "true"}}));
   (void)wait_for_networks(ctx, networks::reconcile_scope::of(replica.head.project, false));
   if (replica.status == instance_status::running)
     storage::pause(drain, "the connections of a replica to drain");
@@ -102,7 +101,7 @@ result<bool> pin_earlier_replica(const context& ctx, const std::vector<instance>
 
 status reconcile_replica(const context& ctx, const caller& by, const row_key& key) {
   const auto now = ctx.server().read(node::freshness::strict);
-  if (!now) return now.error();
+  MUSTER_TRY(now);
   const auto i = now->state->row<instance>(key.project, key.id);
   if (!i || !i->config.contains(replica_of_key)) return ok();
   if (!i->config.contains(replica_leaves_key))

@@ -22,11 +22,10 @@ result<int> vga_console::connect() {
   storage::descriptor ours(ends[0]);
   const storage::descriptor theirs(ends[1]);
   instances::vms::qmp to(directory_, "screen");
-  auto taken = to.pass_descriptor("viewer", theirs.fd);
-  if (taken)
-    taken =
-        to.execute("add_client", {{"protocol", "spice"}, {"fdname", "viewer"}, {"skipauth", true}});
-  return taken ? result<int>(std::exchange(ours.fd, -1)) : taken.error();
+  MUSTER_TRY(to.pass_descriptor("viewer", theirs.fd));
+  MUSTER_TRY(
+      to.execute("add_client", {{"protocol", "spice"}, {"fdname", "viewer"}, {"skipauth", true}}));
+  return result<int>(std::exchange(ours.fd, -1));
 }
 
 void vga_console::attach(const std::shared_ptr<websocket>& socket,
@@ -109,7 +108,7 @@ result<std::string> take_screenshot(const std::string& directory) {
   if (theirs.fd < 0) return instances::vms::errno_failure("create a file for the screenshot");
   instances::vms::qmp to(directory, "screen");
   const auto added = to.query("add-fd", {}, theirs.fd);
-  if (!added) return added.error();
+  MUSTER_TRY(added);
   const auto set = static_cast<std::uint64_t>(added->object("return").number("fdset-id"));
   const auto taken = to.execute(
       "screendump", {{"filename", "/dev/fdset/" + std::to_string(set)}, {"format", "png"}});

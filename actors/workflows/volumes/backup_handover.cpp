@@ -43,8 +43,7 @@ status send_backup_file(const context& ctx, const state_view& s, const volume& v
   std::ifstream file(path, std::ios::binary);
   std::string part(part_bytes, '\0');
   while (file.read(part.data(), part_bytes) || file.gcount() > 0)
-    if (auto sent = post->write({part.data(), static_cast<std::size_t>(file.gcount())}); !sent)
-      return sent;
+    MUSTER_TRY(post->write({part.data(), static_cast<std::size_t>(file.gcount())}));
   if (!file.eof()) return fail(errc::refused, "Cannot read " + path);
   return post->write({});
 }

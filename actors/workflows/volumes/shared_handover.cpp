@@ -50,7 +50,7 @@ status commit_volume_owner(const context& ctx, const caller& by, const state_vie
   remake_object change{key_of(v), v.head.modified, v, true, {}};
   for (auto& one : s.all<volume_snapshot>(within(v))) change.kept.emplace_back(std::move(one));
   const auto done = ctx.submit(by, change);
-  if (!done) return done.error();
+  MUSTER_TRY(done);
   const auto attached = to == ctx.server().self() ? hand_over_volume(ctx, by, key_of(v), to)
                                                   : request_handover(ctx, by, s, v, to);
   if (attached) return ok();
@@ -69,7 +69,7 @@ bool is_known_offline(const context& ctx, const state_view& s, member_id who) {
 
 status hand_over_volume(const context& ctx, const caller& by, const row_key& key, member_id to) {
   const auto read = ctx.server().read(node::freshness::strict);
-  if (!read) return read.error();
+  MUSTER_TRY(read);
   const auto& s = *read->state;
   const auto v = s.row<volume>(key.project, key.id);
   if (!v) return fail(errc::not_found, "Storage volume not found");
@@ -81,7 +81,7 @@ status hand_over_volume(const context& ctx, const caller& by, const row_key& key
   if (is_known_offline(ctx, s, v->owner)) return commit_volume_owner(ctx, by, s, *v, to);
   if (v->owner != ctx.server().self()) return request_handover(ctx, by, s, *v, to);
   // The lock is an open file in the volume, so it cannot be held while the volume is detached.
-  if (const auto unused = lock_for_replacement(ctx, *v); !unused) return unused.error();
+  MUSTER_TRY(lock_for_replacement(ctx, *v));
   const auto detached = volumes::detach_shared(s, ctx.server().data_dir(), *v);
   auto moved = detached ? commit_volume_owner(ctx, by, s, *v, to) : detached.error();
   // A periodic task sends the backups that cannot be sent now.
@@ -104,9 +104,7 @@ std::vector<volume> volumes_to_gather(const state_view& s, project_id project,
 }
 
 status gather_volumes(const context& ctx, const caller& by, const std::vector<volume>& all) {
-  for (const auto& v : all)
-    if (auto moved = hand_over_volume(ctx, by, key_of(v), ctx.server().self()); !moved)
-      return moved;
+  for (const auto& v : all) MUSTER_TRY(hand_over_volume(ctx, by, key_of(v), ctx.server().self()));
   return ok();
 }
 

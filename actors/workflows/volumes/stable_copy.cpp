@@ -32,7 +32,7 @@ status copy_in_pool(const context& ctx, const volume& v, const volumes::place& t
   const auto now = ctx.server().local_view();
   const auto from = place_of(ctx, *now, v);
   const auto held = volumes::volume_lock::take(from.directory());
-  if (!held) return held.error();
+  MUSTER_TRY(held);
   const auto row = ctx.server().local_view()->row<volume>(v.head.project, v.head.id);
   if (!row || row->uuid != v.uuid)
     return fail(errc::conflict, "The storage volume was changed during the operation; try again");
@@ -41,9 +41,9 @@ status copy_in_pool(const context& ctx, const volume& v, const volumes::place& t
       return fail(errc::changed, "another instance began to use the storage volume");
   const auto writer = vm_writing_to(ctx, from, still);
   if (!writer) return volumes::copy(from, to, cluster_of(*now));
-  if (auto made = volumes::make(to, cluster_of(*now)); !made) return made;
+  MUSTER_TRY(volumes::make(to, cluster_of(*now)));
   const auto unfinished = volumes::volume_lock::take(to.directory());
-  if (!unfinished) return unfinished.error();
+  MUSTER_TRY(unfinished);
   return instances::vms::copy_disks(*writer, {}, {}, {{from.directory(), to.files()}});
 }
 
@@ -111,7 +111,7 @@ result<std::unique_ptr<stable_copy>> stable_copy::take(const context& ctx, const
     return copied.error();
   }
   auto held = volumes::volume_lock::take(copy.directory());
-  if (!held) return held.error();
+  MUSTER_TRY(held);
   return std::make_unique<stable_copy>(copy, *std::move(held), true);
 }
 

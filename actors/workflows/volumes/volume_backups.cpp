@@ -71,7 +71,7 @@ status write_backup(const context& ctx, const caller& by, const packed_volume& w
                     const std::string& path, int fd, const volume_backup& as) {
   storage::steady_file file(path, fd);
   const auto use = storage::folder_use::begin();
-  if (!use) return use.error();
+  MUSTER_TRY(use);
   auto packed =
       stream_volume_backup(ctx, by, what, [&](std::string_view part) { return file.append(part); });
   return packed ? finish_backup(file, as) : packed;
@@ -80,7 +80,7 @@ status write_backup(const context& ctx, const caller& by, const packed_volume& w
 /// Syncs the directory and its ancestors, so that a file in it survives a power cut.
 status sync_names(const std::string& data_dir, fs::path directory) {
   for (; directory.string().size() >= data_dir.size(); directory = directory.parent_path())
-    if (auto synced = storage::sync_directory(directory); !synced) return synced;
+    MUSTER_TRY(storage::sync_directory(directory));
   return ok();
 }
 
@@ -90,7 +90,7 @@ status store_backup(const context& ctx, const std::string& directory, const volu
                     const std::function<status(const std::string& path, int fd)>& write) {
   const auto unfinished = directory + unfinished_name + "/" + as.name;
   const auto fd = reserve_name(directory, as.name);
-  if (!fd) return fd.error();
+  MUSTER_TRY(fd);
   auto done = write(unfinished, *fd);
   {
     const auto held = lock_backup_names(directory);
@@ -173,7 +173,7 @@ std::vector<volume_backup> backups_in(const std::string& directory) {
 status stream_volume_backup(const context& ctx, const caller& by, const packed_volume& what,
                             const part_sink& take) {
   const auto now = stable_copy::take(ctx, by, what.of);
-  if (!now) return now.error();
+  MUSTER_TRY(now);
   auto files = what.files;
   files.front() = (*now)->files();
   if (volumes::is_packed_as_disk(*ctx.server().local_view(), what.of))

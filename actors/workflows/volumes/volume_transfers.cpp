@@ -97,7 +97,7 @@ status transfer_and_commit(const context& ctx, const caller& by, const volume_tr
     if (j.is_move)
       for (const auto& one : from) volumes::note_move(one, "");
   }
-  if (!done) return done.error();
+  MUSTER_TRY(done);
   discard_replaced(ctx, by, j);
   if (j.is_move) release_source_files(ctx, by, j, from);
   return ok();
@@ -107,11 +107,11 @@ status transfer_and_commit(const context& ctx, const caller& by, const volume_tr
 status transfer_copy(const context& ctx, const caller& by, const volume_transfer& asked,
                      const planner& plan) {
   const auto files = stable_copy::take(ctx, by, asked.of);
-  if (!files) return files.error();
+  MUSTER_TRY(files);
   const auto now = ctx.server().read(node::freshness::strict);
-  if (!now) return now.error();
+  MUSTER_TRY(now);
   auto j = plan(*now->state);
-  if (!j) return j.error();
+  MUSTER_TRY(j);
   std::replace(j->old_uuids.begin(), j->old_uuids.end(), j->of.uuid, (*files)->files().uuid);
   return transfer_and_commit(ctx, by, *j);
 }
@@ -127,9 +127,9 @@ status run_transfer(const context& ctx, const caller& by, const volume_transfer&
   if (!asked.is_at_rest && !asked.is_move) return transfer_copy(ctx, by, asked, plan);
   const auto rests =
       asked.is_at_rest ? lock_snapshot(ctx, asked) : lock_for_replacement(ctx, asked.of);
-  if (!rests) return rests.error();
+  MUSTER_TRY(rests);
   const auto now = ctx.server().read(node::freshness::strict);
-  if (!now) return now.error();
+  MUSTER_TRY(now);
   const auto j = plan(*now->state);
   return j ? transfer_and_commit(ctx, by, *j) : status(j.error());
 }
@@ -140,7 +140,7 @@ result<node::operation> begin_volume_transfer(const context& ctx, const caller& 
                                               const state_view& s, const char* description,
                                               const planner& plan) {
   const auto j = plan(s);
-  if (!j) return j.error();
+  MUSTER_TRY(j);
   // The operation belongs to the project that the request names: for a move, the source project.
   const auto in = j->is_move ? j->of.head.project : head_of(j->what.value).project;
   auto o = ctx.new_operation(description, project_name(s, in));

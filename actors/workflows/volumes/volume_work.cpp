@@ -78,34 +78,33 @@ status check_has_files(const context& ctx, const volume& v) {
 }  // namespace
 
 result<volumes::volume_lock> lock_unused_volume(const context& ctx, const volume& v) {
-  if (auto stored = check_has_files(ctx, v); !stored) return stored.error();
+  MUSTER_TRY(check_has_files(ctx, v));
   auto held = volumes::take_at_rest(
       [&ctx] { return ctx.server().local_view(); },
       [&ctx](object_id id) { return ctx.drivers().processes->pid_of(id) != 0; },
       ctx.server().data_dir(), v);
-  if (auto closed = held ? check_closed(ctx, v) : ok(); !closed) return closed.error();
-  if (auto unwritten = instances::vms::exclude_nbd_writers({v.head.id}); !unwritten)
-    return unwritten.error();
+  MUSTER_TRY(held ? check_closed(ctx, v) : ok());
+  MUSTER_TRY(instances::vms::exclude_nbd_writers({v.head.id}));
   return held;
 }
 
 result<volumes::volume_lock> lock_for_replacement(const context& ctx, const volume& v) {
   auto rests = lock_unused_volume(ctx, v);
-  if (!rests) return rests;
+  MUSTER_TRY(rests);
   const auto directory = place_of(ctx, *ctx.server().local_view(), v).directory();
-  if (auto ended = instances::end_file_servers(directory); !ended) return ended.error();
+  MUSTER_TRY(instances::end_file_servers(directory));
   return rests;
 }
 
 result<int> begin_file_session(const context& ctx, const volume& v) {
   using volumes::volume_lock;
-  if (auto stored = check_has_files(ctx, v); !stored) return stored.error();
+  MUSTER_TRY(check_has_files(ctx, v));
   const auto place = place_of(ctx, *ctx.server().local_view(), v);
   for (const auto end = clock::now() + std::chrono::seconds(10); clock::now() < end;
        storage::pause(std::chrono::milliseconds(10), "the lock of the volume " + v.name)) {
     const auto alone = volume_lock::take(place.directory(), volume_lock::when_held::refuse);
     if (!alone && alone.error().code == errc::busy) continue;
-    if (!alone) return alone.error();
+    MUSTER_TRY(alone);
     const auto now = ctx.server().local_view()->row<volume>(v.head.project, v.head.id);
     if (!now || now->uuid != v.uuid) break;
     return ctx.drivers().store->files_below(place.files());
@@ -154,7 +153,7 @@ result<outcome> record_snapshot(const context& ctx, const caller& by, const volu
   if (!now || now->uuid != v.uuid || now->owner != v.owner)
     return fail(errc::conflict, "Cannot create a snapshot of storage volume \"" + v.name +
                                     "\": it was moved, restored or deleted meanwhile. Try again");
-  if (!held) return held.error();
+  MUSTER_TRY(held);
   return ctx.submit(by, create_object{made});
 }
 
@@ -186,12 +185,11 @@ status initialize_files(const state_view& s, const volume& v, const volumes::pla
   const bool is_owned = std::any_of(v.config.begin(), v.config.end(), [](const auto& item) {
     return item.first.starts_with("initial.");
   });
-  auto filled = storage::configure_volume(place.directory(), v.config);
-  if (filled && v.content.empty() && is_owned) filled = set_initial_owner(place, v.config);
-  if (filled && v.content == "block")
-    filled = volumes::grow_disk(place, units::bytes(value_in(v.config, "size")).value_or(0));
-  if (filled) filled = volumes::attach_new(s, {place});
-  return filled;
+  MUSTER_TRY(storage::configure_volume(place.directory(), v.config));
+  if (v.content.empty() && is_owned) MUSTER_TRY(set_initial_owner(place, v.config));
+  if (v.content == "block")
+    MUSTER_TRY(volumes::grow_disk(place, units::bytes(value_in(v.config, "size")).value_or(0)));
+  return volumes::attach_new(s, {place});
 }
 
 }  // namespace
@@ -201,8 +199,8 @@ status make_volume(const context& ctx, const caller& by, const volume& v) {
   if (is_witness(*now, ctx.server().self())) return witness_refusal(ctx.server().name());
   auto place = place_of(ctx, *now, v);
   place.config = v.config;
-  if (auto there = ctx.drivers().store->check_pool(place.pool); !there) return there;
-  if (auto made = volumes::make(place, cluster_of(*now)); !made) return made;
+  MUSTER_TRY(ctx.drivers().store->check_pool(place.pool));
+  MUSTER_TRY(volumes::make(place, cluster_of(*now)));
   const auto filled = initialize_files(*now, v, place);
   fault_point("volume.before_record");
   const auto done = filled ? ctx.submit(by, create_object{v}) : result<outcome>(filled.error());
@@ -273,7 +271,7 @@ status snapshot_volume(const context& ctx, const caller& by, const volume& v,
   const auto now = ctx.server().local_view();
   const auto from = place_of(ctx, *now, v);
   const volumes::place to{from.data_dir, from.pool, made.uuid};
-  if (auto there = ctx.drivers().store->check_pool(from.pool); !there) return there;
+  MUSTER_TRY(ctx.drivers().store->check_pool(from.pool));
   std::optional<volumes::volume_lock>
       held;  // kept until the commit, so that a waiting move follows it
   auto copied = copy_consistently(ctx, by, v, to, &held);
@@ -295,9 +293,9 @@ status restore_volume(const context& ctx, const caller& by, const volume& v,
   auto next = v;
   next.uuid = node::make_uuid({0});
   const auto place = place_of(ctx, *now, next);
-  if (auto there = ctx.drivers().store->check_pool(old.pool); !there) return there;
+  MUSTER_TRY(ctx.drivers().store->check_pool(old.pool));
   const auto rests = lock_for_replacement(ctx, v);
-  if (!rests) return rests.error();
+  MUSTER_TRY(rests);
   auto copied = volumes::copy({old.data_dir, old.pool, from.uuid}, place, cluster_of(*now));
   if (copied) copied = volumes::attach_new(*now, {place});
   fault_point("volume.before_restore");
@@ -314,8 +312,7 @@ status delete_volume(const context& ctx, const caller& by, const volume& v) {
 
   // If a device still names the volume, skip this check: the state machine then refuses the
   // deletion with the usual message.
-  if (auto closed = state::users_of_volume(*s, v).empty() ? check_closed(ctx, v) : ok(); !closed)
-    return closed;
+  MUSTER_TRY(state::users_of_volume(*s, v).empty() ? check_closed(ctx, v) : ok());
   return delete_volumes_by(ctx, {v}, [&] { return ctx.submit(by, erase_object{key_of(v), {}}); });
 }
 
@@ -328,7 +325,7 @@ status delete_volumes_by(const context& ctx, const std::vector<volume>& all,
       return attached;
     write_volume_record(ctx, key_of(v));
   }
-  if (const auto done = erase(); !done) return done.error();
+  MUSTER_TRY(erase());
   for (const auto& v : all) {
     if (ctx.server().local_view()->get(key_of(v))) continue;
     const auto files = files_of(ctx, *s, v);
@@ -344,9 +341,9 @@ status delete_volumes_by(const context& ctx, const std::vector<volume>& all,
 
 status rebuild_volume(const context& ctx, const caller& by, const volume& v) {
   const auto old = place_of(ctx, *ctx.server().local_view(), v);
-  if (auto there = ctx.drivers().store->check_pool(old.pool); !there) return there;
+  MUSTER_TRY(ctx.drivers().store->check_pool(old.pool));
   const auto held = lock_for_replacement(ctx, v);
-  if (!held) return held.error();
+  MUSTER_TRY(held);
   const auto now = ctx.server().local_view();
   if (!now->all<volume_snapshot>(within(v)).empty())
     return fail(errc::bad_request,
@@ -360,7 +357,7 @@ status rebuild_volume(const context& ctx, const caller& by, const volume& v) {
   done = handle_commit_result(
       ctx, done ? ctx.submit(by, replace_object{next, v.head.modified}) : done.error(), key_of(v),
       {place});
-  if (!done) return done;
+  MUSTER_TRY(done);
   enforce_size(ctx, key_of(v));
   (void)volumes::throw_replaced(old).ok();  // a later cleanup retries
   return ok();
@@ -374,10 +371,10 @@ status add_missing_dependent_snapshots(const context& ctx, const caller& by, con
       volume_snapshot made{{}, v.row.head.project,          one.name,    node::make_uuid({0}),
                            0,  state::description_for(one), v.row.config};
       made.head.project = within(v.row);
-      if (auto done = snapshot_volume(ctx, by, v.row, made); !done)
-        return fail(done.error().code, "The disk \"" + device +
-                                           "\" was attached, but its volume lacks the snapshot \"" +
-                                           one.name + "\": " + done.error().detail);
+      MUSTER_TRY(snapshot_volume(ctx, by, v.row, made)
+                     .context("The disk \"" + device +
+                              "\" was attached, but its volume lacks the snapshot \"" + one.name +
+                              "\""));
     }
   return ok();
 }

@@ -25,13 +25,13 @@ result<checked_join> read_and_check_join(node::node& server, const request& r, b
   auto asked = codec::decode_join_request(r.body);
   if (!asked) return fail(errc::bad_request, "the join request is malformed");
   auto hash = server.authenticate_joiner(*asked, r.peer.fingerprint);
-  if (!hash) return hash.error();
+  MUSTER_TRY(hash);
   checked_join join{*std::move(asked), *std::move(hash)};
   if (is_witness) return join;  // the state machine refuses all values of a witness
   if (join.asked.member_config.size() > limits::member_keys_max)
     return fail(errc::bad_request, "member_config has too many keys");
   const auto now = server.read(node::freshness::strict);
-  if (!now) return now.error();
+  MUSTER_TRY(now);
   const auto& s = *now->state;
   auto values = sort_join_values(s, join.asked.member_config);
   join.asked.member_config = values.used;
@@ -41,7 +41,7 @@ result<checked_join> read_and_check_join(node::node& server, const request& r, b
   // Without a token, the state machine accepts only the repetition of a committed join.
   if (ticket == tokens.end()) return join;
   if (state::is_over(*ticket, wall_ms())) return fail(errc::forbidden, "Token has expired");
-  if (auto good = check_join_values(s, values.used); !good) return good.error();
+  MUSTER_TRY(check_join_values(s, values.used));
   if (ticket->replaces && s.cluster_level() >= levels::sixth)
     values.used = state::with_inherited_keys(s, ticket->replaces, std::move(values.used));
   if (auto complete = state::check_member_keys(s, values.used); !complete)

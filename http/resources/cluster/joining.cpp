@@ -34,7 +34,7 @@ status check_required_interface(const state_view& own, const json_object& interf
     return row.type == "bridge" && row.name == interface.text("name");
   });
   const auto found = host_net::link_named({}, interface.text("name"));
-  if (!found) return found.error();
+  MUSTER_TRY(found);
   if (*found && !is_own_bridge) return ok();
   return unmet_requirement(
       "network " + in_quotes(interface.text("network")),
@@ -46,11 +46,11 @@ status check_required_interface(const state_view& own, const json_object& interf
 
 status check_join_requirements(const node::node& server, const std::string& json) {
   const auto required = json_object::parse(json);
-  if (!required) return required.error();
+  MUSTER_TRY(required);
   for (const auto& pool : required->objects("pools").value_or(std::vector<json_object>{}))
-    if (auto good = check_required_pool(server.data_dir(), pool); !good) return good;
+    MUSTER_TRY(check_required_pool(server.data_dir(), pool));
   for (const auto& one : required->objects("interfaces").value_or(std::vector<json_object>{}))
-    if (auto good = check_required_interface(*server.local_view(), one); !good) return good;
+    MUSTER_TRY(check_required_interface(*server.local_view(), one));
   return required->good();
 }
 
@@ -94,16 +94,16 @@ result<join_report> join_cluster(api& a, const node::join_intent& intent) {
   join_report report;
   if (!intent.is_witness) {
     const auto required = server.ask_join_requirements(intent);
-    if (!required) return required.error();
+    MUSTER_TRY(required);
     if (*required) {
-      if (auto met = check_join_requirements(server, **required); !met) return met.error();
+      MUSTER_TRY(check_join_requirements(server, **required));
     } else if (!intent.config.empty()) {
       report.warnings.emplace_back(
           "The member-specific values were not checked before the join, because the cluster runs "
           "an earlier release");
     }
   }
-  if (auto joined = server.join(intent); !joined) return joined.error();
+  MUSTER_TRY(server.join(intent));
   // Scripts create instances as soon as the join has ended.
   const auto self = server.self();
   const auto is_set_up = [&] {

@@ -77,10 +77,10 @@ stream_result dial_port(api& a, const request& r, const state_view& s, const ins
     body += part;
     return ok();
   });
-  if (!received) return received.error();
+  MUSTER_TRY(received);
   if (i.owner == a.server().self()) {
     const auto fd = connect_in_instance(a, s, i, body);
-    if (!fd) return fd.error();
+    MUSTER_TRY(fd);
     return std::make_shared<tls::stream>(*fd, nullptr);
   }
   if (a.is_of_member(r))
@@ -90,7 +90,7 @@ stream_result dial_port(api& a, const request& r, const state_view& s, const ins
 
 stream_result dial_nbd(api& a, const request& r, const state_view& s) {
   const auto owner = owner_of_disks(s, r);
-  if (!owner) return owner.error();
+  MUSTER_TRY(owner);
   if (*owner == a.server().self()) return open_nbd_stream(a, s, r);
   if (a.is_of_member(r))
     return fail(errc::unavailable, "members disagree about where the disk is; try again");
@@ -101,12 +101,12 @@ stream_result dial_nbd(api& a, const request& r, const state_view& s) {
 
 stream_result dial_volume(api& a, const request& r, const state_view& s) {
   const auto v = volume_asked(s, r);
-  if (!v) return v.error();
+  MUSTER_TRY(v);
   if (!v->content.empty())
     return fail(errc::bad_request, "Only volumes with a file system have files");
   if (v->owner == a.server().self()) {
     auto fd = workflows::begin_file_session(a.work(), *v);
-    if (!fd) return fd.error();
+    MUSTER_TRY(fd);
     return std::make_shared<tls::stream>(*fd, nullptr);
   }
   if (is_forwarded(a, r))
@@ -125,7 +125,7 @@ stream_result api::dial_files(const request& r, const state_view& s, const insta
   if (i.owner == node_.self()) {
     const auto c = instances::container_of(s, i, node_.data_dir());
     auto fd = drivers().runtime_of(c).files(c);
-    if (!fd) return fd.error();
+    MUSTER_TRY(fd);
     return std::make_shared<tls::stream>(*fd, nullptr);
   }
   if (is_forwarded(*this, r))

@@ -26,7 +26,7 @@ tls::http_options push_reply_options() {
 /// Returns a text field of the operation in a reply.
 result<std::string> operation_field(const push_target& to, const result<tls::http_response>& reply,
                                     const std::string& name) {
-  if (!reply) return reply.error();
+  MUSTER_TRY(reply);
   const auto body = json_object::parse(reply->body);
   if (!body) return fail(errc::unavailable, "the reply is not that of an Incus server");
   const auto operation = body->object("metadata");
@@ -39,14 +39,14 @@ result<std::string> operation_field(const push_target& to, const result<tls::htt
 result<tls::http_response> upload_pushed_file(const push_target& to, const response& file,
                                               const node::operations::handle& h) {
   const auto stream = workflows::connect_to_server(to.server);
-  if (!stream) return stream.error();
+  MUSTER_TRY(stream);
   auto head = to.upload;
   head.headers["Content-Type"] = file.content_type;
   auto upload = tls::upload::begin(**stream, head, push_silence_max);
-  if (!upload) return upload.error();
+  MUSTER_TRY(upload);
   while (!h.is_cancelled()) {
     const auto part = file.parts();
-    if (!part) return part.error();
+    MUSTER_TRY(part);
     if (part->empty() || !upload->give(*part)) return upload->end(push_reply_options());
   }
   return fail(errc::refused, "the operation was cancelled");
@@ -59,29 +59,28 @@ status push_and_wait(const push_target& to, const response& file,
                 "the image file cannot be read: " + json_at(file.body, "error").value_or(""));
   const auto accepted = upload_pushed_file(to, file, h);
   const auto id = operation_field(to, accepted, "id");
-  if (!id) return id.error();
+  MUSTER_TRY(id);
   const auto stream = workflows::connect_to_server(to.server);
-  if (!stream) return stream.error();
+  MUSTER_TRY(stream);
   tls::http_request wait;
   wait.host = to.upload.host;
   wait.target = "/1.0/operations/" + percent_encode(*id) + "/wait?timeout=-1&secret=" +
                 percent_encode(*operation_field(to, accepted, "secret"));
   const auto ended = operation_field(to, tls::ask(**stream, wait, push_reply_options()), "status");
-  if (!ended) return ended.error();
+  MUSTER_TRY(ended);
   return *ended == "Success" ? ok() : fail(errc::refused, "the server has not finished the import");
 }
 
 result<push_target> parse_push_target(api& a, const request& r, const image& i) {
   const auto body = json_object::parse(r.body);
-  if (!body) return body.error();
+  MUSTER_TRY(body);
   const auto s = a.server().local_view();
   const auto url = body->text("target");
-  if (auto may = state::check_image_server(*s, api::project_of(*s, r, ""), url); !may)
-    return may.error();
+  MUSTER_TRY(state::check_image_server(*s, api::project_of(*s, r, ""), url));
   const bool is_admin = !a.for_whom(r).is_restricted();
   const auto server = workflows::server_at(url, body->text("certificate"),
                                            workflows::may_be_local_server(a.work(), is_admin, url));
-  if (!server) return server.error();
+  MUSTER_TRY(server);
   if (!server->path.empty() || body->text("secret").empty())
     return fail(errc::bad_request,
                 "A push needs a target of the form https://HOST[:PORT], and that server's secret");
@@ -94,7 +93,7 @@ result<push_target> parse_push_target(api& a, const request& r, const image& i) 
                        {"X-Incus-filename", percent_encode(i.filename)}};
   for (const auto& name : body->list("profiles").value_or(std::vector<std::string>{}))
     to.upload.headers["X-Incus-profiles"] += "profile=" + percent_encode(name) + "&";
-  if (auto good = body->good(); !good) return good.error();
+  MUSTER_TRY(body->good());
   return to;
 }
 

@@ -45,7 +45,7 @@ std::optional<response> create_from_registry(api& a, const request& r, const sta
             workflows::pull_first_available(a.work(), by, quest, architectures, where, h);
         const auto now = a.server().local_view();
         auto i = pulled ? read(*now, *pulled) : pulled.error();
-        if (!i) return i.error();
+        MUSTER_TRY(i);
         i->name = name;
         const auto to = workflows::choose_member(a.work(), by, *now, *i, asked);
         return to ? workflows::create_on(a.work(), by, *std::move(i), *to, start) : to.error();

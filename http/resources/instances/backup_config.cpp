@@ -38,7 +38,7 @@ string_map keys_in(const json_object& shown, const char* field, bool hidden) {
 /// Writes an instance or a snapshot, given as the API shows it, with its keys divided.
 status write_backup_record(json_writer& w, const std::string& json) {
   const auto shown = json_object::parse(json, json.size());
-  if (!shown) return shown.error();
+  MUSTER_TRY(shown);
   w.begin_object();
   for (const auto& name : shown->names())
     if (name == "config" || name == "expanded_config")

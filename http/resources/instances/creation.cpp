@@ -58,7 +58,7 @@ result<image> resolve_image(api& a, const request& r, const state_view& s,
   const auto where = api::project_of(s, r, "images");
   if (const auto type = source.text("type"); type == "none" || type == "migration") {
     const auto architectures = wanted_architectures();
-    if (!architectures) return architectures.error();
+    MUSTER_TRY(architectures);
     image empty;
     empty.architecture = architectures->front();
     if (of_vm) empty.type = machine_type;
@@ -71,10 +71,10 @@ result<image> resolve_image(api& a, const request& r, const state_view& s,
   if (auto known = s.by_name<image>(where, wanted)) return *std::move(known);
   if (names_server(source)) {
     auto query = image_query_of(a, r, source);
-    if (!query) return query.error();
+    MUSTER_TRY(query);
     query->of_vm = of_vm;
     const auto architectures = wanted_architectures();
-    if (!architectures) return architectures.error();
+    MUSTER_TRY(architectures);
     return workflows::resolve_remote_image(a.work(), a.for_whom(r), s, where, *std::move(query),
                                            *architectures);
   }
@@ -102,10 +102,10 @@ bool names_server(const json_object& source) { return !source.text("server").emp
 
 result<workflows::image_query> image_query_of(api& a, const request& r, const json_object& source) {
   auto query = workflows::parse_image_query(source);
-  if (!query) return query;
+  MUSTER_TRY(query);
   const auto view = a.server().local_view();
   const auto in = api::project_of(*view, r, "");
-  if (auto may = state::check_image_server(*view, in, query->from.server); !may) return may.error();
+  MUSTER_TRY(state::check_image_server(*view, in, query->from.server));
   workflows::apply_image_defaults(a.work(), a.for_whom(r), in, *query);
   return query;
 }
@@ -116,7 +116,7 @@ result<workflows::image_source> image_source_of(api& a, const request& r, const 
   // another member, the command that creates the instance fetches it.
   if (!names_server(source) || i.image_fingerprint.empty()) return workflows::image_source{};
   auto query = image_query_of(a, r, source);
-  if (!query) return query.error();
+  MUSTER_TRY(query);
   query->of_vm = is_machine(i);
   query->architecture = i.architecture;
   return workflows::image_source([&a, by = a.for_whom(r), query = *query, in = i.head.project,
@@ -230,33 +230,32 @@ result<instance> parse_new_instance(api& a, const state_view& s, const request& 
   i.ephemeral = body.flag("ephemeral");
   i.config = body.map("config").value_or(string_map{});
   i.devices = body.devices("devices").value_or(device_map{});
-  if (auto sized = apply_instance_type(body.text("instance_type"), i.config); !sized)
-    return sized.error();
+  MUSTER_TRY(apply_instance_type(body.text("instance_type"), i.config));
   const auto source = body.object("source");
   auto notes = source.text("type") == "migration" ? extract_portable_keys(i.config) : string_map{};
   const auto type = r.view == "virtual-machines" ? machine_type : body.text("type");
-  if (auto good = body.good(); !good) return good.error();
+  MUSTER_TRY(body.good());
   if (!instances::is_instance_kind(type) && !type.empty())
     return fail(errc::bad_request,
                 "Instance type \"" + type + "\" is not supported on this server");
   i.head.project = api::project_of(s, r, "");
   if (!i.head.project) return fail(errc::not_found, "Project not found");
-  if (auto good = check_identity(s, i, i.config); !good) return good.error();
-  if (auto good = keep_volatile_keys({}, i.config, false); !good) return good.error();
+  MUSTER_TRY(check_identity(s, i, i.config));
+  MUSTER_TRY(keep_volatile_keys({}, i.config, false));
   auto from = pulled ? *pulled : resolve_image(a, r, s, source, type == machine_type, [&] {
     return architectures_asked(a, s, r, body, i, type);
   });
-  if (!from) return from.error();
+  MUSTER_TRY(from);
   if (type == machine_type || (type.empty() && from->type == machine_type)) i.type = machine_type;
-  if (auto fits = check_image_type(*from, i); !fits) return fits.error();
+  MUSTER_TRY(check_image_type(*from, i));
   const bool is_here = static_cast<bool>(from->head.id);
   i.profiles = body.list("profiles")
                    .value_or(is_here ? from->profiles : std::vector<std::string>{"default"});
-  if (auto good = check_instance(s, nullptr, i); !good) return good.error();
-  if (auto good = state::check_restrictions(s, nullptr, i); !good) return good.error();
+  MUSTER_TRY(check_instance(s, nullptr, i));
+  MUSTER_TRY(state::check_restrictions(s, nullptr, i));
   i.image_fingerprint = from->fingerprint;
   i.config.merge(std::move(notes));
-  if (auto good = apply_initial_keys(s, i); !good) return good.error();
+  MUSTER_TRY(apply_initial_keys(s, i));
   i.architecture = from->architecture;
   // image.os selects the hardware of a VM, so a value in the request takes precedence.
   for (const auto& [key, value] : from->properties)
@@ -327,13 +326,12 @@ response create_instance(api& a, const request& r) {
   if (!bring_image) return error(bring_image.error());
   const auto volumes =
       workflows::volumes_to_gather(s, planned->head.project, planned->devices, planned->owner);
-  return a.start_operation(
-      std::move(o), [&a, by, i = *planned, start = body->flag("start"), bring = *bring_image,
-                     volumes](node::operations::handle& h) {
-        if (auto gathered = workflows::gather_volumes(a.work(), by, volumes); !gathered)
-          return gathered;
-        return workflows::create_instance(a.work(), by, i, start, bring, h);
-      });
+  return a.start_operation(std::move(o),
+                           [&a, by, i = *planned, start = body->flag("start"), bring = *bring_image,
+                            volumes](node::operations::handle& h) -> status {
+                             MUSTER_TRY(workflows::gather_volumes(a.work(), by, volumes));
+                             return workflows::create_instance(a.work(), by, i, start, bring, h);
+                           });
 }
 
 }  // namespace

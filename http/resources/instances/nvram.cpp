@@ -38,7 +38,7 @@ response with_nvram(api& a, const request& r,
       const auto c = instances::container_of(*s, *now, a.server().data_dir());
       const auto active = a.drivers().store->activate_root(c);
       const auto store = active ? nvram::of(c) : active.error();
-      if (!store) return store.error();
+      MUSTER_TRY(store);
       *out = answer(r, *store);
       return ok();
     };
@@ -125,7 +125,7 @@ status write_uefi_variable(const request& r, const nvram& store) {
     return store.set(
         {guid, name, r.body, r.header("x-incus-attributes"), r.header("x-incus-timestamp")});
   const auto body = json_object::parse(r.body);
-  if (!body) return body.error();
+  MUSTER_TRY(body);
   json_writer w;
   w.begin_object().key(guid).begin_object().key(name).raw(body->json());
   return store.patch(w.end_object().end_object().take());

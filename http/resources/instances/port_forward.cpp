@@ -21,7 +21,7 @@ result<int> connect_in_container(pid_t init, const std::string& address, std::ui
     connection.fd = host_net::connect_tcp(address, port);
     return connection.fd >= 0 ? ok() : fail(errc::refused, std::strerror(errno));
   });
-  if (!done) return done.error();
+  MUSTER_TRY(done);
   return std::exchange(connection.fd, -1);
 }
 
@@ -30,7 +30,7 @@ result<int> connect_in_container(pid_t init, const std::string& address, std::ui
 result<int> connect_in_instance(api& a, const state_view& s, const instance& i,
                                 const std::string& body) {
   const auto fields = json_object::parse(body);
-  if (!fields) return fields.error();
+  MUSTER_TRY(fields);
   const auto text = fields->text("address");
   const auto address =
       net::address::parse(text.empty() || text == "localhost" ? "127.0.0.1" : text);

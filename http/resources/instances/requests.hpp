@@ -15,7 +15,7 @@ template <class Snapshot>
 status apply_expiry(const state_view& s, const json_object& body, const std::string& span,
                     Snapshot& of) {
   const auto ms = expiry_in(body, span);
-  if (!ms) return ms.error();
+  MUSTER_TRY(ms);
   of.expires_ms = *ms;
   const auto sent = body.text("expires_at");
   const bool can_keep = s.only<cluster>().value_or(cluster{}).level >= levels::fourth;

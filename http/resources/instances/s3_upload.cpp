@@ -34,7 +34,7 @@ public:
 
   status begin() {
     const auto reply = send("POST", "uploads=", {});
-    if (!reply) return reply.error();
+    MUSTER_TRY(reply);
     const auto id = xml_element(reply->body, "UploadId");
     query_ = "uploadId=" + text_rules::percent_encode(id);
     return id.empty() ? upload_failure(
@@ -49,7 +49,7 @@ public:
   }
 
   status finish() {
-    if (auto sent = buffer_.empty() && parts_ != 0 ? ok() : send_part(); !sent) return sent;
+    MUSTER_TRY(buffer_.empty() && parts_ != 0 ? ok() : send_part());
     const auto reply =
         send("POST", query_, "<CompleteMultipartUpload>" + listing_ + "</CompleteMultipartUpload>");
     return reply ? ok() : reply.error();
@@ -87,7 +87,7 @@ private:
       storage::pause(std::chrono::seconds(retry), "the next attempt of an S3 upload");
       reply = attempt();
     }
-    if (!reply) return reply.error();
+    MUSTER_TRY(reply);
     listing_ +=
         "<Part><PartNumber>" + number + "</PartNumber><ETag>" + reply->etag + "</ETag></Part>";
     buffer_.clear();
@@ -147,7 +147,7 @@ result<std::optional<s3_target>> parse_s3_target(api& a, const request& r,
 status upload_to_s3(const s3_target& target,
                     const std::function<status(const part_sink&)>& produce) {
   multipart_upload upload(target);
-  if (auto begun = upload.begin(); !begun) return begun;
+  MUSTER_TRY(upload.begin());
   // The producer has a thread of its own, and stops when the stream is destroyed.
   const auto stream = streamed_response(produce);
   auto done = ok();

@@ -78,7 +78,7 @@ void add_call_routes(router& routes, api& a) {
   a.calls().on<rpc::query_upload>(
       [&a](const rpc::incoming&, const rpc::query_upload& r) -> result<rpc::query_upload::reply> {
         const auto bytes = a.parcels().progress(r.id);
-        if (!bytes) return bytes.error();
+        MUSTER_TRY(bytes);
         return rpc::query_upload::reply{*bytes};
       });
   routes.add("POST", "/internal/calls/{name}", [&a](const request& r, const captures& c) {

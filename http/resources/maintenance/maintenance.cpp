@@ -41,11 +41,10 @@ result<maintenance_plan> requested_plan(const state_view& s, const json_object& 
       body.list("reboot_command").value_or(std::vector<std::string>{"systemctl", "reboot"});
   const auto names = body.list("members").value_or(std::vector<std::string>{});
   const auto timeout_s = body.number("timeout", 1800);
-  if (auto good = body.good(); !good) return good.error();
+  MUSTER_TRY(body.good());
   if (!s.only<cluster>().value_or(cluster{}).enabled)
     return fail(errc::bad_request, "This server is not clustered");
-  if (auto known = require_current_level(s, "start rolling maintenance"); !known)
-    return known.error();
+  MUSTER_TRY(require_current_level(s, "start rolling maintenance"));
   if (plan.command.empty() && !plan.reboots)
     return fail(errc::bad_request, "Maintenance needs a command, a reboot or both");
   if ((!plan.command.empty() && !is_valid_argv(plan.command)) ||

@@ -23,7 +23,7 @@ result<reports::usage_history> read_own_usage(const api& a, const reports::read_
   auto points = range
                     ? a.usage_recorder().history().read(*range, query.subject_id, wall_ms() / 1000)
                     : range.error();
-  if (!points) return points.error();
+  MUSTER_TRY(points);
   return reports::usage_history{*std::move(points), a.usage_recorder().current()->problem};
 }
 
@@ -60,7 +60,7 @@ gathered_usage gather_usage(api& a, const std::vector<member>& members,
 status write_usage(json_writer& w, api& a, const request& r, const std::vector<member>& members,
                    std::uint64_t subject) {
   const auto range = parse_period(r.parameter("period"));
-  if (!range) return range.error();
+  MUSTER_TRY(range);
   auto all = gather_usage(a, members, {std::string(range->name), subject});
   if (!api::caller_of(r).sees(every_project))  // the details name paths and addresses of members
     for (auto& [name, problem] : all.problems)

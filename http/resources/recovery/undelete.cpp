@@ -149,7 +149,7 @@ status undelete_object(api& a, const request& r, const state_view& s, const dele
     return fail(errc::conflict,
                 "another volume named \"" + name + "\" exists: rename it, and try again");
   const auto back = instances::put_volume_back(one.what, a.server().data_dir());
-  if (!back) return back.error();
+  MUSTER_TRY(back);
   fault_point("undelete.before_volume_record");
   auto taken = workflows::recover_lost(a.work(), a.for_whom(r), s, *back);
   if (!taken && taken.error().code != errc::unknown_outcome) return_to_trash(a, one);
@@ -187,7 +187,7 @@ status undelete_with_volumes(api& a, const request& r, const state_view& s, dele
     });
     // The volume is already restored, or never existed.
     if (at == all.end()) continue;
-    if (auto back = undelete_object(a, r, s, *at); !back) return back;
+    MUSTER_TRY(undelete_object(a, r, s, *at));
   }
   return undelete_object(a, r, s, one);
 }

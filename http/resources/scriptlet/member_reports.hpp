@@ -54,7 +54,7 @@ private:
 
   /// Extracts the document from an API response, and caches it.
   result<std::string> store(const key& of, const result<std::string>& response) {
-    if (!response) return response;
+    MUSTER_TRY(response);
     auto json = json_at(*response, "metadata").value_or("null");
     cached_.put(of, json);
     return json;

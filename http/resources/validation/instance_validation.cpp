@@ -124,13 +124,13 @@ status check_all_devices(const state_view& s, const instance* before, const inst
     return fail(
         errc::bad_request,
         "Invalid devices: Failed detecting root disk device: No root device could be found");
-  if (auto good = check_disk_paths(devices); !good) return good;
+  MUSTER_TRY(check_disk_paths(devices));
   const auto changed_devices = added_or_changed(&old, devices);
   for (const auto& [name, device] : changed_devices)
-    if (auto good = state::check_type_supports_device(s, i, name, device); !good) return good;
-  if (auto good = check_pools_and_networks(s, i.head.project, changed_devices); !good) return good;
-  if (auto good = check_generated_addresses(s, i, changed_devices); !good) return good;
-  if (auto good = check_forwards(s, i.head.project, devices); !good) return good;
+    MUSTER_TRY(state::check_type_supports_device(s, i, name, device));
+  MUSTER_TRY(check_pools_and_networks(s, i.head.project, changed_devices));
+  MUSTER_TRY(check_generated_addresses(s, i, changed_devices));
+  MUSTER_TRY(check_forwards(s, i.head.project, devices));
   for (const auto& [name, device] : changed_devices)
     if (const auto why = vm_disk_conflict(i, device); !why.empty())
       return fail(errc::bad_request,
@@ -142,7 +142,7 @@ status check_all_devices(const state_view& s, const instance* before, const inst
 }
 
 status check_changed_keys(const state_view& s, const string_map& config) {
-  if (auto good = check_instance_config(config); !good) return good;
+  MUSTER_TRY(check_instance_config(config));
   const auto level = s.only<cluster>().value_or(cluster{}).level;
   if (level < levels::seventh && !value_in(config, "rootfs.full_copy").empty())
     return fail(errc::unavailable,
@@ -153,23 +153,21 @@ status check_changed_keys(const state_view& s, const string_map& config) {
 }  // namespace
 
 status check_instance(const state_view& s, const instance* before, const instance& i) {
-  if (!before || before->name != i.name)
-    if (auto good = check_name(i.name); !good) return good;
+  if (!before || before->name != i.name) MUSTER_TRY(check_name(i.name));
   auto config = added_or_changed(before ? &before->config : nullptr, i.config);
-  if (auto good = check_changed_keys(s, config); !good) return good;
-  if (const auto files = configured_files_of(i.config); !files) return files.error();
-  if (auto good = check_keys_of_kind(config, is_machine(i)); !good) return good;
+  MUSTER_TRY(check_changed_keys(s, config));
+  MUSTER_TRY(configured_files_of(i.config));
+  MUSTER_TRY(check_keys_of_kind(config, is_machine(i)));
   // A conflict that a profile has caused must not block other changes. The next start reports it.
   if (auto good = instances::check_key_combinations(expand(s, i).config, is_machine(i));
       !good &&
       (!before || instances::check_key_combinations(expand(s, *before).config, is_machine(i))))
     return good;
-  if (is_machine(i))
-    if (auto known = workflows::check_all_support_vms(s); !known) return known;
+  if (is_machine(i)) MUSTER_TRY(workflows::check_all_support_vms(s));
   auto devices = added_or_changed(before ? &before->devices : nullptr, i.devices);
-  if (auto good = check_devices(devices); !good) return good;
+  MUSTER_TRY(check_devices(devices));
   const auto old = before ? std::optional<object>(*before) : std::nullopt;
-  if (auto tied = state::check_instance_references(s, old ? &*old : nullptr, i); !tied) return tied;
+  MUSTER_TRY(state::check_instance_references(s, old ? &*old : nullptr, i));
   return check_all_devices(s, before, i);
 }
 
@@ -178,12 +176,12 @@ status check_profile(const state_view& s, const profile* before, const profile& 
   for (const auto& [key, value] : config)
     if (key.starts_with("volatile."))
       return fail(errc::bad_request, "Volatile keys can only be set on instances: " + key);
-  if (auto good = check_changed_keys(s, config); !good) return good;
-  if (const auto files = configured_files_of(p.config); !files) return files.error();
+  MUSTER_TRY(check_changed_keys(s, config));
+  MUSTER_TRY(configured_files_of(p.config));
   const auto devices = added_or_changed(before ? &before->devices : nullptr, p.devices);
-  if (auto good = check_devices(devices); !good) return good;
-  if (auto good = check_disk_paths(p.devices); !good) return good;
-  if (auto there = check_pools_and_networks(s, p.head.project, devices); !there) return there;
+  MUSTER_TRY(check_devices(devices));
+  MUSTER_TRY(check_disk_paths(p.devices));
+  MUSTER_TRY(check_pools_and_networks(s, p.head.project, devices));
   instance any;
   any.head.project = p.head.project;
   return check_generated_addresses(s, any, devices);

@@ -36,8 +36,8 @@ status apply_vault_fields(const json_object& body, vault& v) {
     std::erase_if(*into, [](const auto& item) { return item.second.empty(); });
   }
   for (const auto& [name, value] : body.map("secrets").value_or(string_map{}))
-    if (auto good = check_vault_secret(name, value); !good) return good;
-  if (auto good = body.good(); !good) return good;
+    MUSTER_TRY(check_vault_secret(name, value));
+  MUSTER_TRY(body.good());
   if (!v.uuid.empty() && !v.secrets.contains(vault_key))
     return fail(errc::bad_request,
                 "The key of a vault cannot be removed: use muster vault rotate-key");
@@ -129,7 +129,7 @@ response run_or_check(const vault_request& q) {
 
 result<workflows::restore_selection> read_restore(const json_object& body) {
   const auto at_ms = requested_time(body);
-  if (!at_ms) return at_ms.error();
+  MUSTER_TRY(at_ms);
   workflows::restore_selection spec{{body.text("project"), body.text("name"), body.text("id"),
                                      body.text("cluster"), body.text("target"), *at_ms},
                                     body.text("as")};
@@ -142,11 +142,11 @@ result<workflows::restore_selection> read_restore(const json_object& body) {
        {std::pair{"pools", &options.pools}, {"networks", &options.networks}}) {
     auto mapping =
         workflows::name_mapping::parse(body.list(field).value_or(std::vector<std::string>{}));
-    if (!mapping) return mapping.error();
+    MUSTER_TRY(mapping);
     *into = *std::move(mapping);
   }
   const bool has_path = !body.text("path").empty();
-  if (auto good = body.good(); !good) return good.error();
+  MUSTER_TRY(body.good());
   if (spec.query.name.empty() && spec.query.id.empty() &&
       (spec.query.project.empty() || !spec.as.empty() || has_path))
     return fail(errc::bad_request,
@@ -185,8 +185,8 @@ status become_member(api& a, const workflows::vault_job& job, const vault& given
   const auto before = a.addresses().now();
   const auto wanted = a.addresses().is_fixed() || address.empty() ? result<addresses>(before)
                                                                   : for_join(before, address);
-  if (!wanted) return wanted.error();
-  if (auto listening = a.addresses().set(*wanted); !listening) return listening;
+  MUSTER_TRY(wanted);
+  MUSTER_TRY(a.addresses().set(*wanted));
   auto done = workflows::restore_records(a.work(), job, given, options);
   if (!done && !a.server().is_clustered()) (void)a.addresses().set(before).ok();
   return done;
@@ -198,13 +198,13 @@ status recover_server(api& a, const workflows::vault_job& job, const vault& give
     if (auto done = become_member(a, job, given, address, options); !done || options.is_dry_run)
       return done;
   const auto now = a.server().read(node::freshness::strict);
-  if (!now) return now.error();
+  MUSTER_TRY(now);
   const auto own = now->state->by_name<vault>({}, given.name);
   if (!own) return fail(errc::not_found, "Vault not found");
   const auto v = given.config.empty() || options.is_dry_run
                      ? result<vault>(*own)
                      : workflows::relocate_vault(a.work(), job, *own, given);
-  if (!v) return v.error();
+  MUSTER_TRY(v);
   job.belongs_to(v->head.id);
   return workflows::restore_member(a.work(), job, *v, options);
 }

@@ -34,7 +34,7 @@ result<block_source> block_source_of(const state_view& s, const request& r) {
   const auto type = value_in(r.found, "type");
   if (type == "custom") {
     const auto v = volume_asked(s, r);
-    if (!v) return v.error();
+    MUSTER_TRY(v);
     if (v->content != "block")
       return fail(errc::bad_request, "Only block volumes support NBD and bitmaps");
     return block_source{key_of(*v), v->owner, *v};
@@ -67,8 +67,7 @@ result<located_disks> locate_disks(api& a, const state_view& s, const request& r
     const auto* i = std::get_if<instance>(&user);
     if (!i || !is_machine(*i) || i->owner != source.owner) continue;
     const auto c = instances::container_of(s, *i, a.server().data_dir());
-    if (auto active = source.custom ? ok() : a.drivers().store->activate_root(c); !active)
-      return active.error();
+    MUSTER_TRY(source.custom ? ok() : a.drivers().store->activate_root(c));
     if (!source.custom) path = vms::files_of(c) + vms::root_name;
     found.has_saved_memory = found.has_saved_memory || vms::has_saved_state(*i);
     const auto has = vms::running_hardware(c).value_or(vms::hardware{});
@@ -185,7 +184,7 @@ status register_nbd_writer(api& a, const block_source& source, const nbd_session
 result<nbd_session> start_nbd_session(api& a, const state_view& s, const request& r,
                                       const block_source& source) {
   const auto found = locate_disks(a, s, r, source);
-  if (!found) return found.error();
+  MUSTER_TRY(found);
   const auto& vm = found->running_vm;
   const bool is_writable = r.asks("writable");
   if (!vm && !r.found.contains("pool"))
@@ -226,15 +225,15 @@ result<member_id> owner_of_disks(const state_view& s, const request& r) {
 result<std::shared_ptr<tls::stream>> open_nbd_stream(api& a, const state_view& s,
                                                      const request& r) {
   const auto source = block_source_of(s, r);
-  if (!source) return source.error();
+  MUSTER_TRY(source);
   const auto session =
       r.asks("reuse")
           ? result<nbd_session>(nbd_sessions().get(source->key.project)[source->key.id].lock())
           : start_nbd_session(a, s, r, *source);
-  if (!session) return session.error();
+  MUSTER_TRY(session);
   const auto socket = *session ? (*session)->connect()
                                : fail(errc::bad_request, "No NBD session is currently active");
-  if (!socket) return socket.error();
+  MUSTER_TRY(socket);
   const auto connection = std::make_shared<nbd_connection>(*session, *socket);
   return std::shared_ptr<tls::stream>(connection, &connection->stream);
 }

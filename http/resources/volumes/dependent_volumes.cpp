@@ -83,12 +83,12 @@ status new_dependent_volumes::plan_copies(api& a, const request& r, const state_
     next.fill = [&ctx = a.work(), by = a.for_whom(r), of = v, uuids](
                     const volumes::places& to, const std::string& cluster) -> status {
       const auto stable = workflows::stable_copy::take(ctx, by, of.row);
-      if (!stable) return stable.error();
+      MUSTER_TRY(stable);
       auto files = workflows::places_of(ctx, of.pool, uuids);
       if (uuids.front() == of.row.uuid) files.front() = (*stable)->files();
       return volumes::copy(files, to, cluster);
     };
-    if (auto added = add(s, i, device, std::move(next)); !added) return added;
+    MUSTER_TRY(add(s, i, device, std::move(next)));
   }
   return ok();
 }
@@ -110,14 +110,14 @@ status new_dependent_volumes::plan_imports(const state_view& s, const json_objec
                       disk.first + ",dependent=false");
     auto v = read_volume(entry->object("volume"), "custom");
     auto snapshots = v ? read_backed_up_snapshots(*entry, *v) : v.error();
-    if (!snapshots) return snapshots.error();
+    MUSTER_TRY(snapshots);
     replace_kept_map(v->config, saved.object("config").text("volatile.uuid"), i.uuid);
     const auto fill = [file, names = names_in_backup("backup/" + disk.first, *snapshots),
                        is_block = !v->content.empty()](const volumes::places& to,
                                                        const std::string& cluster) {
       return workflows::unpack_volume(file, names, is_block, to, cluster);
     };
-    if (auto added = add(s, i, disk.first, {*v, *std::move(snapshots), fill}); !added) return added;
+    MUSTER_TRY(add(s, i, disk.first, {*v, *std::move(snapshots), fill}));
   }
   return ok();
 }

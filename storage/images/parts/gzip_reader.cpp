@@ -20,7 +20,7 @@ result<std::string_view> gzip_reader::next() {
   while (z.avail_out == block_.size()) {
     if (z.avail_in == 0) {
       const auto part = from_();
-      if (!part) return part.error();
+      MUSTER_TRY(part);
       z.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(part->data()));
       z.avail_in = static_cast<uInt>(part->size());
     }

@@ -50,7 +50,7 @@ YAML::Node volume_record(const YAML::Node& config, const std::string& below) {
 result<shifted_owners> shifted_owners::of_volume(const std::string& backup,
                                                  const std::string& below) try {
   const auto index = read_backup_index(backup);
-  if (!index) return index.error();
+  MUSTER_TRY(index);
   const auto record = volume_record(field_or_null(YAML::Load(*index), "config"), below);
   const auto map = field_or_null(field_or_null(record, "config"), "volatile.idmap.last").Scalar();
   shifted_owners owners;

@@ -55,7 +55,7 @@ borrowed_interface read_borrowed_interface(const std::string& file) {
 /// @errors errc::refused: the interface is no longer there
 result<std::string> name_in_container(const borrowed_interface& link, const netns& network) {
   const auto all = host_net::links(network);
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   for (const auto& one : *all)  // only virtual interfaces have a kind
     if (one.index == link.inside && (!link.is_hardware || one.kind.empty())) return one.name;
   return fail(errc::refused,
@@ -65,7 +65,7 @@ result<std::string> name_in_container(const borrowed_interface& link, const netn
 
 /// Moves the interface `name` from `network` to the host, and renames it to `as`.
 status move_to_host(const std::string& name, const netns& network, const std::string& as) {
-  if (auto down = host_net::set_link(network, name, {"down"}); !down) return down;
+  MUSTER_TRY(host_net::set_link(network, name, {"down"}));
   // This process is inside the container's namespace while `ip` runs, so its pid cannot identify
   // the host's namespace. An open descriptor is used instead.
   const storage::descriptor host(::open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC));
@@ -150,9 +150,9 @@ status return_interface_to_host(const container& c, const nic& n, pid_t init) {
   const auto file = borrowed_interface_file(c, n.device);
   const auto link = read_borrowed_interface(file);
   const auto name = link.inside == 0 ? n.name : name_in_container(link, netns::of_process(init));
-  if (!name) return name.error();
+  MUSTER_TRY(name);
   auto back = move_to_host(*name, netns::of_process(init), link.name.empty() ? n.link : link.name);
-  if (!back) return back;
+  MUSTER_TRY(back);
   restore_interface(file);
   return link.name.empty() ? ok() : delete_exclusive_vlan(link.name);
 }

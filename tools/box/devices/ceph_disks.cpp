@@ -30,13 +30,13 @@ status mount_rbd_image(const container& c, const disk& d, const ceph::connection
   unmap_unused_images(c, false);
   // Two writers would destroy the file system.
   const auto users = cluster.output_of({"rbd", "status", image});
-  if (!users) return users.error();
+  MUSTER_TRY(users);
   if (users->find("watcher=") != std::string::npos)
     return fail(errc::busy, "the RBD image " + image + " is in use: run rbd status " + image);
   const auto device = cluster.output_of(
       {"rbd", "map", d.is_read_only ? "--options=noshare,noudev,ro" : "--options=noshare,noudev",
        image});
-  if (!device) return device.error();
+  MUSTER_TRY(device);
   const ceph::mapping mapped{device->substr(device->find_last_not_of("0123456789") + 1)};
   std::error_code failed;
   std::filesystem::create_directory(mapped_images_of(c), failed);

@@ -82,10 +82,9 @@ status set_up_container(const device_record& record, const std::string& pid_text
   const auto init = static_cast<pid_t>(*pid);
   for (const auto& n : record.has.nics) {
     if (record.notes.contains(n.device)) continue;
-    if (auto done = set_up_nic(record.has, n, init); !done)
-      return fail(done.error().code, "device " + in_quotes(n.device) + ": " + done.error().detail);
+    MUSTER_TRY(set_up_nic(record.has, n, init).context("device " + in_quotes(n.device)));
   }
-  if (auto mounted = mount_bpffs(bpffs_keys_of(record.has.config), init); !mounted) return mounted;
+  MUSTER_TRY(mount_bpffs(bpffs_keys_of(record.has.config), init));
   return set_sysctls_inside(record.has.config, init);
 }
 
@@ -103,8 +102,7 @@ status run_stop_hook(const device_record& record) {
   std::string entries;
   for (const auto& n : record.has.nics)
     if (!record.notes.contains(n.device)) entries += proxy_entries_of(n);
-  for (const auto& n : record.has.nics)
-    if (auto removed = unroute_ipvlan(n); !removed) return removed;
+  for (const auto& n : record.has.nics) MUSTER_TRY(unroute_ipvlan(n));
   return remove_proxy_entries(entries);
 }
 
@@ -134,7 +132,7 @@ result<lxc_lines> prepare_hooks(const container& c) {
   bool needs_stop_hook = false;
   for (auto n : c.nics) {
     if (is_routed_nic(n)) {
-      if (auto valid = check_routed_nic(c, n); !valid) return valid.error();
+      MUSTER_TRY(check_routed_nic(c, n));
     } else if (!needs_start_hook(n)) {
       continue;
     }
@@ -145,8 +143,7 @@ result<lxc_lines> prepare_hooks(const container& c) {
   lxc_lines lines;
   if (record.has.nics.empty() && record.has.config.empty()) return lines;
   const auto directory = container_directory(c.data_dir, c.id);
-  if (auto written = store_device_record(directory + hook_file, record); !written)
-    return written.error();
+  MUSTER_TRY(store_device_record(directory + hook_file, record));
   lines.emplace_back("lxc.hook.start-host", hook_line("start", directory));
   if (needs_stop_hook) lines.emplace_back("lxc.hook.post-stop", hook_line("stop", directory));
   return lines;

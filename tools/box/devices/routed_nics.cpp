@@ -201,9 +201,9 @@ status configure_host_side(host_net::batch commands, const routed_nic& r) {
     add_overlay_routes(commands, r);
   else
     add_host_routes(commands, r);
-  if (auto done = commands.run(r.host_side); !done) return done;
+  MUSTER_TRY(commands.run(r.host_side));
   for (const auto& [name, value] : host_side_sysctls(r))
-    if (auto set = host_net::set_sysctl(r.host_side, name, value); !set) return set;
+    MUSTER_TRY(host_net::set_sysctl(r.host_side, name, value));
   return ok();
 }
 
@@ -220,8 +220,7 @@ status add_overlay_ipv6(host_net::batch& to, const routed_nic& r, const netns& i
       r.has_automatic_address6 && net::eui64(*r.inside6, r.hwaddr) == r.inside6->host;
   for (const auto& [name, is_on] : {std::pair{"/autoconf", is_derived},
                                     {"/accept_ra_defrtr", r.inside6 && r.has_automatic_gateway6}})
-    if (auto set = host_net::set_sysctl(inside, settings + name, is_on ? "1" : "0"); !set)
-      return set;
+    MUSTER_TRY(host_net::set_sysctl(inside, settings + name, is_on ? "1" : "0"));
   if (!r.inside6) return ok();
   to.add({"addr", "replace", r.inside6->text(), "dev", r.name, "nodad", "noprefixroute"});
   const auto router = net::eui64(*net::prefix::parse("fe80::/64"), r.gateway_hwaddr);
@@ -236,7 +235,7 @@ status add_overlay_ipv6(host_net::batch& to, const routed_nic& r, const netns& i
     to.add({"route", "replace", r.gateway6->text(), "dev", r.name});
   }
   const auto routes = host_net::routes(inside);
-  if (!routes) return routes.error();
+  MUSTER_TRY(routes);
   const bool has_default = std::ranges::any_of(*routes, [](const host_net::route& route) {
     return route.destination == *net::prefix::parse("::/0") && route.metric == overlay_ipv6_metric;
   });
@@ -254,7 +253,7 @@ status configure_inside(const routed_nic& r, const netns& inside) {
     if (r.static_gateway)
       commands.add(
           {"route", "append", "default", "via", r.static_gateway->text(), "dev", r.name, "onlink"});
-    if (auto added = add_overlay_ipv6(commands, r, inside); !added) return added;
+    MUSTER_TRY(add_overlay_ipv6(commands, r, inside));
     return commands.run(inside);
   }
   for (const auto& address : r.addresses)
@@ -272,7 +271,7 @@ status configure_inside(const routed_nic& r, const netns& inside) {
 status unroute_address(const routed_nic& r, const net::address& old) {
   const auto index = interface_index(r.host_side, r.host_name);
   const auto routes = host_net::routes(r.host_side);
-  if (!routes) return routes.error();
+  MUSTER_TRY(routes);
   host_net::batch commands;
   for (const auto& route : *routes)
     if (route.link_index == index &&
@@ -285,13 +284,13 @@ status unroute_address(const routed_nic& r, const net::address& old) {
 status replace_ipv6_inside(const routed_nic& r, const std::optional<net::address>& old,
                            const netns& inside) {
   const auto addresses = host_net::addresses(inside);
-  if (!addresses) return addresses.error();
+  MUSTER_TRY(addresses);
   const auto index = interface_index(inside, r.name);
   host_net::batch commands;
   for (const auto& present : *addresses)
     if (present.link_index == index && present.value.host == old)
       commands.add({"addr", "del", present.value.text(), "dev", r.name});
-  if (auto added = add_overlay_ipv6(commands, r, inside); !added) return added;
+  MUSTER_TRY(add_overlay_ipv6(commands, r, inside));
   return commands.run(inside);
 }
 
@@ -306,12 +305,10 @@ status check_routed_nic(const container& c, const nic& n) {
 
 status create_routed_nic(const container& c, const nic& n, pid_t init) {
   const auto r = parse_routed_nic(c, n);
-  if (!r) return r.error();
+  MUSTER_TRY(r);
   const bool has_chosen_name = !r->is_overlay && !is_generated_name(n.host_name);
-  if (auto free = has_chosen_name ? check_name_is_free(c.uuid, n)
-                                  : delete_interface(r->host_side, r->host_name);
-      !free)
-    return free;
+  MUSTER_TRY(has_chosen_name ? check_name_is_free(c.uuid, n)
+                             : delete_interface(r->host_side, r->host_name));
   const auto mtu = std::to_string(r->mtu);
   // On an overlay network, the router's end of the veth pair gets the maximum MTU, so that the
   // router receives an oversized packet and can answer it with an ICMP error.
@@ -323,24 +320,22 @@ status create_routed_nic(const container& c, const nic& n, pid_t init) {
   host_net::batch commands;
   commands.add(pair);
   if (has_chosen_name) {
-    auto marked = std::exchange(commands, {}).run({});
-    if (marked) marked = mark_host_interface(c.uuid, n);
-    if (!marked) return marked;
+    MUSTER_TRY(std::exchange(commands, {}).run({}));
+    MUSTER_TRY(mark_host_interface(c.uuid, n));
   }
-  if (auto configured = configure_host_side(std::move(commands), *r); !configured)
-    return configured;
+  MUSTER_TRY(configure_host_side(std::move(commands), *r));
   return configure_inside(*r, netns::of_process(init));
 }
 
 status probe_neighbours(const nic& n) {
   if (n.type != routed_type || n.link.empty()) return ok();
-  if (auto prepared = prepare_vlan(n); !prepared) return prepared;
+  MUSTER_TRY(prepare_vlan(n));
   const auto parent = parent_link(n);
   for (const auto& text : units::words(n.ipv4 + "," + n.ipv6)) {
     const auto address = net::address::parse(text);
     if (!address || n.unprobed.find(std::to_string(address->family)) != std::string::npos) continue;
     const auto is_used = host_net::is_address_in_use(parent, *address);
-    if (!is_used) return is_used.error();
+    MUSTER_TRY(is_used);
     if (*is_used)
       return fail(errc::refused, "IP address " + in_quotes(text) + " in use on parent network " +
                                      in_quotes(parent) + ": choose another address for the NIC " +
@@ -352,14 +347,14 @@ status probe_neighbours(const nic& n) {
 
 status reconnect_routed_nic(const container& c, const nic& n) {
   const auto r = parse_routed_nic(c, n);
-  if (!r) return r.error();
+  MUSTER_TRY(r);
   auto flushed = host_net::run_ip(r->host_side, {"addr", "flush", "dev", r->host_name});
   return flushed ? configure_host_side({}, *r) : flushed;
 }
 
 status route_to_tap(const container& c, const nic& n) {
   const auto r = parse_routed_nic(c, n);
-  if (!r) return r.error();
+  MUSTER_TRY(r);
   host_net::batch commands;
   if (r->is_overlay)
     commands.add(
@@ -373,11 +368,10 @@ status update_overlay_nic(const container& c, const nic& was, const nic& n, pid_
   if (was.mtu == n.mtu && was.ipv6 == n.ipv6 && was.own6 == n.own6 && was.gate == n.gate)
     return ok();
   const auto r = parse_routed_nic(c, n);
-  if (!r) return r.error();
+  MUSTER_TRY(r);
   const auto old = net::address::parse(was.ipv6);
   const bool has_new_address = old != r->address_of(6);
-  if (old && has_new_address)
-    if (auto removed = unroute_address(*r, *old); !removed) return removed;
+  if (old && has_new_address) MUSTER_TRY(unroute_address(*r, *old));
   host_net::batch commands;
   if (was.gate != n.gate)
     commands.add({"link", "set", "dev", r->host_name, "address", r->gateway_hwaddr.text()});

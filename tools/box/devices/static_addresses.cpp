@@ -24,7 +24,7 @@ std::vector<net::prefix> ipvlan_addresses_of(const nic& n) {
 /// Makes the host answer ARP and NDP for the NIC's addresses. The kernel does so only for addresses
 /// that it routes to another interface than the parent.
 status route_ipvlan(const nic& n) {
-  if (auto removed = unroute_ipvlan(n); !removed) return removed;
+  MUSTER_TRY(unroute_ipvlan(n));
   const auto parent = parent_link(n);
   host_net::batch commands;
   std::set<std::string> sysctls;
@@ -39,8 +39,7 @@ status route_ipvlan(const nic& n) {
     sysctls.insert("ipv" + std::to_string(address.host.family) + "/conf/" + parent + "/forwarding");
     if (!address.host.is_v4()) sysctls.insert("ipv6/conf/" + parent + "/proxy_ndp");
   }
-  for (const auto& name : sysctls)
-    if (auto set = host_net::set_sysctl({}, name, "1"); !set) return set;
+  for (const auto& name : sysctls) MUSTER_TRY(host_net::set_sysctl({}, name, "1"));
   return commands.run({});
 }
 
@@ -70,7 +69,7 @@ status configure_ipvlan(const nic& n, const netns& inside) {
 status unroute_ipvlan(const nic& n) {
   if (n.type != "ipvlan" || n.mode == "l2") return ok();
   const auto routes = host_net::routes({});
-  if (!routes) return routes.error();
+  MUSTER_TRY(routes);
   const auto addresses = ipvlan_addresses_of(n);
   host_net::batch commands;
   for (const auto& route : *routes)
@@ -88,8 +87,7 @@ status configure_static_ipv6(const nic& n, const netns& inside) {
   for (const auto& [is_off, name] :
        {std::pair{!n.own6.empty(), "/autoconf"},
         {n.own6 == "none" || !n.gateway6.empty(), "/accept_ra_defrtr"}})
-    if (auto set = is_off ? host_net::set_sysctl(inside, settings + name, "0") : ok(); !set)
-      return set;
+    MUSTER_TRY(is_off ? host_net::set_sysctl(inside, settings + name, "0") : ok());
   host_net::batch commands;
   if (own) commands.add({"addr", "add", own->text(), "dev", n.name, "nodad"});
   if (const auto gateway = net::address::parse(n.gateway6))

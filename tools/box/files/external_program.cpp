@@ -48,8 +48,7 @@ status watch_external(int processes, pid_t child, const external_program& what) 
     if (both[0].revents != 0) break;
     if (both[1].revents != 0)
       return fail(errc::refused, "the command was cancelled: its caller has exited");
-    for (const auto& directory : what.written)
-      if (auto room = storage::check_room(directory, 0); !room) return room;
+    for (const auto& directory : what.written) MUSTER_TRY(storage::check_room(directory, 0));
     if (const auto now = io_bytes_of(processes, child); now >= reported + step_bytes) {
       if (what.bytes_max != 0 && now > what.bytes_max)
         return fail(errc::too_large,

@@ -32,7 +32,7 @@ status create_restic_namespace() {
                 std::string("vaults need a server that runs as root: ") + std::strerror(errno));
   const auto stage = fs::path(box::restic_files).parent_path();
   ::mkdir(stage.c_str(), 0700);
-  if (auto begun = mount_sandbox_root(stage); !begun) return begun;
+  MUSTER_TRY(mount_sandbox_root(stage));
   for (const char* directory : {box::restic_files, box::restic_secrets}) ::mkdir(directory, 0700);
   return ok();
 }
@@ -56,10 +56,10 @@ status mount_new_root(const container& c, const std::string& directory) {
   const auto probed = above + "/layout";
   ::mkdir(probed.c_str(), 0700);
   const auto how = c.is_machine ? layout::copy : possible_layout(probed);
-  if (!how) return how.error();
+  MUSTER_TRY(how);
   const auto owners = *how == layout::overlay ? file_ids_of(c) : id_range{};
-  if (!owners) return owners.error();
-  if (auto begun = begin_staging(directory, owners->base); !begun) return begun;
+  MUSTER_TRY(owners);
+  MUSTER_TRY(begin_staging(directory, owners->base));
   const auto root = directory + "/rootfs";
   if ((::mkdir(root.c_str(), 0755) != 0 && errno != EEXIST) ||
       ::chown(root.c_str(), owners->base, owners->base) != 0)
@@ -86,8 +86,8 @@ status expose_files(const box::restic& request) {
 }  // namespace
 
 status run_restic(const box::restic& request, const std::function<status()>& afterwards) {
-  if (auto begun = create_restic_namespace(); !begun) return begun;
-  if (auto exposed = expose_files(request); !exposed) return exposed;
+  MUSTER_TRY(create_restic_namespace());
+  MUSTER_TRY(expose_files(request));
   external_program restic{
       request.arguments, request.environment, {request.new_root, request.written}};
   restic.command.insert(restic.command.begin(), "restic");

@@ -25,9 +25,9 @@ namespace {
 /// Creates an empty upper layer, unless one exists.
 status begin_upper(const container& c, const std::string& tree) {
   const auto ids = file_ids_of(c);
-  if (!ids) return ids.error();
+  MUSTER_TRY(ids);
   const auto files = begin_files(tree);
-  if (!files) return files.error();
+  MUSTER_TRY(files);
   const bool is_new = ::mkdir(files->c_str(), 0755) == 0;
   if ((is_new && ::chown(files->c_str(), ids->base, ids->base) == 0) ||
       (!is_new && errno == EEXIST))
@@ -58,8 +58,8 @@ status copy_image(const container& c, const std::string& name, const std::functi
   std::error_code failed;
   storage::remove_tree(unfinished, failed);
   const auto files = begin_files(unfinished);
-  if (!files) return files.error();
-  if (auto copied = copy_tree(lower_of(c), *files, tell); !copied) return copied;
+  MUSTER_TRY(files);
+  MUSTER_TRY(copy_tree(lower_of(c), *files, tell));
   storage::rename_tree(unfinished, place, failed);
   if (failed) return fail(errc::refused, "cannot create " + place + ": " + failed.message());
   return storage::sync_directory(directory);
@@ -83,16 +83,16 @@ status copy_image_to_upper(const container& c, const std::function<void()>& tell
   if (::geteuid() != 0)
     return fail(errc::refused, "rootfs.full_copy needs a server that runs as root: unset the key");
   const auto ids = begin_alone(c);
-  if (!ids) return ids.error();
+  MUSTER_TRY(ids);
   const auto directory = container_directory(c.data_dir, c.id);
   const auto unfinished = directory + "/" + arrived_name + ".new";
   const auto unshifted = directory + "/lower";
   const storage::write_error_watch disk(directory);
   std::error_code failed;
   storage::remove_tree(unfinished, failed);
-  if (auto begun = begin_staging(unfinished, ids->base); !begun) return begun;
+  MUSTER_TRY(begin_staging(unfinished, ids->base));
   if (::mkdir(unshifted.c_str(), 0755) != 0 && errno != EEXIST) return creation_failure(unshifted);
-  if (auto bound = bind_unshifted(unfinished, unshifted, *ids); !bound) return bound;
+  MUSTER_TRY(bind_unshifted(unfinished, unshifted, *ids));
   auto done = copy_tree(lower_of(c), unshifted + "/rootfs", tell);
   ::umount2(unshifted.c_str(), MNT_DETACH);
   if (done) done = hide_image_directories(unfinished + "/rootfs");
@@ -112,7 +112,7 @@ result<std::string> find_tree(const container& c, layout how) {
   // In a shared pool, a missing upper layer is one that is not attached.
   if (how == layout::overlay && c.tree.empty() &&
       !storage::shared_pool_at(container_directory(c.data_dir, c.id)))
-    if (auto begun = begin_upper(c, place); !begun) return begun.error();
+    MUSTER_TRY(begin_upper(c, place));
   const auto files = files_in(place);
   if (::access(files.c_str(), F_OK) == 0) return files;
   return fail(errc::refused, "the instance's files are not on this member: missing " + files);
@@ -121,7 +121,7 @@ result<std::string> find_tree(const container& c, layout how) {
 result<std::string> lay_out(const container& c, layout how, const id_range& ids) {
   const auto directory = container_directory(c.data_dir, c.id);
   auto tree = find_tree(c, how);
-  if (!tree) return tree;
+  MUSTER_TRY(tree);
   storage::close_container(directory, 0);  // shuts out the user ids of the last run
   if (how == layout::overlay) lift_disk_size(c);
   auto mounted = how == layout::overlay ? mount_rootfs(lower_of(c), directory, *tree, ids) : ok();
@@ -137,11 +137,11 @@ result<std::string> lay_out(const container& c, layout how, const id_range& ids)
 result<std::string> show_tree(const container& c, layout how, const id_range& ids) {
   const auto directory = container_directory(c.data_dir, c.id);
   auto tree = find_tree(c, how);
-  if (!tree) return tree;
+  MUSTER_TRY(tree);
   auto shown = how == layout::overlay ? mount_view(lower_of(c), directory, *tree, ids)
                : ids.count != 0       ? shift_owners(*tree, ids)
                                       : ok();
-  if (!shown) return shown.error();
+  MUSTER_TRY(shown);
   return how == layout::overlay ? directory + "/rootfs" : *tree;
 }
 
@@ -152,7 +152,7 @@ result<layout> possible_layout(const std::string& directory) {
   if (failed) return fail(errc::refused, directory + ": " + failed.message());
   const auto ids = granted_range("root");
   auto can = try_overlay(real.parent_path().string() + "/.probe", ids ? *ids : id_range{});
-  if (!can) return can.error();
+  MUSTER_TRY(can);
   return *can ? layout::overlay : layout::copy;
 }
 
@@ -166,7 +166,7 @@ status begin_tree(const container& c, layout how, const std::function<void()>& t
   if (units::is_true(value_in(c.config, "rootfs.full_copy")) &&
       ::access((directory + "/" + c.tree).c_str(), F_OK) != 0)
     return copy_image_to_upper(c, tell);
-  if (auto begun = begin_upper(c, directory + "/" + c.tree); !begun) return begun;
+  MUSTER_TRY(begin_upper(c, directory + "/" + c.tree));
   return storage::sync_directory(directory);
 }
 

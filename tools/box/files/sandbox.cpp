@@ -30,10 +30,10 @@ status mount_host_programs(const std::string& root) {
       fs::copy_symlink(name, root + name, failed);
     } else if (fs::exists(name, failed)) {
       const auto tree = copy_mount(name, {true, true});
-      if (!tree) return tree.error();
+      MUSTER_TRY(tree);
       const storage::descriptor held(*tree);
       fs::create_directory(root + name, failed);
-      if (auto laid = place_mount(held.fd, root + name); !laid) return laid;
+      MUSTER_TRY(place_mount(held.fd, root + name));
     }
     if (failed) return fail(errc::refused, root + name + ": " + failed.message());
   }
@@ -56,10 +56,10 @@ status remount_noexec_nodev(const char* place, bool is_read_only) {
 }
 
 status enter_sandbox(const std::string& stage, int files, const std::string& place) {
-  if (auto laid = mount_host_programs(stage); !laid) return laid;
+  MUSTER_TRY(mount_host_programs(stage));
   std::error_code failed;
   fs::create_directories(stage + place, failed);
-  if (auto laid = place_mount(files, stage + place); !laid) return laid;
+  MUSTER_TRY(place_mount(files, stage + place));
   if (::chdir(stage.c_str()) != 0 || ::syscall(SYS_pivot_root, ".", ".") != 0 ||
       ::umount2(".", MNT_DETACH) != 0 || ::chdir("/") != 0)
     return sandbox_failure("cannot enter " + stage);

@@ -162,7 +162,7 @@ result<std::vector<std::string>> first_process_of(const container& c) {
   if (!words || words->empty())
     return fail(errc::refused,
                 "the application container has no command to run: set oci.entrypoint");
-  if (auto harmless = check_environment(c.config); !harmless) return harmless.error();
+  MUSTER_TRY(check_environment(c.config));
   if (!is_init_system(words->front())) {
     if (::access(tini_here, X_OK) != 0)
       return fail(errc::refused, "application containers need the Debian package tini: install it");
@@ -190,7 +190,7 @@ status write_hostname_and_resolver(const container& c, layout how) {
       return ok();
     });
   const auto ids = take_ids(c);
-  if (!ids) return ids.error();
+  MUSTER_TRY(ids);
   return add_inside(container_directory(c.data_dir, c.id) + "/rootfs", *ids, write);
 }
 
@@ -223,7 +223,7 @@ result<lxc_lines> application_lxc_config(const container& c, const id_range& ids
   for (const auto& name : units::words(set("image.oci.empty_variables", "")))
     if (is_variable_name(name) && !c.config.contains("environment." + name))
       all.emplace_back("lxc.environment", name + "=");
-  if (auto added = add_configured_files(c, ids, all); !added) return added.error();
+  MUSTER_TRY(add_configured_files(c, ids, all));
   return all;
 }
 

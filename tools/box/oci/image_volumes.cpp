@@ -74,10 +74,8 @@ status seed_volume(const disk& d, int image_root, const std::string& files, bool
         !fs::is_empty(files, failed) || failed)
       return ok();
     fs::remove_all(staged + ".new", failed);
-    if (auto copied = copy_tree(path_to_descriptor(source.fd) + "/.", staged + ".new", [] {});
-        !copied)
-      return copied;
-    if (auto removed = remove_device_nodes(staged + ".new"); !removed) return removed;
+    MUSTER_TRY(copy_tree(path_to_descriptor(source.fd) + "/.", staged + ".new", [] {}));
+    MUSTER_TRY(remove_device_nodes(staged + ".new"));
     if (::rename((staged + ".new").c_str(), staged.c_str()) != 0)
       return volume_failure("Failed to rename " + staged + ".new");
   }
@@ -91,7 +89,7 @@ status seed_volume(const disk& d, int image_root, const std::string& files, bool
   if (::chown(files.c_str(), about.st_uid, about.st_gid) != 0 ||
       ::chmod(files.c_str(), about.st_mode & 07777) != 0)
     return volume_failure("Failed to set the owner of " + files);
-  if (auto synced = storage::sync_directory(files); !synced) return synced;
+  MUSTER_TRY(storage::sync_directory(files));
   fs::remove_all(staged, failed);
   return ok();
 }
@@ -100,7 +98,7 @@ status seed_volume(const disk& d, int image_root, const std::string& files, bool
 status copy_covered_files(const container& c, layout how, const disk& d) {
   const auto alone = begin_alone();
   const auto shown = alone ? show_tree(c, how, {}) : alone.error();
-  if (!shown) return shown.error();
+  MUSTER_TRY(shown);
   const auto opened = open_volume_directory(d);
   if (!opened) return d.is_required ? status(opened.error()) : ok();
   const storage::descriptor target(*opened);
@@ -115,7 +113,7 @@ result<int> open_or_create(int new_root, int old_root, const std::filesystem::pa
   if (found >= 0) return found;
   if (errno != ENOENT || !path.has_relative_path()) return volume_failure(path);
   const auto above = open_or_create(new_root, old_root, path.parent_path());
-  if (!above) return above.error();
+  MUSTER_TRY(above);
   const storage::descriptor parent(*above);
   const storage::descriptor old(open_in_root(old_root, path));
   const auto name = path.filename().string();
@@ -133,7 +131,7 @@ status copy_image_volume(int old_root, int new_root, const std::string& path,
   const storage::descriptor source(open_in_root(old_root, path));
   if (source.fd < 0) return errno == ENOENT ? ok() : volume_failure(path);
   const auto opened = open_or_create(new_root, old_root, path);
-  if (!opened) return opened.error();
+  MUSTER_TRY(opened);
   const storage::descriptor target(*opened);
   std::error_code failed;
   std::vector<std::filesystem::path> of_new_image;
@@ -162,15 +160,15 @@ status seed_volumes(const container& c, layout how) {
       how == layout::overlay
           ? unpacked_directory(c.data_dir, pool_of(c.data_dir, c.id), c.image) + "/rootfs"
           : find_tree(c, how);
-  if (!root) return root.error();
+  MUSTER_TRY(root);
   const storage::descriptor image_root(open_root(*root));
   for (const auto& d : c.disks) {
     if (d.directory.empty() || !d.host_path.empty() || d.is_read_only ||
         c.config.contains(initial_copy_key(d.device)))
       continue;
-    if (const auto seeded = seed_volume(d, image_root.fd, d.directory + "/files", false); !seeded)
-      return fail(seeded.error().code, "Failed to fill the volume of device \"" + d.device +
-                                           "\" from the image: " + seeded.error().detail);
+    MUSTER_TRY(
+        seed_volume(d, image_root.fd, d.directory + "/files", false)
+            .context("Failed to fill the volume of device \"" + d.device + "\" from the image"));
   }
   return ok();
 }
@@ -183,23 +181,22 @@ status copy_image_volumes(const box::renew_root& request, layout how,
   // Nothing is copied if the image declares no volumes, or if the instance's old files are lost.
   if (request.image_volumes.empty() || !find_tree(before, how)) return ok();
   const auto ids = begin_alone(request.target);
-  if (!ids) return ids.error();
+  MUSTER_TRY(ids);
   const bool is_overlay = how == layout::overlay;
   const auto old_path = is_overlay ? show_tree(before, how, *ids) : find_tree(before, how);
-  if (!old_path) return old_path.error();
+  MUSTER_TRY(old_path);
   const storage::descriptor old_root(open_root(*old_path));
   const auto new_path =
       is_overlay ? lay_out(request.target, how, *ids) : find_tree(request.target, how);
-  if (!new_path) return new_path.error();
+  MUSTER_TRY(new_path);
   const storage::descriptor new_root(open_root(*new_path));
   for (const auto& declared : request.image_volumes) {
     auto path = (std::filesystem::path("/") / declared).lexically_normal();
     if (!path.has_filename()) path = path.parent_path();
     if (!path.has_relative_path()) continue;  // skip "/", which a rebuild is meant to replace
-    if (const auto carried = copy_image_volume(old_root.fd, new_root.fd, path, report); !carried)
-      return fail(carried.error().code,
-                  "Failed to preserve the image's volume " + path.string() +
-                      ", so the instance was not rebuilt: " + carried.error().detail);
+    MUSTER_TRY(copy_image_volume(old_root.fd, new_root.fd, path, report)
+                   .context("Failed to preserve the image's volume " + path.string() +
+                            ", so the instance was not rebuilt"));
   }
   return ok();
 }

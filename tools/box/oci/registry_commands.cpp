@@ -20,19 +20,19 @@ status run_skopeo(const box::skopeo& request) {
 }
 
 status run_umoci(const box::umoci& request) {
-  if (auto alone = begin_alone(); !alone) return alone;
+  MUSTER_TRY(begin_alone());
   const auto directory = request.directory;
   std::error_code failed;
   std::filesystem::create_directories(directory + "/oci/blobs", failed);
   const auto blobs = copy_mount(request.blobs, {false, true});
-  if (!blobs) return blobs.error();
-  if (auto laid = place_mount(*blobs, directory + "/oci/blobs"); !laid) return laid;
+  MUSTER_TRY(blobs);
+  MUSTER_TRY(place_mount(*blobs, directory + "/oci/blobs"));
   const auto files = copy_mount(directory, {true});
-  if (!files) return files.error();
+  MUSTER_TRY(files);
   const storage::descriptor processes(::open("/proc", O_PATH | O_CLOEXEC));
-  if (auto begun = mount_sandbox_root(directory); !begun) return begun;
-  if (auto hidden = enter_sandbox(directory, *files, "/files"); !hidden) return hidden;
-  if (auto closed = remount_noexec_nodev("/files", false); !closed) return closed;
+  MUSTER_TRY(mount_sandbox_root(directory));
+  MUSTER_TRY(enter_sandbox(directory, *files, "/files"));
+  MUSTER_TRY(remount_noexec_nodev("/files", false));
   external_program umoci{request.arguments, {}, {"/files"}, processes.fd, request.bytes_max};
   umoci.command.insert(umoci.command.begin(), "umoci");
   return run_external(std::move(umoci));
@@ -40,10 +40,10 @@ status run_umoci(const box::umoci& request) {
 
 status pack_bundle(const box::pack_bundle& request) {
   auto out = storage::image_writer::begin(STDOUT_FILENO, "none");
-  if (!out) return out.error();
+  MUSTER_TRY(out);
   for (const auto& [name, text] :
        {std::pair{"metadata.yaml", &request.metadata}, {"config.json", &request.config}})
-    if (auto added = out->add_file(name, *text); !added) return added;
+    MUSTER_TRY(out->add_file(name, *text));
   const storage::descriptor root(
       ::open(request.root.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
   if (::fchdir(root.fd) != 0 || ::chroot(".") != 0)

@@ -55,9 +55,9 @@ void use_instance_id(const container& c, rendered_file& f) {
 status make_agent_cdrom(const container& c, const hardware& of, const std::string& path) {
   constexpr std::size_t program_bytes_max = 40U << 20;  // guests have 50 MB of space for the agent
   auto program = storage::read_file(agent_program(), program_bytes_max);
-  if (!program) return program.error();
+  MUSTER_TRY(program);
   const auto files = render_templates(c);
-  if (!files) return files.error();
+  MUSTER_TRY(files);
   std::vector<std::string> words{c.uuid + " " + std::to_string(wall_ms())};
   for (auto f : *files) {
     std::erase(f.text, '\0');

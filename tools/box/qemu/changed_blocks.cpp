@@ -50,13 +50,13 @@ public:
       : directory_(std::move(directory)), disks_(disks), reader_(reader) {}
 
   status run() {
-    if (auto chosen = choose_first_versions(); !chosen) return chosen;
+    MUSTER_TRY(choose_first_versions());
     for (; !is_last_; ++passes_) {
-      if (auto flushed = flush_disks(); !flushed) return flushed;
+      MUSTER_TRY(flush_disks());
       const auto has_changes = begin_locked();
-      if (!has_changes) return has_changes.error();
+      MUSTER_TRY(has_changes);
       if (!*has_changes) break;
-      if (auto read = reader_.read_pass(); !read) return read;
+      MUSTER_TRY(reader_.read_pass());
     }
     record();
     return ok();
@@ -67,7 +67,7 @@ private:
   /// counts is how QEMU has opened the disk, because `security.shared` may have been unset since.
   status choose_first_versions() {
     const auto has = load_hardware(run_);
-    if (!has) return has.error();
+    MUSTER_TRY(has);
     for (const auto& [name, one] : has->devices)
       if (one.attributes.contains("shared")) shared_nodes_.insert(backend_id_of(name, one));
     for (auto& disk : disks_) {
@@ -88,9 +88,8 @@ private:
   /// Flushing the disks beforehand keeps
   /// a pending flush of the guest short.
   [[nodiscard]] status flush_disks() const {
-    auto flushed = storage::start_task("flush of a disk", [this] {
-      for (const auto& disk : disks_)
-        if (auto done = flush_until_quick(disk.path); !done) return done;
+    auto flushed = storage::start_task("flush of a disk", [this]() -> status {
+      for (const auto& disk : disks_) MUSTER_TRY(flush_until_quick(disk.path));
       return ok();
     });
     auto may = ok();
@@ -109,17 +108,15 @@ private:
       const auto may = lock.error().code == errc::busy ? reader_.keep_going() : lock.error();
       return may ? result<bool>(false) : may.error();
     };
-    if (auto locked = wait_until(is_locked, std::chrono::minutes(40),
-                                 "another operation keeps the VM's disks busy");
-        !locked)
-      return locked.error();
+    MUSTER_TRY(wait_until(is_locked, std::chrono::minutes(40),
+                          "another operation keeps the VM's disks busy"));
     if (const auto why = storage::read_file(directory_ + halted_name);
         why && *why != halted_by_pause)
       return fail(errc::changed, "the VM is being moved or saved");
     qmp qemu(run_);
     const auto marker = run_ + mirrored_name;
     if (path_exists(marker)) cancel_copies(qemu);
-    if (auto marked = storage::write_passing_file(marker, ""); !marked) return marked.error();
+    MUSTER_TRY(storage::write_passing_file(marker, ""));
     auto begun = begin_pass(qemu);
     if (!begun) cancel_copies(qemu);
     ::unlink(marker.c_str());
@@ -131,7 +128,7 @@ private:
   result<bool> begin_pass(qmp& qemu) {
     constexpr std::uint64_t few_bytes = 32U << 20;
     constexpr int live_passes_max = 4;
-    if (auto listed = list_and_prune_bitmaps(qemu); !listed) return listed.error();
+    MUSTER_TRY(list_and_prune_bitmaps(qemu));
     std::uint64_t dirty_bytes = 0;
     for (const auto& disk : disks_)
       if (has_bitmap(disk))
@@ -146,8 +143,7 @@ private:
     const auto version = std::uint64_t{random()} << 32 | random() | 1U;
     arguments steps;
     for (auto& disk : disks_) {
-      if (auto opened = is_last_ ? open_copy(qemu, disk) : open_live(disk); !opened)
-        return opened.error();
+      MUSTER_TRY(is_last_ ? open_copy(qemu, disk) : open_live(disk));
       add_steps(disk, version, steps);
     }
     const auto commit = [&] {
@@ -164,17 +160,15 @@ private:
 
   status list_and_prune_bitmaps(qmp& qemu) {
     auto all = query_bitmaps(qemu);
-    if (!all) return all.error();
+    MUSTER_TRY(all);
     bitmaps_ = *std::move(all);
     for (const auto& disk : disks_)
       for (const auto& [name, bytes] : bitmaps_[disk.node]) {
         const bool is_needed =
             name == bitmap_of(disk.known_version) || name == bitmap_of(disk.pass.version);
         if (is_needed || (name != pass_bitmap && !name.starts_with(reader_.name + "."))) continue;
-        if (auto removed =
-                qemu.execute("block-dirty-bitmap-remove", {{"node", disk.node}, {"name", name}});
-            !removed)
-          return removed;
+        MUSTER_TRY(
+            qemu.execute("block-dirty-bitmap-remove", {{"node", disk.node}, {"name", name}}));
       }
     return ok();
   }
@@ -191,7 +185,7 @@ private:
 
   status open_copy(qmp& qemu, changing_disk& disk) {
     const auto size = node_bytes(qemu, disk.node);
-    if (!size) return size.error();
+    MUSTER_TRY(size);
     disk.pass.fd =
         files_.emplace_back(::open(reader_.scratch.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600))
             .fd;
@@ -240,10 +234,9 @@ private:
       const auto may = reader_.keep_going();
       return may ? storage::check_room(reader_.scratch, 0) : may;
     };
-    if (auto copied = is_last_ ? finish_backup_job(qemu, disk.node, keep_going) : ok(); !copied)
-      return copied;
+    MUSTER_TRY(is_last_ ? finish_backup_job(qemu, disk.node, keep_going) : ok());
     auto ranges = read_bitmap(qemu, run_, disk.node, pass_bitmap, disk.granularity);
-    if (!ranges) return ranges.error();
+    MUSTER_TRY(ranges);
     disk.pass.changed = *std::move(ranges);
     for (const auto& range : disk.pass.changed) bytes_ += range.end - range.begin;
     return ok();

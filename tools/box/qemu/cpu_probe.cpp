@@ -35,7 +35,7 @@ status print_cpu_of(qmp qemu) {
   const auto host = qemu.query("query-cpu-model-expansion",
                                {{"type", "static"}, argument::object("model", {{"name", "max"}})});
   const auto definitions = host ? qemu.query("query-cpu-definitions") : host;
-  if (!definitions) return definitions.error();
+  MUSTER_TRY(definitions);
   const auto properties = host->object("return").object("model").object("props");
   auto flags = properties.names();
   std::erase_if(flags, [&](const std::string& name) { return !properties.flag(name); });

@@ -100,16 +100,13 @@ status borrow_group(const container& c, const host::device_survey& survey,
   if (const auto has = load_loan(group.front().address);
       has && has->borrower == container_directory(c.data_dir, c.id))
     return ok();
-  for (const auto& one : group)
-    if (auto unused = check_host_does_not_use(survey, one); !unused) return unused;
-  if (auto unused = wait_until_group_is_free(group.front().iommu_group); !unused) return unused;
+  for (const auto& one : group) MUSTER_TRY(check_host_does_not_use(survey, one));
+  MUSTER_TRY(wait_until_group_is_free(group.front().iommu_group));
   if (!path_exists("/sys/bus/pci/drivers/vfio-pci"))
-    if (auto loaded = host::run_program({"modprobe", "vfio-pci"}, std::chrono::seconds(30));
-        !loaded)
-      return loaded.error();
+    MUSTER_TRY(host::run_program({"modprobe", "vfio-pci"}, std::chrono::seconds(30)));
   for (const auto& one : group) {
-    if (auto noted = store_loan(c, one.address, driver_of(one.address)); !noted) return noted;
-    if (auto bound = rebind(one.address, "vfio-pci"); !bound) return bound;
+    MUSTER_TRY(store_loan(c, one.address, driver_of(one.address)));
+    MUSTER_TRY(rebind(one.address, "vfio-pci"));
   }
   const auto file = "/dev/vfio/" + group.front().iommu_group;
   return ::chown(file.c_str(), user_of(c.id), 0) == 0
@@ -120,7 +117,7 @@ status borrow_group(const container& c, const host::device_survey& survey,
 status return_pci_device(const std::string& address, const loan& lent) {
   const auto group = host::name_behind(pci_directory + address + "/iommu_group");
   if (group.empty()) return ok();  // the device was removed
-  if (auto unused = wait_until_group_is_free(group); !unused) return unused;
+  MUSTER_TRY(wait_until_group_is_free(group));
   if (::chown(("/dev/vfio/" + group).c_str(), 0, 0) != 0 && errno != ENOENT)
     return errno_failure("change the owner of /dev/vfio/" + group);
   return rebind(address, lent.driver);
@@ -129,7 +126,7 @@ status return_pci_device(const std::string& address, const loan& lent) {
 /// A QEMU that was killed has not given the interfaces of a USB device back to their drivers.
 status return_usb_device(const std::string& address) {
   for (const auto& interface : host::names_in("/sys/bus/usb/devices/" + address, address + ":"))
-    if (auto probed = write_sysfs("/sys/bus/usb/drivers_probe", interface); !probed) return probed;
+    MUSTER_TRY(write_sysfs("/sys/bus/usb/drivers_probe", interface));
   return ok();
 }
 
@@ -166,7 +163,7 @@ result<int> borrow_usb_device(const container& c, const std::string& address,
   const auto found = std::ranges::find(all, address, &host_device::address);
   if (found == all.end() || found->number != number)
     return fail(errc::refused, "the USB device was unplugged");
-  if (auto unused = check_host_does_not_use(survey, *found); !unused) return unused.error();
+  MUSTER_TRY(check_host_does_not_use(survey, *found));
   if (auto noted = with_loans_locked([&] { return store_loan(c, address, "usb"); }); !noted)
     return noted.error();
   const int fd = ::open(("/dev/bus/usb/" + number).c_str(), O_RDWR | O_CLOEXEC);

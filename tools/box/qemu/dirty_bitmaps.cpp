@@ -36,7 +36,7 @@ result<storage::byte_ranges> read_exported_bitmap(const std::string& run, const 
                                    (nbd_get_error() ? nbd_get_error() : "its reply is empty"));
   };
   const auto socket = connect_to_unix_socket(run, "disk");
-  if (!socket) return socket.error();
+  MUSTER_TRY(socket);
   const std::unique_ptr<nbd_handle, void (*)(nbd_handle*)> nbd(nbd_create(), nbd_close);
   const auto context = "qemu:dirty-bitmap:" + bitmap;
   if (!nbd || nbd_set_export_name(nbd.get(), node.c_str()) != 0 ||
@@ -60,7 +60,7 @@ result<storage::byte_ranges> read_exported_bitmap(const std::string& run, const 
 
 result<std::map<std::string, bitmap_sizes>> query_bitmaps(qmp& qemu) {
   const auto nodes = qemu.query("query-named-block-nodes", {{"flat", true}});
-  if (!nodes) return nodes.error();
+  MUSTER_TRY(nodes);
   std::map<std::string, bitmap_sizes> all;
   for (const auto& node : list_of(nodes))
     for (const auto& bitmap : node.objects("dirty-bitmaps").value_or(std::vector<json_object>{}))

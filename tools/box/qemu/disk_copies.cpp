@@ -66,7 +66,7 @@ public:
     if (one.from.fd < 0 || one.to.fd < 0) return errno_failure("copy " + from + " to " + to);
     // A volume's file may have grown since QEMU opened it, and a mirror needs equal sizes.
     const auto size = node_bytes(qemu_, node);
-    if (!size) return size.error();
+    MUSTER_TRY(size);
     if (::ftruncate(one.to.fd, static_cast<off_t>(*size)) != 0)
       return errno_failure("resize " + to);
     const file_clone_range first{one.from.fd, 0, first_block, 0};
@@ -104,11 +104,10 @@ private:
     auto done = storage::write_passing_file(directory_ + run_name + mirrored_name, "");
     for (const auto& one : disks_)
       if (done && !one.is_cloned) done = qemu_.add_file(copy_node_of(one.node), one.to.fd);
-    if (!done) return done;
+    MUSTER_TRY(done);
     return begin_mirrors(qemu_, mirrored_, [this]() -> status {
       report_();
-      for (const auto& one : disks_)
-        if (auto room = storage::check_room(one.directory(), 0); !room) return room;
+      for (const auto& one : disks_) MUSTER_TRY(storage::check_room(one.directory(), 0));
       return ok();
     });
   }
@@ -132,7 +131,7 @@ private:
   /// the VM's monitor resumes the guest.
   status finish_while_paused() {
     const auto state = qemu_.query_status("query-status");
-    if (!state) return state.error();
+    MUSTER_TRY(state);
     // QEMU reopens the disks after a migration only when the guest resumes.
     if (with_memory_ && *state != "running")
       return fail(errc::refused, "The instance is paused: resume it before a stateful snapshot");
@@ -161,20 +160,20 @@ private:
 
 result<std::string> create_vm_tree(const std::string& tree, const std::string& like) {
   auto files = begin_files(tree);
-  if (!files) return files;
+  MUSTER_TRY(files);
   std::error_code failed;
   const auto size = std::filesystem::file_size(like + root_name, failed);
   if (failed || ::mkdir(files->c_str(), 0700) != 0) return errno_failure("copy " + like);
-  auto made = storage::write_file_durably(*files + root_name, "");
-  if (made) made = grow_root(*files, size);
-  if (made) made = copy_auxiliary_files(like, *files);
-  return made ? files : made.error();
+  MUSTER_TRY(storage::write_file_durably(*files + root_name, ""));
+  MUSTER_TRY(grow_root(*files, size));
+  MUSTER_TRY(copy_auxiliary_files(like, *files));
+  return files;
 }
 
 status copy_idle_volumes(const box::name_pairs& volumes, const progress_callback& report) {
   for (const auto& [from, to] : volumes) {
     ::rmdir(to.c_str());  // a new volume has an empty directory
-    if (auto copied = copy_tree(from + "/files", to, report); !copied) return copied;
+    MUSTER_TRY(copy_tree(from + "/files", to, report));
   }
   return ok();
 }
@@ -182,7 +181,7 @@ status copy_idle_volumes(const box::name_pairs& volumes, const progress_callback
 status copy_running_disks(const container& c, const std::string& to, const box::name_pairs& volumes,
                           bool with_memory, const progress_callback& report) {
   const auto has = load_hardware(container_directory(c.data_dir, c.id) + run_name);
-  if (!has) return has.error();
+  MUSTER_TRY(has);
   box::name_pairs idle;
   box::name_pairs written;
   for (const auto& one : volumes)
@@ -197,7 +196,7 @@ status copy_running_disks(const container& c, const std::string& to, const box::
     }
     return added ? copy.run() : added;
   };
-  if (auto copied = copy_idle_volumes(idle, report); !copied) return copied;
+  MUSTER_TRY(copy_idle_volumes(idle, report));
   auto done = attempt(true);
   // The btrfs snapshot fails if the target is on another file system. Copy the disk instead.
   if (!done && done.error().code == errc::conflict) done = attempt(false);
@@ -210,7 +209,7 @@ status while_guest_is_frozen(const container& c, const std::function<status()>& 
   const auto frozen =
       is_halted(directory) ? fail(errc::busy, "the instance is paused") : freeze_guest(c);
   const storage::descriptor line(frozen ? *frozen : -1);
-  if (auto done = work(); !done) return done;
+  MUSTER_TRY(work());
   const auto held = frozen ? check_still_frozen(line.fd) : status(frozen.error());
   if (!held)
     std::ofstream(directory + run_name + "/qemu.log", std::ios::app)

@@ -64,7 +64,7 @@ status write_auxiliary_file(const std::string& tree, const std::string& name,
 /// files.
 status convert_disk(int from, const char* from_format, int to, const char* to_format,
                     const std::string& directory) {
-  if (auto there = check_qemu(); !there) return there;
+  MUSTER_TRY(check_qemu());
   const auto user = user_of({});
   if (::fchmod(from, 0644) != 0 || ::fchown(to, user, 0) != 0)
     return errno_failure("give qemu-img access to a disk in " + directory);
@@ -84,7 +84,7 @@ status add_vm_to_archive(storage::image_writer& out, const container& c, const s
                          const std::string& name) {
   const auto files = files_of(c, tree);
   for (const auto& [file, content] : auxiliary_files(files))
-    if (auto added = out.add_file(name + "/" + file, content); !added) return added;
+    MUSTER_TRY(out.add_file(name + "/" + file, content));
   const storage::descriptor disk(
       ::open((files + root_name).c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
   return disk.fd < 0 ? errno_failure("open " + files + root_name)
@@ -96,7 +96,7 @@ status add_vm_to_archive(storage::image_writer& out, const container& c, const s
 status extract_trees(const std::string& file, const string_map& trees,
                      const progress_callback& report) {
   auto all = storage::open_disk_archive(file);
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   for (std::size_t small = 0;;) {
     const auto entry = all->next();
     if (!entry || !*entry) return entry ? ok() : status(entry.error());
@@ -112,7 +112,7 @@ status extract_trees(const std::string& file, const string_map& trees,
         taken = content ? write_auxiliary_file(to, name->substr(from.size() + 1), *content)
                         : content.error();
       }
-      if (!taken) return taken;
+      MUSTER_TRY(taken);
     }
   }
 }
@@ -124,12 +124,12 @@ status create_image_rootfs() {
   if (from.fd < 0) return ok();
   std::string head(512, '\0');
   head.resize(storage::read_at(from.fd, 0, head.data(), head.size()).value_or(0));
-  if (auto good = storage::check_disk_head(head); !good) return good;
+  MUSTER_TRY(storage::check_disk_head(head));
   if (::mkdir("rootfs", 0700) != 0)
     return errno_failure("create the rootfs directory for the image");
   const auto path = std::string("rootfs") + root_name;
   const storage::descriptor to(::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
-  if (auto made = convert_disk(from.fd, "qcow2", to.fd, "raw", "."); !made) return made;
+  MUSTER_TRY(convert_disk(from.fd, "qcow2", to.fd, "raw", "."));
   ::unlink(storage::disk_name);
   return copy_auxiliary_files(".", "rootfs");
 }
@@ -147,7 +147,7 @@ status grow_root(const std::string& tree, std::uint64_t bytes) {
 
 status copy_auxiliary_files(const std::string& from, const std::string& to) {
   for (const auto& [name, content] : auxiliary_files(from))
-    if (auto put = write_auxiliary_file(to, name, content); !put) return put;
+    MUSTER_TRY(write_auxiliary_file(to, name, content));
   return ok();
 }
 
@@ -158,15 +158,14 @@ status pack_vm_image(const box::publish& request) {
       ::open((files + root_name).c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
   const storage::descriptor to(::open(directory.c_str(), O_RDWR | O_TMPFILE | O_CLOEXEC, 0600));
   if (from.fd < 0 || to.fd < 0) return errno_failure("copy " + files + root_name);
-  if (!request.omits_root)
-    if (auto made = convert_disk(from.fd, "raw", to.fd, "qcow2", directory); !made) return made;
+  if (!request.omits_root) MUSTER_TRY(convert_disk(from.fd, "raw", to.fd, "qcow2", directory));
   if (request.omits_metadata)
     return storage::read_all(to.fd, "the converted disk", [](std::string_view part) {
       return storage::write_all(STDOUT_FILENO, part) ? ok()
                                                      : status(errno_failure("write the image"));
     });
   auto out = storage::image_writer::begin(STDOUT_FILENO, request.compression);
-  if (!out) return out.error();
+  MUSTER_TRY(out);
   auto added = out->add_file("metadata.yaml", request.metadata);
   for (const auto& [name, text] : templates_of(request.target))
     if (added) added = out->add_file("templates/" + name, text);
@@ -176,7 +175,7 @@ status pack_vm_image(const box::publish& request) {
 
 status pack_vm_backup(const box::backup& request) {
   auto out = storage::image_writer::begin(STDOUT_FILENO, request.compression);
-  if (!out) return out.error();
+  MUSTER_TRY(out);
   auto added = out->add_file("backup/index.yaml", request.index);
   if (added) added = out->add_file("backup/virtual-machine/backup.yaml", request.config);
   for (const auto& [name, tree] : request.snapshots)
@@ -198,14 +197,14 @@ status extract_vm_backup(const box::unpack_backup& request, const progress_callb
     storage::remove_tree(unfinished, failed);
     fs::create_directories(fs::path(unfinished).parent_path(), failed);
     const auto files = begin_files(unfinished);
-    if (!files) return files.error();
+    MUSTER_TRY(files);
     if (::mkdir(files->c_str(), 0700) != 0) return errno_failure("create " + *files);
     trees[name] = *files;
   }
   const storage::write_error_watch disk(directory);
-  if (auto taken = extract_trees(request.file, trees, report); !taken) return taken;
+  MUSTER_TRY(extract_trees(request.file, trees, report));
   // After a power cut, a tree that has its name counts as complete.
-  if (auto synced = disk.sync(); !synced) return synced;
+  MUSTER_TRY(disk.sync());
   // The instance's own directory is renamed last, after its snapshots.
   for (const auto& [name, tree] : request.trees) {
     const auto to = directory + tree;

@@ -89,16 +89,14 @@ status stage_changed_parts(const changing_disk& disk, const std::string& directo
   for (const auto& range : disk.pass.changed) {
     if (range.end == storage::byte_range{}.end) {
       list.digests.clear();
-      if (auto room = storage::check_room(
-              directory, storage::shares_blocks(pool)
-                             ? 0
-                             : static_cast<std::uint64_t>(about.st_blocks) * S_BLKSIZE);
-          !room)
-        return room;
+      MUSTER_TRY(storage::check_room(
+          directory, storage::shares_blocks(pool)
+                         ? 0
+                         : static_cast<std::uint64_t>(about.st_blocks) * S_BLKSIZE));
     }
     const auto end = std::min(range.end, static_cast<std::uint64_t>(about.st_size));
     for (auto number = range.begin / part_bytes; number * part_bytes < end; ++number)
-      if (auto staged = stage_part(disk.pass.fd, number, directory, list); !staged) return staged;
+      MUSTER_TRY(stage_part(disk.pass.fd, number, directory, list));
   }
   list.version = disk.pass.version;
   return ok();
@@ -121,9 +119,7 @@ status complete_parts_of(const std::string& disk, const std::string& directory,
                                                        {"/allocated", about.st_blocks * S_BLKSIZE},
                                                        {"/count", list.digests.size()}};
   for (const auto& [name, value] : totals)
-    if (auto written = storage::write_passing_file(directory + name, std::to_string(value) + "\n");
-        !written)
-      return written;
+    MUSTER_TRY(storage::write_passing_file(directory + name, std::to_string(value) + "\n"));
   return ok();
 }
 
@@ -159,7 +155,7 @@ status store_part_lists(const std::string& path, const std::map<std::string, par
 
 status stage_disk_parts(const box::stage_disk_parts& request) {
   const auto& c = request.target;
-  if (auto own = check_own_files(c); !own) return own;
+  MUSTER_TRY(check_own_files(c));
   const auto has = running_hardware(c);
   if (!has) return fail(errc::changed, "the VM has stopped");
   const auto directory = container_directory(c.data_dir, c.id);
@@ -178,8 +174,7 @@ status stage_disk_parts(const box::stage_disk_parts& request) {
   std::erase_if(lists, [&](const auto& one) { return !staged.contains(one.first); });
   const auto read_pass = [&]() -> status {
     for (const auto& disk : disks)
-      if (auto done = stage_changed_parts(disk, staged[disk.node], lists[disk.node]); !done)
-        return done;
+      MUSTER_TRY(stage_changed_parts(disk, staged[disk.node], lists[disk.node]));
     return ok();
   };
   const auto at_instant = [&](const std::function<status()>& fix_instant) {

@@ -8,7 +8,7 @@ namespace {
 
 status plug_pci_device(const hotplug_context& w, const std::string& id, const vm_device& one) {
   const auto functions = borrow_pci_device(w.c, value_in(one.attributes, "address"));
-  if (!functions) return functions.error();
+  MUSTER_TRY(functions);
   // Function 0 comes last, because it makes the whole slot visible.
   for (auto number = functions->size(); number-- > 0;) {
     const auto suffix = "." + std::to_string(number);
@@ -16,7 +16,7 @@ status plug_pci_device(const hotplug_context& w, const std::string& id, const vm
                      {"host", functions->at(number)}, {"bus", "port" + std::to_string(one.slot)},
                      {"addr", "0" + suffix},          {"multifunction", functions->size() > 1}};
     if (one.attributes.contains("rom")) device.emplace_back("rombar", std::uint64_t{0});
-    if (auto added = w.to.execute("device_add", device); !added) return added;
+    MUSTER_TRY(w.to.execute("device_add", device));
   }
   return ok();
 }
@@ -35,11 +35,11 @@ status add_usb_controller(qmp& to) {
 status plug_usb_device(const hotplug_context& w, const std::string& id, const vm_device& one) {
   const auto opened = borrow_usb_device(w.c, value_in(one.attributes, "address"),
                                         value_in(one.attributes, "number"));
-  if (!opened) return opened.error();
+  MUSTER_TRY(opened);
   const storage::descriptor file(*opened);
-  if (auto there = add_usb_controller(w.to); !there) return there;
+  MUSTER_TRY(add_usb_controller(w.to));
   const auto passed = w.to.query("add-fd", {}, file.fd);
-  if (!passed) return passed.error();
+  MUSTER_TRY(passed);
   const auto set = static_cast<std::uint64_t>(passed->object("return").number("fdset-id"));
   auto added = w.to.execute("device_add", {{"driver", "usb-host"},
                                            {"id", id},

@@ -86,8 +86,7 @@ result<std::string> pass_all(qmp& to, const std::string& prefix,
                              const std::deque<storage::descriptor>& all) {
   std::string names;
   for (std::size_t n = 0; n < all.size(); ++n) {
-    if (auto passed = to.pass_descriptor(prefix + std::to_string(n), all[n].fd); !passed)
-      return passed.error();
+    MUSTER_TRY(to.pass_descriptor(prefix + std::to_string(n), all[n].fd));
     names += (n == 0 ? "" : ":") + prefix + std::to_string(n);
   }
   return names;
@@ -95,7 +94,7 @@ result<std::string> pass_all(qmp& to, const std::string& prefix,
 
 status plug_nic(const hotplug_context& w, const nic& n, vm_device& one) {
   std::deque<storage::descriptor> queues;
-  if (auto opened = open_tap(w.c, n, nic_queues(one, w.base), queues); !opened) return opened;
+  MUSTER_TRY(open_tap(w.c, n, nic_queues(one, w.base), queues));
   std::deque<storage::descriptor> workers;
   bool has_vhost = one.model().name == "virtio" && !w.base.is_basic;
   while (has_vhost && workers.size() < queues.size())
@@ -103,11 +102,11 @@ status plug_nic(const hotplug_context& w, const nic& n, vm_device& one) {
   one.io_engine = has_vhost ? "vhost-net" : "qemu";
   const auto taps = pass_all(w.to, "tap", queues);
   const auto vhosts = taps && has_vhost ? pass_all(w.to, "vhost", workers) : taps;
-  if (!vhosts) return vhosts.error();
+  MUSTER_TRY(vhosts);
   arguments backend{{"type", "tap"}, {"id", backend_id_of(n.device, one)}, {"fds", *taps}};
   if (has_vhost)
     backend.insert(backend.end(), {{"vhost", true}, {"vhostforce", true}, {"vhostfds", *vhosts}});
-  if (auto added = w.to.execute("netdev_add", backend); !added) return added;
+  MUSTER_TRY(w.to.execute("netdev_add", backend));
   auto added = w.to.execute("device_add", nic_device(n.device, one, w.base));
   if (!added) (void)drop_backing(w.to, n.device, one).ok();
   return added && !n.is_connected ? set_link(w.to, n.device, one, false) : added;
@@ -121,7 +120,7 @@ status add_drive(const hotplug_context& w, const std::string& name, const vm_dev
                   : w.to.execute("object-add", {{"qom-type", "iothread"}, {"id", thread}});
   if (one.model().is_scsi_controller)
     done = w.to.execute("device_add", controller_device(name, one));
-  if (!done) return done;
+  MUSTER_TRY(done);
   done = w.to.execute("device_add", disk_device(name, one, w.base));
   if (done && one.place() == vm_place::usb)
     done = w.to.execute(
@@ -134,7 +133,7 @@ status add_drive(const hotplug_context& w, const std::string& name, const vm_dev
 status plug_disk(const hotplug_context& w, const std::string& name, vm_device& one) {
   const auto opened = open_disk(
       w.c, name, one, one.kind() == "root" ? w.tree + root_name : cdrom_path(w.directory, name));
-  if (!opened) return opened.error();
+  MUSTER_TRY(opened);
   const storage::descriptor file(*opened);
   if (one.place() == vm_place::sata)
     return fail(errc::refused,
@@ -142,10 +141,8 @@ status plug_disk(const hotplug_context& w, const std::string& name, vm_device& o
   if (one.place() == vm_place::usb && w.base.is_basic)
     return fail(errc::refused, "the VM was started without support for USB disks: stop it first");
   one.io_engine = disk_io_engine();
-  if (auto added = w.to.add_file(backend_id_of(name, one), file.fd,
-                                 value_in(one.attributes, "cache"), one.io_engine);
-      !added)
-    return added;
+  MUSTER_TRY(w.to.add_file(backend_id_of(name, one), file.fd, value_in(one.attributes, "cache"),
+                           one.io_engine));
   auto added = add_drive(w, name, one);
   if (!added) (void)drop_backing(w.to, name, one).ok();
   return added;
@@ -183,7 +180,7 @@ status add_memory(qmp& to, const base_hardware& has, std::size_t number, std::ui
                                                                             : "memory-backend-ram"},
                                          {"id", id},
                                          {"size", mib << 20}});
-  if (!added) return added;
+  MUSTER_TRY(added);
   added = to.execute("device_add", {{"driver", "pc-dimm"}, {"id", "dev-" + id}, {"memdev", id}});
   if (!added) (void)to.execute("object-del", {{"id", id}}).ok();
   return added;
@@ -251,22 +248,20 @@ status plug_device(const hotplug_context& w, const std::string& name, vm_device&
 
 status set_cpus(qmp& to, std::uint64_t& has, std::uint64_t wanted, std::chrono::seconds timeout) {
   for (; has > wanted; --has)
-    if (auto out = request_unplug(to, "cpu" + std::to_string(has - 1), timeout); !out) return out;
+    MUSTER_TRY(request_unplug(to, "cpu" + std::to_string(has - 1), timeout));
   const auto places = to.query("query-hotpluggable-cpus");
-  if (!places) return places.error();
+  MUSTER_TRY(places);
   const auto all = places->objects("return").value_or(std::vector<json_object>{});
   if (wanted > all.size())
     return fail(errc::refused, "the running VM supports at most " + std::to_string(all.size()) +
                                    " vCPUs: stop it first");
   const std::uint64_t first = 0;
   for (; has < wanted; ++has)
-    if (auto added = to.execute("device_add", {{"driver", all.front().text("type")},
-                                               {"id", "cpu" + std::to_string(has)},
-                                               {"socket-id", first},
-                                               {"core-id", has},
-                                               {"thread-id", first}});
-        !added)
-      return added;
+    MUSTER_TRY(to.execute("device_add", {{"driver", all.front().text("type")},
+                                         {"id", "cpu" + std::to_string(has)},
+                                         {"socket-id", first},
+                                         {"core-id", has},
+                                         {"thread-id", first}}));
   return ok();
 }
 
@@ -282,7 +277,7 @@ status set_memory(qmp& to, base_hardware& has, std::uint64_t mib) {
                                      has.memory_hotplug + ": stop it first");
     if (there + more > has.most_mib || has.added_mib.size() == memory_slots)
       return fail(errc::refused, "the running VM has no free memory slot: stop it first");
-    if (auto added = add_memory(to, has, has.added_mib.size(), more); !added) return added;
+    MUSTER_TRY(add_memory(to, has, has.added_mib.size(), more));
     has.added_mib.push_back(more);
   }
   // A new memory module may be larger than requested, and the balloon does not take the excess. If
@@ -330,9 +325,7 @@ status unplug_device(const hotplug_context& w, const std::string& name, vm_devic
       is_halted(container_directory(w.c.data_dir, w.c.id)))
     return fail(errc::refused,
                 "a paused guest cannot release the device: resume the instance first");
-  if (auto unmounted = ask_guest_about_shares(w.directory, message_type::unmount, {{name, one}});
-      !unmounted)
-    return unmounted;
+  MUSTER_TRY(ask_guest_about_shares(w.directory, message_type::unmount, {{name, one}}));
   const auto out = request_unplug(w.to, "dev-" + backend_id_of(name, one), timeout);
   if (!out && out.error().code == errc::timed_out) one.is_leaving = true;
   return out ? release_backing(w, name, one) : out;
@@ -350,9 +343,7 @@ status apply_disk_settings(const hotplug_context& w, const std::string& name,
   if (const auto size = root_bytes_of(w.c.drives);
       one.kind() == "root" && ::stat((w.tree + root_name).c_str(), &about) == 0 &&
       static_cast<std::uint64_t>(about.st_size) < size)
-    if (auto grown = w.to.execute("block_resize", {{"node-name", root_node}, {"size", size}});
-        !grown)
-      return grown;
+    MUSTER_TRY(w.to.execute("block_resize", {{"node-name", root_node}, {"size", size}}));
   return apply_disk_rate_limits(w.to, name, one);
 }
 
@@ -368,9 +359,9 @@ status toggle_link(qmp& to, const std::string& name, const vm_device& one) {
 
 status assemble(const hotplug_context& w, hardware& all) {
   std::uint64_t cpus = all.base.topology.empty() ? 1 : all.base.cpus;
-  if (auto set = set_cpus(w.to, cpus, all.base.cpus, 0s); !set) return set;
+  MUSTER_TRY(set_cpus(w.to, cpus, all.base.cpus, 0s));
   for (std::size_t n = 0; n < all.base.added_mib.size(); ++n)
-    if (auto added = add_memory(w.to, all.base, n, all.base.added_mib[n]); !added) return added;
+    MUSTER_TRY(add_memory(w.to, all.base, n, all.base.added_mib[n]));
   for (auto& [name, one] : all.devices)
     if (auto in = one.place() == vm_place::sata ? apply_initial_rates(w.to, name, one)
                                                 : plug_device(w, name, one);

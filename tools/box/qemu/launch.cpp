@@ -59,7 +59,7 @@ status add_sockets(launch_resources& to, const std::string& directory) {
   }
   for (const std::string name : {"console", "agent", "qmp", "screen", "qga"}) {
     const auto fd = listen_on_unix_socket(directory, name);
-    if (!fd) return fd.error();
+    MUSTER_TRY(fd);
     if (name == "console" || name == "agent")
       to.monitor.push_back(to.held.emplace_back(*fd).fd);
     else
@@ -76,7 +76,7 @@ status add_firmware(launch_resources& to, const container& c, const base_hardwar
                     const std::string& tree) {
   if (firmware_code(of).empty()) return ok();
   const auto own = tree + "/" + firmware_variables(of);
-  if (auto there = nvram(c, of, tree).create_if_missing(); !there) return there;
+  MUSTER_TRY(nvram(c, of, tree).create_if_missing());
   const int fd = ::open(own.c_str(), O_RDWR | O_NOFOLLOW | O_CLOEXEC);
   if (fd < 0) return errno_failure("open " + own);
   to.add("-add-fd", "set=0,fd=" + to.to_qemu(fd));
@@ -111,7 +111,7 @@ status add_tpm(launch_resources& to, const container& c, const std::string& tree
 
 status add_config_share(launch_resources& to, const container& c, const std::string& directory) {
   const auto share = open_config_share(c, directory);
-  if (!share) return share.error();
+  MUSTER_TRY(share);
   to.add("-fsdev", "local,id=config,security_model=none,readonly=on,path=/proc/self/fd/" +
                        to.to_qemu(*share) + "/.");
   return ok();
@@ -243,19 +243,18 @@ void join_cgroups(const container& c, const char* which) {
 result<pid_t> launch(const container& c, hardware& of, const std::string& directory,
                      const std::string& tree, bool is_incoming) {
   const auto setup = customized_setup(c, of.base);
-  if (!setup) return setup.error();
+  MUSTER_TRY(setup);
   launch_resources all;
   all.words = {qemu_program};
-  auto added = check_host_provides(c);
-  if (added) added = add_sockets(all, directory);
-  if (added) added = add_firmware(all, c, of.base, tree);
-  if (added && of.base.has_tpm) added = add_tpm(all, c, tree);
-  if (added && !of.base.is_basic) added = add_config_share(all, c, directory);
-  if (added) added = add_oem_strings(all, c);
-  if (added) added = add_sata_disks(all, c, of, directory, tree);
-  if (added) added = add_9p_directories(all, c, of);
-  if (added) added = add_setup(all, *setup);
-  if (!added) return added.error();
+  MUSTER_TRY(check_host_provides(c));
+  MUSTER_TRY(add_sockets(all, directory));
+  MUSTER_TRY(add_firmware(all, c, of.base, tree));
+  if (of.base.has_tpm) MUSTER_TRY(add_tpm(all, c, tree));
+  if (!of.base.is_basic) MUSTER_TRY(add_config_share(all, c, directory));
+  MUSTER_TRY(add_oem_strings(all, c));
+  MUSTER_TRY(add_sata_disks(all, c, of, directory, tree));
+  MUSTER_TRY(add_9p_directories(all, c, of));
+  MUSTER_TRY(add_setup(all, *setup));
   if (is_incoming) all.add("-incoming", "defer");
 
   const storage::descriptor log(

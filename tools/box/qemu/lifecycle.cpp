@@ -47,9 +47,8 @@ status kill_leftover_processes(const container& c) {
   const auto directory = directory_of(c);
   if (const auto run = load_run_mark(directory); run && run->init.pid != 0) {
     thaw(c.data_dir, c.id);
-    if (auto ended = kill_process(run->init); !ended) return ended;
-    if (!wait_until_ended(run->monitor, 1000))
-      if (auto ended = kill_process(run->monitor); !ended) return ended;
+    MUSTER_TRY(kill_process(run->init));
+    if (!wait_until_ended(run->monitor, 1000)) MUSTER_TRY(kill_process(run->monitor));
   }
   remove_all_device_rules(directory, device_rules::kind::forward);
   clean_up_taps(directory);
@@ -80,10 +79,10 @@ result<hardware> prepare_boot(const container& c, const std::string& run) {
   auto host = inspect_host();
   const auto with_kvm = plan_hardware(c, host, false);
   const auto has_kvm = with_kvm ? choose_kvm(with_kvm->base, c.data_dir) : with_kvm.error();
-  if (!has_kvm) return has_kvm.error();
+  MUSTER_TRY(has_kvm);
   host.has_kvm = *has_kvm;
   auto all = plan_hardware(c, host, !agent_program().empty());
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   if (all->base.firmware == "bios" && !initial_variables_of(c.config).empty())
     return fail(errc::bad_request, "the keys initial.* need UEFI: unset them, or security.csm");
   auto done = check_root_size(c);
@@ -98,18 +97,18 @@ status run_qemu(const container& c, bool from_memory) {
   const auto directory = directory_of(c);
   const auto dir = directory + run_name;
   const auto tree = files_of(c);
-  if (auto there = check_qemu(); !there) return there;
+  MUSTER_TRY(check_qemu());
   remove_directory(dir);
   if (::mkdir(dir.c_str(), 0700) != 0) return errno_failure("create " + dir);
   const auto held = hold_volumes(c);
   auto all = from_memory ? load_saved_hardware(c, dir) : prepare_boot(c, dir);
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   for (const char* log : {"/console.log", "/console.log.1"}) ::unlink((directory + log).c_str());
   auto done =
       store_start_mark(directory, tree_name(c, layout::copy), shutdown_patience_s(c.config));
-  if (!done) return done;
+  MUSTER_TRY(done);
   const auto qemu = launch(c, *all, dir, tree, from_memory);
-  if (!qemu) return qemu.error();
+  MUSTER_TRY(qemu);
   done = store_run_mark(directory, *qemu);
   qmp to(dir);
   // If QEMU does not answer, report that error in preference to an earlier one, because it contains
@@ -152,14 +151,13 @@ std::optional<process_mark> completed_incoming_vm(const container& c) {
 status take_over(const container& c, const process_mark& qemu) {
   const auto directory = directory_of(c);
   const auto dir = directory + run_name;
-  auto done =
-      store_start_mark(directory, tree_name(c, layout::copy), shutdown_patience_s(c.config));
-  if (done) done = store_run_mark(directory, qemu.pid);
-  if (!done) return done;
+  MUSTER_TRY(
+      store_start_mark(directory, tree_name(c, layout::copy), shutdown_patience_s(c.config)));
+  MUSTER_TRY(store_run_mark(directory, qemu.pid));
   remove_directory(dir);
   if (::rename((directory + incoming_name).c_str(), dir.c_str()) != 0)
     return errno_failure("create " + dir);
-  if (auto runs = qmp(dir).execute("cont"); !runs) return runs;
+  MUSTER_TRY(qmp(dir).execute("cont"));
   // The guest now runs only here, so no failure below may stop it.
   if (auto has = load_hardware(dir)) {
     connect_after_move(c, *has);
@@ -211,8 +209,8 @@ result<hardware> load_incoming_hardware(const container& c, const std::string& t
   if (failed) return fail(errc::refused, "cannot create " + directory + ": " + failed.message());
   remove_directory(tree + precopy_directory_name);
   auto all = load_hardware(directory);
-  if (!all) return all;
-  if (const auto kvm = check_accelerator(c, all->base); !kvm) return kvm.error();
+  MUSTER_TRY(all);
+  MUSTER_TRY(check_accelerator(c, all->base));
   const auto here = vm_devices_of(c);
   const auto moved = moved_volumes_in(directory);
   all->failed.clear();
@@ -221,7 +219,7 @@ result<hardware> load_incoming_hardware(const container& c, const std::string& t
     if (name.starts_with('/')) continue;
     if (at == here.end())
       return fail(errc::refused, "device \"" + name + "\" is not available on this member");
-    if (auto found = localize(c, name, one, at->second, moved); !found) return found.error();
+    MUSTER_TRY(localize(c, name, one, at->second, moved));
   }
   return all;
 }
@@ -234,7 +232,7 @@ status start_migration_listeners(const hotplug_context& w, const hardware& all) 
     const auto node = backend_id_of(name, one);
     if (!done || std::ranges::count(nodes, node) == 0) continue;
     const auto file = open_disk(w.c, name, one, w.tree + root_name);
-    if (!file) return file.error();
+    MUSTER_TRY(file);
     done = w.to.add_file(copy_node_of(node), storage::descriptor(*file).fd,
                          value_in(one.attributes, "cache"));
     if (done)
@@ -255,7 +253,7 @@ status check_own_files(const container& c) {
 }
 
 status start_vm(const container& c) {
-  if (auto own = check_own_files(c); !own) return own;
+  MUSTER_TRY(check_own_files(c));
   const auto come = completed_incoming_vm(c);
   if (!come && qemu_of(c)) return fail(errc::refused, "The instance is already running");
   if (!come) kill_incoming(directory_of(c));
@@ -274,7 +272,7 @@ status stop_vm(const box::stop& request) {
   const auto qemu = qemu_of(request.target);
   const auto why = storage::read_file(directory + halted_name);
   if (qemu && !request.force && !(why && *why == halted_to_hand_over)) {
-    if (auto runs = why ? cancel_copies_and_resume(directory) : ok(); !runs) return runs;
+    MUSTER_TRY(why ? cancel_copies_and_resume(directory) : ok());
     const auto timeout_s = static_cast<int>(request.timeout_s);
     for (std::int64_t left_ms = 1000LL * timeout_s; is_alive(*qemu); left_ms -= press_every_ms) {
       if (left_ms <= 0) return fail(errc::refused, not_stopped_within(timeout_s));
@@ -287,7 +285,7 @@ status stop_vm(const box::stop& request) {
 }
 
 status start_vm_stateful(const container& c) {
-  if (auto own = check_own_files(c); !own) return own;
+  MUSTER_TRY(check_own_files(c));
   if (qemu_of(c)) return fail(errc::refused, "The instance is already running");
   kill_incoming(directory_of(c));
   auto runs = kill_leftover_processes(c);
@@ -311,14 +309,14 @@ status stop_vm_stateful(const container& c) {
                : fail(errc::refused, "The instance has stopped, so its memory cannot be saved");
   if (const auto why = storage::read_file(directory + halted_name);
       why && (*why == halted_to_send || *why == halted_to_send_paused))
-    if (auto undone = roll_back_sending(directory); !undone) return undone;
+    MUSTER_TRY(roll_back_sending(directory));
   if (const auto why = storage::read_file(directory + halted_name); why && *why != halted_by_pause)
     return fail(errc::busy, "an interrupted move of the instance is being rolled back; try again");
   const auto* reason = is_halted(directory) ? halted_to_send_paused : halted_to_send;
   flush_guest(c);
   auto done = discard_saved_state(c);
   if (done) done = storage::write_passing_file(directory + halted_name, reason);
-  if (!done) return done;
+  MUSTER_TRY(done);
   {
     qmp qemu(directory + run_name);
     cancel_copies(qemu);
@@ -358,7 +356,7 @@ status reconfigure_vm(const container& c) {
   const auto directory = directory_of(c) + run_name;
   if (!qemu_of(c)) return ok();
   auto has = load_hardware(directory);
-  if (!has) return has.error();
+  MUSTER_TRY(has);
   const auto held = hold_volumes(c);
   qmp to(directory);
   // QEMU aborts if a disk is resized while an interrupted sync still uses its bitmap.
@@ -372,7 +370,7 @@ status begin_incoming(const container& c) {
   const auto directory = directory_of(c);
   const auto dir = directory + incoming_name;
   const auto tree = files_of(c, arrived_name + ("/" + tree_name(c, layout::copy)));
-  if (auto there = check_qemu(); !there) return there;
+  MUSTER_TRY(check_qemu());
   kill_incoming(directory);
   auto all = load_incoming_hardware(c, tree, dir);
   const auto qemu = all ? launch(c, *all, dir, tree, true) : all.error();

@@ -59,12 +59,11 @@ status qga_client::send(const std::string& prefix, const char* command,
 /// Skips the replies that an earlier client has not read.
 status qga_client::synchronize(deadline end) {
   const std::uint32_t id = std::random_device()();
-  if (auto sent = send({qga_delimiter}, "guest-sync-delimited", {{"id", std::uint64_t{id}}}); !sent)
-    return sent;
+  MUSTER_TRY(send({qga_delimiter}, "guest-sync-delimited", {{"id", std::uint64_t{id}}}));
   for (;;) {
     auto text = read_until(qga_delimiter, end);
     if (text) text = read_until('\n', end);
-    if (!text) return text.error();
+    MUSTER_TRY(text);
     if (const auto reply = json_object::parse(*text); reply && reply->number("return", -1) == id)
       return ok();
   }

@@ -43,12 +43,12 @@ public:
     const auto line = command_line();
     const auto input = line ? read_input() : line.error();
     const auto started = input ? start(*line, *input, true) : input.error();
-    if (!started) return started.error();
+    MUSTER_TRY(started);
     pid_ = static_cast<std::uint64_t>(started->object("return").number("pid"));
     for (int wait_ms = 10;; wait_ms = std::min(2 * wait_ms, 500)) {
-      if (auto there = serve_client(wait_ms); !there) return there.error();
+      MUSTER_TRY(serve_client(wait_ms));
       const auto reply = qga_client(run_).query("guest-exec-status", {{"pid", pid_}});
-      if (!reply) return reply.error();
+      MUSTER_TRY(reply);
       if (reply->object("return").flag("exited")) return finish(reply->object("return"));
     }
   }
@@ -87,7 +87,7 @@ private:
     // The agent can only replace the environment, which would lose the guest's PATH.
     std::vector<std::string> line{"/usr/bin/env"};
     const auto enters = directory_ == "/root" ? can_enter_directory() : has_directory;
-    if (!enters) return enters.error();
+    MUSTER_TRY(enters);
     if (*enters) line.insert(line.end(), {"-C", directory_});
     line.emplace_back("--");
     line.insert(line.end(), environment_.begin(), environment_.end());
@@ -102,12 +102,12 @@ private:
   /// or GNU env.
   [[nodiscard]] result<bool> can_enter_directory() const {
     const auto started = start({"/usr/bin/env", "-C", directory_, "true"}, {}, false);
-    if (!started) return started.error();
+    MUSTER_TRY(started);
     const auto pid = static_cast<std::uint64_t>(started->object("return").number("pid"));
     bool has_entered = false;
     const auto has_exited = [&]() -> result<bool> {
       const auto reply = qga_client(run_).query("guest-exec-status", {{"pid", pid}});
-      if (!reply) return reply.error();
+      MUSTER_TRY(reply);
       has_entered = reply->object("return").number("exitcode", 1) == 0;
       return reply->object("return").flag("exited");
     };

@@ -114,11 +114,11 @@ private:
     if (!configured) return ok();  // the device becomes a disk at the next start
     const auto n = with_running_mtu(*configured, one);
     if (one.limits.contains("link") == n.is_connected)
-      if (auto set = set_link(w_.to, name, one, n.is_connected); !set) return set;
+      MUSTER_TRY(set_link(w_.to, name, one, n.is_connected));
     if (one.attributes == next.attributes && one.is_connected) return apply_tap_settings(w_.c, n);
     const auto was = tap_of(name, one);
     one.is_connected = false;
-    if (auto moved = move_tap(w_.c, was, n); !moved) return moved;
+    MUSTER_TRY(move_tap(w_.c, was, n));
     one.attributes = next.attributes;
     auto done = connect_tap(w_.c, n);
     if (done) done = apply_tap_settings(w_.c, n);
@@ -164,11 +164,9 @@ private:
       has_.devices[name] = one;
       return ok();
     }
-    if (auto valid = one.kind() == "share" && !was_absent_.contains(name) ? check_can_mount(one)
-                                                                          : check_device_model(one);
-        !valid)
-      return valid;
-    if (auto found = find_slot(has_, one); !found) return found;
+    MUSTER_TRY(one.kind() == "share" && !was_absent_.contains(name) ? check_can_mount(one)
+                                                                    : check_device_model(one));
+    MUSTER_TRY(find_slot(has_, one));
     const auto old = released_.find(name);
     if (old != released_.end() && old->second.attributes == one.attributes &&
         is_slot_free(has_, old->second))
@@ -178,8 +176,8 @@ private:
     one.is_leaving = false;
     one.limits = wanted_.at(name).limits;
     const auto* n = find_device(w_.c.nics, name);
-    if (auto unused = n ? probe_neighbours(*n) : ok(); !unused) return unused;
-    if (auto plugged = plug_device(w_, name, one); !plugged) return plugged;
+    MUSTER_TRY(n ? probe_neighbours(*n) : ok());
+    MUSTER_TRY(plug_device(w_, name, one));
     if (one.slot == absent_slot) one.attributes = wanted_.at(name).attributes;
     auto connected = n ? connect_tap(w_.c, *n) : mount(name, one);
     one.is_connected = connected.ok();
@@ -193,7 +191,7 @@ private:
       return fail(errc::refused,
                   "the CPU topology of a running VM cannot be changed: stop it first");
     const auto present = w_.to.query("query-cpus-fast");
-    if (!present) return present.error();
+    MUSTER_TRY(present);
     if (const auto all = present->objects("return")) base.cpus = all->size();
     const auto cpus = cpus_of(w_.c.config);
     if (cpus == base.cpus) return ok();

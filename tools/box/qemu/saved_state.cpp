@@ -69,7 +69,7 @@ status copy_memory_stream(int from, int to, const progress& between) {
     if (since < 64 * stream_piece_bytes) continue;
     since = 0;
     report_progress();
-    if (auto may = between(); !may) return may;
+    MUSTER_TRY(between());
   }
 }
 
@@ -97,14 +97,14 @@ status write_memory(qmp& qemu, const std::string& directory) {
 status describe_running_vm(const container& c, const std::string& to, bool with_writable_disks) {
   const auto run = container_directory(c.data_dir, c.id) + run_name;
   auto has = load_hardware(run);
-  if (!has) return has.error();
+  MUSTER_TRY(has);
   if (::mkdir(to.c_str(), 0700) != 0) return errno_failure("create " + to);
   for (auto& [name, one] : has->devices) {
     const bool is_attached = (one.kind() == "disk" || one.kind() == "cdrom") &&
                              !name.starts_with('/') && one.slot != absent_slot;
     if (!is_attached || (!one.is_read_only() && !with_writable_disks)) continue;
     const auto mark = fingerprint_of_disk(c, name, one);
-    if (!mark) return mark.error();
+    MUSTER_TRY(mark);
     one.limits["content"] = *mark;
   }
   const auto copied = copy_cdroms(*has, run, to);
@@ -162,7 +162,7 @@ result<hardware> checked_saved_hardware(const container& c) {
   if (!path_exists(saved + memory_name))
     return fail(errc::refused, "its files include no saved memory");
   auto all = load_hardware(saved);
-  if (!all) return all;
+  MUSTER_TRY(all);
   const auto as_saved = all->devices;
   auto usable = adapt_saved_hardware(*all, c, inspect_host().memory_bytes);
   for (const auto& [name, one] : as_saved)
@@ -188,7 +188,7 @@ status load_saved_memory(const container& c, qmp& qemu) {
   auto done = qemu.pass_descriptor("memory", storage::descriptor(ends[1]).fd);
   if (done) done = set_migration_options(qemu);
   if (done) done = qemu.execute("migrate-incoming", {{"uri", "fd:memory"}});
-  if (!done) return done;
+  MUSTER_TRY(done);
   (void)::signal(SIGPIPE, SIG_IGN);
   const auto copied = copy_memory_stream(file.fd, ours.fd, [&] {
     // Tells the monitor that the migration is still active.

@@ -96,7 +96,7 @@ std::string cache_option(const std::string& mode) {
 /// Returns the connection to a new virtiofsd.
 result<int> start_virtiofsd(const hotplug_context& w, const disk& d, const std::string& cache) {
   const auto copied = mount_of_share(d);
-  if (!copied) return copied;
+  MUSTER_TRY(copied);
   const storage::descriptor mount(*copied);
   if (!w.base.has_shared_memory)
     return fail(errc::refused,
@@ -104,7 +104,7 @@ result<int> start_virtiofsd(const hotplug_context& w, const disk& d, const std::
   if (virtiofsd_program().empty())
     return fail(errc::refused, "virtiofsd is missing: install the Debian package virtiofsd");
   const auto listens = listen_on_unix_socket(w.directory, "share");
-  if (!listens) return listens;
+  MUSTER_TRY(listens);
   const storage::descriptor listener(*listens);
   auto connection = connect_to_unix_socket(w.directory, "share");
   if (connection && ::fork() == 0) become_virtiofsd(w, mount.fd, listener.fd, cache);
@@ -124,7 +124,7 @@ status plug_share(const hotplug_context& w, const std::string& name, const vm_de
   const auto* d = find_device(w.c.disks, name);
   const auto connection = d ? start_virtiofsd(w, *d, value_in(one.attributes, "cache"))
                             : fail(errc::not_found, "the device has no source");
-  if (!connection) return connection.error();
+  MUSTER_TRY(connection);
   const auto address =
       argument::object("addr", {{"type", "fd"}, argument::object("data", {{"str", id}})});
   auto done = w.to.pass_descriptor(id, storage::descriptor(*connection).fd);
@@ -134,7 +134,7 @@ status plug_share(const hotplug_context& w, const std::string& name, const vm_de
         {{"id", id},
          argument::object("backend", {{"type", "socket"},
                                       argument::object("data", {address, {"server", false}})})});
-  if (!done) return done;
+  MUSTER_TRY(done);
   done = w.to.execute("device_add", {{"driver", "vhost-user-fs-pci"},
                                      {"id", "dev-" + id},
                                      {"chardev", id},
@@ -163,7 +163,7 @@ status ask_guest_about_shares(const std::string& run, message_type what,
   const auto request = mount_request(devices);
   if (request.empty()) return ok();
   const auto reached = connect_to_unix_socket(run, "agent");
-  if (!reached) return reached.error();
+  MUSTER_TRY(reached);
   const storage::descriptor agent(*reached);
   const timeval timeout{20, 0};
   ::setsockopt(agent.fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);

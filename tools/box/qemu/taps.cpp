@@ -47,7 +47,7 @@ status open_macvtap_queues(const nic& n, std::uint64_t count,
                            std::deque<storage::descriptor>& queues) {
   const auto number = storage::read_file("/sys/class/net/" + n.host_name + "/macvtap/tap" +
                                          std::to_string(interface_index({}, n.host_name)) + "/dev");
-  if (!number) return number.error();
+  MUSTER_TRY(number);
   unsigned major_number = 0;
   unsigned minor_number = 0;
   char colon = 0;
@@ -85,7 +85,7 @@ status connect_macvtap(const nic& n) {
   // The interface has the guest's MAC address, so the host must not derive IPv6 addresses from it.
   if (const auto setting = "ipv6/conf/" + n.host_name + "/disable_ipv6";
       host_net::sysctl({}, setting))
-    if (auto set = host_net::set_sysctl({}, setting, "1"); !set) return set;
+    MUSTER_TRY(host_net::set_sysctl({}, setting, "1"));
   host_net::arguments settings{"address", n.hwaddr, "allmulticast", "on", "up"};
   if (!n.mtu.empty()) settings.insert(settings.end(), {"mtu", n.mtu});
   settings.insert(settings.end(), {"type", "macvtap", "mode", macvlan_mode(n)});
@@ -105,10 +105,8 @@ void undo_recorded(const std::string& directory, std::string_view start,
 
 status connect_by_routes(const container& c, const nic& n) {
   if (const auto entries = proxy_entries_of(n); !entries.empty())
-    if (auto noted = storage::write_passing_file(
-            container_directory(c.data_dir, c.id) + "/" + undo_name(n.device), entries);
-        !noted)
-      return noted;
+    MUSTER_TRY(storage::write_passing_file(
+        container_directory(c.data_dir, c.id) + "/" + undo_name(n.device), entries));
   if (n.type == wire_type) return route_to_tap(c, n);
   return run_steps({[&] { return mark_host_interface(c.uuid, n); }, [&] { return prepare_vlan(n); },
                     [&] { return apply_filter(c, n); }, [&] { return route_to_tap(c, n); }});
@@ -139,8 +137,8 @@ status open_tap(const container& c, const nic& n, std::uint64_t count,
   if (n.type == "macvlan") return open_macvtap(c, n, count, queues);
   if (n.type != "veth" && !is_routed_nic(n))
     return fail(errc::refused, "virtual machines do not support NICs of type " + n.type + " yet");
-  if (auto free = check_name_is_free(c.uuid, n); !free) return free.error();
-  if (auto valid = is_routed_nic(n) ? check_routed_nic(c, n) : ok(); !valid) return valid.error();
+  MUSTER_TRY(check_name_is_free(c.uuid, n));
+  MUSTER_TRY(is_routed_nic(n) ? check_routed_nic(c, n) : ok());
   // A tap belongs to the namespace in which its descriptor was opened.
   return host_side_of(c, n).enter([&]() -> status {
     for (std::uint64_t queue = 0; queue < count; ++queue) {
@@ -184,8 +182,8 @@ status move_tap(const container& c, const nic& was, const nic& n) {
   };
   const bool is_moved = router(was) != router(n);
   const bool is_renamed = was.host_name != n.host_name;
-  if (auto valid = is_routed_nic(n) ? check_routed_nic(c, n) : ok(); !valid) return valid;
-  if (auto free = is_renamed ? check_name_is_free(c.uuid, n) : ok(); !free) return free;
+  MUSTER_TRY(is_routed_nic(n) ? check_routed_nic(c, n) : ok());
+  MUSTER_TRY(is_renamed ? check_name_is_free(c.uuid, n) : ok());
   if (auto done = disconnect_tap(c, was); !done || (!is_moved && !is_renamed)) return done;
   const storage::descriptor host(::open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC));
   const auto host_path = "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(host.fd);

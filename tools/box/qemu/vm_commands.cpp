@@ -29,11 +29,11 @@ status make_first_tree(const container& c) {
   if (!none && is_set && has > bytes)
     return fail(errc::bad_request, "the disk of the image has " + std::to_string(has >> 20) +
                                        " MiB: set the root disk to at least that size");
-  auto made = c.tree.empty() ? copy_files(c, report_progress)
-                             : begin_tree(c, layout::copy, report_progress);
-  if (made && c.image == no_image && !path_exists(files_of(c) + root_name))
-    made = storage::write_file_durably(files_of(c) + root_name, "");
-  return made ? grow_root(files_of(c), bytes) : made;
+  MUSTER_TRY(c.tree.empty() ? copy_files(c, report_progress)
+                            : begin_tree(c, layout::copy, report_progress));
+  if (c.image == no_image && !path_exists(files_of(c) + root_name))
+    MUSTER_TRY(storage::write_file_durably(files_of(c) + root_name, ""));
+  return grow_root(files_of(c), bytes);
 }
 
 status copy_vm_tree(const box::copy_root& request) {
@@ -67,7 +67,7 @@ status copy_vm_tree(const box::copy_root& request) {
 status prepare_live_move_files(const box::prepare_live_move& request) {
   const auto directory = container_directory(request.target.data_dir, request.target.id);
   const auto files = create_vm_tree(directory + "/" + request.to, files_of(request.target));
-  if (!files) return files.error();
+  MUSTER_TRY(files);
   const auto ahead = *files + precopy_directory_name;
   const auto described = describe_running_vm(request.target, ahead, false);
   return described ? storage::write_passing_file(ahead + moved_volumes_name, request.volumes)

@@ -94,11 +94,10 @@ status commit_sync(const std::string& store, const sync_manifest& note,
   // One flush covers the data and the contents of the manifest.
   const auto manifest = store + manifest_name;
   const auto pending = manifest + ".next";
-  auto done = storage::write_passing_file(pending, text_of(note));
-  if (done) done = disk.sync();
-  if (done && ::rename(pending.c_str(), manifest.c_str()) != 0) done = creation_failure(manifest);
-  if (done) done = storage::sync_directory(store);
-  if (!done) return done;
+  MUSTER_TRY(storage::write_passing_file(pending, text_of(note)));
+  MUSTER_TRY(disk.sync());
+  if (::rename(pending.c_str(), manifest.c_str()) != 0) return creation_failure(manifest);
+  MUSTER_TRY(storage::sync_directory(store));
   const auto wanted = parts_of(note);
   drop_if(store, [&](const std::string& name) {
     return std::find(wanted.begin(), wanted.end(), name) == wanted.end();
@@ -111,7 +110,7 @@ using snapshot_sources = std::vector<std::pair<std::string, std::string>>;
 
 status snapshot_all(const snapshot_sources& all) {
   for (const auto& [directory, part] : all)
-    if (auto kept = storage::create_readonly_snapshot(directory, part); !kept) return kept;
+    MUSTER_TRY(storage::create_readonly_snapshot(directory, part));
   return ok();
 }
 
@@ -121,14 +120,13 @@ status convert_snapshots_to_subvolumes(const std::string& store, const snapshot_
   const auto converted = store + "/converted";
   for (const auto& [directory, part] : all) {
     if (storage::inspect_subvolume(directory)) {
-      if (auto kept = storage::create_readonly_snapshot(directory, part); !kept) return kept;
+      MUSTER_TRY(storage::create_readonly_snapshot(directory, part));
       continue;
     }
-    auto done = storage::inspect_subvolume(converted) ? storage::drop_subvolume(converted) : ok();
-    if (done) done = copy_into_subvolume(directory, converted);
-    if (done) done = storage::create_readonly_snapshot(converted, part);
-    if (done) done = storage::drop_subvolume(converted);
-    if (!done) return done;
+    MUSTER_TRY(storage::inspect_subvolume(converted) ? storage::drop_subvolume(converted) : ok());
+    MUSTER_TRY(copy_into_subvolume(directory, converted));
+    MUSTER_TRY(storage::create_readonly_snapshot(converted, part));
+    MUSTER_TRY(storage::drop_subvolume(converted));
   }
   return ok();
 }
@@ -138,9 +136,9 @@ status convert_snapshots_to_subvolumes(const std::string& store, const snapshot_
 status begin_sync(const std::string& store, const std::string& directory, bool is_running,
                   const std::string& manifest) {
   auto note = parse_sync_manifest(manifest);
-  if (!note) return note.error();
+  MUSTER_TRY(note);
   const auto alone = container_lock::take(store);
-  if (!alone) return alone.error();
+  MUSTER_TRY(alone);
   const auto volumes = volumes_directory_of(store) + "/";
   const auto leave_out_lost = [&](std::vector<std::string>& all, const std::string& above) {
     // Skip snapshots that exist in the cluster state but have no files on this member.
@@ -170,12 +168,12 @@ status begin_sync(const std::string& store, const std::string& directory, bool i
 
 status receive_sync(const std::string& store, std::uint64_t received_ms) {
   const auto alone = lock_store(store);
-  if (!alone) return alone.error();
+  MUSTER_TRY(alone);
   const auto note = accept_sync(store, received_ms);
-  if (!note) return note.error();
+  MUSTER_TRY(note);
   const storage::write_error_watch disk(store);
   const auto receive = storage::volume_pool_at(store) ? receive_checkpoints : receive_subvolumes;
-  if (auto taken = receive(store, *note); !taken) return taken;
+  MUSTER_TRY(receive(store, *note));
   record_waiting(store, false);
   return commit_sync(store, *note, disk);
 }
@@ -190,9 +188,8 @@ status install_volume(const std::string& store, const std::string& part,
   if (::access(there.c_str(), F_OK) == 0) return ok();  // an earlier attempt created it
   std::error_code failed;
   const auto incoming = store + "/coming-" + who.instance;
-  if (fs::exists(incoming, failed))
-    if (auto gone = storage::drop_subvolume(incoming); !gone) return gone;
-  if (auto cloned = storage::clone_directory(store + "/" + part, incoming); !cloned) return cloned;
+  if (fs::exists(incoming, failed)) MUSTER_TRY(storage::drop_subvolume(incoming));
+  MUSTER_TRY(storage::clone_directory(store + "/" + part, incoming));
   return install_volume_directory(incoming, there, who, data_dir);
 }
 
@@ -206,9 +203,8 @@ status install_volumes(const std::string& store, const sync_manifest& note,
                           data_dir);
   };
   for (const auto& v : note.volumes) {
-    for (const auto& uuid : v.snapshots)
-      if (auto laid = lay(snapshot_part(uuid), uuid); !laid) return laid;
-    if (auto laid = lay(volume_part(note, v.id), v.uuid); !laid) return laid;
+    for (const auto& uuid : v.snapshots) MUSTER_TRY(lay(snapshot_part(uuid), uuid));
+    MUSTER_TRY(lay(volume_part(note, v.id), v.uuid));
   }
   return ok();
 }
@@ -217,37 +213,37 @@ status install_volumes(const std::string& store, const sync_manifest& note,
 
 status open_sync(const std::string& store, const std::string& directory, std::uint64_t number) {
   const auto alone = lock_store(store);
-  if (!alone) return alone.error();
+  MUSTER_TRY(alone);
   const auto note = load_sync_manifest(store, manifest_name);
-  if (!note) return note.error();
+  MUSTER_TRY(note);
   if (note->number != number)
     return fail(errc::changed, "the replica was updated by another sync in the meantime");
   const auto data_dir = data_dir_above(directory);
-  if (auto laid = install_volumes(store, *note, data_dir); !laid) return laid;
-  return prepare_arrival(directory, [&](const std::string& target) {
+  MUSTER_TRY(install_volumes(store, *note, data_dir));
+  return prepare_arrival(directory, [&](const std::string& target) -> status {
     const auto clone = [&](const std::string& part, const std::string& name) {
       return storage::clone_directory(store + "/" + part, target + "/" + name);
     };
     for (const auto& uuid : note->snapshots)
-      if (auto cloned = clone(snapshot_part(uuid), "snapshots/" + uuid); !cloned) return cloned;
+      MUSTER_TRY(clone(snapshot_part(uuid), "snapshots/" + uuid));
     return clone(instance_part(*note), note->dir);
   });
 }
 
 status drop_parts(const std::string& store, const names& all) {
   const auto alone = container_lock::take(store);
-  if (!alone) return alone.error();
+  MUSTER_TRY(alone);
   const auto here = parts_in(store);
   for (const auto& name : all)
     if (std::find(here.begin(), here.end(), name) != here.end())
-      if (auto gone = storage::drop_subvolume(store + "/" + name); !gone) return gone;
+      MUSTER_TRY(storage::drop_subvolume(store + "/" + name));
   return ok();
 }
 
 status send_sync(const box::send_sync& request) {
   const auto& store = request.store;
   auto note = parse_sync_manifest(request.manifest);
-  if (!note) return note.error();
+  MUSTER_TRY(note);
   if (storage::volume_pool_at(store)) return send_checkpoints(request, *note);
   return write_btrfs_stream(request, *note, STDOUT_FILENO);
 }

@@ -51,8 +51,7 @@ status drop_unused_parts(const std::string& store, const sync_manifest& manifest
             : part->is_readonly &&
                   (std::ranges::count(wanted, name) != 0 ||
                    std::ranges::count(streams, part->origin, &planned_stream::base_state) != 0);
-    if (auto dropped = is_used ? ok() : storage::drop_subvolume(store + "/" + name); !dropped)
-      return dropped;
+    MUSTER_TRY(is_used ? ok() : storage::drop_subvolume(store + "/" + name));
   }
   return ok();
 }
@@ -81,7 +80,7 @@ status send_checkpoints(const box::send_sync& request, sync_manifest manifest) {
         return fail(errc::changed, request.store + "/" + name + " was deleted in the meantime");
       pool = part->pool;
       auto history = pool.driver->history(pool, part->id);
-      if (!history) return history.error();
+      MUSTER_TRY(history);
       missing.push_back({name, part->id.family, *std::move(history)});
     }
   }
@@ -92,10 +91,8 @@ status send_checkpoints(const box::send_sync& request, sync_manifest manifest) {
   if (!storage::write_all(STDOUT_FILENO, header))
     return fail(errc::unavailable, "Failed to send replica data: the output stream was closed");
   for (const auto& stream : streams)
-    if (auto sent = pool.driver->send(pool, stream.family,
-                                      {stream.state, stream.base_state, stream.resume_token});
-        !sent)
-      return sent;
+    MUSTER_TRY(pool.driver->send(pool, stream.family,
+                                 {stream.state, stream.base_state, stream.resume_token}));
   return ok();
 }
 
@@ -103,18 +100,15 @@ status receive_checkpoints(const std::string& store, const sync_manifest& manife
   std::vector<planned_stream> streams;
   while (streams.size() < manifest.incoming) {
     auto stream = read_stream_header();
-    if (!stream) return stream.error();
+    MUSTER_TRY(stream);
     streams.push_back(*std::move(stream));
   }
-  if (auto dropped = drop_unused_parts(store, manifest, streams); !dropped) return dropped;
+  MUSTER_TRY(drop_unused_parts(store, manifest, streams));
   for (const auto& stream : streams) {
     const auto family = family_of_base(store, stream);
-    if (!family) return family.error();
-    if (auto received =
-            storage::receive_checkpoint(store + "/" + stream.name, *family,
-                                        {stream.state, stream.base_state, stream.resume_token});
-        !received)
-      return received;
+    MUSTER_TRY(family);
+    MUSTER_TRY(storage::receive_checkpoint(store + "/" + stream.name, *family,
+                                           {stream.state, stream.base_state, stream.resume_token}));
   }
   return ok();
 }

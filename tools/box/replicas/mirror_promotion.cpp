@@ -21,7 +21,7 @@ namespace fs = std::filesystem;
 /// received a later update since `open_mirror`. That is accepted if the update has the same
 /// `file_lineage`, that is, the same owner and root file system.
 result<sync_manifest> begin_promotion(const std::string& store) {
-  if (auto finished = finish_journal(store); !finished) return finished.error();
+  MUSTER_TRY(finish_journal(store));
   if (const auto sync = load_sync_manifest(store, manifest_name)) {
     const auto opened = load_sync_manifest(store, opened_name);
     if (!opened || opened->of != sync->of)
@@ -32,7 +32,7 @@ result<sync_manifest> begin_promotion(const std::string& store) {
       return creation_failure(store + promoting_manifest_name);
   }
   ::unlink((store + mirror_mark_name).c_str());
-  if (auto synced = storage::sync_directory(store); !synced) return synced.error();
+  MUSTER_TRY(storage::sync_directory(store));
   if (::access((store + promoting_manifest_name).c_str(), F_OK) != 0)
     return fail(errc::refused, "the replica in " + store + " is no longer complete");
   return load_sync_manifest(store, opened_name);
@@ -49,8 +49,8 @@ status move_tree(const std::string& part, const std::string& to,
   std::error_code failed;
   fs::remove_all(unfinished, failed);
   const auto files = begin_files(unfinished);
-  if (!files) return files.error();
-  if (auto copied = copy_tree(part + "/files", *files, report); !copied) return copied;
+  MUSTER_TRY(files);
+  MUSTER_TRY(copy_tree(part + "/files", *files, report));
   return std::rename(unfinished.c_str(), to.c_str()) == 0 ? ok() : creation_failure(to);
 }
 
@@ -60,7 +60,7 @@ status move_tree(const std::string& part, const std::string& to,
 status move_parts(const std::string& store, const std::string& directory, bool only_volumes,
                   const std::function<void()>& report) {
   const auto note = begin_promotion(store);
-  if (!note) return note.error();
+  MUSTER_TRY(note);
   const auto uuids = uuids_after_failover(*note);
   for (const auto& part : mirror_parts(*note)) {
     const auto from = store + "/" + part.name;
@@ -73,7 +73,7 @@ status move_parts(const std::string& store, const std::string& directory, bool o
                      ? install_volume_directory(from, to, {note->cluster, uuids.at(part.dir), 1},
                                                 data_dir_above(directory))
                      : move_tree(from, to, report);
-    if (!moved) return moved;
+    MUSTER_TRY(moved);
   }
   return ok();
 }
@@ -82,8 +82,8 @@ status move_parts(const std::string& store, const std::string& directory, bool o
 
 status open_mirror(const std::string& store, const std::string& directory, std::uint64_t number) {
   const auto alone = lock_store(store);
-  if (!alone) return alone.error();
-  if (auto finished = finish_journal(store); !finished) return finished;
+  MUSTER_TRY(alone);
+  MUSTER_TRY(finish_journal(store));
   const auto note = load_sync_manifest(store, manifest_name);
   if (!note || note->number != number)
     return fail(errc::changed, "the replica was updated by another sync in the meantime");
@@ -102,13 +102,13 @@ status promote_mirror(const std::string& directory, const std::function<void()>&
   const auto store = replica_store(data_dir_above(directory), *pool,
                                    container_of_name(fs::path(directory).filename().string()));
   const auto alone = lock_store(store);
-  if (!alone) return alone.error();
+  MUSTER_TRY(alone);
   if (!is_still_in_mirror(directory)) return ok();
-  if (auto moved = move_parts(store, directory, false, report); !moved) return moved;
+  MUSTER_TRY(move_parts(store, directory, false, report));
   for (const auto& dir : {arrived + "/snapshots", arrived})
-    if (auto synced = storage::sync_directory(dir); !synced) return synced;
+    MUSTER_TRY(storage::sync_directory(dir));
   ::unlink((arrived + in_mirror_name).c_str());
-  if (auto synced = storage::sync_directory(arrived); !synced) return synced;
+  MUSTER_TRY(storage::sync_directory(arrived));
   std::error_code failed;
   for (const auto& name : parts_in(store)) fs::remove_all(store + "/" + name, failed);
   for (const char* name : {promoting_manifest_name, opened_name}) fs::remove(store + name, failed);

@@ -31,7 +31,7 @@ result<std::string> begin_part(const std::string& store, const std::string& name
   const auto part = store + "/" + name;
   if (!is_in_store(part)) {
     const auto counted = storage::make_counted(part);
-    if (!counted) return counted.error();
+    MUSTER_TRY(counted);
     if (!*counted && ::mkdir(part.c_str(), passage) != 0) return creation_failure(part);
     ::chmod(part.c_str(), passage);
   }
@@ -47,7 +47,7 @@ status replay_sync(const std::string& store, const sync_manifest& note, int from
   };
   const storage::write_error_watch disk(store);
   ::unlink((store + mirror_mark_name).c_str());
-  if (auto synced = storage::sync_directory(store); !synced) return synced;
+  MUSTER_TRY(storage::sync_directory(store));
   for (const auto& name : parts_in(store))
     if (!is_part(name) && !storage::remove_below(AT_FDCWD, store + "/" + name))
       return fail(errc::unavailable, "cannot remove " + store + "/" + name);
@@ -64,17 +64,14 @@ status replay_sync(const std::string& store, const sync_manifest& note, int from
     return room ? disk.sync() : room;
   };
   storage::frame_reader steps(from);
-  if (auto done = storage::replay_difference(steps, {directory_for, keep_going, is_again}); !done)
-    return done;
+  MUSTER_TRY(storage::replay_difference(steps, {directory_for, keep_going, is_again}));
   record_waiting(store, false);
   for (const auto& part : parts)
     if (!is_in_store(store + "/" + part.name + "/files"))
       return fail(errc::refused,
                   "the received replica sync is incomplete: it lacks the directory " + part.name);
-  if (auto synced = disk.sync(); !synced) return synced;
-  if (!note.is_ahead)
-    if (auto noted = storage::write_file_durably(store + manifest_name, text_of(note)); !noted)
-      return noted;
+  MUSTER_TRY(disk.sync());
+  if (!note.is_ahead) MUSTER_TRY(storage::write_file_durably(store + manifest_name, text_of(note)));
   return storage::write_passing_file(store + mirror_mark_name, note.mark);
 }
 
@@ -90,7 +87,7 @@ status replay_journal(const std::string& store, bool is_again) {
   if (!done) {
     if (done.error().code == errc::unavailable || !storage::check_room(store, 0)) return done;
     for (const char* name : {manifest_name, mirror_mark_name}) ::unlink((store + name).c_str());
-    if (auto synced = storage::sync_directory(store); !synced) return synced;
+    MUSTER_TRY(storage::sync_directory(store));
   }
   ::unlink(path.c_str());
   return done;
@@ -119,10 +116,10 @@ status store_journal(const std::string& store, const sync_manifest& note) {
   record_waiting(store, false);
   if (kept)
     kept = is_whole ? settle() : fail(errc::corrupt, "the replica sync was received incompletely");
-  if (!kept) return kept;
+  MUSTER_TRY(kept);
   ::lseek(file.fd, static_cast<off_t>(text_of(note).size()), SEEK_SET);
   storage::frame_reader steps(file.fd);
-  if (auto can = storage::check_target_capacity(steps, store); !can) return can;
+  MUSTER_TRY(storage::check_target_capacity(steps, store));
   return ::linkat(AT_FDCWD, storage::path_of_descriptor(file.fd).c_str(), AT_FDCWD, path.c_str(),
                   AT_SYMLINK_FOLLOW) == 0
              ? ok()
@@ -190,7 +187,7 @@ result<bool> copy_part(const std::string& store, const std::string& source,
   if (!storage::check_room(store, can_share_blocks(store) ? 0 : storage::allocated_bytes(from)))
     return false;
   const auto to = begin_part(store, name);
-  if (!to) return to.error();
+  MUSTER_TRY(to);
   const auto copied = copy_tree(from, *to, [] {});
   return copied ? result<bool>(true) : copied.error();
 }
@@ -202,14 +199,14 @@ result<bool> copy_part(const std::string& store, const std::string& source,
 /// complete throughout, so a failover may kill this process at any time.
 status seed_snapshots(const std::string& store, const std::string& request) {
   const auto alone = lock_store(store);
-  if (!alone) return alone.error();
-  if (auto finished = finish_journal(store); !finished) return finished;
+  MUSTER_TRY(alone);
+  MUSTER_TRY(finish_journal(store));
   const auto words = units::list(request);
   const auto seed = words.size() < 2 ? std::nullopt : units::number(words[1]);
   if (!seed || words[0] != mirror_mark(store))
     return fail(errc::changed, "The replica has changed since the owner listed it");
   ::unlink((store + mirror_mark_name).c_str());
-  if (auto synced = storage::sync_directory(store); !synced) return synced;
+  MUSTER_TRY(storage::sync_directory(store));
   record_waiting(store, true);
   auto list = storage::new_list();
   list.seed = *seed;
@@ -218,15 +215,14 @@ status seed_snapshots(const std::string& store, const std::string& request) {
   for (std::size_t n = 2; n + 1 < words.size(); n += 2) {
     const auto& name = words[n];
     const auto copied = copy_part(store, words[n + 1], name);
-    if (!copied) return copied.error();
+    MUSTER_TRY(copied);
     if (!*copied) continue;
     const auto read =
         storage::scan_tree({name, store + "/" + name + "/files"}, list.trees[name], how);
-    if (!read) return read.error();
+    MUSTER_TRY(read);
   }
   record_waiting(store, false);
-  if (auto noted = storage::write_passing_file(store + mirror_mark_name, list.mark); !noted)
-    return noted;
+  MUSTER_TRY(storage::write_passing_file(store + mirror_mark_name, list.mark));
   if (storage::write_list(storage::sink_of(STDOUT_FILENO), list, storage::list_audience::another))
     return ok();
   return fail(errc::unavailable, "Failed to list new snapshots: the output stream was closed");
@@ -236,8 +232,8 @@ status finish_journal(const std::string& store) { return replay_journal(store, t
 
 status list_mirror(const std::string& store, const std::string& directory) {
   const auto alone = lock_store(store);
-  if (!alone) return alone.error();
-  if (auto finished = finish_journal(store); !finished) return finished;
+  MUSTER_TRY(alone);
+  MUSTER_TRY(finish_journal(store));
   const storage::write_error_watch disk(store);
   for (const char* name : {promoting_manifest_name, mirror_mark_name})
     ::unlink((store + name).c_str());
@@ -248,10 +244,9 @@ status list_mirror(const std::string& store, const std::string& directory) {
     if (auto files = store + "/" + name + "/files"; is_in_store(files))
       trees.push_back({name, std::move(files)});
   const auto list = storage::list_trees(trees);
-  if (!list) return list.error();
-  if (auto synced = trees.empty() ? ok() : disk.sync(); !synced) return synced;
-  if (auto noted = storage::write_passing_file(store + mirror_mark_name, list->mark); !noted)
-    return noted;
+  MUSTER_TRY(list);
+  MUSTER_TRY(trees.empty() ? ok() : disk.sync());
+  MUSTER_TRY(storage::write_passing_file(store + mirror_mark_name, list->mark));
   return storage::write_list(storage::sink_of(STDOUT_FILENO), *list,
                              storage::list_audience::another)
              ? ok()
@@ -261,10 +256,10 @@ status list_mirror(const std::string& store, const std::string& directory) {
 
 status receive_changes(const std::string& store, std::uint64_t received_ms) {
   const auto alone = lock_store(store);
-  if (!alone) return alone.error();
-  if (auto finished = finish_journal(store); !finished) return finished;
+  MUSTER_TRY(alone);
+  MUSTER_TRY(finish_journal(store));
   const auto note = accept_sync(store, received_ms);
-  if (!note) return note.error();
+  MUSTER_TRY(note);
   const bool is_whole = is_in_store(store + manifest_name);
   if (note->base.empty() || note->base != mirror_mark(store) || (is_whole && note->is_ahead))
     return fail(errc::changed,

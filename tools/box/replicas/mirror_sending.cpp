@@ -87,7 +87,7 @@ status extend_list(const std::string& list, const std::string& answer) {
 status send_changes(const std::string& store, const std::string& directory,
                     const std::string& list_path, bool is_at_rest, const std::string& manifest) {
   auto note = parse_sync_manifest(manifest);
-  if (!note) return note.error();
+  MUSTER_TRY(note);
   auto list = storage::load_list(list_path);
   if (!list) {
     ::unlink(list_path.c_str());
@@ -118,7 +118,7 @@ status send_changes(const std::string& store, const std::string& directory,
           : storage::write_difference(
                 trees, *list, steps,
                 note->is_ahead || is_at_rest ? std::nullopt : std::optional(pause));
-  if (!has_read) return has_read.error();
+  MUSTER_TRY(has_read);
   if (!has_begun && !has_other_parts) return *has_read ? store_list(*list, list_path) : ok();
   list->mark = note->mark;
   // Errors are ignored, because a full disk must not prevent a move.

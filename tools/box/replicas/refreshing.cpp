@@ -32,7 +32,7 @@ std::string offered_trees_path(const std::string& directory) {
 status copy_base_tree(const std::string& tree, const std::string& to) {
   if (auto cloned = storage::try_clone(tree, to)) return *cloned;
   const auto files = begin_files(to);
-  if (!files) return files.error();
+  MUSTER_TRY(files);
   if (::access(files_in(tree).c_str(), F_OK) == 0) return copy_tree(files_in(tree), *files, [] {});
   return ::mkdir(files->c_str(), S_IRWXU) == 0 ? ok() : creation_failure(*files);
 }
@@ -41,7 +41,7 @@ status copy_base_tree(const std::string& tree, const std::string& to) {
 
 status offer_trees(const std::string& directory, const box::name_pairs& pairs) {
   const auto alone = container_lock::take(directory);
-  if (!alone) return alone.error();
+  MUSTER_TRY(alone);
   const auto offered = offered_trees_path(directory);
   std::error_code failed;
   storage::remove_tree(offered, failed);
@@ -50,13 +50,12 @@ status offer_trees(const std::string& directory, const box::name_pairs& pairs) {
   std::vector<storage::scan_root> trees;
   for (const auto& [tree, name] : pairs) {
     const auto to = offered + "/" + name;
-    if (auto begun = copy_base_tree(directory + "/" + tree, to); !begun) return begun;
+    MUSTER_TRY(copy_base_tree(directory + "/" + tree, to));
     trees.push_back({name, files_in(to)});
   }
   const auto list = storage::list_trees(trees);
-  if (!list) return list.error();
-  if (auto noted = storage::write_file_durably(offered + offered_mark, list->mark); !noted)
-    return noted;
+  MUSTER_TRY(list);
+  MUSTER_TRY(storage::write_file_durably(offered + offered_mark, list->mark));
   return storage::write_list(storage::sink_of(STDOUT_FILENO), *list,
                              storage::list_audience::another)
              ? ok()
@@ -67,10 +66,10 @@ status offer_trees(const std::string& directory, const box::name_pairs& pairs) {
 status send_tree_changes(const std::string& directory, const std::string& list_path,
                          const box::name_pairs& pairs) {
   const auto alone = container_lock::take(directory);
-  if (!alone) return alone.error();
-  if (auto ended = end_file_servers(directory); !ended) return ended;
+  MUSTER_TRY(alone);
+  MUSTER_TRY(end_file_servers(directory));
   auto list = storage::load_list(list_path);
-  if (!list) return list.error();
+  MUSTER_TRY(list);
   std::vector<storage::scan_root> trees;
   for (const auto& [tree, name] : pairs) trees.push_back({name, files_in(directory + "/" + tree)});
   const auto is_offered = [&](const auto& tree) { return list->trees.contains(tree.name); };
@@ -78,8 +77,7 @@ status send_tree_changes(const std::string& directory, const std::string& list_p
     return fail(errc::changed, "the snapshots were changed during the refresh: try again");
   storage::frame_writer steps(storage::sink_of(STDOUT_FILENO));
   steps.text(list->mark).flush();
-  if (const auto sent = storage::write_difference(trees, *list, steps, std::nullopt); !sent)
-    return sent.error();
+  MUSTER_TRY(storage::write_difference(trees, *list, steps, std::nullopt));
   return steps.end()
              ? ok()
              : fail(errc::unavailable, "Failed to send the files: the output stream was closed");
@@ -87,7 +85,7 @@ status send_tree_changes(const std::string& directory, const std::string& list_p
 
 status receive_tree_changes(const std::string& directory) {
   const auto alone = container_lock::take(directory);
-  if (!alone) return alone.error();
+  MUSTER_TRY(alone);
   const auto offered = offered_trees_path(directory);
   storage::frame_reader steps(STDIN_FILENO);
   const auto mark = storage::read_file(offered + offered_mark);
@@ -104,9 +102,8 @@ status receive_tree_changes(const std::string& directory) {
     auto room = storage::check_room(directory, 0);
     return room ? disk.sync() : room;
   };
-  if (auto done = storage::replay_difference(steps, {directory_for, keep_going}); !done)
-    return done;
-  if (auto synced = disk.sync(); !synced) return synced;
+  MUSTER_TRY(storage::replay_difference(steps, {directory_for, keep_going}));
+  MUSTER_TRY(disk.sync());
   const auto whole = directory + "/" + arrived_name;
   std::error_code failed;
   storage::remove_tree(whole, failed);

@@ -14,8 +14,8 @@ namespace muster::instances {
 status copy_replica(const std::string& store, const std::string& to,
                     const std::function<void()>& report) {
   const auto alone = container_lock::take(store);
-  if (!alone) return alone.error();
-  if (auto finished = finish_journal(store); !finished) return finished;
+  MUSTER_TRY(alone);
+  MUSTER_TRY(finish_journal(store));
   const auto note = load_sync_manifest(store, manifest_name);
   if (!note) return fail(errc::not_found, "the instance has no complete replica");
   // The subdirectories of the replica to copy: first the instance's, then one for each volume.
@@ -32,10 +32,9 @@ status copy_replica(const std::string& store, const std::string& to,
       continue;
     }
     ::mkdir(copy.c_str(), 0711);
-    if (auto copied = copy_tree(from + "/files", copy + "/files", report); !copied) return copied;
+    MUSTER_TRY(copy_tree(from + "/files", copy + "/files", report));
   }
-  if (auto marked = storage::write_passing_file(to + mirror_mark_name, mirror_mark(store)); !marked)
-    return marked;
+  MUSTER_TRY(storage::write_passing_file(to + mirror_mark_name, mirror_mark(store)));
   return storage::write_passing_file(to + manifest_name, text_of(*note));
 }
 

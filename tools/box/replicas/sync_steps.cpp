@@ -91,14 +91,14 @@ void record_waiting(const std::string& store, bool waits) {
 result<sync_manifest> accept_sync(const std::string& store, std::uint64_t received_ms) {
   record_waiting(store, true);
   auto note = read_manifest_from(STDIN_FILENO);
-  if (!note) return note;
+  MUSTER_TRY(note);
   const auto held = load_sync_manifest(store, manifest_name);
   const auto before = held ? std::optional(*held) : std::nullopt;
   if (before && (before->cluster != note->cluster || before->instance != note->instance))
     return fail(errc::refused, store + " holds the replica of another instance: move it away");
   if (!may_follow(before, *note))
     return fail(errc::changed, "the replica has already received a later sync");
-  if (auto room = storage::check_room(store, 0); !room) return room.error();
+  MUSTER_TRY(storage::check_room(store, 0));
   note->received_ms = received_ms;
   return note;
 }
@@ -138,7 +138,7 @@ status prepare_arrival(const std::string& directory,
   if (done) done = replace_directory(temporary, arrived, replaced);
   if (done) {
     // If the rename is not durable, a crash may bring the earlier files back, so they must stay.
-    if (auto synced = storage::sync_directory(directory); !synced) return synced;
+    MUSTER_TRY(storage::sync_directory(directory));
   }
   // Nothing reads these directories, so a failure to remove them does not fail this call.
   for (const auto& leftover : {temporary, replaced}) storage::remove_tree(leftover, failed);
@@ -155,7 +155,7 @@ status install_volume_directory(const std::string& incoming, const std::string& 
   for (const char* of_old : {record_name, replaced_name, lost_name})
     fs::remove(incoming + of_old, failed);
   who.birth = storage::record_creation(data_dir, there);
-  if (auto known = store_container_identity(incoming, who); !known) return known;
+  MUSTER_TRY(store_container_identity(incoming, who));
   if (storage::rename_tree(incoming, there) != 0) return creation_failure(there);
   return storage::sync_directory(above);
 }

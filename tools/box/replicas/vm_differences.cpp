@@ -46,7 +46,7 @@ result<bool> write_vm_difference(const std::string& directory, const std::string
                                  storage::frame_writer& to, const storage::pause_options& pause) {
   namespace fs = std::filesystem;
   const auto has = vms::load_hardware(directory + vms::run_name);
-  if (!has) return has.error();
+  MUSTER_TRY(has);
   const auto files = files_of_nodes(directory, *has);
   std::vector<vms::changing_disk> disks;
   std::vector<storage::tracked_file*> tracked;
@@ -77,17 +77,15 @@ result<bool> write_vm_difference(const std::string& directory, const std::string
                ? ok()
                : fail(errc::unavailable, "Failed to send the disks: the output stream was closed");
   };
-  if (auto read = vms::read_changed_blocks(directory, disks,
-                                           {reader, pause.scratch, read_pass, keep_going});
-      !read)
-    return read.error();
+  MUSTER_TRY(
+      vms::read_changed_blocks(directory, disks, {reader, pause.scratch, read_pass, keep_going}));
   const auto now = vms::load_hardware(directory + vms::run_name);
   if (!now || files_of_nodes(directory, *now) != files)
     return fail(errc::changed, "the VM's disks were changed during the sync");
   if (std::ranges::any_of(now->devices, [](const auto& named) {
         return !value_in(named.second.attributes, "directory").empty();
       }))
-    if (auto read = storage::write_difference(trees, list, to, pause); !read) return read;
+    MUSTER_TRY(storage::write_difference(trees, list, to, pause));
   return true;
 }
 

@@ -43,7 +43,7 @@ std::string probe_object(const connection& ceph) { return "muster-" + ceph.scope
 
 status create_osd_pool(const connection& ceph, const std::string& placement_groups) {
   const auto pools = ceph.output_of({"rados", "lspools"}, probe_timeout);
-  if (!pools) return pools.error();
+  MUSTER_TRY(pools);
   if (("\n" + *pools + "\n").find("\n" + ceph.pool + "\n") != std::string::npos) return ok();
   auto done = ceph.run({"ceph", "osd", "pool", "create", ceph.pool,
                         placement_groups.empty() ? "32" : placement_groups});
@@ -57,7 +57,7 @@ status create_osd_pool(const connection& ceph, const std::string& placement_grou
 /// Incus marks its OSD pools with a placeholder image.
 status check_unused_by_incus(const connection& ceph) {
   const auto images = ceph.output_of({"rbd", "ls", ceph.pool});
-  if (!images) return images.error();
+  MUSTER_TRY(images);
   if (("\n" + *images + "\n").find("\nincus_" + ceph.pool + "\n") == std::string::npos) return ok();
   return fail(errc::refused,
               "The OSD pool " + ceph.pool +
@@ -116,7 +116,7 @@ status remove_origins(const connection& ceph, const std::string& image) {
 
 /// An image that has clones goes to RBD's trash, and Ceph deletes it with its last clone.
 status destroy_image(const volume_pool& pool, const volume_id& id) {
-  if (auto unmapped = rbd_storage().deactivate(pool, id); !unmapped) return unmapped;
+  MUSTER_TRY(rbd_storage().deactivate(pool, id));
   const connection ceph(pool.location);
   const auto image = ceph.path(image_of(id));
   const auto remove = [&] {
@@ -179,7 +179,7 @@ public:
     for (const std::string key : {"ceph.cluster_name", "ceph.osd.pool_name", "ceph.osd.pg_num"})
       if (!before.empty() && value_in(before, key) != value_in(config, key))
         return fail(errc::bad_request, key + " cannot be changed");
-    if (auto good = check_features(value_in(config, "ceph.rbd.features")); !good) return good;
+    MUSTER_TRY(check_features(value_in(config, "ceph.rbd.features")));
     if (const auto clones = value_in(config, "ceph.rbd.clone_copy");
         !clones.empty() && !units::is_true(clones))
       return fail(errc::bad_request, "ceph.rbd.clone_copy must be true: copies are always clones");
@@ -189,31 +189,30 @@ public:
   /// Contacts Ceph only for a new pool, so that a member starts while Ceph is down.
   result<storage::opened_pool> open_pool(const storage::pool_source& source) const override {
     const auto location = location_of(source);
-    if (!location) return location.error();
+    MUSTER_TRY(location);
     const connection ceph(*location);
     if (::access("/sys/bus/rbd", F_OK) != 0)
       if (const auto loaded = host::run_program({"modprobe", "rbd"}, command_timeout); !loaded)
         return fail(errc::refused,
                     loaded.error().detail + ": a ceph pool needs a kernel with the module rbd");
-    auto done =
-        source.is_new ? create_osd_pool(ceph, value_in(source.config, "ceph.osd.pg_num")) : ok();
-    if (done && source.is_new && !units::is_true(value_in(source.config, "ceph.osd.force_reuse")))
-      done = check_unused_by_incus(ceph);
-    if (done && source.is_new) done = probe(ceph);
-    if (!done) return done.error();
+    MUSTER_TRY(source.is_new ? create_osd_pool(ceph, value_in(source.config, "ceph.osd.pg_num"))
+                             : ok());
+    if (source.is_new && !units::is_true(value_in(source.config, "ceph.osd.force_reuse")))
+      MUSTER_TRY(check_unused_by_incus(ceph));
+    if (source.is_new) MUSTER_TRY(probe(ceph));
     return storage::opened_pool{*location, {{"source", ceph.pool}}};
   }
 
   status destroy_pool(const storage::pool_source& source) const override {
     const auto location = location_of(source);
-    if (!location) return location.error();
+    MUSTER_TRY(location);
     const connection ceph(*location);
     return ceph.remove({"rados", "rm", probe_object(ceph)});
   }
 
   result<std::string> find_damage(const storage::pool_source& source) const override {
     const auto location = location_of(source);
-    if (!location) return location.error();
+    MUSTER_TRY(location);
     const connection ceph(*location);
     const auto written = probe(ceph);
     if (written) return std::string{};
@@ -232,7 +231,7 @@ public:
     const connection ceph(pool.location);
     const auto text = ceph.ask_monitor(R"({"prefix": "df", "detail": "detail", "format": "json"})");
     const auto report = text ? json_object::parse(*text) : text.error();
-    if (!report) return report.error();
+    MUSTER_TRY(report);
     const auto& name = ceph.data_pool.empty() ? ceph.pool : ceph.data_pool;
     for (const auto& one : report->objects("pools").value_or(std::vector<json_object>{})) {
       if (one.text("name") != name) continue;
@@ -250,7 +249,7 @@ public:
   result<storage::mount_arguments> activate(const volume_pool& pool,
                                             const volume_id* id) const override {
     const auto mapped = map_image(pool, *id);
-    if (!mapped) return mapped.error();
+    MUSTER_TRY(mapped);
     return host::mount_arguments_of(mapped->device());
   }
 
@@ -269,12 +268,11 @@ public:
   /// removed snapshot for as long as the clone needs it.
   status clone(const volume_pool& pool, const volume_id& from, const volume_id& id) const override {
     const auto source = mapping_of(from);
-    if (!source) return source.error();
+    MUSTER_TRY(source);
     const connection ceph(pool.location);
     const auto image = ceph.path(image_of(id));
     const auto origin = ceph.path(image_of(from)) + "@" + std::string(origin_prefix) + id.name;
-    if (auto taken = ceph.run({"rbd", "snap", "create", "--skip-quiesce", origin}); !taken)
-      return taken;
+    MUSTER_TRY(ceph.run({"rbd", "snap", "create", "--skip-quiesce", origin}));
     auto done = ceph.create({"rbd", "clone", "--rbd_default_clone_format=2", origin, image},
                             features_of(pool));
     if (auto removed = ceph.run({"rbd", "snap", "rm", origin}); done) done = removed;
@@ -290,7 +288,7 @@ public:
 
   status grow(const storage::mounted_volume& volume) const override {
     const auto mapped = mapping_of(volume.id);
-    if (!mapped) return mapped.error();
+    MUSTER_TRY(mapped);
     const connection ceph(volume.pool.location);
     return host::grow_file_system(mapped->device(), volume.path, [&](std::uint64_t bytes) {
       return ceph.run(

@@ -42,7 +42,7 @@ public:
 
   result<std::string> client_of(const volume_pool&, const volume_id& id) const override {
     const auto mapped = mapping_of(id);
-    if (!mapped) return mapped.error();
+    MUSTER_TRY(mapped);
     auto address = mapped->attribute("client_addr");
     if (address.empty())
       return fail(errc::refused, "the kernel reports no client address for " + mapped->device());
@@ -81,7 +81,7 @@ public:
   result<std::set<std::string>> list_files(const volume_pool& pool) const override {
     const connection ceph(pool.location);
     const auto text = ceph.output_of({"rbd", "ls", ceph.pool});
-    if (!text) return text.error();
+    MUSTER_TRY(text);
     std::set<std::string> names;
     std::istringstream lines(*text);
     for (std::string line; std::getline(lines, line);)

@@ -139,7 +139,7 @@ status create_file_system(const storage::pool_source& source) {
     if (done && done->find("up:active") != std::string::npos) return ok();
     storage::pause(std::chrono::seconds(1), "a metadata server of Ceph");
   }
-  if (!done) return done.error();
+  MUSTER_TRY(done);
   return fail(errc::unavailable,
               "The Ceph file system " + name + " has no active metadata server: start one");
 }
@@ -154,9 +154,9 @@ status check_mounted(const volume_pool& pool) {
 /// Runs a command that changes the pool's directory, and waits until the change is durable.
 status change(const volume_pool& pool, const std::vector<std::string>& command,
               std::chrono::seconds timeout = ceph::command_timeout) {
-  auto done = check_mounted(pool);
-  if (done) done = run(command, timeout);
-  return done ? run({"sync", pool.location + "/muster"}) : done;
+  MUSTER_TRY(check_mounted(pool));
+  MUSTER_TRY(run(command, timeout));
+  return run({"sync", pool.location + "/muster"});
 }
 
 status destroy_volume(const volume_pool& pool, const volume_id& id) {
@@ -177,7 +177,7 @@ public:
     const auto name = mounted ? output_of({"find", pool.location + "/muster", "-maxdepth", "1",
                                            "-name", sha256_hex(disk), "-printf", "%l"})
                               : mounted.error();
-    if (!name) return name.error();
+    MUSTER_TRY(name);
     if (name->empty()) return storage::catalog_entries{};
     if (name->find_first_not_of("0123456789abcdef") != std::string::npos)
       return fail(errc::corrupt, link_of(pool, disk) + " does not link to a volume");
@@ -275,7 +275,7 @@ public:
       return fail(errc::refused, "The source must match cephfs.path if specified");
     const auto point = mount_point_of(source);
     if (source.is_new && units::is_true(value_in(source.config, "cephfs.create_missing")))
-      if (auto made = create_file_system(source); !made) return made.error();
+      MUSTER_TRY(create_file_system(source));
     auto done = source.is_new ? mount_new_source(source) : ok();
     if (done && source.is_new) done = run({"mkdir", "--parents", "--mode=700", point + "/muster"});
     if (done) return storage::opened_pool{point, {{"source", text}}};
@@ -306,7 +306,7 @@ public:
     const auto text = mounted
                           ? output_of({"stat", "--file-system", "--format=%S %b %a", pool.location})
                           : mounted.error();
-    if (!text) return text.error();
+    MUSTER_TRY(text);
     std::array<std::uint64_t, 3> n{};
     if (!(std::istringstream(*text) >> n[0] >> n[1] >> n[2]))
       return fail(errc::corrupt, "stat printed unexpected sizes: " + *text);

@@ -76,7 +76,7 @@ status fill_device(const std::string& device, const std::string& mount_point) {
   // resize2fs would not find the mount of a device that has been renamed.
   constexpr auto ext4_resize = _IOW('f', 16, std::uint64_t);
   const auto bytes = device_size(device);
-  if (!bytes) return bytes.error();
+  MUSTER_TRY(bytes);
   const storage::descriptor root(::open(mount_point.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (struct statvfs about{}; ::fstatvfs(root.fd, &about) == 0)
     if (std::uint64_t blocks = *bytes / about.f_frsize; ::ioctl(root.fd, ext4_resize, &blocks) == 0)
@@ -90,7 +90,7 @@ status fill_device(const std::string& device, const std::string& mount_point) {
 status format_device(const std::string& device, const string_map& config, bool allocates_journal) {
   const auto type = file_system_in(config);
   auto chosen = parse_create_options(type, value_in(config, "block.create_options"));
-  if (!chosen) return chosen.error();
+  MUSTER_TRY(chosen);
   std::vector<std::string> command{"mkfs." + type, "-q", "-f", "-K"};
   if (type == "ext4") command = ext4_command(*chosen, allocates_journal);
   if (type == "xfs") command.insert(command.end(), {"-l", "size=64m"});
@@ -101,7 +101,7 @@ status format_device(const std::string& device, const string_map& config, bool a
 
 result<storage::mount_arguments> mount_arguments_of(const std::string& device) {
   const auto type = file_system_on(device);
-  if (!type) return type.error();
+  MUSTER_TRY(type);
   storage::mount_arguments found{device, *type, "discard"};
   if (*type == "ext4")
     found.options += ",prjquota,noinit_itable,no_prefetch_block_bitmaps,errors=remount-ro";
@@ -122,7 +122,7 @@ status remount_volume(const storage::mounted_volume& volume) {
   const auto type = storage::block_file_system_of(volume.path);
   const auto text = value_in(volume.config, "block.mount_options");
   const auto chosen = parse_mount_options(type, text);
-  if (!chosen) return chosen.error();
+  MUSTER_TRY(chosen);
   if (struct statvfs about{};
       ::statvfs(volume.path.c_str(), &about) != 0 || (about.f_flag & ST_RDONLY) != 0)
     return fail(errc::refused, "Cannot change the mount options of " + volume.path +
@@ -157,9 +157,7 @@ std::vector<config_key> block_volume_keys() {
 
 status check_block_volume(const string_map& config) {
   const auto type = file_system_in(config);
-  if (const auto parsed = parse_mount_options(type, value_in(config, "block.mount_options"));
-      !parsed)
-    return parsed.error();
+  MUSTER_TRY(parse_mount_options(type, value_in(config, "block.mount_options")));
   const auto parsed = parse_create_options(type, value_in(config, "block.create_options"));
   return parsed ? ok() : parsed.error();
 }

@@ -53,8 +53,7 @@ status read_exactly(int from, char* to, std::size_t bytes) {
 
 result<record> read_record(int from) {
   std::array<std::uint64_t, 3> fields{};
-  if (auto read = read_exactly(from, reinterpret_cast<char*>(fields.data()), sizeof fields); !read)
-    return read.error();
+  MUSTER_TRY(read_exactly(from, reinterpret_cast<char*>(fields.data()), sizeof fields));
   return record{static_cast<record_kind>(le64toh(fields[0])), le64toh(fields[1]),
                 le64toh(fields[2])};
 }
@@ -96,7 +95,7 @@ result<std::string> read_metadata(const thin_pool& pool, std::vector<std::string
   if (output) {
     command.insert(command.end(), {"--metadata-snap", pool.device(pool.name + "_tmeta")});
     output = host::program_output(command, command_timeout, package);
-    if (auto released = send("release_metadata_snap"); !released) return released;
+    MUSTER_TRY(send("release_metadata_snap"));
   }
   return ::ftruncate(lock.fd, 0) == 0 ? output : io_failure("write " + path);
 }
@@ -138,7 +137,7 @@ result<block_ranges> changed_ranges(const thin_pool& pool, std::uint64_t chunk_b
 
 status send_ranges(const std::string& device, const block_ranges& ranges, int to) {
   const auto size = host::device_size(device);
-  if (!size) return size.error();
+  MUSTER_TRY(size);
   const storage::descriptor source(::open(device.c_str(), O_RDONLY | O_CLOEXEC));
   bool is_open = write_record(to, {record_kind::size, 0, *size});
   std::string piece;
@@ -160,7 +159,7 @@ status send_ranges(const std::string& device, const block_ranges& ranges, int to
 
 result<std::uint64_t> receive_size(int from) {
   const auto first = read_record(from);
-  if (!first) return first.error();
+  MUSTER_TRY(first);
   return first->kind == record_kind::size ? result<std::uint64_t>(first->bytes) : invalid_stream();
 }
 
@@ -169,7 +168,7 @@ status receive_ranges(const std::string& device, int from) {
   if (target.fd < 0) return io_failure("open " + device);
   for (std::string piece;;) {
     const auto next = read_record(from);
-    if (!next) return next.error();
+    MUSTER_TRY(next);
     if (next->kind == record_kind::end)
       return ::fsync(target.fd) == 0 ? ok() : io_failure("write " + device);
     if (next->kind == record_kind::discard) {
@@ -181,7 +180,7 @@ status receive_ranges(const std::string& device, int from) {
     }
     if (next->kind != record_kind::data || next->bytes > piece_bytes) return invalid_stream();
     piece.resize(next->bytes);
-    if (auto read = read_exactly(from, piece.data(), piece.size()); !read) return read;
+    MUSTER_TRY(read_exactly(from, piece.data(), piece.size()));
     if (::lseek(target.fd, static_cast<off_t>(next->offset), SEEK_SET) < 0 ||
         !storage::write_all(target.fd, piece))
       return io_failure("write " + device);

@@ -85,7 +85,7 @@ status thin_pool::remove(const std::string& volume) const {
 
 result<logical_volume> thin_pool::describe(const std::string& volume) const {
   const auto all = list(path(volume));
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   if (all->size() != 1) return fail(errc::corrupt, "lvs did not describe " + path(volume));
   return all->front();
 }

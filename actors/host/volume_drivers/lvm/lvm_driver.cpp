@@ -46,7 +46,7 @@ result<logical_volume> find_named(const listing& all, const std::string& name) {
 
 status check_space(const thin_pool& pool) {
   const auto state = pool.describe(pool.name);
-  if (!state) return state.error();
+  MUSTER_TRY(state);
   const auto shortage = shortage_of(pool, *state, refusal_percent);
   return shortage.empty() ? ok()
                           : fail(errc::unavailable, "No space left for new volumes: " + shortage);
@@ -156,7 +156,7 @@ public:
   result<storage::pool_space> measure(const volume_pool& pool) const override {
     const thin_pool thin(pool.location);
     const auto state = thin.describe(thin.name);
-    if (!state) return state.error();
+    MUSTER_TRY(state);
     // Without space for metadata, the data space cannot be used.
     const auto used = state->metadata_percent >= refusal_percent ? 100 : state->data_percent;
     return storage::pool_space{
@@ -168,23 +168,23 @@ public:
                                             const volume_id* id) const override {
     const thin_pool thin(pool.location);
     const auto name = id ? volume_name(*id) : thin.own_volume();
-    if (auto active = thin.activate(name); !active) return active.error();
+    MUSTER_TRY(thin.activate(name));
     return host::mount_arguments_of(thin.device(name));
   }
 
   status create(const volume_pool& pool, const volume_id& id,
                 const string_map& config) const override {
     const thin_pool thin(pool.location);
-    auto done = check_space(thin);
-    if (done) done = thin.create(volume_name(id), host::initial_device_bytes);
-    return done ? host::format_device(thin.device(volume_name(id)), config) : done;
+    MUSTER_TRY(check_space(thin));
+    MUSTER_TRY(thin.create(volume_name(id), host::initial_device_bytes));
+    return host::format_device(thin.device(volume_name(id)), config);
   }
 
   status clone(const volume_pool& pool, const volume_id& from, const volume_id& id) const override {
     const thin_pool thin(pool.location);
-    auto done = create_snapshot(thin, volume_name(from), id);
-    if (done) done = thin.activate(volume_name(id));
-    return done ? host::prepare_clone(thin.device(volume_name(id))) : done;
+    MUSTER_TRY(create_snapshot(thin, volume_name(from), id));
+    MUSTER_TRY(thin.activate(volume_name(id)));
+    return host::prepare_clone(thin.device(volume_name(id)));
   }
 
   status configure(const storage::mounted_volume& volume) const override {
@@ -223,7 +223,7 @@ public:
     const auto ranges = live
                             ? changed_ranges(thin, whole->chunk_bytes, base->thin_id, live->thin_id)
                             : live.error();
-    if (!ranges) return ranges.error();
+    MUSTER_TRY(ranges);
     // Thawing rewrites the superblock in the first chunk. Any other change reaches the journal or
     // the data.
     return std::ranges::any_of(*ranges, [&](const block_range& one) {
@@ -236,7 +236,7 @@ public:
     const thin_pool thin(pool.location);
     const auto active = thin.activate(volume_name(checkpoint));
     const auto state = active ? thin.describe(volume_name(checkpoint)) : active.error();
-    if (!state) return state.error();
+    MUSTER_TRY(state);
     // lvs rounds to hundredths of a percent, and the caller needs a lower bound.
     return static_cast<std::uint64_t>(static_cast<double>(state->bytes) *
                                       std::max(0.0, state->data_percent - 0.01) / 100);
@@ -247,7 +247,7 @@ public:
   result<std::vector<std::string>> history(const volume_pool& pool,
                                            const volume_id& checkpoint) const override {
     const auto all = list(thin_pool(pool.location).group);
-    if (!all) return all.error();
+    MUSTER_TRY(all);
     std::vector<std::string> states;
     for (const auto& one : *all) {
       const auto state = state_in(one, checkpoint.family);
@@ -265,7 +265,7 @@ public:
     const auto all = list(thin.group);
     const auto whole = all ? find_named(*all, thin.name) : all.error();
     const auto sent = whole ? find_state(*all, family, stream.state) : whole;
-    if (!sent) return sent.error();
+    MUSTER_TRY(sent);
     const auto base =
         stream.base_state.empty() ? logical_volume{} : find_state(*all, family, stream.base_state);
     const auto ranges = base
@@ -279,11 +279,10 @@ public:
                  const checkpoint_stream& stream) const override {
     const thin_pool thin(pool.location);
     const auto bytes = receive_size(STDIN_FILENO);
-    auto done = bytes ? create_for_stream(thin, id, stream, *bytes) : bytes.error();
-    if (done) done = receive_ranges(thin.device(volume_name(id)), STDIN_FILENO);
-    return done ? run({"lvchange", "--addtag", std::string(state_tag) + stream.state,
-                       thin.path(volume_name(id))})
-                : done;
+    MUSTER_TRY(bytes ? create_for_stream(thin, id, stream, *bytes) : bytes.error());
+    MUSTER_TRY(receive_ranges(thin.device(volume_name(id)), STDIN_FILENO));
+    return run({"lvchange", "--addtag", std::string(state_tag) + stream.state,
+                thin.path(volume_name(id))});
   }
 
 private:

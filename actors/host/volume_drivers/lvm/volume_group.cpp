@@ -65,7 +65,7 @@ result<std::string> loop_device_of(const std::string& file) {
 result<std::optional<std::string>> tags_of(const std::string& group) {
   const auto text =
       output_of({"vgs", "--noheadings", "-o", "vg_name,vg_tags", "--select", "vg_name=" + group});
-  if (!text) return text.error();
+  MUSTER_TRY(text);
   return text->empty() ? std::nullopt : std::optional(*text);
 }
 
@@ -80,25 +80,23 @@ status create_group(const storage::pool_source& source, const parsed_source& fro
                     std::uint64_t bytes) {
   const auto& group = from.pool.group;
   const auto tags = tags_of(group);
-  if (!tags) return tags.error();
+  MUSTER_TRY(tags);
   if (*tags && (*tags)->find(from.tag) != std::string::npos) return ok();
   if (*tags)
     return fail(errc::refused, "A volume group named " + group + " already exists: set source=" +
                                    group + " to use it, or choose another lvm.vg_name");
   const auto is_used = host::holds_data(from.text, from.is_file);
-  if (!is_used) return is_used.error();
+  MUSTER_TRY(is_used);
   if (*is_used && from.is_file)
     return fail(errc::refused, from.text + " already exists: move it away");
   if (*is_used && !units::is_true(value_in(source.config, "source.wipe")))
     return fail(errc::refused, from.text +
                                    " holds data: set source.wipe=true to wipe it, or set source to "
                                    "the name of its volume group to use that");
-  if (*is_used)
-    if (auto wiped = run_util_linux({"wipefs", "--all", from.text}); !wiped) return wiped.error();
+  if (*is_used) MUSTER_TRY(run_util_linux({"wipefs", "--all", from.text}));
   if (from.is_file && bytes < (256U << 20))
     return fail(errc::refused, "The size is too small for an lvm pool: it needs 256MiB");
-  if (auto made = from.is_file ? host::resize_loop_file(from.text, bytes) : ok(); !made)
-    return made;
+  MUSTER_TRY(from.is_file ? host::resize_loop_file(from.text, bytes) : ok());
   const auto device = from.is_file ? loop_device_of(from.text) : from.text;
   // The metadata area limits the number of volumes; the default suffices only for about 1,000.
   return device ? run({"vgcreate",
@@ -111,7 +109,7 @@ status create_group(const storage::pool_source& source, const parsed_source& fro
 status create_own_volume(const storage::pool_source& source, const parsed_source& from) {
   const auto& pool = from.pool;
   const auto all = list(pool.group);
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   const auto has = [&](const std::string& name) {
     return std::ranges::count(*all, name, &logical_volume::name) != 0;
   };
@@ -149,7 +147,7 @@ status rename_group(const thin_pool& old, const std::string& name) {
   if (!tags || !*tags)
     return tags ? ok() : tags.error();  // an interrupted attempt has renamed the group
   const auto all = list(old.group);
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   for (const auto& one : *all)
     if (one.name != old.name && (one.thin_pool != old.name || !one.name.starts_with("muster")))
       return fail(errc::refused, "the volume group also holds " + one.name);
@@ -158,7 +156,7 @@ status rename_group(const thin_pool& old, const std::string& name) {
 
 status rename_thin_pool(const thin_pool& old, const thin_pool& next) {
   const auto all = list(old.group);
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   const auto has = [&](const std::string& name) {
     return std::ranges::count(*all, name, &logical_volume::name) != 0;
   };
@@ -191,7 +189,7 @@ status grow_loop_file(const parsed_source& from, std::uint64_t bytes) {
   const auto free = done ? output_of({"vgs", "--noheadings", "-o", "vg_free_count,vg_extent_count",
                                       from.pool.group})
                          : done;
-  if (!free) return free.error();
+  MUSTER_TRY(free);
   std::uint64_t extents = 0;
   std::uint64_t total = 0;
   if (!(std::istringstream(*free) >> extents >> total))
@@ -204,14 +202,13 @@ status grow_loop_file(const parsed_source& from, std::uint64_t bytes) {
 
 status destroy_group(const parsed_source& from) {
   const auto devices = output_of({"vgs", "--noheadings", "-o", "pv_name", from.pool.group});
-  if (!devices) return devices.error();
+  MUSTER_TRY(devices);
   auto done = run({"vgremove", from.pool.group});
   std::istringstream names(*devices);
   for (std::string device; done && names >> device;) done = run({"pvremove", device});
   if (!done || !from.is_file) return done;
   const auto loop = loop_device_of(from.text);
-  if (auto detached = loop ? run_util_linux({"losetup", "--detach", *loop}) : loop; !detached)
-    return detached.error();
+  MUSTER_TRY(loop ? run_util_linux({"losetup", "--detach", *loop}) : loop);
   if (::unlink(from.text.c_str()) == 0) return ok();
   return fail(errc::refused, "Failed to remove " + from.text + ": " + std::strerror(errno));
 }
@@ -229,17 +226,17 @@ bool is_lvm_name(std::string_view name) {
 
 status check_source(const storage::pool_source& source) {
   const auto from = parse_source(source);
-  if (!from) return from.error();
+  MUSTER_TRY(from);
   if (!from->is_group) return from->is_file ? ok() : host::check_device_exists(from->text);
   const auto tags = tags_of(from->pool.group);
-  if (!tags) return tags.error();
+  MUSTER_TRY(tags);
   if (*tags) return ok();
   return fail(errc::refused, "The volume group \"" + from->pool.group + "\" does not exist");
 }
 
 result<storage::opened_pool> open_pool(const storage::pool_source& source) {
   const auto from = parse_source(source);
-  if (!from) return from.error();
+  MUSTER_TRY(from);
   const auto& pool = from->pool;
   storage::opened_pool opened{
       pool.path(pool.name),
@@ -247,20 +244,19 @@ result<storage::opened_pool> open_pool(const storage::pool_source& source) {
   if (from->is_file) opened.chosen["size"] = host::loop_file_size(source);
   const auto bytes = units::bytes(value_in(opened.chosen, "size")).value_or(0);
   if (from->is_file && (!source.is_new || ::access(from->text.c_str(), F_OK) == 0))
-    if (auto device = loop_device_of(from->text); !device) return device.error();
-  auto done = source.is_new && !from->is_group ? create_group(source, *from, bytes) : ok();
-  if (done && source.is_new) done = create_own_volume(source, *from);
-  if (done) done = apply_new_names(source.before, pool);
-  if (done) done = pool.activate(pool.own_volume());
-  if (done && from->is_file && !source.is_new) done = grow_loop_file(*from, bytes);
-  if (!done) return done.error();
+    MUSTER_TRY(loop_device_of(from->text));
+  MUSTER_TRY(source.is_new && !from->is_group ? create_group(source, *from, bytes) : ok());
+  if (source.is_new) MUSTER_TRY(create_own_volume(source, *from));
+  MUSTER_TRY(apply_new_names(source.before, pool));
+  MUSTER_TRY(pool.activate(pool.own_volume()));
+  if (from->is_file && !source.is_new) MUSTER_TRY(grow_loop_file(*from, bytes));
   return opened;
 }
 
 status destroy_pool(const storage::pool_source& source) {
   const auto from = parse_source(source);
   auto others = from ? list(from->pool.group) : from.error();
-  if (!others) return others.error();
+  MUSTER_TRY(others);
   const auto& pool = from->pool;
   bool removes_thin_pool = false;
   for (const auto& one : *others) {
@@ -274,12 +270,12 @@ status destroy_pool(const storage::pool_source& source) {
   std::erase_if(*others, [&](const auto& one) {
     return one.name == pool.name || one.name == pool.own_volume();
   });
-  if (auto removed = pool.remove(pool.own_volume()); !removed) return removed;
+  MUSTER_TRY(pool.remove(pool.own_volume()));
   if (!removes_thin_pool || std::ranges::count(*others, pool.name, &logical_volume::thin_pool) != 0)
     return ok();
   if (auto removed = pool.remove(pool.name); !removed || !others->empty()) return removed;
   const auto tags = tags_of(pool.group);
-  if (!tags) return tags.error();
+  MUSTER_TRY(tags);
   return tags->value_or("").find(from->tag) == std::string::npos ? ok() : destroy_group(*from);
 }
 
@@ -297,7 +293,7 @@ std::string shortage_of(const thin_pool& pool, const logical_volume& state, doub
 result<std::string> find_damage(const storage::pool_source& source) {
   const auto from = parse_source(source);
   const auto state = from ? from->pool.describe(from->pool.name) : from.error();
-  if (!state) return state.error();
+  MUSTER_TRY(state);
   constexpr std::size_t health_column = 8;
   const char health = state->attributes[health_column];
   if (health == '-' || health == 'D' || state->metadata_percent >= refusal_percent)

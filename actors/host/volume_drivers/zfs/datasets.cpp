@@ -51,7 +51,7 @@ status create_dataset(const std::string& dataset, const string_map& config) {
 
 result<std::string> device_of(const std::string& dataset) {
   const auto type = property_of(dataset, "type");
-  if (!type) return type;
+  MUSTER_TRY(type);
   if (*type != "volume") return std::string{};
   // ZFS creates the device in the background.
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
@@ -66,7 +66,7 @@ result<std::string> device_of(const std::string& dataset) {
 
 status prepare_copy(const std::string& dataset) {
   const auto device = device_of(dataset);
-  if (!device) return device.error();
+  MUSTER_TRY(device);
   return device->empty() ? ok() : host::prepare_clone(*device);
 }
 

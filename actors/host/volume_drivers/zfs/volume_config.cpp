@@ -21,7 +21,7 @@ status set_reservation(const std::string& dataset, const string_map& config, boo
   const std::string kind = with_snapshots ? "" : "ref";
   const auto size = std::to_string(bytes);
   const auto quota = property_of(dataset, kind + "quota");
-  if (!quota) return quota.error();
+  MUSTER_TRY(quota);
   const auto limit = units::number(*quota).value_or(0);
   auto done =
       limit != 0 && limit < bytes ? run({"zfs", "set", kind + "quota=" + size, dataset}) : ok();

@@ -184,13 +184,13 @@ public:
 
   result<storage::pool_space> measure(const volume_pool& pool) const override {
     const auto total = reserve_metadata_space(pool.location);
-    if (!total) return total.error();
+    MUSTER_TRY(total);
     return storage::pool_space{*total};
   }
 
   status maintain(const volume_pool& pool) const override {
     const auto all = list(pool.location);
-    if (!all) return all.error();
+    MUSTER_TRY(all);
     std::map<std::string, listing> families;
     const auto start = pool.location.size() + 1;
     for (const auto& one : *all)
@@ -213,7 +213,7 @@ public:
   result<storage::mount_arguments> activate(const volume_pool& pool,
                                             const volume_id* id) const override {
     const auto device = id ? device_of(dataset_of(pool, *id)) : std::string{};
-    if (!device) return device.error();
+    MUSTER_TRY(device);
     if (!device->empty()) return host::mount_arguments_of(*device);
     return storage::mount_arguments{id ? dataset_of(pool, *id) : metadata_of(pool.location), "zfs"};
   }
@@ -283,7 +283,7 @@ public:
   status grow(const storage::mounted_volume& volume) const override {
     const auto dataset = dataset_of(volume.pool, volume.id);
     const auto device = device_of(dataset);
-    if (!device) return device.error();
+    MUSTER_TRY(device);
     return host::grow_file_system(*device, volume.path, [&](std::uint64_t bytes) {
       return run({"zfs", "set", "volsize=" + std::to_string(bytes), dataset});
     });
@@ -310,7 +310,7 @@ public:
     std::set<std::vector<std::string>> failed;
     for (status last_error = ok();;) {
       auto all = list(pool.location + "/" + family);
-      if (!all) return all.error();
+      MUSTER_TRY(all);
       for (auto& one : *all) one.is_released = one.is_released && !has_anchor(pool, one.name);
       auto steps = cleanup_steps(*all);
       std::erase_if(steps, [&](const auto& step) { return failed.contains(step); });
@@ -346,7 +346,7 @@ public:
     return with_listing(pool, checkpoint.family, [&](const listing& all) -> result<std::uint64_t> {
       const auto snapshot = find_snapshot(all, checkpoint_suffix(checkpoint));
       const auto bytes = snapshot ? property_of(*snapshot, "referenced") : snapshot;
-      if (!bytes) return bytes.error();
+      MUSTER_TRY(bytes);
       return units::number(*bytes).value_or(0);
     });
   }
@@ -356,7 +356,7 @@ public:
     return with_listing(pool, checkpoint.family,
                         [&](const listing& all) -> result<std::vector<std::string>> {
                           const auto snapshot = find_snapshot(all, checkpoint_suffix(checkpoint));
-                          if (!snapshot) return snapshot.error();
+                          MUSTER_TRY(snapshot);
                           return history_of(all, *snapshot);
                         });
   }
@@ -367,7 +367,7 @@ public:
       if (!stream.resume_token.empty())
         return host::run_attached({"zfs", "send", "-t", stream.resume_token}, package);
       const auto snapshot = find_snapshot(all, stream.state);
-      if (!snapshot) return snapshot.error();
+      MUSTER_TRY(snapshot);
       if (stream.base_state.empty())
         return host::run_attached({"zfs", "send", "-Lc", *snapshot}, package);
       const auto base = find_snapshot(all, stream.base_state);
@@ -380,11 +380,11 @@ public:
   status receive(const volume_pool& pool, const volume_id& id,
                  const checkpoint_stream& stream) const override {
     return with_listing(pool, id.family, [&](const listing& all) -> status {
-      if (auto made = all.empty() ? create_family(pool, id.family) : ok(); !made) return made;
+      MUSTER_TRY(all.empty() ? create_family(pool, id.family) : ok());
       std::vector<std::string> command{"zfs", "receive", "-s", "-u"};
       if (stream.resume_token.empty() && !stream.base_state.empty()) {
         const auto base = find_snapshot(all, stream.base_state);
-        if (!base) return base.error();
+        MUSTER_TRY(base);
         command.insert(command.end(), {"-o", "origin=" + *base});
       }
       command.push_back(dataset_of(pool, id) + checkpoint_suffix(id));

@@ -96,7 +96,7 @@ status create_zpool(const storage::pool_source& source, const parsed_source& fro
   std::string used;
   for (const auto& device : layout.devices) {
     const auto is_used = host::holds_data(device, is_file);
-    if (!is_used) return is_used.error();
+    MUSTER_TRY(is_used);
     if (*is_used) used = device;
   }
   if (!used.empty() && is_file) {
@@ -118,7 +118,7 @@ status create_zpool(const storage::pool_source& source, const parsed_source& fro
   if (is_file) {
     if (bytes < 400 * mib)
       return fail(errc::refused, "The size is too small for a zfs pool: it needs 400MiB");
-    if (auto made = host::resize_loop_file(from.text, bytes); !made) return made;
+    MUSTER_TRY(host::resize_loop_file(from.text, bytes));
     command.insert(command.end(), {"-o", "cachefile=none"});
   }
   if (may_wipe) command.emplace_back("-f");
@@ -141,7 +141,7 @@ status open_zpool(const storage::pool_source& source, const parsed_source& from,
   const bool may_create = source.is_new && from.is != parsed_source::kind::dataset;
   if (state.empty()) return may_create ? create_zpool(source, from, bytes) : import_zpool(from);
   const auto creator = may_create ? own_property(from.dataset, created_property) : from.text;
-  if (!creator) return creator.error();
+  MUSTER_TRY(creator);
   if (*creator == from.text) return ok();
   return fail(errc::refused, "A zpool named " + from.dataset + " already exists: set source=" +
                                  from.dataset + " to use it, or choose another zfs.pool_name");
@@ -162,31 +162,29 @@ status load_key(const std::string& dataset) {
   if (!state || *state != "unavailable") return state ? ok() : state.error();
   const auto root = property_of(dataset, "encryptionroot");
   const auto location = root ? property_of(*root, "keylocation") : root;
-  if (!location) return location.error();
+  MUSTER_TRY(location);
   if (*location != "prompt") return run({"zfs", "load-key", *root});
   return fail(errc::unavailable, "the encryption key is not loaded: run zfs load-key " + *root);
 }
 
 status open_datasets(const storage::pool_source& source, const parsed_source& from) {
   if (source.is_new) {
-    auto made =
-        create_if_missing(from.dataset, {"mountpoint=none", created_property + ("=" + from.text)});
-    if (made)
-      made = create_if_missing(
-          from.location(),
-          {"mountpoint=legacy", "acltype=posix", "xattr=sa", "relatime=on", "setuid=on", "exec=on",
-           "devices=on", "snapdir=hidden", pool_property + ("=" + source.name)});
-    if (!made) return made;
+    MUSTER_TRY(
+        create_if_missing(from.dataset, {"mountpoint=none", created_property + ("=" + from.text)}));
+    MUSTER_TRY(create_if_missing(
+        from.location(),
+        {"mountpoint=legacy", "acltype=posix", "xattr=sa", "relatime=on", "setuid=on", "exec=on",
+         "devices=on", "snapdir=hidden", pool_property + ("=" + source.name)}));
   }
   const auto user = own_property(from.location(), pool_property);
-  if (!user) return user.error();
+  MUSTER_TRY(user);
   if (*user != source.name)
     return fail(
         errc::refused,
         "The dataset " + from.location() +
             (user->empty() ? " already exists" : " belongs to the storage pool \"" + *user + "\"") +
             ": choose another source");
-  if (auto loaded = load_key(from.location()); !loaded) return loaded;
+  MUSTER_TRY(load_key(from.location()));
   return source.is_new ? create_if_missing(metadata_of(from.location()), {}) : ok();
 }
 
@@ -199,7 +197,7 @@ status grow_loop_file(const parsed_source& from, std::uint64_t bytes) {
 
 result<std::vector<std::string>> datasets_in(const std::string& dataset) {
   const auto text = output_of({"zfs", "list", "-H", "-r", "-t", "all", "-o", "name", dataset});
-  if (!text) return text.error();
+  MUSTER_TRY(text);
   std::vector<std::string> names;
   std::istringstream lines(*text);
   for (std::string line; std::getline(lines, line);) names.push_back(line);
@@ -243,12 +241,11 @@ bool is_dataset_name(std::string_view name) {
 
 status check_source(const storage::pool_source& source) {
   const auto from = parse_source(source);
-  if (!from) return from.error();
+  MUSTER_TRY(from);
   if (const auto layout = parse_vdev(from->text); layout && from->is == parsed_source::kind::device)
-    for (const auto& device : layout->devices)
-      if (auto exists = host::check_device_exists(device); !exists) return exists;
+    for (const auto& device : layout->devices) MUSTER_TRY(host::check_device_exists(device));
   if (from->is != parsed_source::kind::dataset) return ok();
-  if (auto loaded = load_module(); !loaded) return loaded;
+  MUSTER_TRY(load_module());
   const auto zpool = zpool_of(from->dataset);
   if (!state_of(zpool).empty()) return ok();               // a missing dataset is created
   const auto importable = output_of({"zpool", "import"});  // only lists the zpools
@@ -259,24 +256,23 @@ status check_source(const storage::pool_source& source) {
 
 result<storage::opened_pool> open_pool(const storage::pool_source& source) {
   const auto from = parse_source(source);
-  if (!from) return from.error();
+  MUSTER_TRY(from);
   const bool is_file = from->is == parsed_source::kind::file;
   storage::opened_pool opened{from->location(),
                               {{"source", from->text}, {"zfs.pool_name", from->dataset}}};
   if (is_file) opened.chosen["size"] = host::loop_file_size(source);
   const auto bytes = units::bytes(value_in(opened.chosen, "size")).value_or(0);
-  auto done = load_module();
-  if (done) done = open_zpool(source, *from, bytes);
-  if (done) done = open_datasets(source, *from);
-  if (done && is_file) done = grow_loop_file(*from, bytes);
-  if (!done) return done.error();
+  MUSTER_TRY(load_module());
+  MUSTER_TRY(open_zpool(source, *from, bytes));
+  MUSTER_TRY(open_datasets(source, *from));
+  if (is_file) MUSTER_TRY(grow_loop_file(*from, bytes));
   return opened;
 }
 
 status destroy_pool(const storage::pool_source& source) {
   const auto from = parse_source(source);
   const auto own = from ? datasets_in(from->location()) : from.error();
-  if (!own) return own.error();
+  MUSTER_TRY(own);
   for (const auto& name : std::vector(own->rbegin(), own->rend()))
     if (name != from->location() && name != metadata_of(from->location()))
       return fail(
@@ -285,7 +281,7 @@ status destroy_pool(const storage::pool_source& source) {
               ". muster keeps trying; if that dataset or snapshot remains, move or destroy it");
   const auto creator = own_property(from->dataset, created_property);
   const auto all = creator ? datasets_in(from->dataset) : creator.error();
-  if (!all) return all.error();
+  MUSTER_TRY(all);
   // The operator may have stored data in a zpool or dataset that muster has created.
   const auto mount_point = property_of(from->dataset, "mountpoint");
   const bool is_only_user = *creator == from->text && all->size() == own->size() + 1 &&
@@ -295,7 +291,7 @@ status destroy_pool(const storage::pool_source& source) {
     if (done) done = run({"zfs", "destroy", from->location()});
     return done && is_only_user ? run({"zfs", "destroy", from->dataset}) : done;
   }
-  if (auto destroyed = run({"zpool", "destroy", from->dataset}); !destroyed) return destroyed;
+  MUSTER_TRY(run({"zpool", "destroy", from->dataset}));
   // A device is not wiped, because its name may by now refer to another disk.
   if (from->is == parsed_source::kind::file && ::unlink(from->text.c_str()) != 0)
     return fail(errc::refused, "Failed to remove " + from->text + ": " + std::strerror(errno));
@@ -309,7 +305,7 @@ bool is_suspended(const storage::pool_source& source) {
 
 result<std::string> find_damage(const storage::pool_source& source) {
   const auto from = parse_source(source);
-  if (!from) return from.error();
+  MUSTER_TRY(from);
   const auto zpool = zpool_of(from->dataset);
   const auto advice =
       ": run zpool status " + zpool + ", replace the faulty disk, then run zpool clear " + zpool;
@@ -317,7 +313,7 @@ result<std::string> find_damage(const storage::pool_source& source) {
   if (state.empty()) return "the zpool " + zpool + " is not imported: restart musterd to import it";
   if (state != "ONLINE") return "the zpool " + zpool + " is " + state + advice;
   const auto report = output_of({"zpool", "status", "-p", zpool});
-  if (!report) return report;
+  MUSTER_TRY(report);
   std::istringstream lines(*report);
   std::string faulty;
   for (std::string line; std::getline(lines, line);) {
@@ -337,7 +333,7 @@ result<std::string> find_damage(const storage::pool_source& source) {
 result<std::uint64_t> reserve_metadata_space(const std::string& location) {
   const auto text = output_of(
       {"zfs", "list", "-Hp", "-o", "used,available,reservation", location, metadata_of(location)});
-  if (!text) return text.error();
+  MUSTER_TRY(text);
   struct usage {
     std::uint64_t used = 0;
     std::uint64_t available = 0;
@@ -352,10 +348,7 @@ result<std::uint64_t> reserve_metadata_space(const std::string& location) {
   const auto wanted = metadata.used + spare;
   const auto difference = std::max(wanted, metadata.reserved) - std::min(wanted, metadata.reserved);
   if (difference > spare / 16 && metadata.available > spare + mib)
-    if (auto set =
-            run({"zfs", "set", "reservation=" + std::to_string(wanted), metadata_of(location)});
-        !set)
-      return set.error();
+    MUSTER_TRY(run({"zfs", "set", "reservation=" + std::to_string(wanted), metadata_of(location)}));
   return pool.used + pool.available;
 }
 

@@ -92,7 +92,7 @@ struct registry_name {
 
 result<registry_name> registry_name_of(const image_origin& from) {
   const auto at = server_at(without_password(from.server), {}, true);
-  if (!at) return at.error();
+  MUSTER_TRY(at);
   constexpr std::string_view letters =
       "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/:@";
   const auto path = at->path + "/" + from.alias;
@@ -213,16 +213,15 @@ public:
     auths.begin_object().key("auths").begin_object();
     if (!name_.login.empty())
       auths.key(name_.host).begin_object().field("auth", node::base64(name_.login)).end_object();
-    auto written =
-        storage::write_passing_file(in("auth.json"), auths.end_object().end_object().take());
-    if (written && !query_.from.certificate.empty())
-      written = storage::write_passing_file(in("registry.crt"), query_.from.certificate);
-    if (!written) return written.error();
+    MUSTER_TRY(
+        storage::write_passing_file(in("auth.json"), auths.end_object().end_object().take()));
+    if (!query_.from.certificate.empty())
+      MUSTER_TRY(storage::write_passing_file(in("registry.crt"), query_.from.certificate));
     const auto manifest = skopeo({"inspect", "--raw", source()}, "--cert-dir=");
     if (!manifest && manifest.error().code == errc::refused &&
         keep_going_())  // an unrecognized error is no definite refusal
       return fail(errc::unavailable, manifest.error().detail);
-    if (!manifest) return manifest.error();
+    MUSTER_TRY(manifest);
     if (!name_.version.starts_with('@')) name_.version = "@sha256:" + sha256_hex(*manifest);
     manifest_ = *manifest;
     return asked_as_ + " " + name_.version.substr(1) + " " + architecture_;
@@ -231,15 +230,15 @@ public:
   status make(storage::image_upload& into, image_request& w) {
     ::mkdir(layer_cache_directory(ctx_.server().data_dir()).c_str(), 0700);
     ::mkdir(blobs_.c_str(), 0700);
-    if (auto chosen = choose_manifest(); !chosen) return chosen;
+    MUSTER_TRY(choose_manifest());
     const auto config = download();
-    if (!config) return config.error();
+    MUSTER_TRY(config);
     const auto bytes = record_layers(w.properties);
-    if (!bytes) return bytes.error();
-    if (auto readable = recompress_zstd(); !readable) return readable;
+    MUSTER_TRY(bytes);
+    MUSTER_TRY(recompress_zstd());
     const auto runtime = unpack(*bytes);
     const auto said = runtime ? properties_in_runtime_config(*runtime) : runtime.error();
-    if (!said) return said.error();
+    MUSTER_TRY(said);
     box::pack_bundle pack{in("rootfs"), metadata_of(*config), *runtime};
     pack.directories = split_command(value_in(*said, "oci.volumes")).value_or(pack.directories);
     pack.directories.push_back(value_in(*said, "oci.cwd"));
@@ -288,7 +287,7 @@ private:
         return fail(errc::bad_request, "the image refers to a manifest by an invalid digest");
       name_.version = "@" + digest;
       auto one = skopeo({"inspect", "--raw", source()}, "--cert-dir=");
-      if (!one) return one.error();
+      MUSTER_TRY(one);
       manifest_ = *std::move(one);
     }
     // Refuse manifests with external parts: skopeo would fetch any URL that the manifest names.
@@ -312,13 +311,13 @@ private:
                         manifest->text("mediaType").find("docker") == std::string::npos;
     auto config =
         is_oci ? std::string{} : skopeo({"inspect", "--config", "--raw", source()}, "--cert-dir=");
-    if (!config) return config;
+    MUSTER_TRY(config);
     const auto copied =
         skopeo({"copy", "--quiet", "--remove-signatures", "--retry-times=2",
                 is_oci ? "--preserve-digests" : "--dest-compress-format=gzip",
                 "--dest-shared-blob-dir=" + blobs_, source(), "oci:" + in("oci") + ":it"},
                "--src-cert-dir=");
-    if (!copied) return copied.error();
+    MUSTER_TRY(copied);
     return is_oci ? storage::read_file(blobs_ + "/sha256/" + digest.substr(digest.find(':') + 1),
                                        config_bytes_max)
                   : config;
@@ -355,7 +354,7 @@ private:
     const auto named = index ? index->objects("manifests") : std::nullopt;
     if (!named || named->empty()) return fail(errc::refused, "skopeo did not produce an image");
     const auto manifest = read(blobs_ + "/sha256/" + digest_of(named->front()));
-    if (!manifest) return manifest.error();
+    MUSTER_TRY(manifest);
     std::uint64_t bytes = 0;
     auto& layers = properties["oci.layers"];
     for (const auto& one : manifest->objects("layers").value_or(std::vector<json_object>{})) {
@@ -439,13 +438,13 @@ result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
                                         const image_query& query, image_request w,
                                         node::operations::handle& h) {
   const auto name = registry_name_of(query.from);
-  if (!name) return name.error();
-  if (auto may = check_registry(*ctx.server().local_view(), query, *name); !may) return may.error();
+  MUSTER_TRY(name);
+  MUSTER_TRY(check_registry(*ctx.server().local_view(), query, *name));
   const auto place = staging_directory::begin(ctx.server().data_dir());
-  if (!place) return place.error();
+  MUSTER_TRY(place);
   registry_pull pull(ctx, query, *name, w.project, *place, h);
   const auto digest = pull.look_up();
-  if (!digest) return digest.error();
+  MUSTER_TRY(digest);
   const auto known = [&] {
     return newest_image(ctx, w.project, [&](const image& i) {
       return is_from_registry(i.origin) && value_in(i.properties, "oci.digest") == *digest;
@@ -458,8 +457,8 @@ result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
   if (!alone) return fail(errc::busy, "too many other images are being pulled: try again");
   if (auto there = known()) return pulled_image{*std::move(there)};
   auto file = storage::image_upload::begin(ctx.server().data_dir());
-  if (!file) return file.error();
-  if (auto made = pull.make(**file, w); !made) return made.error();
+  MUSTER_TRY(file);
+  MUSTER_TRY(pull.make(**file, w));
   w.origin = query.from;
   w.properties["oci.digest"] = *digest;
   w.properties.try_emplace("id", query.from.alias);
@@ -469,7 +468,7 @@ result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
   };
   // The cluster may already have this image, from an earlier pull of a different manifest.
   if (auto same = find()) return pulled_image{*std::move(same)};
-  if (auto added = add_image(ctx, by, w, **file, h); !added) return added.error();
+  MUSTER_TRY(add_image(ctx, by, w, **file, h));
   const auto made = find();
   if (!made)
     return fail(errc::unavailable, "the image was deleted immediately after it was pulled");

@@ -29,7 +29,7 @@ failure damaged(const web_server& at) {
 result<json_object> get_metadata(const web_server& at, const std::string& target) {
   auto answer =
       request_from_server(at, target, {clock::now() + answer_time_max, facts_bytes_max, {}});
-  if (!answer) return answer.error();
+  MUSTER_TRY(answer);
   auto body = json_object::parse(answer->body);
   return body ? body->object("metadata") : result<json_object>(damaged(at));
 }
@@ -63,9 +63,9 @@ result<remote_image> find_on_incus(const web_server& at, const image_query& ques
   }
   if (!quest.secret.empty()) query += "&secret=" + text_rules::percent_encode(quest.secret);
   auto shown = get_metadata(at, "/1.0/images/" + text_rules::percent_encode(name) + query);
-  if (!shown) return shown.error();
+  MUSTER_TRY(shown);
   auto facts = facts_of(*shown);
-  if (!facts) return facts.error();
+  MUSTER_TRY(facts);
   const auto file =
       "/1.0/images/" + text_rules::percent_encode(facts->fingerprint) + "/export" + query;
   return remote_image{at, {file}, *std::move(facts)};
@@ -82,7 +82,7 @@ result<remote_image> find_by_url(const web_server& at, const image_query& query)
   auto head = request_from_server(
       at, "", {clock::now() + answer_time_max, facts_bytes_max, {}}, "HEAD",
       {{"Incus-Server-Architectures", architecture}, {"Incus-Server-Version", node::version}});
-  if (!head) return head.error();
+  MUSTER_TRY(head);
   auto file = server_at(head->headers["incus-image-url"], {}, query.is_near);
   if (!file)
     return fail(errc::bad_request,
@@ -131,7 +131,7 @@ result<image_query> parse_image_query(const json_object& source) {
   q.secret = source.text("secret");
   q.project = source.text("project");
   const auto type = source.text("image_type");
-  if (auto good = source.good(); !good) return good.error();
+  MUSTER_TRY(source.good());
   if (!protocol_of(q.from.protocol))
     return fail(errc::bad_request, "the image protocol \"" + q.from.protocol +
                                        "\" is not supported: import the image's file instead");
@@ -147,10 +147,10 @@ result<image_query> parse_image_query(const json_object& source) {
 
 result<remote_image> find_remote_image(const image_query& query) {
   auto at = server_at(query.from.server, query.from.certificate, query.is_near);
-  if (!at) return at.error();
+  MUSTER_TRY(at);
   at->by = query.by;
   auto found = protocol_of(query.from.protocol)->find(*at, query);
-  if (!found) return found;
+  MUSTER_TRY(found);
   if (!storage::is_fingerprint(found->what.fingerprint))
     return fail(errc::unavailable, "the image server returned no fingerprint");
   // Record the image's origin, for later updates, only if the image was requested by an alias,
@@ -181,9 +181,9 @@ status download_image(const remote_image& from, storage::image_upload& into,
       return taken;
     };
     auto answer = request_from_server(from.at, file, how);
-    if (!taken) return taken;
-    if (!answer) return answer.error();
-    if (auto whole = body->finish(); !whole) return whole;
+    MUSTER_TRY(taken);
+    MUSTER_TRY(answer);
+    MUSTER_TRY(body->finish());
   }
   return ok();
 }

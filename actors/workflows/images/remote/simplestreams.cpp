@@ -17,7 +17,7 @@ constexpr std::size_t list_bytes_max = 64u << 20;
 result<json_object> fetch_list(const web_server& at, const std::string& path) {
   const auto deadline = std::chrono::steady_clock::now() + list_time_max;
   auto answer = request_from_server(at, "/" + path, {deadline, list_bytes_max, {}});
-  if (!answer) return answer.error();
+  MUSTER_TRY(answer);
   auto list = json_object::parse(answer->body, list_bytes_max);
   if (!list)
     return fail(errc::unavailable,
@@ -146,14 +146,14 @@ std::map<std::string, remote_image> find_by_fingerprint(const std::vector<json_o
 /// Returns the products of all lists that the index names.
 result<std::vector<json_object>> products_at(const web_server& at) {
   auto index = fetch_list(at, "streams/v1/index.json");
-  if (!index) return index.error();
+  MUSTER_TRY(index);
   std::vector<json_object> all;
   const auto lists = index->object("index");
   for (const auto& list : lists.names()) {
     const auto about = lists.object(list);
     if (about.text("datatype") != "image-downloads") continue;
     const auto listed = fetch_list(at, about.text("path"));
-    if (!listed) return listed.error();
+    MUSTER_TRY(listed);
     const auto products = listed->object("products");
     for (const auto& key : products.names()) all.push_back(products.object(key));
   }
@@ -165,7 +165,7 @@ result<std::vector<json_object>> products_at(const web_server& at) {
 result<remote_image> find_in_streams(const web_server& at, const std::string& name,
                                      const std::string& architecture, bool of_vm) {
   const auto products = products_at(at);
-  if (!products) return products.error();
+  MUSTER_TRY(products);
   auto found = find_by_name(*products, {name, listed_architecture(architecture), of_vm});
   if (!found) {
     auto printed = find_by_fingerprint(*products, name);

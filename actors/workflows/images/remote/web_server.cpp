@@ -95,7 +95,7 @@ result<tls::http_response> request_from_server(const web_server& where, const st
   ask.headers["User-Agent"] = "muster";
   for (int places = 0; places < redirects_max; ++places) {
     auto stream = connect_to_server(at);
-    if (!stream) return stream.error();
+    MUSTER_TRY(stream);
     ask.host = at.host_port.ends_with(":443") ? at.host_port.substr(0, at.host_port.size() - 4)
                                               : at.host_port;
     auto answer = tls::ask(**stream, ask, how);
@@ -108,7 +108,7 @@ result<tls::http_response> request_from_server(const web_server& where, const st
       return server_failure(at, errc::unavailable,
                             "responded with HTTP status " + std::to_string(answer->status));
     auto next = redirect_target(at, *answer, ask.target);
-    if (!next) return next.error();
+    MUSTER_TRY(next);
     at = *std::move(next);
   }
   return server_failure(where, errc::unavailable, "too many redirects");

@@ -23,7 +23,9 @@ core::core(settings with, start_state start)
 
 void core::step(const input& in, output& out) {
   const auto before = std::tuple(role_, hard_.term, leader_, members_index_);
+  const auto summary_before = summary();
   std::visit([&](const auto& i) { on(i, out); }, in);
+  ensure_step_invariants(summary_before, out);
   if (before != std::tuple(role_, hard_.term, leader_, members_index_)) out.status_changed = true;
 }
 
@@ -36,6 +38,7 @@ output core::step(const input& in) {
 
 void core::finish(output& out) {
   if (role_ == role::leader) {
+    ensure_progress_invariants();
     for (auto& [id, p] : progress_) send_appends(id, p, out);
     start_round(out);
   }

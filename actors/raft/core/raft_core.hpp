@@ -1,5 +1,6 @@
 #pragma once
 #include "actors/raft/core/digest_judge.hpp"
+#include "actors/raft/core/invariants.hpp"
 #include "actors/raft/core/log.hpp"
 #include "actors/raft/core/progress.hpp"
 #include "actors/raft/core/quorum.hpp"
@@ -141,6 +142,11 @@ private:
   void replace_state(const snapshot_meta& by);
   void serve_when_whole(output& out);
   [[nodiscard]] bool gives_out() const { return !condemned_ || whole_from_; }
+
+  // Run-time checks (invariants.cpp).
+  [[nodiscard]] core_summary summary() const;
+  void ensure_step_invariants(const core_summary& before, const output& out) const;
+  void ensure_progress_invariants() const;
 
   void send(member_id to, message_body body, output& out);
   void send_after_durable(member_id to, message_body body, output& out);

@@ -231,6 +231,12 @@ codec::probe_report daemon::probe_report() {
   return report;
 }
 
+/// The first call runs the programs. The HTTP front shows their versions, and must not wait for
+/// that.
+void daemon::cache_program_versions() const {
+  for (const auto& runtime : {drivers_.containers, drivers_.vms}) std::ignore = runtime->program();
+}
+
 status daemon::start() {
   if (with_.bootstrap)
     if (auto begun = node::find_identity(with_.data_dir); begun && !*begun)
@@ -257,6 +263,7 @@ status daemon::start() {
   probe_ = std::make_unique<link::probe_host>([this] { return probe_report(); });
   make_fence();
   spawn_keepers();
+  cache_program_versions();
   spawn_instances();
   spawn_keeper();
   spawn_networks();
@@ -371,6 +378,7 @@ void daemon::tell_of_links() {
 
 void daemon::keep_house() {
   node_->keep_house();
+  cache_program_versions();
   if (events_.heard->all() != 0) node_->hear_others();
   api_->keep_house();
   caf::anon_send(refresher_, workflows::check_images{});

@@ -77,6 +77,7 @@ private:
   void show_events(const std::vector<event>& all);
   void subscribe_all();
   void make_front();
+  void cache_program_versions() const;
   void spawn_event_hub();
   void spawn_keepers();
   void spawn_instances();

@@ -1,5 +1,7 @@
 #include "actors/link/inspector.hpp"
 
+#include "storage/threads/thread_cache.hpp"
+
 #include <algorithm>
 
 namespace muster::link {
@@ -22,6 +24,8 @@ inspector::question inspector::ask(const inspected_actor& actor) {
   actor.send({[open](string_map facts) {
     open->is_answered = true;
     open->promise.set_value(answer{clock::now(), std::move(facts)});
+    // Otherwise each actor would collect the memory of hundreds of questions, which it frees.
+    storage::release_thread_cache();
   }});
   return asked;
 }

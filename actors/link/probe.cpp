@@ -4,6 +4,8 @@
 #include "actors/link/caf_system.hpp"
 #include "actors/link/flat.hpp"
 #include "actors/link/tls/tls_stream.hpp"
+#include "storage/threads/tasks.hpp"
+#include "storage/threads/thread_cache.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/event_based_actor.hpp>
@@ -13,7 +15,6 @@
 
 #include <atomic>
 #include <future>
-#include <malloc.h>
 
 namespace muster::link {
 
@@ -76,9 +77,11 @@ probe_host::~probe_host() = default;
 void probe_host::serve(std::shared_ptr<tls::stream> stream) {
   const std::lock_guard guard(lock_);
   if (served_ >= served_max && impl_->open->load() == 0) {
-    std::thread([old = std::exchange(impl_, std::make_shared<impl>(report_))]() mutable {
-      old.reset();       // waits for its threads
-      ::malloc_trim(0);  // what it had lies between what others have
+    storage::start_task("end of a probe system", [old = std::exchange(
+                                                      impl_,
+                                                      std::make_shared<impl>(report_))]() mutable {
+      old.reset();                    // waits for its threads
+      storage::release_free_pages();  // what it had lies between what others have
     }).detach();
     served_ = 0;
   }

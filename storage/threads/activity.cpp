@@ -3,9 +3,11 @@
 #include "schemas/basic/log_lines.hpp"
 
 #include <algorithm>
+#include <array>
 #include <list>
 #include <mutex>
 #include <set>
+#include <sys/prctl.h>
 
 namespace muster::storage {
 
@@ -32,6 +34,12 @@ struct task_list {
 task_list& listed_tasks() {
   static auto* const all = new task_list;  // never destroyed: threads may outlive main
   return *all;
+}
+
+std::string thread_name() {
+  std::array<char, 16> name{};
+  ::prctl(PR_GET_NAME, name.data());
+  return name.data();
 }
 
 thread_local listed_task::entry* task_of_thread = nullptr;
@@ -73,7 +81,9 @@ listed_task::~listed_task() {
 }
 
 awaiting::awaiting(std::string_view what) {
-  if (thread_serves_mailbox) report_broken_rule("an actor waits for " + std::string(what));
+  if (thread_serves_mailbox)
+    report_broken_rule("the actor in thread \"" + thread_name() + "\" waits for " +
+                       std::string(what));
   if (!task_of_thread || !task_of_thread->awaited.empty()) return;
   outermost_of_ = task_of_thread;
   const std::lock_guard guard(outermost_of_->mutex);

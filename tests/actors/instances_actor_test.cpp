@@ -247,4 +247,71 @@ BOOST_AUTO_TEST_CASE(autostart_does_not_undo_a_stop_that_came_before_the_first_r
   BOOST_TEST(k.driver->running.contains(untouched.head.id));
 }
 
+BOOST_AUTO_TEST_CASE(pool_that_hangs_delays_no_instance_of_another_pool) {
+  instances_fixture k;
+  const auto stalled = k.make("stalled", power::running);
+  k.driver->pools[stalled.head.id] = "slow";
+  k.pass(3s);
+  k.holds_upkeep = true;
+  k.actors.pass(1s);
+  const auto hanging = std::exchange(k.upkeep, {});
+  BOOST_REQUIRE(hanging.size() == 1U);  // the observation of the only pool with instances
+  k.holds_upkeep = false;
+  const auto other = k.make("other", power::running);
+  k.pass(3s);
+  BOOST_CHECK(k.now(other).status == instance_status::running);
+  k.driver->running.at(other.head.id).is_running = false;
+  k.pass(3s);
+  BOOST_CHECK(k.now(other).status == instance_status::stopped);
+  BOOST_CHECK(k.now(stalled).status == instance_status::running);
+}
+
+BOOST_AUTO_TEST_CASE(observation_from_before_a_start_is_not_taken_for_an_exit) {
+  instances_fixture k;
+  const auto i = k.make("a", power::stopped);
+  k.driver->pools[i.head.id] = "slow";
+  k.pass(3s);
+  k.holds_upkeep = true;
+  k.actors.pass(1s);
+  auto started = k.ask(i, orders::start{});
+  for (auto& observe : std::exchange(k.upkeep, {})) {
+    auto before = std::exchange(k.driver->running, {});
+    k.finish();
+    std::swap(before, k.driver->running);
+    observe();  // sees the instance as it was before the start, and reports after the start
+    k.driver->running = std::move(before);
+  }
+  k.holds_upkeep = false;
+  k.actors.run();
+  k.pass(3s);
+  BOOST_TEST(started.get().ok());
+  BOOST_CHECK(k.now(i).wanted == power::running);
+  BOOST_TEST(k.count("start " + std::to_string(i.head.id.value)) == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(start_waits_for_the_report_of_an_exit_and_is_not_undone_by_it) {
+  instances_fixture k;
+  const auto i = k.make("a", power::running);
+  const auto other = k.make("b", power::stopped);
+  k.pass(3s);
+  k.driver->running.at(i.head.id).is_running = false;
+  k.holds_upkeep = true;
+  k.actors.pass(1s);
+  for (auto& observe : std::exchange(k.upkeep, {})) observe();
+  k.actors.run();  // the report of the exit has begun
+  auto started = k.ask(i, orders::start{});
+  auto unrelated = k.ask(other, orders::start{});
+  k.finish();
+  BOOST_TEST(is_ready(unrelated));
+  BOOST_TEST(!is_ready(started));
+  k.driver->running.erase(i.head.id);
+  k.holds_upkeep = false;
+  for (auto& report : std::exchange(k.upkeep, {})) report();
+  k.actors.run();
+  k.pass(3s);
+  BOOST_TEST(started.get().ok());
+  BOOST_CHECK(k.now(i).wanted == power::running);
+  BOOST_CHECK(k.now(i).status == instance_status::running);
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -394,4 +394,43 @@ BOOST_FIXTURE_TEST_CASE(changes_during_a_slow_pass_cause_one_more_pass_and_keep_
   BOOST_TEST(reported.contains("p"));
 }
 
+BOOST_FIXTURE_TEST_CASE(pool_that_hangs_delays_other_pools_only_briefly, reconciler_fixture) {
+  run();
+  want(a_pool());
+  holds_workers = true;
+  look();
+  std::exchange(held, {}).front()();  // the listing
+  run();
+  BOOST_REQUIRE_EQUAL(held.size(), 1U);  // the creation of "p", which hangs
+  holds_workers = false;
+  auto other = a_pool();
+  other.name = "q";
+  want(other);
+  look();
+  BOOST_TEST(!reported.contains("q"));  // "q" may need the same device
+  pass(seconds(9));
+  BOOST_TEST(reported.contains("q"));
+  BOOST_TEST(!reported.contains("p"));
+  held.front()();
+  run();
+  BOOST_CHECK(part_of<storage_pool>("p").state == part_state::created);
+}
+
+BOOST_FIXTURE_TEST_CASE(member_becomes_ready_without_a_pool_that_hangs_at_its_start, reconciler_fixture) {
+  want(a_pool());
+  holds_workers = true;
+  run();
+  std::exchange(held, {}).front()();  // the listing
+  run();
+  holds_workers = false;
+  pass(seconds(29));
+  BOOST_TEST(ready == 0);
+  pass(seconds(2));
+  BOOST_TEST(ready == 1);
+  BOOST_TEST(reported.at("p").starts_with("it is still being set up"));
+  held.front()();
+  run();
+  BOOST_TEST(reported.at("p") == "");
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import time
 import unittest
@@ -139,10 +140,10 @@ class Vaults(unittest.TestCase):
         self.assertEqual(os.listdir(disk), [])
         subprocess.run(["umount", disk], check=True)
 
-        for signal, why in ((9, "restic was killed"), (19, "made no progress for 20 s")):
+        for sent, why in ((signal.SIGKILL, "restic was killed"), (signal.SIGSTOP, "made no progress for 20 s")):
             with ThreadPoolExecutor() as beside:
                 run = beside.submit(fails, why)
-                os.kill(wait_for(lambda: restics_of(place), 60, 0.01)[0], signal)
+                os.kill(wait_for(lambda: restics_of(place), 60, 0.01)[0], sent)
                 run.result()
 
         self.incus("init", "tiny", "holes", "--target", "n1", given="")
@@ -169,6 +170,23 @@ class Vaults(unittest.TestCase):
         c.vault("run", "small")
         self.assertEqual([b["id"] == first[0]["id"] for b in c.backups("small", "default/kept")], [False])
         self.assertNotIn("Backup to a vault", c.warnings())
+
+    def test_backup_that_hangs_delays_no_other_vault(self) -> None:
+        c = self.c
+        self.incus("launch", "tiny", "twice", "--target", "n1", given="")
+        self.addCleanup(self.incus, "delete", "-f", "twice")
+        slow = self.create("hanging", "twice")
+        self.create("prompt", "twice")
+        with ThreadPoolExecutor() as beside:
+            run = beside.submit(c.vault, "run", "hanging")
+            restic = wait_for(lambda: restics_of(slow), 60, 0.01)[0]
+            os.kill(restic, signal.SIGSTOP)
+            try:
+                self.assertIn("Backed up default/twice", c.vault("run", "prompt"))
+                self.assertFalse(run.done())
+            finally:
+                os.kill(restic, signal.SIGCONT)
+            self.assertIn("Backed up default/twice", run.result())
 
     def test_scheduled_backup_is_verified_and_later_repository_damage_is_detected(self) -> None:
         c = self.c

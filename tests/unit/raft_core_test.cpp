@@ -49,6 +49,21 @@ core follower(std::uint64_t last) {
 
 BOOST_AUTO_TEST_SUITE(installed_snapshots)
 
+BOOST_AUTO_TEST_CASE(leader_that_installs_a_snapshot_of_a_later_term_steps_down) {
+  start_state start;
+  start.snapshot = meta(0, 0);
+  start.snapshot.members.voters = {{2}};
+  settings with;
+  with.self = {2};
+  core c(with, std::move(start));
+  for (int n = 0; n < 100 && c.role_now() != role::leader; ++n) (void)c.step(tick{});
+  BOOST_REQUIRE(c.role_now() == role::leader);
+  (void)c.step(snapshot_installed{meta(9, 5)});
+  BOOST_CHECK(c.role_now() == role::follower);
+  BOOST_TEST(c.status().term.value == 5U);
+  BOOST_TEST(c.status().commit.value == 9U);
+}
+
 BOOST_AUTO_TEST_CASE(what_was_acknowledged_behind_a_snapshot_stays) {
   auto c = follower(8);
   const auto out = c.step(snapshot_installed{meta(5, 1)});

@@ -172,6 +172,8 @@ void core::on(const snapshot_installed& s, output& out) {
     set_commit(s.meta.index, out);
     given_ = std::max(given_, s.meta.index);
   } else {
+    // A leader may learn from a snapshot that it was deposed.
+    if (role_ == role::leader && s.meta.term > hard_.term) become_follower(s.meta.term, {}, out);
     MUSTER_ENSURE(role_ != role::leader,
                   "a leader's log must contain all committed entries (Raft §5.4.3)");
     log_.reset(s.meta);
@@ -184,7 +186,7 @@ void core::on(const snapshot_installed& s, output& out) {
 }
 
 void core::on(const compact& c, output&) {
-  if (c.meta.index <= applied_) log_.compact(c.meta);
+  if (c.meta.index <= std::min(applied_, given_)) log_.compact(c.meta);
 }
 
 void core::send(member_id to, message_body body, output& out) {

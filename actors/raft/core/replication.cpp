@@ -179,8 +179,10 @@ void core::take(const message& m, const append_response& b, output& out) {
     p.to_probe();
     p.now = progress::mode::pipeline;
   }
-  if (news) advance_commit(out);
-  if (transfer_to_ == m.from && p.match == log_.last()) send(m.from, timeout_now{}, out);
+  const auto match = p.match;
+  if (news) advance_commit(out);  // a committed configuration may erase the sender's progress
+  if (transfer_to_ == m.from && match == log_.last() && progress_.contains(m.from))
+    send(m.from, timeout_now{}, out);
 }
 
 void core::take(const message& m, const heartbeat& b, output& out) {

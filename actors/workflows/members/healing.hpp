@@ -10,7 +10,7 @@ bool is_healable(const state_view& s, const member& lost);
 /// Prepares `heal` for a member that is silent, but not lost yet. Blocks the calling thread.
 void prepare_healing(const context& ctx, const member& silent);
 /// Starts an operation that fails over each instance of the lost member for which a failover is
-/// assessed as possible.
+/// assessed as possible. Blocks the calling thread for the assessment.
 /// @param is_back returns whether the member has come back, which ends the failover
 /// @param then called once, with the result
 void heal(const context& ctx, const member& lost, const std::function<bool()>& is_back,

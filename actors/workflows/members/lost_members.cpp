@@ -104,17 +104,24 @@ healer_settings make_healer_settings(const context& ctx, raft::stop_member stop)
       last = storage::start_task("preparing the failover of " + m->name,
                                  [&ctx, m] { prepare_healing(ctx, *m); });
   };
-  with.heal = [&ctx, row](member_id id, const std::function<void(status)>& then) {
+  with.heal = [&ctx, row, planning = std::make_shared<storage::task<>>()](
+                  member_id id, const std::function<void(status)>& then) {
     const auto running = ctx.server().now();
     const auto m = row(id);
     if (!running || !m)
       return then(fail(errc::unavailable, "this server is not currently an active cluster member"));
-    heal(
-        ctx, *m,
-        [runtime = *running, id, before = last_heard(**running, id)] {
-          return last_heard(*runtime, id) != before;
-        },
-        then);
+    const auto is_back = [runtime = *running, id, before = last_heard(**running, id)] {
+      return last_heard(*runtime, id) != before;
+    };
+    *planning =
+        storage::start_task("planning the failover of " + m->name, [&ctx, m, is_back, then] {
+          try {
+            heal(ctx, *m, is_back, then);
+          } catch (const std::exception& e) {  // the healer waits for the result
+            then(fail(errc::refused, std::string("Internal error: ") + e.what()));
+            throw;
+          }
+        });
   };
   with.return_instances = [&ctx, returning, is_returning] {
     if (!is_returning() && !returned_lost_members(ctx).empty())

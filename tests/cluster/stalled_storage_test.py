@@ -1,0 +1,137 @@
+"""Storage that hangs, a slow Raft log and a silent name server delay only the work that needs them."""
+import contextlib
+import ctypes
+import os
+import signal
+import socket
+import unittest
+from concurrent.futures import ThreadPoolExecutor, as_completed
+
+from holding import Holding, state
+from hosts_case import HostsTest
+from loopback import wait_for
+from probe_test import stopped_thread
+
+POOLS = "/1.0/storage-pools"
+MNT_DETACH = 2
+
+
+@contextlib.contextmanager
+def stalled(directory):
+    """Covers the directory with a FUSE file system that never answers, so that every access hangs."""
+    libc = ctypes.CDLL(None, use_errno=True)
+    with open("/dev/fuse", "r+b", buffering=0) as device:
+        options = f"fd={device.fileno()},rootmode=40000,user_id=0,group_id=0,allow_other"
+        assert libc.mount(b"stalled", directory.encode(), b"fuse", 0, options.encode()) == 0, os.strerror(ctypes.get_errno())
+        try:
+            yield
+        finally:
+            libc.umount2(directory.encode(), MNT_DETACH)
+
+
+def tasks_of(member):
+    return {task["name"]: task for task in member.unix().get("/internal/tasks").metadata}
+
+
+def wait_until_hanging(member, name):
+    wait_for(lambda: tasks_of(member).get(name, {}).get("age_ms", 0) > 2000)
+
+
+class StalledPool(Holding):
+    count = 2
+
+    def create_pool(self, name, source=None):
+        for member in self.cluster.members:
+            config = {"source": source} if source and member is self.member else {}
+            self.client().done("POST", f"{POOLS}?target={member.name}", {"name": name, "driver": "dir", "config": config})
+        return self.client().ask("POST", POOLS, {"name": name, "driver": "dir"})
+
+    def in_pool(self, pool):
+        return {"root": {"type": "disk", "path": "/", "pool": pool}}
+
+    def test_instances_of_other_pools_start_stop_and_exit(self):
+        for pool in ("slow", "healthy"):
+            self.assertEqual(self.create_pool(pool).status, 201)
+        stalled_pid = self.launch("stalled", devices=self.in_pool("slow"))
+        crashing = self.launch("crashing", devices=self.in_pool("healthy"))
+        with stalled(os.path.join(self.member.dir, "storage-pools", "slow")):
+            wait_until_hanging(self.member, "observation of pool slow")
+            self.client().done("PATCH", "/1.0/profiles/default", {"config": {"user.changed": "1"}})
+            self.launch("new", devices=self.in_pool("healthy"))
+            self.launch("in-default")
+            self.stop("new")
+            self.assertIsNone(self.change("new", "start"))
+            os.kill(crashing, signal.SIGKILL)
+            wait_for(lambda: any(e["metadata"]["action"] == "instance-shutdown" for e in self.history()))
+            self.stop("new")
+            self.client().done("DELETE", "/1.0/instances/new")
+        wait_for(lambda: "observation of pool slow" not in tasks_of(self.member))
+        self.assertEqual(state(self.client(), "stalled")["pid"], stalled_pid)
+
+    def history(self):
+        text = self.member.muster("history", "--format", "json").stdout
+        return [{"metadata": {"action": "instance-shutdown"}}] if "instance-shutdown" in text else []
+
+    def test_pool_that_hangs_while_it_is_created_delays_no_other_pool(self):
+        source = os.path.join(self.cluster.folder, "source")
+        os.mkdir(source)
+        with ThreadPoolExecutor() as threads, stalled(source):
+            threads.submit(self.create_pool, "slow", source)
+            wait_until_hanging(self.member, "pool slow")
+            created = self.create_pool("other")
+            self.assertEqual(created.status, 201, created)
+            self.client().done("POST", f"{POOLS}/other/volumes/custom?target=n1", {"name": "data"})
+            self.assertIn("pool slow", tasks_of(self.member))
+
+    def test_requests_for_a_stalled_pool_are_limited_and_leave_the_workers_free(self):
+        for pool in ("slow", "healthy"):
+            self.assertEqual(self.create_pool(pool).status, 201)
+            self.client().done("POST", f"{POOLS}/{pool}/volumes/custom?target=n1", {"name": "data"})
+
+        def resize(pool):
+            return self.client(1).ask("PATCH", f"{POOLS}/{pool}/volumes/custom/data", {"config": {"security.shifted": "false", "size": "20MiB"}})
+        with ThreadPoolExecutor(70) as threads, stalled(os.path.join(self.member.dir, "storage-pools", "slow")):
+            first = next(as_completed([threads.submit(resize, "slow") for _ in range(70)])).result()
+            self.assertEqual(first.status, 503, first)
+            self.assertIn('Too many requests are waiting for storage pool "slow"', first.json["error"])
+            self.assertEqual(self.client(1).get(f"{POOLS}/healthy/volumes/custom/data/state").status, 200)
+
+
+class SlowRaftLog(Holding):
+    def test_instances_answer_while_the_report_of_an_exit_waits_for_the_log(self):
+        exiting, running = self.launch("exiting"), self.launch("running")
+        self.launch("stopped")
+        self.stop("stopped")
+
+        def waiting_report():
+            task = tasks_of(self.member).get("correction of exiting", {})
+            return task.get("waiting_for") == "a Raft write" and task
+        with stopped_thread(self.member, "log-writer"):
+            os.kill(exiting, signal.SIGKILL)
+            before = wait_for(waiting_report)
+            self.assertEqual(state(self.client(), "running")["pid"], running)
+            self.assertEqual(self.change("stopped", "stop"), "The instance is already stopped")  # the instances actor answers this
+            self.assertGreaterEqual(waiting_report()["waited_ms"], before["waited_ms"])
+        wait_for(lambda: self.client().get("/1.0/instances/exiting").metadata["config"].get("volatile.last_state.power") == "STOPPED")
+
+
+class SilentNameServer(HostsTest):
+    def test_syslog_target_whose_lookup_hangs_delays_no_other_target(self):
+        def configure(name, address):
+            keys = {"target.type": "syslog", "target.address": address, "types": "lifecycle"}
+            self.api.done("PATCH", "/1.0", {"config": {f"logging.{name}.{key}": value for key, value in keys.items()}})
+        self.n1.replace_file("/etc/resolv.conf", "nameserver 127.0.0.1\noptions timeout:30 attempts:5\n")
+        with self.n1.open_socket(socket.AF_INET, socket.SOCK_DGRAM) as resolver, self.n1.open_socket(socket.AF_INET, socket.SOCK_DGRAM) as syslog:
+            for one, port in ((resolver, 53), (syslog, 1514)):
+                one.bind(("127.0.0.1", port))
+                one.settimeout(40)
+            configure("target", "udp://logs.example.org")
+            self.api.done("POST", "/1.0/profiles", {"name": "first"})
+            self.assertIn(b"logs", resolver.recv(999))
+            configure("target", "udp://127.0.0.1:1514")
+            self.api.done("POST", "/1.0/profiles", {"name": "second"})
+            self.assertIn(b"type: lifecycle", syslog.recv(9999))
+
+
+if __name__ == "__main__":
+    unittest.main()

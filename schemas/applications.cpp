@@ -1,8 +1,8 @@
 #include "schemas/applications.hpp"
 
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -134,8 +134,7 @@ void drop_inherited(const state_view& s, const instance& before, string_map& wri
 }
 
 void copy_image_layer(const state_view& s, instance& i) {
-  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth)
-    i.config.merge(inherited_from_image(s, i));
+  if (!supports(s, feature::application_revisions)) i.config.merge(inherited_from_image(s, i));
 }
 
 void remove_image_layer_copies(string_map& config) {

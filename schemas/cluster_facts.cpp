@@ -1,7 +1,7 @@
 #include "schemas/cluster_facts.hpp"
 
 #include "schemas/basic/limits.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 
 #include <algorithm>
 
@@ -14,14 +14,14 @@ const member_facts* cluster_facts::find(member_id id) const {
 }
 
 bool cluster_facts::is_large() const {
-  return members.size() > limits::small_cluster_max && level >= levels::fifth;
+  return members.size() > limits::small_cluster_max && supports(level, feature::large_clusters);
 }
 
 std::vector<member_id> cluster_facts::event_hubs() const {
   std::vector<member_id> hubs;
   for (const auto& m : members)
     if (m.is_event_hub) hubs.push_back(m.id);
-  if (hubs.size() < 2 || level < levels::seventh) hubs.clear();
+  if (hubs.size() < 2 || !supports(level, feature::event_hubs)) hubs.clear();
   return hubs;
 }
 

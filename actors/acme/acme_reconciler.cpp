@@ -74,7 +74,8 @@ void acme_reconciler::continue_order(acme_state state, const settings& with) {
   const auto outcome = order_->poll(state.account);
   if (!outcome) {
     if (const auto open = order_->challenges(); std::exchange(state.challenges, open) != open)
-      (void)reconcile::commit(server_, store_progress{state}).ok();
+      ignore_error(reconcile::commit(server_, store_progress{state}),
+                   "the next pass repeats the write");
     return;
   }
   if (*outcome || state.attempted_settings != with.digest) state.failures = 0;

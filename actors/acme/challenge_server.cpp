@@ -34,12 +34,12 @@ void answer_challenge(const node::local_member& server, int fd) {
                 server, head.substr(prefix.size(), head.find(' ', prefix.size()) - prefix.size()))
           : std::nullopt;
   const auto body = text.value_or("");
-  (void)client
-      .write_all(std::string(text ? "HTTP/1.1 200 OK" : "HTTP/1.1 404 Not Found") +
-                     "\r\nContent-Type: text/plain\r\nConnection: close\r\nContent-Length: " +
-                     std::to_string(body.size()) + "\r\n\r\n" + body,
-                 tls::clock::now() + std::chrono::seconds(1))
-      .ok();
+  ignore_error(
+      client.write_all(std::string(text ? "HTTP/1.1 200 OK" : "HTTP/1.1 404 Not Found") +
+                           "\r\nContent-Type: text/plain\r\nConnection: close\r\nContent-Length: " +
+                           std::to_string(body.size()) + "\r\n\r\n" + body,
+                       tls::clock::now() + std::chrono::seconds(1)),
+      "the certificate authority reports a challenge that it could not read");
 }
 
 void accept_challenges(const std::stop_token& stop, const node::local_member& server, int fd) {

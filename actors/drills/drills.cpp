@@ -67,9 +67,8 @@ status run_on_member(const workflows::context& ctx, const rpc::caller& by, const
     if (is_local)
       cancel_drill_of(by);
     else
-      (void)ctx.peers()
-          .call(by, on, calls::cancel_drill{})
-          .ok();  // repeated until the drill has ended
+      ignore_error(ctx.peers().call(by, on, calls::cancel_drill{}),
+                   "the request is repeated until the drill has ended");
   }
   return ran.get();
 }

@@ -7,7 +7,7 @@
 #include "actors/state/device_claims.hpp"
 #include "actors/state/device_pool.hpp"
 #include "schemas/basic/quotes.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "storage/threads/resource_lock.hpp"
 #include "storage/threads/shared_map.hpp"
@@ -94,7 +94,7 @@ status acquire_host_devices(const instances_settings& with, instance& row, bool 
   if (row.claims.empty() && device_request_of(*me->view, row).devices.empty()) return ok();
   if (is_running && (!is_machine(row) || state::claims_while_running(*me->view, row) == row.claims))
     return ok();
-  if (me->view->only<cluster>()->level < levels::sixth)
+  if (!supports(*me->view, feature::host_devices))
     return fail(errc::unavailable,
                 "Members of an earlier version do not support host devices: upgrade them first");
   const auto refusal = "Cannot attach the devices of " + in_quotes(row.name) + " on " +
@@ -122,8 +122,7 @@ std::chrono::milliseconds device_reporter::reconcile() {
   // Mounts and interfaces change without an event.
   constexpr std::chrono::seconds survey_period{30};
   const auto me = with_.acting();
-  if (!me || me->view->only<cluster>().value_or(cluster{}).level < levels::sixth)
-    return poll_period;
+  if (!me || !supports(*me->view, feature::host_devices)) return poll_period;
   const std::tuple current(me->cluster, me->self, host::device_event_count());
   const auto alone = lock_device_report(with_);
   if (!alone) return poll_period;

@@ -76,8 +76,8 @@ void maintain_shared_pool(const instances_settings& with, const storage_pool& ro
     else
       done = images;
   }
-  // Volumes that were still open when they were released. The pool's maintenance reports errors.
-  (void)pool->driver->maintain(*pool).ok();
+  // Volumes that were still open when they were released.
+  ignore_error(pool->driver->maintain(*pool), "the pool's own maintenance reports it");
   note(with, *me, shared_maintenance_failed, key_of(row), done);
 }
 

@@ -35,7 +35,8 @@ bool has_deferred_snapshot(const acting_member& me, const volume& v) {
 }
 
 void resolve_deferred_snapshot(const instances_settings& with, member_id self, const volume& v) {
-  (void)with.write(settle_warning{snapshot_waits, self, key_of(v)}, {}, "schedule").ok();
+  ignore_error(with.write(settle_warning{snapshot_waits, self, key_of(v)}, {}, "schedule"),
+               "the warning stays open, so the next pass handles it again");
 }
 
 /// Returns whether a snapshot is due: by its schedule, or because an earlier release postponed a
@@ -171,7 +172,8 @@ void note(const instances_settings& with, const acting_member& me, const char* t
   if (how.ok() != state::is_raised(*me.view, type, me.self, about)) return;
   command_body what = settle_warning{type, me.self, about};
   if (!how) what = raise_warning{type, me.self, about, how.error().detail, severity::moderate};
-  (void)with.write(std::move(what), {}, "schedule").ok();
+  ignore_error(with.write(std::move(what), {}, "schedule"),
+               "the next pass finds the same difference");
 }
 
 void remove_orphaned_volumes(const instances_settings& with, const acting_member& before,
@@ -194,10 +196,17 @@ void remove_orphaned_volumes(const instances_settings& with, const acting_member
   if (!me) return;
   const auto all = volumes::left_over(*me->view, with.data_dir, shared_pool);
   const auto behind = superseded_directories(*me->view, all);
+  // With this marker file, the trash keeps the directory for longer than the usual hour. The
+  // directory may hold the only copy of the last writes, so it stays in place until it is marked.
+  std::set<std::string> unmarked;
   for (const auto& directory : behind)
-    // With this marker file, the trash keeps the directory for longer than the usual hour.
-    (void)storage::write_passing_file(directory + lost_name, "").ok();
+    if (const auto marked = storage::write_passing_file(directory + lost_name, ""); !marked) {
+      with.log("Failed to mark the superseded volume directory " + directory + ": " +
+               marked.error().detail);
+      unmarked.insert(directory);
+    }
   for (const auto& place : all) {
+    if (unmarked.contains(place.directory())) continue;
     const auto alone = try_lock_volume(place);
     if (!alone) continue;
     const auto what = describe_orphan(*me->view, place, behind);
@@ -253,7 +262,8 @@ status maintain_volumes(const std::shared_ptr<const instances_settings>& with,
     for (const auto& over : volumes::expired_snapshots(*me.view, v, settled))
       if (with->write(erase_object{key_of(over), over.head.modified}, {}, "schedule") &&
           is_local)  // else it goes as an orphan
-        (void)volumes::move_to_trash({with->data_dir, pool, over.uuid}).ok();
+        ignore_error(volumes::move_to_trash({with->data_dir, pool, over.uuid}),
+                     "a later cleanup removes directories that have no record");
     auto& last = rounds.snapshot_minutes[v.head.id];
     if (last == now / minute_ms || !should_take_snapshot(*with, me, v, rounds.began_ms, now))
       continue;

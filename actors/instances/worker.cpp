@@ -96,7 +96,9 @@ public:
     if (auto wanted = want(power::running); !wanted) return wanted;
     auto started = begin();
     if (!started) {
-      if (!was_wanted) (void)want(power::stopped).ok();
+      if (!was_wanted)
+        warn_on_error(want(power::stopped), "Failed to withdraw the start of instance " +
+                                                row_.name + ", which may start later");
       return started;
     }
     settle();
@@ -144,7 +146,9 @@ public:
       // A move goes on by force, and must still know that the instance was paused.
       const bool stays_paused = (how.keeps_record && resume == power::frozen) ||
                                 (is_stateful && row_.status == instance_status::frozen);
-      (void)want(stays_paused ? power::frozen : power::running).ok();
+      warn_on_error(
+          want(stays_paused ? power::frozen : power::running),
+          "Failed to withdraw the stop of instance " + row_.name + ", which may stop later");
       return stopped;
     }
     if (row_.ephemeral && is_stop && !what_.is_own && !how.keeps_record) return end_ephemeral();

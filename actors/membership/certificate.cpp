@@ -15,8 +15,9 @@ namespace {
 const rpc::call_options briefly{limits::dial_deadline};
 
 void drop_staged(const node::node& server, const rpc::client& peers, std::span<const member> on) {
-  // A staged certificate that is left behind has no effect.
-  for (const auto& m : on) (void)peers.call({}, m, calls::drop_staged_certificate{}, briefly).ok();
+  for (const auto& m : on)
+    ignore_error(peers.call({}, m, calls::drop_staged_certificate{}, briefly),
+                 "a staged certificate that is left behind has no effect");
   server.drop_staged_certificate();
 }
 
@@ -97,10 +98,9 @@ status replace_certificate(node::node& server, const rpc::client& peers, const r
   if (!offline.empty() && !tls::is_pair({next.certificate, current.key})) {
     const auto why = "Cannot update cluster certificate with a new private key while member \"" +
                      offline.front().name + "\" is offline";
-    (void)server
-        .write(warning(offline.front(), why), by.who, by.trace,
-               by.deadline_for(limits::write_deadline))
-        .ok();
+    ignore_error(server.write(warning(offline.front(), why), by.who, by.trace,
+                              by.deadline_for(limits::write_deadline)),
+                 "the caller gets the same text as an error");
     return fail(errc::unavailable, why);
   }
   MUSTER_TRY(stage_everywhere(server, peers, next, others));
@@ -135,8 +135,9 @@ void fetch_certificate(node::node& server, const rpc::client& peers, const std::
 
 void notify_removed(const node::node& server, const rpc::client& peers, const member& removed) {
   if (const auto notice = server.notice_for(removed.fingerprint, removed.id()))
-    (void)peers.call({}, removed, calls::notify_removal{notice->text, notice->forced}, briefly)
-        .ok();
+    ignore_error(
+        peers.call({}, removed, calls::notify_removal{notice->text, notice->forced}, briefly),
+        "the member learns of its removal when it next contacts the cluster");
 }
 
 void add_call_handlers(rpc::handlers& to, node::node& server) {

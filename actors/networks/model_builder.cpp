@@ -15,8 +15,8 @@
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/network_local_names.hpp"
@@ -71,7 +71,7 @@ public:
     model_.applied = s_.applied();
     if (model_.config.is_encrypted) model_.encrypted_networks = s_.all<network>();
     std::erase_if(model_.encrypted_networks, std::not_fn(is_encrypted));
-    model_.has_older_members = s_.only<cluster>().value_or(cluster{}).level < levels::sixth;
+    model_.has_older_members = !supports(s_, feature::network_isolation);
     model_.policy = policy_of(model_.row.config, {});
     model_.isolated = state::isolation_of(s_, model_.row);
     if (model_.isolated != state::isolation::nobody) removed_nics_ = still_plugged;

@@ -94,8 +94,8 @@ status delivery::deliver_history(const logging_target& to) {
   }
   if (delivered_ > cursor->event_number || position_ > cursor->event_number + events_per_pass) {
     cursor->event_number = position_;
-    // After a failure, the next pass repeats the write, or the next leader repeats the delivery.
-    (void)reconcile::commit(server_, store_progress{*cursor}).ok();
+    ignore_error(reconcile::commit(server_, store_progress{*cursor}),
+                 "the next pass repeats the write, or the next leader repeats the delivery");
   }
   return sent;
 }

@@ -97,8 +97,9 @@ status provider::fetch_and_store() {
   MUSTER_TRY(found);
   found->head = stored.head;
   fetched_.publish(*found);
-  // Without a quorum, this member uses its own copy, and the next leader fetches the keys again.
-  if (*found != stored) (void)reconcile::commit(server_, store_progress{*found}).ok();
+  if (*found != stored)
+    ignore_error(reconcile::commit(server_, store_progress{*found}),
+                 "this member uses its own copy, and the next leader fetches the keys again");
   return ok();
 }
 

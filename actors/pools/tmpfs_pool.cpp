@@ -2,7 +2,7 @@
 #include "actors/pools/pool_driver.hpp"
 #include "actors/pools/pool_places.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 
 #include <filesystem>
 #include <linux/magic.h>
@@ -101,7 +101,7 @@ pool_driver tmpfs_driver() {
              tenant_access::denied,
              "Maximum memory that the pool uses; it is never set below the current usage. Default: "
              "half of the host's memory. A reboot empties the pool"}};
-  d.since_level = levels::third;
+  d.since_level = required_level(feature::tmpfs_pools);
   d.programs = {"mount"};
   d.make = make_tmpfs_pool;
   d.remove = remove_tmpfs_pool;

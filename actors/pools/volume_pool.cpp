@@ -3,7 +3,7 @@
 #include "actors/pools/pool_places.hpp"
 #include "actors/pools/volumes/shared_volumes.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/driver_pools/shared_storage.hpp"
@@ -94,9 +94,9 @@ result<string_map> make_volume_pool(const storage::volume_driver& of, const pool
   }
   const storage::volume_pool pool{&of, place, opened->location};
   MUSTER_TRY(storage::register_volume_pool(pool, request.config));
-  // One damaged volume must not make the pool unavailable. The periodic maintenance reports the
-  // error.
-  if (!of.shared() || !request.before) (void)storage::maintain_volume_pool(pool).ok();
+  // One damaged volume must not make the pool unavailable.
+  if (!of.shared() || !request.before)
+    ignore_error(storage::maintain_volume_pool(pool), "the periodic maintenance reports it");
   return opened->chosen;
 }
 
@@ -131,8 +131,9 @@ status remove_shared_files(const storage::volume_pool& pool) {
 
 status remove_volume_pool(const storage::volume_driver& of, const pool_request& request) {
   const auto place = pool_place(request.data_dir, request.name);
-  // A pool whose disks are gone must not block the deletion, and is left as it is.
-  if (request.before && !is_mount_point(place)) (void)mount_volume_pool(of, request).ok();
+  if (request.before && !is_mount_point(place))
+    ignore_error(mount_volume_pool(of, request),
+                 "a pool whose disks are gone must not block the deletion");
   const auto pool = storage::volume_pool_at(place);
   // An interrupted removal has already deleted the marker.
   const bool is_own = pool && (storage::is_own_pool(request.data_dir, request.name) ||
@@ -167,7 +168,7 @@ pool_driver volume_pool_driver(const storage::volume_driver& of) {
   const auto& programs = of.facts().programs;
   for (const auto& [program, package] : programs) d.programs.push_back(program);
   d.chosen = of.facts().chosen_keys;
-  d.since_level = levels::sixth;
+  d.since_level = required_level(feature::volume_pools);
   d.check = [&of](const string_map& before, const string_map& config) -> status {
     if (const auto size = units::bytes(value_in(config, "size"));
         size && *size != 0 && size < units::bytes(value_in(before, "size")))

@@ -30,11 +30,13 @@ inline void track_warning(node::local_member& server, const char* type, const st
   for (const auto& w : server.local_view()->referring<warning>(by_subject(about)))
     if (w.type == type && w.location == location && w.status != warning_status::resolved)
       open = w.message.substr(0, compared_bytes);
-  if (outcome && open) (void)commit(server, settle_warning{type, location, about}).ok();
+  if (outcome && open)
+    ignore_error(commit(server, settle_warning{type, location, about}),
+                 "the next call finds the warning still open");
   if (!outcome && open != outcome.error().detail.substr(0, compared_bytes))
-    (void)commit(server,
-                 raise_warning{type, location, about, outcome.error().detail, severity::moderate})
-        .ok();
+    ignore_error(commit(server, raise_warning{type, location, about, outcome.error().detail,
+                                              severity::moderate}),
+                 "the next call finds the warning still missing");
 }
 
 }  // namespace muster::reconcile

@@ -14,8 +14,8 @@
 #include "schemas/applications.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/net/network_config.hpp"
 #include "schemas/net/ports.hpp"
@@ -171,7 +171,7 @@ bool has_own_acls(const state_view& state, const string_map& device) {
                      [](const auto& item) {
                        return item.first.starts_with("security.acls") && !item.second.empty();
                      }) &&
-         state.only<cluster>().value_or(cluster{}).level >= levels::sixth;
+         supports(state, feature::nic_acls);
 }
 
 /// A value that does not parse is left out, so the filter drops its packets.
@@ -269,7 +269,7 @@ void add_way(const state_view& state, const instance& row, const string_map& dev
     n.ipv6 = net::nic_address(device, "ipv6.address");
     add_host_routing(device, n);
     // The probe cannot be turned off until all members are upgraded.
-    if (state.only<cluster>().value_or(cluster{}).level < levels::sixth) n.unprobed = "4,6";
+    if (!supports(state, feature::extended_devices)) n.unprobed = "4,6";
     // A lost member may still answer for the address, which must not prevent a failover.
     if (std::ranges::any_of(state.all<member>(), [](const member& m) { return is_lost(m); }))
       n.unprobed = "4,6";

@@ -10,7 +10,7 @@
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/wall_clock.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
@@ -188,7 +188,7 @@ private:
 
   void record_success(const sent_sync& sent, clock::duration took) {
     r_.next.number = sent.number;
-    const bool may_idle = ctx_.server().local_view()->cluster_level() >= levels::sixth;
+    const bool may_idle = supports(*ctx_.server().local_view(), feature::idle_replicas);
     update([&](replica_progress& now) {
       if (sent.bytes != 0) {
         now.bytes = sent.bytes;
@@ -301,8 +301,8 @@ void run_scheduled_sync(const context& ctx, const row_key& of, member_id to) {
   if (ctx.replicas().record_failure(of.id, why) && !why.empty())
     ctx.log("warning", "Cannot sync the replicas of instance \"" + row->name + "\": " + why);
   if (!r) return;
-  // The result is ignored because `run` logs a failure, and records it in the replica status.
-  (void)sync_run(ctx, internal_caller("replica"), *std::move(r), *std::move(target)).run().ok();
+  ignore_error(sync_run(ctx, internal_caller("replica"), *std::move(r), *std::move(target)).run(),
+               "the sync has logged it, and recorded it in the replica's status");
   prune_store(ctx, of);
 }
 
@@ -340,7 +340,7 @@ status sync_now(const context& ctx, const row_key& of, std::optional<member_id> 
 
 status check_can_sync(const context& ctx, const instance& i) {
   const auto me = ctx.server().acting();
-  if (!me || me->view->only<cluster>().value_or(cluster{}).level < levels::fourth)
+  if (!me || !supports(*me->view, feature::replicas))
     return fail(errc::unavailable, "not all members support replicas: upgrade them first");
   const auto pool = instances::pool_of(ctx.server().data_dir(), i.head.id);
   if (is_shared_pool(*me->view, pool)) return fail(errc::refused, "its storage pool is shared");

@@ -189,8 +189,8 @@ bool accept_confirmation(const context& ctx, object_id id, const instances::sync
   auto last = ctx.replicas().confirmed(id, sync);
   if (last && clock::now() - last->verified_at < verified_for) {
     last->as_of = std::max(last->as_of, as_of);
-    // The next verification logs a failure.
-    (void)store_confirmation(last->store, sync, wall_ms_at(last->as_of)).ok();
+    ignore_error(store_confirmation(last->store, sync, wall_ms_at(last->as_of)),
+                 "the next verification logs it");
     ctx.replicas().confirm(id, *std::move(last));
     return true;
   }
@@ -353,8 +353,8 @@ void drop_stale_qgroups(const context& ctx, const std::string& pool, const std::
   constexpr auto count_time_max = 60s;
   if (::access(directory.c_str(), F_OK) != 0 || !ctx.replicas().may_drop_qgroups(pool)) return;
   const auto words = storage::forget_words(directory);
-  // Ignore failures: btrfs quotas may be disabled.
-  if (!words.empty()) (void)host::run_program(words, count_time_max).ok();
+  if (!words.empty())
+    ignore_error(host::run_program(words, count_time_max), "btrfs quotas may be disabled");
 }
 
 }  // namespace

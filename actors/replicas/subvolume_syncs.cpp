@@ -119,7 +119,8 @@ status capture_state(const context& ctx, replication_source& r, const described_
       !r.next.volumes.empty() && ctx.drivers().processes->pid_of(r.row.head.id) != 0;
   // Flush in advance, so that little remains to be flushed while the instance is paused.
   if (pauses && storage::volume_pool_at(r.store))
-    (void)storage::write_error_watch(r.directory).sync().ok();  // the snapshot reports errors
+    ignore_error(storage::write_error_watch(r.directory).sync(),
+                 "the snapshot reports write errors");
   else if (pauses)
     flush_btrfs_pool(ctx, r.pool, true);
   r.idle.reset();

@@ -4,7 +4,7 @@
 #include "actors/node/secrets.hpp"
 #include "actors/rpc/forwarding.hpp"
 #include "actors/rpc/resumable_upload.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/threads/activity.hpp"
 
@@ -54,7 +54,8 @@ status status_of_response(const result<tls::http_response>& answer) {
 
 std::optional<http_call> member_client::as_legacy(const encoded_call& call) const {
   const auto running = server_.now();
-  return running && (*running)->facts()->level >= levels::sixth ? std::nullopt : legacy_(call);
+  return running && supports((*running)->facts()->level, feature::typed_calls) ? std::nullopt
+                                                                               : legacy_(call);
 }
 
 http_call member_client::as_http(const encoded_call& call) const {

@@ -29,7 +29,9 @@ public:
 
   /// Like `take`, for another instance. If that instance lacks a device, it cannot start and uses
   /// nothing.
-  void reserve(const device_request& request) { (void)take(request).ok(); }
+  void reserve(const device_request& request) {
+    ignore_error(take(request), "an instance that lacks a device cannot start, and uses none");
+  }
 
 private:
   [[nodiscard]] std::string obstacle(const host_device& candidate, bool is_exclusive) const;

@@ -15,8 +15,8 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/config_key.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
@@ -67,8 +67,8 @@ status check_volume(const state_view& s, const instance_change& i, const std::st
   const auto all =
       volumes_named(s, home_of(s, i.row.head.project, "storage.volumes"), pool, source);
   const bool is_part = source.find('/') != source.npos;
-  const auto level = s.only<cluster>().value_or(cluster{}).level;
-  if (all.empty() || (is_part && level < levels::fourth))
+  const auto level = s.cluster_level();
+  if (all.empty() || (is_part && !supports(level, feature::volume_subpaths)))
     return bad_device(name, "Storage volume " + in_quotes(source) + " not found");
   const bool is_here = std::any_of(
       all.begin(), all.end(), [&](const volume& v) { return is_usable_on(s, v, i.row.owner); });
@@ -115,7 +115,7 @@ status check_addresses(const state_view& s, const instance_change& i, const std:
                        const string_map& device, const string_map& before) {
   const auto link = link_of(device);
   if (link.empty()) return ok();  // the NIC shares no network with other NICs
-  const bool may_be_none = s.only<cluster>().value_or(cluster{}).level >= levels::fourth;
+  const bool may_be_none = supports(s, feature::nic_options);
   for (const auto& [key, what] : {std::pair{"ipv4.address", "IP"}, std::pair{"hwaddr", "MAC"}}) {
     const auto all = text_rules::lower(value_in(device, key));
     if (all.empty() || (all == "none" && may_be_none)) continue;
@@ -165,7 +165,7 @@ status check_dns_name(const state_view& s, const instance_change& i, const strin
 /// Checks that a NIC's ACLs exist, and that its network supports ACLs per NIC.
 status check_nic_acls(const state_view& s, const instance_change& i, const std::string& name,
                       const string_map& device) {
-  if (s.only<cluster>().value_or(cluster{}).level >= levels::sixth) {
+  if (supports(s, feature::host_reports)) {
     auto good = check_nic_on_network(s, i.row, device);
     if (good) good = check_device_on_hosts(s, i.row, device);
     if (good) good = check_nic_on_uplink(s, i.row, i.was.devices, device);
@@ -177,7 +177,7 @@ status check_nic_acls(const state_view& s, const instance_change& i, const std::
     return good ? ok() : status(bad_device(name, good.error().detail));
   }
   const auto acls = value_in(device, "security.acls");
-  if (acls.empty() || s.only<cluster>().value_or(cluster{}).level < levels::fourth) return ok();
+  if (acls.empty() || !supports(s, feature::nic_options)) return ok();
   const auto on = find_network(s, i.row.head.project, value_in(device, "network"));
   if (!on || !kind_of_network(on->type).is_cluster_wide)
     return bad_device(
@@ -192,7 +192,7 @@ status check_nic_acls(const state_view& s, const instance_change& i, const std::
 status check_vlan_of(const state_view& s, const instance_change& i, const std::string& name,
                      const string_map& device) {
   if (value_in(device, "vlan").empty() || !value_in(device, "nested").empty() ||
-      s.only<cluster>().value_or(cluster{}).level < levels::fourth)
+      !supports(s, feature::nic_options))
     return ok();
   const auto on = find_network(s, i.row.head.project, value_in(device, "network"));
   if (link_of(device).empty() || value_in(device, "nictype") == "p2p" ||
@@ -294,8 +294,7 @@ std::string share_obstacle(const state_view& s, const instance& i, const string_
                           "raw.mount.options", "boot.priority"})
     if (!value_in(device, key).empty())
       return "Directories of virtual machines do not support " + in_quotes(key);
-  if (units::is_true(value_in(device, "initial.copy")) &&
-      s.only<cluster>().value_or(cluster{}).level >= levels::sixth)
+  if (units::is_true(value_in(device, "initial.copy")) && supports(s, feature::extended_vm_devices))
     return "Directories of virtual machines do not support \"initial.copy\"";
   if (!value_in(device, "pool").empty()) return {};
   if (!value_in(device, "source").starts_with('/'))
@@ -316,8 +315,8 @@ std::string vm_device_obstacle(const state_view& s, const instance& i, const str
     const auto on = find_network(s, i.head.project, value_in(device, "network"));
     const auto how =
         on ? std::string(kind_of_network(on->type).nictype) : value_in(device, "nictype");
-    if ((how == "macvlan" && s.only<cluster>().value_or(cluster{}).level < levels::sixth) ||
-        how == "ipvlan" || how == "physical")
+    if ((how == "macvlan" && !supports(s, feature::extended_vm_devices)) || how == "ipvlan" ||
+        how == "physical")
       return "Virtual machines do not support NICs of type " + how + " yet: use a bridge";
   }
   const auto source = value_in(device, "source");
@@ -331,7 +330,7 @@ std::string vm_device_obstacle(const state_view& s, const instance& i, const str
     return v.content.empty() && (!i.owner || is_usable_on(s, v, i.owner));
   });
   if (!is_directory && value_in(device, "path").empty()) return {};
-  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+  if (!supports(s, feature::extended_vm_devices))
     return "Directories cannot be shared with virtual machines until all members are upgraded";
   if (value_in(device, "path").empty()) return "A file system volume needs a \"path\"";
   if (!is_directory && std::ranges::any_of(all, [](const volume& v) { return !v.content.empty(); }))
@@ -411,21 +410,20 @@ status check_devices(const state_view& s, const instance_change& i) {
     if (before != i.was.devices.end() && before->second == device) continue;
     MUSTER_TRY(check_volume(s, i, name, device));
     MUSTER_TRY(check_kept_volumes(s, i, device));
-    if (s.only<cluster>().value_or(cluster{}).level >= levels::fifth)
+    if (supports(s, feature::virtual_machines))
       MUSTER_TRY(check_type_supports_device(s, i.row, name, device));
     MUSTER_TRY(check_nic_acls(s, i, name, device));
     MUSTER_TRY(check_vlan_of(s, i, name, device));
     const auto& old = before == i.was.devices.end() ? string_map{} : before->second;
     if (const auto priority = value_in(device, "limits.priority");
         !priority.empty() && priority != value_in(old, "limits.priority") &&
-        s.only<cluster>().value_or(cluster{}).level >= levels::sixth &&
-        !may_prioritize_traffic(s, i.row.head.project))
+        supports(s, feature::extended_devices) && !may_prioritize_traffic(s, i.row.head.project))
       return bad_device(name,
                         "limits.priority affects the traffic of other projects: it needs "
                         "restricted.devices.nic=allow");
     MUSTER_TRY(check_addresses(s, i, name, device, old));
   }
-  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return ok();
+  if (!supports(s, feature::host_devices)) return ok();
   return check_passthrough_change(s, i.row, i.was.devices, i.now.devices);
 }
 

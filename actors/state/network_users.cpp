@@ -6,8 +6,8 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
@@ -112,7 +112,7 @@ bool is_derived_from_generated_mac(const network& on, const net::address& addres
 /// Checks that no forward or load balancer of an overlay network would take the NIC's traffic.
 status check_no_listen_address(const state_view& s, const string_map& nic, const network& on) {
   status free = ok();
-  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return free;
+  if (!supports(s, feature::exclusive_listen_addresses)) return free;
   for (const auto where : {table::network_forward, table::load_balancer})
     s.each(where, project_id{on.head.id.value}, [&](const object& row) {
       const auto listen = net::address::parse(name_of(row));

@@ -1,7 +1,7 @@
 #include "actors/state/released_volumes.hpp"
 
 #include "schemas/attached_volumes.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 
 namespace muster::state {
 
@@ -22,7 +22,7 @@ bool depends_on(const state_view& s, const volume& v, object_id instance_id) {
 }
 
 void keep_volumes_released(const state_view& s, instance& restored) {
-  if (s.only<cluster>().value_or(cluster{}).level < levels::seventh) return;
+  if (!supports(s, feature::released_volumes)) return;
   release_volumes(s, restored, [&](const volume& v) { return depends_on(s, v, restored.head.id); });
 }
 

@@ -144,8 +144,8 @@ result<std::string> repository::run(restic_arguments words, box::restic w,
       return word != "unlock" && !word.starts_with("--option=");
     });
     w = {.arguments = w.arguments, .environment = w.environment, .secrets = w.secrets};
-    // If unlocking fails, the lock expires by itself.
-    (void)box::external_output(w, std::chrono::seconds(10), {}).ok();
+    ignore_error(box::external_output(w, std::chrono::seconds(10), {}),
+                 "the repository's lock expires by itself");
     return wanted.error();
   }
   return output ? std::move(output) : error_message_of(of_, output.error());

@@ -3,7 +3,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/vault_plan.hpp"
 
 namespace muster::workflows {
@@ -44,8 +44,7 @@ status store_restore_step(const context& ctx, const caller& by, const vault& v,
   const auto s = ctx.server().local_view();
   // Store no step while members of earlier releases exist: they would mistake the record for the
   // status of a backup.
-  if (request.step.empty() || s->only<cluster>().value_or(cluster{}).level < levels::sixth)
-    return ok();
+  if (request.step.empty() || !supports(*s, feature::extended_vaults)) return ok();
   auto step = note_in(*s, v, restore_step_name(request.origin, request.step));
   step.shown = request.step;
   step.owner = member_name;
@@ -59,9 +58,9 @@ status store_restore_step(const context& ctx, const caller& by, const vault& v,
 void record_restore_failure(const context& ctx, const caller& by, const vault& v,
                             const restore_request& request, const std::string& member_name,
                             const std::string& error) {
-  // A failure to store the error is ignored, because the user gets the restore's error anyway.
   if (is_outstanding(*ctx.server().local_view(), v, request.origin, request.step))
-    (void)store_restore_step(ctx, by, v, request, member_name, error).ok();
+    ignore_error(store_restore_step(ctx, by, v, request, member_name, error),
+                 "the user gets the error of the restore in any case");
 }
 
 status erase_restore_step(const context& ctx, const caller& by, const vault& v,

@@ -5,7 +5,7 @@
 #include "actors/vaults/vault_work.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/basic/quotes.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 #include "schemas/witnesses.hpp"
@@ -50,7 +50,7 @@ status check_target_understands(const context& ctx, const restore_step& step,
                         r.pools.names.empty() && r.networks.names.empty() &&
                         r.project == project_in(b.shown);
   if (is_plain || step.on.id() == ctx.server().self() ||
-      ctx.server().local_view()->only<cluster>().value_or(cluster{}).level >= levels::sixth)
+      supports(*ctx.server().local_view(), feature::extended_vaults))
     return ok();
   return fail(errc::bad_request,
               "Cannot restore with these options on " + step.on.name +

@@ -28,7 +28,8 @@ namespace {
 void punch_holes(const std::string& disk) {
   std::error_code none;
   if (std::filesystem::is_regular_file(std::filesystem::symlink_status(disk, none)))
-    (void)host::run_program({"fallocate", "--dig-holes", disk}, std::chrono::hours(1)).ok();
+    ignore_error(host::run_program({"fallocate", "--dig-holes", disk}, std::chrono::hours(1)),
+                 "the disk image is complete, and only takes more space");
 }
 
 /// Returns the path of the restore journal, a file that names the records which a restore is
@@ -71,8 +72,8 @@ status finish_restore_journal(const context& ctx, const caller& by) {
       continue;
     }
     MUSTER_TRY(ctx.submit(by, erase_object{key_of(i), i.head.modified}));
-    // If this fails, the periodic maintenance removes the files.
-    (void)ctx.order(by, key_of(i), instances::orders::remove{i}).ok();
+    ignore_error(ctx.order(by, key_of(i), instances::orders::remove{i}),
+                 "the periodic maintenance removes the files");
   }
   for (const auto& v : now->state->all<volume>()) {
     if (std::find(unfinished.begin(), unfinished.end(), v.uuid) == unfinished.end()) continue;
@@ -136,8 +137,8 @@ public:
     fault_point("vault.after_instance");
     release_volumes();
     if (done) return delete_restore_journal(ctx_);
-    // Roll back. If this fails, the vault scheduler's next poll does the rollback.
-    (void)finish_restore_journal(ctx_, by_.for_rollback()).ok();
+    ignore_error(finish_restore_journal(ctx_, by_.for_rollback()),
+                 "the vault scheduler's next poll repeats the rollback");
     return done;
   }
 
@@ -155,7 +156,9 @@ private:
   /// Unlocks the volumes, and deletes the files of those that will get no record.
   void release_volumes() {
     for (const auto& one : staged_)
-      if (!one.is_submitted) (void)volumes::remove_unrecorded(one.place).ok();
+      if (!one.is_submitted)
+        ignore_error(volumes::remove_unrecorded(one.place),
+                     "a later cleanup removes directories that have no record");
     staged_.clear();
   }
   /// Creates a project or profile unless it exists. A restore on another member may have created it

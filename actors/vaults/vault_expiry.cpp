@@ -77,8 +77,8 @@ void delete_outdated_status_records(const context& ctx, const caller& by, const 
         !store_restore_step(ctx, by, v, {.time_ms = n.saved_ms, .origin = n.name, .step = n.shown},
                             n.owner, "it was lost with member " + n.owner))
       continue;
-    // If this fails, the next backup run deletes the record.
-    (void)ctx.submit(by, erase_object{key_of(n), {}}).ok();
+    ignore_error(ctx.submit(by, erase_object{key_of(n), {}}),
+                 "the next backup run deletes the record");
   }
 }
 

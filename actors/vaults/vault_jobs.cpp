@@ -103,7 +103,9 @@ result<node::operation> begin_vault_job(const context& ctx, const caller& by, no
     // Forward a cancellation to the other members repeatedly, because a member may receive its
     // share of the job only after the cancellation.
     while (!done.wait_for(std::chrono::milliseconds(500)))
-      if (vault_id && !job.check()) (void)cancel_vault_jobs(ctx, by, vault_id, job.id()).ok();
+      if (vault_id && !job.check())
+        ignore_error(cancel_vault_jobs(ctx, by, vault_id, job.id()),
+                     "the request is repeated until the job has ended");
     return done.get();
   });
 }

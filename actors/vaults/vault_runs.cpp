@@ -10,7 +10,7 @@
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "storage/threads/channel.hpp"
@@ -29,9 +29,11 @@ constexpr std::size_t savers_at_once = 8;
 void warn_of_vault(const context& ctx, const caller& by, const vault& v, const char* type,
                    const std::string& why, severity level = severity::high) {
   if (!why.empty())
-    (void)ctx.submit(by, raise_warning{type, {}, key_of(v), why, level}).ok();
+    warn_on_error(ctx.submit(by, raise_warning{type, {}, key_of(v), why, level}),
+                  "Failed to raise a warning for vault " + v.name + " (" + why + ")");
   else if (state::is_raised(*ctx.server().local_view(), type, {}, key_of(v)))
-    (void)ctx.submit(by, settle_warning{type, {}, key_of(v)}).ok();
+    ignore_error(ctx.submit(by, settle_warning{type, {}, key_of(v)}),
+                 "the next successful run resolves the warning");
 }
 
 class vault_run {
@@ -215,7 +217,8 @@ private:
     if (!done) return record_problem("failed to remove old backups: " + done.error().detail);
     for (auto& n : notes) {
       n.flawed.clear();
-      (void)ctx_.submit(by_, note_vault{n}).ok();
+      ignore_error(ctx_.submit(by_, note_vault{n}),
+                   "the next pruning clears the list of flawed backups");
     }
   }
 
@@ -264,8 +267,7 @@ status request_check(const context& ctx, const vault_job& job, const vault& v,
   auto who = s->by_name<member>({}, n.owner);
   // Verify on this member if the owner is unavailable. Also do so if the owner may run an earlier
   // release, because such a release verifies a backup by restoring it into a pool.
-  if (!who || !ctx.online().contains(who->id()) ||
-      s->only<cluster>().value_or(cluster{}).level < levels::sixth)
+  if (!who || !ctx.online().contains(who->id()) || !supports(*s, feature::extended_vaults))
     who = s->row<member>({}, {ctx.server().self().value});
   job.progress("Checking " + n.shown, 1, 1);
   return request_vault_work(ctx, job, who.value_or(member{}),
@@ -337,14 +339,14 @@ status check_vault(const context& ctx, const vault_job& job, object_id id) {
            std::pair(b.check_error.empty(), b.restored_ms);
   });
   if (next == notes.end()) {
-    (void)ctx.submit(by, note_vault{run}).ok();
+    ignore_error(ctx.submit(by, note_vault{run}), "at worst, the schedule repeats the check early");
     return fail(errc::not_found,
                 "the vault has no backup yet. Create one with: muster vault run " + v->name);
   }
   const auto whole = request_check(ctx, job, *v, *next);
   if (auto wanted = job.check(); !wanted) {
     // Record the attempt, so that the schedule does not restart the cancelled check at once.
-    (void)ctx.submit(by, note_vault{run}).ok();
+    ignore_error(ctx.submit(by, note_vault{run}), "at worst, the schedule repeats the check early");
     return wanted;
   }
   run.shown = next->shown;
@@ -379,7 +381,7 @@ bool exposes_records(const context& ctx, const vault& v) {
 }  // namespace
 
 bool is_advice_outdated(const context& ctx, const state_view& s, const vault& v) {
-  return s.only<cluster>().value_or(cluster{}).level >= levels::sixth &&
+  return supports(s, feature::extended_vaults) &&
          exposes_records(ctx, v) != state::is_raised(s, vault_holds_secrets, {}, key_of(v));
 }
 

@@ -4,7 +4,7 @@
 #include "actors/vaults/vault_runs.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/basic/fault_point.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/threads/waits.hpp"
 
@@ -40,7 +40,7 @@ std::string own_disk_warning(const context& ctx, const vault& v) {
 /// key, so that the vault does not save the cluster's records.
 void omit_records_if_scoped(const context& ctx, const vault_job& job, vault& v) {
   if (!is_scoped(v) || v.config.contains("records")) return;
-  if (ctx.server().local_view()->only<cluster>().value_or(cluster{}).level < levels::sixth) {
+  if (!supports(*ctx.server().local_view(), feature::extended_vaults)) {
     job.add_output(
         "Warning: until all members are upgraded, this vault also saves the cluster's records, "
         "with all its secrets");
@@ -96,7 +96,8 @@ status create_vault(const context& ctx, const vault_job& job, vault v, new_repos
   fault_point("vault.before_repository");
   auto begun = open_or_create(ctx, job, v, rule);
   if (begun) return resume_vault(ctx, job.by(), made->id);
-  (void)ctx.submit(job.by().for_rollback(), erase_object{{table::vault, {}, made->id}, {}}).ok();
+  warn_on_error(ctx.submit(job.by().for_rollback(), erase_object{{table::vault, {}, made->id}, {}}),
+                "Failed to delete vault " + v.name + ", whose repository could not be opened");
   return begun;
 }
 
@@ -123,7 +124,9 @@ status change_vault(const context& ctx, const vault_job& job, const vault& old, 
   for (auto n : ctx.server().local_view()->all<vault_note>(project_id{old.head.id.value})) {
     if (n.name.starts_with(restore_note_prefix)) continue;
     n.tried_ms = n.saved_ms = n.restored_ms = 0;
-    (void)ctx.submit(job.by(), note_vault{n}).ok();
+    warn_on_error(
+        ctx.submit(job.by(), note_vault{n}),
+        "Failed to reset the backup times of " + n.shown + " in the moved vault " + next.name);
   }
   return ok();
 }

@@ -70,7 +70,8 @@ void context::wait_until_replicated() const {
     return (void)query_until_answered(*this, calls::catch_up{});
   const auto deadline = clock::now() + limits::seen_deadline;
   // Catch up first, because another member may have submitted the write.
-  (void)server().wait_readable().ok();
+  ignore_error(server().wait_readable(),
+               "the write has succeeded, and this wait only makes it visible sooner");
   const auto index = server().local_view()->applied();
   const bool has_leader = query_leader(
       *this, calls::await_applied{index}, [&] { return wait_until_applied(index); }, deadline);
@@ -90,7 +91,8 @@ void context::wait_for_stable_roles() const {
     return;
   wait_for_sessions(*this);
   // Catch up, so that this member shows the new roles too.
-  (void)server().wait_readable().ok();
+  ignore_error(server().wait_readable(),
+               "the roles have changed, and this wait only makes them visible sooner");
   wait_until_replicated();
 }
 

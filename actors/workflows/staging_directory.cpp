@@ -35,7 +35,8 @@ std::string staging_root_of(const std::string& data_dir, const std::string& pool
 /// Deletes a temporary directory at once, so that nothing remains when the pool is deleted.
 void remove_staging(const std::string& data_dir, const std::filesystem::path& directory) {
   const auto stages = directory.parent_path();
-  (void)instances::remove_at_once(data_dir, stages.parent_path() / "trash", directory).ok();
+  ignore_error(instances::remove_at_once(data_dir, stages.parent_path() / "trash", directory),
+               "the cleanup of abandoned staging directories or of the trash removes the rest");
   remove_staging_root(stages);
 }
 

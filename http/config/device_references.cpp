@@ -6,8 +6,8 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/disk_sources.hpp"
+#include "schemas/features.hpp"
 #include "schemas/net/address.hpp"
 #include "schemas/net/names.hpp"
 #include "schemas/net/network_config.hpp"
@@ -123,8 +123,7 @@ status check_pools_and_networks(const state_view& s, project_id of, const device
     if (const auto which = value_in(device, "network"); !which.empty())
       if (const auto row = find_network(s, of, which); !row || row->across.is_pending)
         return missing("network", which);
-    if (is_unknown_to_earlier_releases(device) &&
-        s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+    if (is_unknown_to_earlier_releases(device) && !supports(s, feature::extended_devices))
       return fail(errc::unavailable, "Members of an earlier version do not support the device " +
                                          in_quotes(name) + ": upgrade them first");
     MUSTER_TRY(check_filtered(s, of, name, device));
@@ -153,7 +152,7 @@ status check_forwards(const state_view& s, project_id of, const device_map& devi
       return is_wildcard && fixed.empty() && on && on->type == "bridge" &&
              net::prefix::parse(value_in(on->config, key)) &&
              (to->is_v6() || net::parse_network_config(on->config).ipv4.has_dhcp) &&
-             s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
+             supports(s, feature::stable_leases);
     };
     if (std::none_of(devices.begin(), devices.end(), leads_there))
       return fail(errc::bad_request, "Invalid devices: Device validation failed for \"" + name +

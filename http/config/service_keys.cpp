@@ -6,7 +6,7 @@
 #include "actors/state/commands/notifications.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/net/address.hpp"
 #include "schemas/net/names.hpp"
 
@@ -178,7 +178,7 @@ bool has_service_keys(const string_map& config) {
 }
 
 status check_service_keys(const state_view& s, const string_map& changes, bool replaces_all) {
-  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+  if (!supports(s, feature::service_keys))
     return fail(
         errc::bad_request,
         "Cannot set oidc.*, acme.*, logging.* or notify.*: upgrade all cluster members first");

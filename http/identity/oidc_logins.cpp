@@ -131,7 +131,7 @@ result<std::vector<std::string>> oidc_logins::consult_provider(request& r) {
   if (!tokens && tokens.error().code == errc::forbidden) return session_cookies({});
   MUSTER_TRY(tokens);
   r.headers["cookie"] = std::string(access_cookie) + "=" + tokens->access;
-  (void)load_missing_key().ok();  // the browser needs the new tokens even if this request fails
+  ignore_error(load_missing_key(), "the browser needs the new tokens even if this request fails");
   return session_cookies(*tokens);
 }
 

@@ -195,7 +195,7 @@ void adapt_membership_calls(adapters& all) {
   adapt<own::stage_certificate>(all, "PUT", certificate, [](url_fields& url, auto& r) {
     auto packed = legacy_text(r.pair);
     url.text_body(packed);
-    (void)read_legacy(packed, r.pair).ok();  // the handler refuses an empty pair
+    ignore_error(read_legacy(packed, r.pair), "the handler refuses an empty pair");
   });
   adapt<own::notify_removal>(all, "POST", "/internal/cluster/removed",
                              [](url_fields& url, auto& r) {

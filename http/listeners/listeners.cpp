@@ -51,7 +51,9 @@ struct listeners_state {
     if (done) done = commit();
     if (!done) {
       for (const auto& address : opened) with.close(address);
-      for (const auto& address : closed) (void)with.open(address, false).ok();
+      for (const auto& address : closed)
+        warn_on_error(with.open(address, false), "Failed to listen on " + address +
+                                                     " again after a failed change of addresses");
       return done;
     }
     open = next;

@@ -9,7 +9,7 @@
 #include "http/routing/audited_actions.hpp"
 #include "http/routing/member_events.hpp"
 #include "schemas/basic/wall_clock.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/projects.hpp"
 #include "storage/threads/rate_limit.hpp"
 
@@ -49,9 +49,7 @@ void log_denied_request(const request& r, const requestor& who) {
                (unlogged == 0 ? "" : " (" + std::to_string(unlogged) + " more were not logged)"));
 }
 
-bool keeps_audit_events(const state_view& s) {
-  return s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
-}
+bool keeps_audit_events(const state_view& s) { return supports(s, feature::audit_events); }
 
 /// Clients poll logs and metadata, and anybody may download a public image.
 bool is_routine_read(std::string_view action, const requestor& who) {

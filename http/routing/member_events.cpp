@@ -3,7 +3,7 @@
 #include "actors/node/node.hpp"
 #include "actors/node/runtime.hpp"
 #include "http/routing/api.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 
 namespace muster::http {
 
@@ -11,7 +11,7 @@ namespace {
 
 bool all_members_read_typed_events(const node::node& server) {
   const auto running = server.now();
-  return running && (*running)->facts()->level >= levels::sixth;
+  return running && supports((*running)->facts()->level, feature::typed_calls);
 }
 
 blob encode_member_event(const reports::member_event& e) {
@@ -22,7 +22,7 @@ blob encode_member_event(const reports::member_event& e) {
 void send_typed_event(const node::node& server, const reports::member_event& e) {
   const auto running = server.now();
   if (!running) return;
-  if ((*running)->facts()->level >= levels::seventh)
+  if (supports((*running)->facts()->level, feature::event_hubs))
     (*running)->publish_event(encode_member_event(e));
   else
     server.tell_others(codec::member_event{encode_member_event(e)});

@@ -23,6 +23,10 @@ void log_ignored_error(const failure& ignored, std::string_view reason) {
              "Ignoring an error, because " + std::string(reason) + ": " + ignored.detail);
 }
 
+void log_unhandled_error(const failure& unhandled, std::string_view what) {
+  log_line(log_part::server, log_level::warning, std::string(what) + ": " + unhandled.detail);
+}
+
 void broken(std::string_view what, const char* file, int line) {
   std::fprintf(stderr, "musterd: broken invariant: %.*s (%s:%d)\n", static_cast<int>(what.size()),
                what.data(), file, line);

@@ -40,6 +40,7 @@ struct failure {
 
 void add_context(failure& to, std::string_view what);
 void log_ignored_error(const failure& ignored, std::string_view reason);
+void log_unhandled_error(const failure& unhandled, std::string_view what);
 
 /// A value or a failure (std::expected arrives in C++23). Nearly every function returns a result,
 /// and a plain union compiles much faster than std::variant.
@@ -132,6 +133,14 @@ inline failure fail(errc code, std::string detail) { return failure{code, std::m
 template <class T>
 void ignore_error(const result<T>& outcome, std::string_view reason) {
   if (!outcome) log_ignored_error(outcome.error(), reason);
+}
+
+/// Logs a failure as a warning. Use it where nothing repeats the work and the failure cannot be
+/// returned, as in a rollback whose caller gets the first error.
+/// @param what says what has failed, and on which object
+template <class T>
+void warn_on_error(const result<T>& outcome, std::string_view what) {
+  if (!outcome) log_unhandled_error(outcome.error(), what);
 }
 
 /// Stops the member when an invariant is broken. On in release: a corrupt member must not answer.

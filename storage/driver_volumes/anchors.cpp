@@ -198,7 +198,8 @@ status create_anchor(const std::string& path, volume_id id,
   fault_point("anchor.before_rename");
   if (done && rename_tree(made.path, path) != 0) done = anchor_failure("create", path);
   if (done) return sync_directory(std::filesystem::path(path).parent_path());
-  (void)delete_pending(*pool, made.path).ok();
+  ignore_error(delete_pending(*pool, made.path),
+               "the pool's maintenance deletes abandoned volumes");
   return done;
 }
 
@@ -221,7 +222,8 @@ void remove_tree(const std::string& path, std::error_code& failed) {
       const pending_lock in_use(*pool, LOCK_SH);
       const auto pending = pending_directory(*pool) + "/" + random_volume_name();
       if (in_use.is_held && rename_tree(directory, pending) == 0)
-        (void)delete_pending(*pool, pending).ok();
+        ignore_error(delete_pending(*pool, pending),
+                     "the pool's maintenance deletes abandoned volumes");
       else
         failed.assign(errno, std::generic_category());
     });

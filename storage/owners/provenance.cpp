@@ -104,8 +104,8 @@ status store_provenance(const std::string& data_dir, const std::string& director
 
 std::string record_creation(const std::string& data_dir, const std::string& directory) {
   const auto creation_token = new_token();
-  // A failure is harmless: a directory without a provenance file is never deleted automatically.
-  (void)store_provenance(data_dir, directory, {lineage_id_of(data_dir), creation_token}).ok();
+  ignore_error(store_provenance(data_dir, directory, {lineage_id_of(data_dir), creation_token}),
+               "a directory without a provenance file is never deleted automatically");
   return creation_token;
 }
 
@@ -129,10 +129,11 @@ void record_legacy_provenance(const std::string& data_dir,
   for (const auto& directory : directories)
     if (lineage_id_of(data_dir).empty() && !load_provenance(data_dir, directory) &&
         !predates_lineage_by_ctime(data_dir, directory + "/identity"))
-      (void)store_provenance(data_dir, directory, {}).ok();
+      warn_on_error(store_provenance(data_dir, directory, {}),
+                    "Failed to record the provenance of " + directory);
   fs::create_directories(data_dir + paths::provenance + "/", failed);
-  // If this write fails, the next call repeats the work.
-  (void)write_file_durably(data_dir + paths::provenance + legacy_done_file, "").ok();
+  ignore_error(write_file_durably(data_dir + paths::provenance + legacy_done_file, ""),
+               "the next call repeats the work");
 }
 
 status record_arrival(const std::string& data_dir, const std::string& directory) {

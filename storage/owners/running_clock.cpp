@@ -37,9 +37,10 @@ std::uint64_t running_s(const std::string& data_dir) {
     last = {last.at, 0, {}};
   const auto now = last.at + steady - last.steady;
   if (last.boot.empty() || steady - last.steady >= stored_every_s)
-    (void)write_file_durably(data_dir + paths::running_clock,
-                             std::to_string(now) + " " + std::to_string(steady) + " " + boot)
-        .ok();
+    ignore_error(
+        write_file_durably(data_dir + paths::running_clock,
+                           std::to_string(now) + " " + std::to_string(steady) + " " + boot),
+        "the next call stores the reading, and a lost reading only delays expiries");
   return now;
 }
 

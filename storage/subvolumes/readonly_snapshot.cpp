@@ -153,8 +153,8 @@ void drop_readonly_snapshots_in(const std::string& directory) {
   for (const auto& entry : std::filesystem::directory_iterator(directory, failed))
     if (const auto facts = inspect_subvolume(entry.path()); facts && facts->is_readonly)
       all.push_back(entry.path());
-  // Failures are ignored, because a later call retries the deletion.
-  for (const auto& one : all) (void)drop_subvolume(one).ok();
+  for (const auto& one : all)
+    ignore_error(drop_subvolume(one), "a later call repeats the deletion");
 }
 
 }  // namespace muster::storage

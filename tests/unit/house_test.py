@@ -18,6 +18,13 @@ def sources():
                         yield os.path.relpath(path, ROOT), f.read()
 
 
+def newer_sources():
+    """The sources that tests/lint/older.txt does not list."""
+    with open(os.path.join(ROOT, "tests/lint/older.txt")) as f:
+        older = set(f.read().split())
+    return [(path, text) for path, text in sources() if path not in older]
+
+
 def cores():
     """Sources of targets that are cores, and their headers."""
     found = set()
@@ -112,6 +119,21 @@ class House(unittest.TestCase):
         self.assertTrue(long_functions("void f() {\n" + "  x;\n" * 80 + "}\n"))
         self.assertTrue(long_functions("void f(int a,\n       int b) {\n" + "  x;\n" * 80 + "}\n"))
         self.assertFalse(long_functions("void f();\n\nstruct x {\n" + "  int x;\n" * 80 + "};\n"))
+
+    def test_newer_files_check_features_and_not_levels(self):
+        """`supports(view, feature::x)` says what a check guards, and schemas/features.hpp lists all features."""
+        ordinal = r"levels::(?!of_this_build)\w+"
+        compares = re.compile(rf"(?:[<>=!]=|\s[<>])\s*{ordinal}|{ordinal}\s*(?:[<>=!]=|[<>]\s)")
+        self.assertTrue(compares.search("if (tx.level() <\n    levels::sixth)"))
+        self.assertTrue(compares.search("return levels::sixth <= level;"))
+        self.assertEqual([path for path, text in newer_sources() if compares.search(text)], [])
+
+    def test_newer_files_give_a_reason_for_ignoring_an_error(self):
+        """`ignore_error` and `warn_on_error` log the failure, whereas a cast to void hides it."""
+        not_converted = ("tools/", "actors/instances/drivers/")
+        discards = re.compile(r"\(void\)[^;]*\.ok\(\);")
+        self.assertTrue(discards.search("(void)ctx.submit(by, command)\n    .ok();"))
+        self.assertEqual([path for path, text in newer_sources() if not path.startswith(not_converted) and discards.search(text)], [])
 
 
 if __name__ == "__main__":

@@ -301,7 +301,9 @@ status remove_device_rules(const std::string& directory, rules_kind of, const st
 
 void remove_all_device_rules(const std::string& directory, rules_kind of) {
   for (const auto& rules : stored_rules::read(directory))
-    if (rules.of == of) (void)remove_device_rules(directory, of, rules.device).ok();
+    if (rules.of == of)
+      ignore_error(remove_device_rules(directory, of, rules.device),
+                   "the rules stay stored, and the next call removes them");
 }
 
 }  // namespace muster::instances

@@ -22,7 +22,7 @@ public:
   ~running_dump() {
     ::close(output_);
     try {
-      (void)outcome().ok();
+      ignore_error(outcome(), "the reader of the dump already has its result, or has given up");
     } catch (const std::exception&) {
       return;  // the lock must be released in any case
     }

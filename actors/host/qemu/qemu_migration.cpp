@@ -193,17 +193,20 @@ void cancel_copies(qmp& of) {
       if (job.text("status") != "concluded") return false;
     return now->empty() || *now == "completed" || *now == "failed" || *now == "cancelled";
   };
-  // Errors are ignored: each command fails if there is nothing to cancel.
   const auto jobs = list_of(of.query("query-jobs"));
   for (const auto& job : jobs)
-    (void)of.execute("block-job-cancel", {{"device", job.text("id")}, {"force", true}}).ok();
-  (void)of.execute("migrate_cancel").ok();
-  (void)of.execute("nbd-server-stop").ok();
-  (void)wait_until(is_over, 20s, "").ok();
-  for (const auto& job : jobs) (void)of.execute("job-dismiss", {{"id", job.text("id")}}).ok();
+    ignore_error(of.execute("block-job-cancel", {{"device", job.text("id")}, {"force", true}}),
+                 "the job may have ended already");
+  ignore_error(of.execute("migrate_cancel"), "there may be no migration to cancel");
+  ignore_error(of.execute("nbd-server-stop"), "there may be no NBD server to stop");
+  ignore_error(wait_until(is_over, 20s, ""), "the remaining steps release what they can");
+  for (const auto& job : jobs)
+    ignore_error(of.execute("job-dismiss", {{"id", job.text("id")}}),
+                 "the job may be gone, and otherwise the next call dismisses it");
   for (const auto& node : list_of(of.query("query-named-block-nodes", {{"flat", true}})))
     if (const auto name = node.text("node-name"); name.starts_with(copy_node_of(root_node)))
-      (void)of.execute("blockdev-del", {{"node-name", name}}).ok();
+      ignore_error(of.execute("blockdev-del", {{"node-name", name}}),
+                   "the next call deletes a node that is still in use now");
 }
 
 status cancel_copies_and_resume(const std::string& directory) {

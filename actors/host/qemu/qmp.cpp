@@ -140,7 +140,7 @@ status qmp::add_file(const std::string& node, int fd, const std::string& cache,
   MUSTER_TRY(added);
   const auto set = static_cast<std::uint64_t>(added->object("return").number("fdset-id"));
   auto made = execute("blockdev-add", file_node(node, fd, set, cache, io_engine));
-  (void)execute("remove-fd", {{"fdset-id", set}}).ok();  // the node has its own descriptor
+  ignore_error(execute("remove-fd", {{"fdset-id", set}}), "the block node has its own descriptor");
   return made;
 }
 

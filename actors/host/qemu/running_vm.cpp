@@ -105,7 +105,8 @@ status confirm_incoming(const std::string& directory) {
 
 void kill_incoming(const std::string& directory) {
   if (const auto one = find_incoming_vm(directory + incoming_name))
-    (void)kill_process(one->qemu).ok();
+    warn_on_error(kill_process(one->qemu),
+                  "Failed to end the QEMU process of an incoming migration in " + directory);
   std::error_code ignored;
   std::filesystem::remove_all(directory + incoming_name, ignored);
 }

@@ -44,10 +44,10 @@ bool schedule_restart(const instances_settings& with, const acting_member& me, c
                     (pause_s == 0 ? "immediately" : "in " + std::to_string(pause_s) + " s") +
                     "; muster logs " + row.name + " shows its output";
   with.log("instance " + row.name + ": " + text);
-  (void)with
-      .write(raise_warning{application_ends, me.self, key_of(row), text, severity::moderate}, {},
-             "reconcile")
-      .ok();
+  ignore_error(
+      with.write(raise_warning{application_ends, me.self, key_of(row), text, severity::moderate},
+                 {}, "reconcile"),
+      "the log has the same text");
   return true;
 }
 

@@ -5,7 +5,7 @@
 #include "actors/state/released_volumes.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/row_scopes.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/file_server_locks.hpp"
@@ -28,7 +28,7 @@ status dependent_restore::prepare(const state_view& s, const orders::restore& ho
                                          "\" was taken with: restore with --diskonly instead");
     if (!owner) {
       // The state machine attaches a released volume as an ordinary disk, and its files stay.
-      if (s.only<cluster>().value_or(cluster{}).level >= levels::seventh) continue;
+      if (supports(s, feature::released_volumes)) continue;
       return fail(errc::bad_request,
                   "Cannot restore the snapshot \"" + how.from.name + "\": the volume \"" +
                       v.row.name +
@@ -71,7 +71,8 @@ status dependent_restore::commit() {
       return fail(done.error().code, "The root disk was restored, but not the dependent volume \"" +
                                          one.row.name + "\": " + done.error().detail +
                                          ". Restore the snapshot again");
-    (void)volumes::throw_replaced(one.old_files).ok();  // a later cleanup retries
+    ignore_error(volumes::throw_replaced(one.old_files),
+                 "a later cleanup removes directories that have no record");
   }
   return ok();
 }

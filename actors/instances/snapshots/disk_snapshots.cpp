@@ -12,7 +12,7 @@
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "storage/data_layout.hpp"
 
 #include <algorithm>
@@ -49,7 +49,7 @@ public:
       if (done) done = add_volume(*me->view, v);
     if (done) done = copy_all();
     const auto copy = load_copy_outcome(container_directory(of_.box.data_dir, of_.box.id));
-    if (copy && me->view->only<cluster>().value_or(cluster{}).level >= levels::sixth)
+    if (copy && supports(*me->view, feature::frozen_snapshots))
       made_.was.config[snapshot_frozen_key] = copy->is_frozen ? "true" : "false";
     if (done) done = share_tree(of_, snapshot_tree(made_));
     if (done) done = volumes::attach_new(*me->view, places_);
@@ -141,12 +141,15 @@ private:
     return done ? ok() : status(done.error());
   }
 
-  /// Undoes the snapshot. Files that remain have no record, and are removed with other leftovers.
+  /// Undoes the snapshot.
   void undo() {
     locks_.clear();
-    (void)of_.with.drivers.store->drop(of_.box, {snapshot_tree(made_)}).ok();
+    ignore_error(of_.with.drivers.store->drop(of_.box, {snapshot_tree(made_)}),
+                 "the instance's upkeep removes a tree that has no record");
     if (!drop_volume_snapshots(of_, made_)) return;
-    for (const auto& one : places_) (void)volumes::remove_unrecorded(one).ok();
+    for (const auto& one : places_)
+      ignore_error(volumes::remove_unrecorded(one),
+                   "a later cleanup removes directories that have no record");
   }
 
   const subject& of_;

@@ -32,7 +32,7 @@ status start_from_memory(const instance_drivers& drivers, const container& c) {
   auto done = drivers.store->activate_root(c);
   if (done) done = box::run_into(box::start_stateful{c}, memory_idle_timeout);
   drivers.processes->forget(c.id);
-  if (done) (void)drivers.vms->limit(c).ok();  // the next reconcile reports rejected limits
+  if (done) ignore_error(drivers.vms->limit(c), "the next reconciliation reports rejected limits");
   return done;
 }
 

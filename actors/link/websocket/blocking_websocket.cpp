@@ -77,9 +77,9 @@ status blocking_websocket::send(ws_op op, std::string_view data, deadline_at dea
 void blocking_websocket::abort() { on_->reset(); }
 
 void blocking_websocket::close() {
-  (void)send(ws_op::close, "\x03\xe8",
-             std::chrono::steady_clock::now() + limits::websocket_goodbye_max)
-      .ok();
+  ignore_error(send(ws_op::close, "\x03\xe8",
+                    std::chrono::steady_clock::now() + limits::websocket_goodbye_max),
+               "the connection is closed in any case");
   on_->shutdown();
 }
 

@@ -11,7 +11,7 @@
 #include "actors/networks/rules/dnsmasq_arguments.hpp"
 #include "actors/networks/rules/router_rules.hpp"
 #include "actors/networks/warning_types.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/network_local_names.hpp"
 #include "schemas/tunnel_keys.hpp"
 #include "storage/data_layout.hpp"
@@ -181,7 +181,7 @@ network_driver overlay_driver() {
   d.keys = overlay_keys();
   d.fill = fill_overlay_defaults;
   d.check = check_overlay;
-  d.since_level = levels::fourth;
+  d.since_level = required_level(feature::overlay_networks);
   d.create = [](const std::string& data_dir, wireguard& encryption) {
     return std::make_unique<overlay_reconciler>(data_dir, encryption);
   };

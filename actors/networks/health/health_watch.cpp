@@ -184,7 +184,8 @@ void health_watch::publish_results() {
   if (all_.empty())
     ::unlink(file_.c_str());
   else
-    (void)storage::write_passing_file(file_, text).ok();
+    warn_on_error(storage::write_passing_file(file_, text),
+                  "Failed to store the health of the load balancers' backends");
 }
 
 std::map<std::pair<std::string, std::string>, std::string> read_health_results(

@@ -14,7 +14,7 @@
 #include "actors/networks/zones/zone_server.hpp"
 #include "actors/state/networks/acls.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/network_local_names.hpp"
 
@@ -73,7 +73,7 @@ private:
   }
 
   job_result tear_down() {
-    (void)log_.listen_in({}).ok();  // it only closes sockets
+    ignore_error(log_.listen_in({}), "an empty list only closes sockets");
     auto done = overlays_.remove();
     if (done) done = encryption_.close([] { return false; });
     if (!done) access_.log("Failed to release the networks of the cluster: " + done.error().detail);
@@ -90,7 +90,7 @@ private:
           (request.is_confirmed || router_of(row).exists()))
         overlays.push_back(row);
     const bool reports = request.is_confirmed && (request.reports_host || !networks.empty()) &&
-                         me.view->only<cluster>()->level >= levels::sixth;
+                         supports(*me.view, feature::host_reports);
     const auto host = reports || !overlays.empty() ? host_links::read() : host_links{};
     const row_key here{table::member, {}, {me.self.value}};
     if (!host) {

@@ -1,7 +1,7 @@
 #include "actors/networks/host/server_warnings.hpp"
 
 #include "schemas/basic/quotes.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/identity.hpp"
@@ -37,8 +37,7 @@ server_warnings::server_warnings(const std::string& data_dir) {
 
 void server_warnings::report(const member_access& access, const acting_member& me, bool may_write) {
   const auto self = me.view->row<member>({}, {me.self.value});
-  if (!self || !may_write || me.view->only<cluster>().value_or(cluster{}).level < levels::sixth)
-    return;
+  if (!self || !may_write || !supports(*me.view, feature::server_warnings)) return;
   if (value_in(self->own_config, pki_digest_key) != pki_digest_) {
     set_config change;
     change.own_of = me.self;

@@ -235,7 +235,8 @@ status node::go_on_from(const std::string& backup_file, const std::string& membe
           done ? restore(with_.data_dir, *from, member_name, own, overrides) : done.error();
       !epoch) {
     done = epoch.error();
-    (void)put_aside(with_.data_dir, aside::membership).ok();
+    warn_on_error(put_aside(with_.data_dir, aside::membership),
+                  "Failed to set aside the partly restored cluster state");
   }
   if (const auto started = start(false); !started) with_.stop_member(started.error());
   return done;

@@ -47,7 +47,8 @@ std::optional<std::string> node::why_removed() const {
 void node::learn_removal(const removal_notice& notice) {
   if (!removed_.compare_exchange(nullptr, std::make_shared<removal_notice>(notice))) return;
   is_removed_ = true;
-  (void)store_removed(with_.data_dir, notice).ok();
+  warn_on_error(store_removed(with_.data_dir, notice),
+                "Failed to store the notice of this member's removal");
   with_.log(*why_removed());
   with_.on_standing_changed();
 }
@@ -93,7 +94,8 @@ void node::reset() {
     auto notice = *known;
     notice.forced = true;
     removed_.publish(notice);
-    (void)store_removed(with_.data_dir, notice).ok();
+    warn_on_error(store_removed(with_.data_dir, notice),
+                  "Failed to store the notice of this member's removal");
     return with_.log(*why_removed());
   }
   end_runtime();

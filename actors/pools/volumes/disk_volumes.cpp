@@ -1,7 +1,7 @@
 #include "actors/pools/volumes/disk_volumes.hpp"
 
 #include "actors/host/process/box_client.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "storage/identity.hpp"
 #include "storage/images/disk_archive.hpp"
 #include "storage/images/parts/tar_bytes.hpp"
@@ -49,7 +49,7 @@ result<std::uint64_t> inspect_disk(const place& where) {
 }
 
 bool is_packed_as_disk(const state_view& s, const volume& v) {
-  return v.content == "block" && s.only<cluster>().value_or(cluster{}).level >= levels::seventh;
+  return v.content == "block" && supports(s, feature::packed_disk_volumes);
 }
 
 box::name_pairs disk_entries(const places& from, const std::vector<std::string>& names) {

@@ -7,8 +7,8 @@
 #include "actors/state/references/kept_instances.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/attached_volumes.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/shared_pools.hpp"
 
@@ -70,7 +70,7 @@ outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
   if (!row) return refuse(errc::not_found, "Instance not found");
   const auto target = tx.row<member>({}, {b.owner.value});
   if (!target) return refuse(errc::not_found, "Cluster member not found");
-  const bool is_requested = b.is_requested && tx.level() >= levels::sixth;
+  const bool is_requested = b.is_requested && supports(tx.level(), feature::requested_promotions);
   if (auto lost = is_requested ? check_requested_promotion(tx, *row, b.lost_generation)
                                : check_lost(tx, *row, b.lost_generation);
       !lost)

@@ -1,7 +1,7 @@
 #include "actors/state/commands/first_use.hpp"
 
 #include "schemas/attached_volumes.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -9,14 +9,14 @@
 namespace muster::state {
 
 void record_first_use(transaction& tx, instance& running) {
-  if (tx.level() < levels::sixth) return;
+  if (!supports(tx.level(), feature::first_use)) return;
   running.config.erase(adopted_unused_key);
   for (auto& attached : volumes_of(tx, running))
     if (attached.row.config.erase(adopted_unused_key) != 0) tx.put(attached.row);
 }
 
 void record_first_use(transaction& tx, const profile& changed) {
-  if (tx.level() < levels::sixth) return;
+  if (!supports(tx.level(), feature::first_use)) return;
   const auto attaches = [](const auto& device) { return device.second.contains("source"); };
   if (std::ranges::none_of(changed.devices, attaches)) return;
   for (const auto id : users_of(tx, changed.head.project, "profiles"))

@@ -2,7 +2,7 @@
 
 #include "actors/state/lifecycle.hpp"
 #include "schemas/attached_volumes.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 
 namespace muster::state {
 
@@ -42,7 +42,7 @@ status plan_volume(const transaction& tx, const attached_volume& v, member_id to
 
 status move_volumes_with_instance(transaction& tx, const requestor& who, const instance& i,
                                   member_id to, const string_map& directories, bool must_go) {
-  if (tx.level() < levels::fourth) return ok();
+  if (!supports(tx.level(), feature::volumes_move_with_instance)) return ok();
   std::vector<object> next;
   for (const auto& v : volumes_of(tx, i)) {
     const bool is_taken = to != i.owner && has_volume_with_same_name(tx, v.row, to);

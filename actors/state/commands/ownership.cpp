@@ -2,7 +2,7 @@
 
 #include "actors/state/healing_conditions.hpp"
 #include "actors/state/undelivered.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 
 namespace muster::state {
@@ -17,7 +17,7 @@ status check_lost(const transaction& tx, const instance& row, std::uint64_t gene
 }
 
 void change_owner(transaction& tx, instance& row, member_id owner) {
-  if (tx.level() >= levels::sixth)
+  if (supports(tx.level(), feature::movable_backups))
     for (auto& stored : tx.all<backup>(project_id{row.head.id.value})) {
       const auto on = stored.stored_on ? stored.stored_on : row.owner;
       stored.stored_on = on == owner ? member_id{} : on;
@@ -27,7 +27,7 @@ void change_owner(transaction& tx, instance& row, member_id owner) {
   // the cluster. That confirmation stays valid for the new owner, because the new owner sets up
   // fencing for such an instance before starting it.
   const auto mark = row.config.find(fence::guarded_key);
-  if (tx.level() >= levels::sixth && mark != row.config.end() &&
+  if (supports(tx.level(), feature::inherited_fencing) && mark != row.config.end() &&
       mark->second == std::to_string(row.generation))
     mark->second = std::to_string(row.generation + 1);
   row.owner = owner;
@@ -35,11 +35,11 @@ void change_owner(transaction& tx, instance& row, member_id owner) {
   std::erase(row.holders, owner);
   row.seeded.clear();
   row.claims.clear();
-  if (tx.level() >= levels::seventh) row.config.erase(destination_key);
+  if (supports(tx.level(), feature::copy_destinations)) row.config.erase(destination_key);
 }
 
 void resume_intent(transaction& tx, instance& row) {
-  if (tx.level() < levels::sixth) return;
+  if (!supports(tx.level(), feature::power_intent)) return;
   row.wanted = intent_of(row);
   row.resume = power::stopped;
   row.config.erase(was_running_key);

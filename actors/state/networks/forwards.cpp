@@ -4,7 +4,7 @@
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/net/ports.hpp"
 #include "schemas/network_kinds.hpp"
 
@@ -176,7 +176,7 @@ status check_balancer_config(const string_map& config) {
 
 status check_backends(const state_view& s, const listener_check& of, const load_balancer& b) {
   const bool takes_applications =
-      of.listen.family == 4 && s.only<cluster>().value_or(cluster{}).level >= levels::fifth;
+      of.listen.family == 4 && supports(s, feature::application_containers);
   std::set<std::string> names;
   for (std::size_t i = 0; i < b.backends.size(); ++i) {
     const auto& one = b.backends[i];

@@ -6,7 +6,7 @@
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
 
@@ -14,8 +14,7 @@ namespace muster::state {
 
 isolation isolation_of(const state_view& s, const network& on) {
   const auto is_on = units::flag(value_in(on.config, net::isolation_key));
-  const bool is_new =
-      !on.predates_isolation && s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
+  const bool is_new = !on.predates_isolation && supports(s, feature::network_isolation);
   if (!is_on.value_or(is_new)) return isolation::nobody;
   if (!on.head.project) return isolation::restricted_projects;
   const auto owner = s.row<project>({}, {on.head.project.value});

@@ -6,8 +6,8 @@
 #include "schemas/applications.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
@@ -51,26 +51,28 @@ bool needs_known_address(const state_view& s, const network& on, const device_ma
 std::vector<lease_request> lease_requests_of(const state_view& s, const instance& of) {
   std::vector<lease_request> all;
   const auto devices = expand(s, of).devices;
-  const auto level = s.only<cluster>().value_or(cluster{}).level;
-  const bool asks_no_dhcp = is_application(of.config) && level >= levels::fifth;
+  const auto level = s.cluster_level();
+  const bool asks_no_dhcp =
+      is_application(of.config) && supports(level, feature::application_containers);
   for (const auto& [name, device] : devices) {
     if (value_in(device, "type") != "nic") continue;
     const bool is_filtered = units::is_true(value_in(device, "security.ipv4_filtering")) ||
-                             (level >= levels::sixth && has_own_policy(device));
+                             (supports(level, feature::nic_acls) && has_own_policy(device));
     auto on = find_network(s, of.head.project, link_of(device));
     if (!on) continue;
     const bool is_dynamic =
         !kind_of_network(on->type).is_cluster_wide && !is_filtered && !asks_no_dhcp;
-    if (is_dynamic && (level < levels::sixth || device.contains("ipv4.address") ||
-                       !needs_known_address(s, *on, devices)))
+    if (is_dynamic && (!supports(level, feature::stable_leases) ||
+                       device.contains("ipv4.address") || !needs_known_address(s, *on, devices)))
       continue;
     const auto range = ip_text::parse(value_in(on->config, "ipv4.address"));
     const auto fixed = net::nic_address(device, "ipv4.address");
     if (range && fixed != "none")
-      all.push_back({name, *std::move(on), fixed, *range,
-                     units::words(value_in(of.config, lent_key)),
-                     units::words(level >= levels::sixth ? value_in(of.config, held_key) : ""),
-                     is_dynamic, is_dynamic && !has_nat_proxy_to(devices, "0.0.0.0")});
+      all.push_back(
+          {name, *std::move(on), fixed, *range, units::words(value_in(of.config, lent_key)),
+           units::words(supports(level, feature::stable_leases) ? value_in(of.config, held_key)
+                                                                : ""),
+           is_dynamic, is_dynamic && !has_nat_proxy_to(devices, "0.0.0.0")});
   }
   return all;
 }
@@ -87,7 +89,7 @@ bool is_listen_address(const state_view& s, const network& on, const std::string
   return kind_of_network(on.type).is_cluster_wide &&
          (s.find(table::network_forward, within, address) ||
           s.find(table::load_balancer, within, address)) &&
-         s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
+         supports(s, feature::exclusive_listen_addresses);
 }
 
 /// Returns whether an address is neither leased nor configured, even by a stopped instance, and is

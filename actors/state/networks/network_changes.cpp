@@ -13,7 +13,7 @@
 #include "actors/state/restrictions/principal.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/basic/quotes.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/net/network_config.hpp"
 #include "schemas/projects.hpp"
 
@@ -21,9 +21,7 @@ namespace muster::state {
 
 namespace {
 
-bool checks_hosts(const state_view& s) {
-  return s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
-}
+bool checks_hosts(const state_view& s) { return supports(s, feature::host_reports); }
 
 bool is_published(const object& row) {
   return table_of(row) == table::network_forward || table_of(row) == table::load_balancer;
@@ -143,7 +141,7 @@ status check_network_deletion(const state_view& s, const requestor& who, const o
 status assign_id_and_numbers(transaction& tx, const object* old, object& next) {
   auto& id = head_of(next).id;
   if (!old) id = tx.next_object();
-  if (tx.level() < levels::sixth) return ok();
+  if (!supports(tx.level(), feature::network_numbers)) return ok();
   while (!old && table_of(next) == table::network && is_tunnel_id_taken(tx, id))
     id = tx.next_object();
   if (auto* peer = std::get_if<network_peer>(&next); peer && !old) resolve_peer_targets(tx, *peer);
@@ -156,7 +154,7 @@ status assign_id_and_numbers(transaction& tx, const object* old, object& next) {
 }
 
 void after_network_change(transaction& tx, const object* old, const object& next) {
-  if (tx.level() < levels::sixth) return;
+  if (!supports(tx.level(), feature::host_reports)) return;
   if (const auto* changed = std::get_if<network>(&next)) {
     update_isolation_warning(tx, *changed);
     // `check_network_change` has refused the change if the addresses do not suffice.

@@ -7,7 +7,7 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
 
@@ -66,7 +66,7 @@ status check_external_ranges(const state_view& s, const project& in, const netwo
                         "External subnet " + text(range) + " overlaps with another network or NIC");
     // On an uplink network, `check_uplink_relations` decides.
     if (is_bound && !may_use_external_addresses(in, range) &&
-        (s.only<cluster>()->level < levels::sixth || !uplink_network_of(s, n)))
+        (!supports(s, feature::tenant_networking) || !uplink_network_of(s, n)))
       return fail(errc::forbidden, "Project doesn't contain " + text(range) +
                                        " in its restricted uplink subnets: use NAT");
   }
@@ -93,7 +93,7 @@ bool refer_to_same_network(const state_view& s, project_id one, project_id other
 }
 
 status check_network(const state_view& s, const network* old, const network& next) {
-  if (s.only<cluster>().value_or(cluster{}).level < levels::fourth) return ok();
+  if (!supports(s, feature::overlay_networks)) return ok();
   const auto in = next.head.project ? s.row<project>({}, {next.head.project.value}) : std::nullopt;
   if (next.head.project && !in) return fail(errc::not_found, "Project not found");
   if (in && !old) MUSTER_TRY(check_own_network(s, *in, next));

@@ -8,8 +8,8 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
@@ -58,7 +58,7 @@ bool diverts_outside_traffic(const state_view& s, const network& on, const net::
 }
 
 bool checks_managed_addresses(const state_view& s) {
-  return s.only<cluster>().value_or(cluster{}).level >= levels::seventh;
+  return supports(s, feature::peer_address_checks);
 }
 
 /// Returns whether another network, or a NIC of another project, is reached at addresses within a

@@ -7,7 +7,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -32,7 +32,7 @@ constexpr std::size_t zone_bytes_max = 1U << 20;
 /// Returns whether the cluster's format level is high enough for the state machine to check the
 /// fully qualified record names and the total size of a zone.
 bool checks_expanded_zones(const state_view& s) {
-  return s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
+  return supports(s, feature::expanded_zone_checks);
 }
 
 /// Checks that a zone's name consists of labels separated by dots. Slashes are allowed, because

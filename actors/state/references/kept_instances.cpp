@@ -2,7 +2,7 @@
 
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/quotes.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 
@@ -52,7 +52,7 @@ void keep_for_promotion(transaction& tx, instance i, const member& gone, member_
 }  // namespace
 
 status check_instances_can_be_kept(const state_view& s, member_id gone) {
-  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return ok();
+  if (!supports(s, feature::keep_replicated_instances)) return ok();
   for (const auto& i : s.referring<instance>(by_id(table::member, gone))) {
     if (!surviving_replica_members(s, i, gone).empty()) continue;
     for (const auto& v : volumes_of(s, i))
@@ -71,7 +71,7 @@ status check_instances_can_be_kept(const state_view& s, member_id gone) {
 
 std::string keep_replicated_instances(transaction& tx, const member& gone) {
   std::string kept;
-  if (tx.level() < levels::sixth) return kept;
+  if (!supports(tx.level(), feature::keep_replicated_instances)) return kept;
   for (const auto& i : tx.referring<instance>(by_id(table::member, gone.id()))) {
     const auto members = surviving_replica_members(tx, i, gone.id());
     if (members.empty()) continue;

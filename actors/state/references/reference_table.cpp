@@ -1,6 +1,6 @@
 #include "actors/state/references/reference_table.hpp"
 
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 
 #include <algorithm>
@@ -188,7 +188,7 @@ void retarget_all(transaction& tx, const declared_reference& reference, const ob
 std::span<const declared_reference> declared_references() { return reference_rows; }
 
 void follow_rename(transaction& tx, const object& before, const object& renamed) {
-  if (tx.level() < levels::sixth) return;
+  if (!supports(tx.level(), feature::declared_references)) return;
   for (const auto& reference : reference_rows)
     if (reference.to == table_of(before) && reference.on_rename == reaction::follow &&
         reference.retarget)
@@ -198,7 +198,7 @@ void follow_rename(transaction& tx, const object& before, const object& renamed)
 /// This function does not erase the member's instances and volumes. Their deletion involves
 /// snapshots and events, so the caller handles them first.
 void release_member(transaction& tx, const member& gone, const member* successor) {
-  if (tx.level() < levels::sixth) return;
+  if (!supports(tx.level(), feature::declared_references)) return;
   const object target = gone;
   const object next = successor ? *successor : member{};
   for (const auto& reference : reference_rows) {
@@ -225,7 +225,8 @@ bool is_image_pinned(const state_view& s, const std::string& fingerprint) {
 void resolve_origin(transaction& tx, const instance* before, instance& next) {
   const auto name = value_in(next.config, origin_key);
   next.origin = before ? before->origin : member_id{};
-  if (tx.level() < levels::sixth || (before && name == value_in(before->config, origin_key)))
+  if (!supports(tx.level(), feature::declared_references) ||
+      (before && name == value_in(before->config, origin_key)))
     return;
   if (name.empty()) {
     next.origin = {};

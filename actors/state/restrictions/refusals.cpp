@@ -3,8 +3,8 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/disk_sources.hpp"
+#include "schemas/features.hpp"
 #include "schemas/keys/instance_key_table.hpp"
 #include "schemas/keys/shared_ids.hpp"
 #include "schemas/keys/vm_device_models.hpp"
@@ -14,10 +14,10 @@ namespace muster::state {
 
 namespace {
 
-/// The instance keys that restricted projects may set below levels::sixth. Old log entries are
-/// decided by this list, so it never changes.
+/// The instance keys that restricted projects may set without `extended_instance_keys`. Old log
+/// entries are decided by this list, so it never changes.
 bool was_free(std::string_view key, std::uint32_t level) {
-  if (level >= levels::fifth &&
+  if (supports(level, feature::tenant_vm_and_oci_keys) &&
       (key.starts_with("oci.") || key.starts_with("application.") || key == "security.secureboot" ||
        key == "security.csm" || key == "migration.stateful"))
     return true;
@@ -41,8 +41,9 @@ bool was_free(std::string_view key, std::uint32_t level) {
 
 /// Returns whether every restricted project may set this key of an instance or profile.
 bool is_free(std::string_view key, std::uint32_t level) {
-  const auto known_from = key == "rootfs.full_copy" ? levels::seventh : levels::sixth;
-  const auto* row = level >= known_from ? find_key(instance_key_table(), key) : nullptr;
+  const auto needed =
+      key == "rootfs.full_copy" ? feature::full_root_copies : feature::extended_instance_keys;
+  const auto* row = supports(level, needed) ? find_key(instance_key_table(), key) : nullptr;
   return row ? row->in_restricted_projects == tenant_access::allowed : was_free(key, level);
 }
 
@@ -67,9 +68,11 @@ std::string refused_nic(const state_view& s, const project& p, const string_map&
   if (rule == "block") return "Network devices are forbidden";
   const bool names_link =
       !value_in(device, "nictype").empty() || !value_in(device, "parent").empty();
-  if (rule == "managed" && (network.empty() || (names_link && level >= levels::third)))
+  if (rule == "managed" &&
+      (network.empty() || (names_link && supports(level, feature::restricted_host_access))))
     return "Only managed network devices are allowed";
-  if (rule == "managed" && level >= levels::third && !value_in(device, "host_name").empty())
+  if (rule == "managed" && supports(level, feature::restricted_host_access) &&
+      !value_in(device, "host_name").empty())
     return "The project may not choose host interface names (\"host_name\")";
   // On an uplink network, restricted.networks.subnets limits the external routes.
   const auto own = s.by_name<muster::network>({p.head.id.value}, network);
@@ -78,17 +81,20 @@ std::string refused_nic(const state_view& s, const project& p, const string_map&
     if (has_uplink && item.first.ends_with(".routes.external")) return false;
     return item.first.find(".routes") != std::string::npos && !item.second.empty();
   });
-  if (rule == "managed" && level >= levels::fourth && has_routes)
+  if (rule == "managed" && supports(level, feature::nic_options) && has_routes)
     return "The project may not set routes on a NIC";
-  if (rule == "managed" && level >= levels::fourth && value_in(device, "nested").empty() &&
+  if (rule == "managed" && supports(level, feature::nic_options) &&
+      value_in(device, "nested").empty() &&
       !(value_in(device, "vlan") + value_in(device, "vlan.tagged") + value_in(device, "gvrp"))
            .empty())
     return "The project may not choose VLANs";
   if (rule == "managed" && value_in(device, "mode") == "passthru")
     return "The project may not take the parent interface for itself (mode=passthru)";
-  if (const auto parent = value_in(device, "parent"); network.empty() && level >= levels::sixth)
+  if (const auto parent = value_in(device, "parent");
+      network.empty() && supports(level, feature::extended_devices))
     return parent.empty() || may_use_network(p, parent) ? "" : "Network is not allowed in project";
-  const bool is_own = level >= levels::fourth && s.find(table::network, {p.head.id.value}, network);
+  const bool is_own = supports(level, feature::overlay_networks) &&
+                      s.find(table::network, {p.head.id.value}, network);
   return is_own || may_use_network(p, network) ? "" : "Network is not allowed in project";
 }
 
@@ -99,18 +105,19 @@ std::string refused_disk(const project& p, const string_map& device, std::uint32
   if (value_in(device, "path") == "/" && !value_in(device, "pool").empty()) return {};
   const auto rule = restriction(p, "restricted.devices.disk", "managed");
   if (rule == "block") return "Disk devices are forbidden";
-  if (level >= levels::sixth && is_ceph_disk(device))
+  if (supports(level, feature::extended_devices) && is_ceph_disk(device))
     return "Restricted projects may not use the server's Ceph credentials: use a volume of a ceph "
            "or cephfs pool";
   if (const auto source = value_in(device, "source");
-      level >= levels::fifth && (source == "cloud-init:config" || source == "agent:config"))
+      supports(level, feature::virtual_machines) &&
+      (source == "cloud-init:config" || source == "agent:config"))
     return {};
   if (rule == "managed" && value_in(device, "pool").empty())
     return "Attaching disks not backed by a pool is forbidden";
-  if (level >= levels::fourth && !value_in(device, "raw.mount.options").empty() &&
-      !may_hold_back(p))
+  if (supports(level, feature::restricted_low_level_keys) &&
+      !value_in(device, "raw.mount.options").empty() && !may_hold_back(p))
     return "Use of low-level config is forbidden";
-  if (level >= levels::third && value_in(device, "pool").empty() &&
+  if (supports(level, feature::restricted_host_access) && value_in(device, "pool").empty() &&
       (!seen_below(p, value_in(device, "source")) || units::is_true(value_in(device, "shift"))))
     return "Restricted projects may only use the host paths in restricted.devices.disk.paths, and "
            "not with \"shift\"";
@@ -140,16 +147,17 @@ std::string refused_key(const project& p, const member_of_project& of, const std
                         const std::string& value, std::uint32_t level) {
   const std::string low_level = "Use of low-level config is forbidden";
   if (value.empty() || is_free(key, level)) return {};
-  if (level >= levels::sixth && of.is_machine && key == "security.nesting")
+  if (supports(level, feature::extended_instance_keys) && of.is_machine &&
+      key == "security.nesting")
     return {};  // see restricted.virtual-machines.nesting
   const bool is_of_vms =
       key == "raw.qemu" || key == "limits.memory.hugepages" ||
-      (level >= levels::sixth &&
+      (supports(level, feature::extended_instance_keys) &&
        (key.starts_with("raw.qemu.") || (of.is_machine && key == "limits.memory.oom_priority")));
-  if (level >= levels::fifth && is_of_vms)
+  if (supports(level, feature::virtual_machines) && is_of_vms)
     return restriction(p, "restricted.virtual-machines.lowlevel", "") == "allow" ? "" : low_level;
-  if (level >= levels::sixth && key.starts_with("security.syscalls.intercept.") &&
-      !key.ends_with(".sched_setscheduler")) {
+  if (supports(level, feature::extended_instance_keys) &&
+      key.starts_with("security.syscalls.intercept.") && !key.ends_with(".sched_setscheduler")) {
     const auto allows = restriction(p, "restricted.containers.interception", "block");
     const bool mounts_by_kernel = key.ends_with(".allowed") || key.ends_with(".shift");
     return units::flag(value) == false || allows == "full" ||
@@ -157,7 +165,9 @@ std::string refused_key(const project& p, const member_of_project& of, const std
                ? ""
                : "Container syscall interception is forbidden";
   }
-  if (level >= levels::sixth && key == "raw.idmap" && maps_only_delegated_ids(p, value)) return {};
+  if (supports(level, feature::extended_instance_keys) && key == "raw.idmap" &&
+      maps_only_delegated_ids(p, value))
+    return {};
   if (key == "security.idmap.isolated") {
     const bool must = restriction(p, "restricted.containers.privilege", "") == "isolated";
     return must && !units::is_true(value) ? "Non-isolated containers are forbidden" : "";
@@ -165,7 +175,7 @@ std::string refused_key(const project& p, const member_of_project& of, const std
   const auto* at = std::find_if(std::begin(bound), std::end(bound),
                                 [&](const bound_key& one) { return one.key == key; });
   if (at == std::end(bound))
-    return level >= levels::fourth &&
+    return supports(level, feature::restricted_low_level_keys) &&
                    restriction(p, "restricted.containers.lowlevel", "") == "allow"
                ? ""
                : low_level;
@@ -178,14 +188,14 @@ std::string refused_device(const state_view& s, const project& p, const string_m
                            std::uint32_t level) {
   const auto type = value_in(device, "type");
   if (type == "proxy") return refused_proxy(p, device);
-  if (type == "none" || (type == "tpm" && level >= levels::sixth)) return {};
+  if (type == "none" || (type == "tpm" && supports(level, feature::extended_devices))) return {};
   if (const auto bus = value_in(device, "io.bus");
       is_legacy_model(bus) && restriction(p, "restricted.virtual-machines.lowlevel", "") != "allow")
     return "io.bus=" + bus + " needs restricted.virtual-machines.lowlevel=allow";
   if (type == "nic") return refused_nic(s, p, device, level);
   if (type == "disk") return refused_disk(p, device, level);
   const bool is_known = type == "unix-char" || type == "unix-block" ||
-                        (level >= levels::sixth && is_passthrough(device));
+                        (supports(level, feature::host_devices) && is_passthrough(device));
   if (is_known && restriction(p, "restricted.devices." + type, "block") == "allow") return {};
   return "Devices of type " + in_quotes(type) + " are forbidden";
 }

@@ -3,7 +3,7 @@
 #include "actors/state/handlers.hpp"
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/quotes.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 
 #include <algorithm>
 
@@ -48,7 +48,7 @@ outcome handle(transaction& tx, const requestor&, const record_revision& b) {
 }
 
 status may_erase_image(const state_view& s, const object& row) {
-  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return ok();
+  if (!supports(s, feature::application_revisions)) return ok();
   if (!is_needed_by_application(s, std::get<image>(row), 1)) return ok();
   return fail(errc::bad_request,
               "Cannot delete image " + std::get<image>(row).fingerprint.substr(0, 12) +
@@ -57,7 +57,7 @@ status may_erase_image(const state_view& s, const object& row) {
 }
 
 void rename_in_backends(transaction& tx, const profile& before, const std::string& name) {
-  if (tx.level() < levels::sixth) return;
+  if (!supports(tx.level(), feature::application_renames)) return;
   for (auto& balancer : tx.all<load_balancer>()) {
     bool is_changed = false;
     for (auto& backend : balancer.backends) {

@@ -2,7 +2,7 @@
 
 #include "actors/state/groups.hpp"
 #include "schemas/basic/limits.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -173,7 +173,8 @@ const table_rules& rules_at(std::uint32_t level, table where) {
       all.push_back(first_level::make_rules(static_cast<table>(t)));
     return all;
   }();
-  return level < levels::second ? first[static_cast<std::size_t>(where)] : rules_of(where);
+  return !supports(level, feature::validated_records) ? first[static_cast<std::size_t>(where)]
+                                                      : rules_of(where);
 }
 
 bool was_valid_name(std::string_view name) {

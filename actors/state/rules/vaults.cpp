@@ -1,7 +1,7 @@
 #include "actors/state/rules/vaults.hpp"
 
 #include "actors/state/handlers.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/vault_plan.hpp"
 
 namespace muster::state {
@@ -16,12 +16,11 @@ status check_vault_name(std::string_view name) {
 }
 
 status check_vault(const state_view& s, const object& row) {
-  if (s.only<cluster>().value_or(cluster{}).level < levels::fifth)
+  if (!supports(s, feature::vaults))
     return fail(errc::unavailable,
                 "members of an earlier version do not support vaults: upgrade them first");
   for (const char* key : newer_vault_keys)
-    if (std::get<vault>(row).config.contains(key) &&
-        s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+    if (std::get<vault>(row).config.contains(key) && !supports(s, feature::extended_vaults))
       return fail(errc::bad_request, std::string("Cannot set the vault key \"") + key +
                                          "\": upgrade all cluster members first");
   const auto plan = plan_of(std::get<vault>(row));

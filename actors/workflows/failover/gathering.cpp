@@ -11,8 +11,8 @@
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
@@ -205,7 +205,7 @@ result<facts> gather_facts(const context& ctx, const state_view& s, const inquir
     else if (auto m = s.row<member>({}, {id.value}))
       others.push_back(*std::move(m));
   ask_in_pages(ctx, others, asked, known);
-  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+  if (!supports(s, feature::typed_calls))
     for (const auto& m : others)
       if (known.silent.contains(m.id())) ask_older_member(ctx, m, asked.at(m.id()), known);
   if (about.placed.empty()) return known;

@@ -7,7 +7,7 @@
 #include "actors/workflows/placement/placement.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/wall_clock.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/replica_policy.hpp"
 #include "storage/instances/replicas_core.hpp"
@@ -174,7 +174,7 @@ private:
 
 void place_replicas_of(const workflows::context& ctx, const state_view& s,
                        const std::vector<instance>& all, const facts& known) {
-  if (s.only<cluster>().value_or(cluster{}).level < levels::fourth) return;
+  if (!supports(s, feature::replicas)) return;
   replica_placer placer(ctx, s, all, known);
   for (const auto& i : all)
     if (i.status != instance_status::creating && i.status != instance_status::error)

@@ -6,7 +6,7 @@
 #include "actors/workflows/images/remote/runtime_config.hpp"
 #include "actors/workflows/left_out_warnings.hpp"
 #include "actors/workflows/vm_level.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "storage/images/left_out.hpp"
 #include "storage/images/split_image.hpp"
@@ -42,9 +42,10 @@ void drop_empty(string_map& properties) {
 }
 
 void record_origin(const state_view& s, const image_request& w, image& i) {
-  const auto level = s.only<cluster>().value_or(cluster{}).level;
-  if (level >= levels::second) i.origin = w.origin;
-  i.origin_is_trusted = level >= levels::third && w.is_trusted && !w.origin.server.empty();
+  const auto level = s.cluster_level();
+  if (supports(level, feature::image_origins)) i.origin = w.origin;
+  i.origin_is_trusted =
+      supports(level, feature::trusted_image_origins) && w.is_trusted && !w.origin.server.empty();
 }
 
 status add_aliases(const context& ctx, const caller& by, const image_request& w,
@@ -113,8 +114,7 @@ status add_image(const context& ctx, const caller& by, const image_request& w,
     i.type = machine_type;
   }
   record_origin(*view, w, i);
-  if (view->only<cluster>().value_or(cluster{}).level >=
-      levels::second)  // older members would drop the field
+  if (supports(*view, feature::image_origins))  // older members would drop the field
     i.last_used_ms = w.last_used_ms;
   if (view->by_name<image>(i.head.project, i.fingerprint)) {
     const auto is_repaired = repair_image(ctx, file);

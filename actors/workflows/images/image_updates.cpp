@@ -9,7 +9,7 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/projects.hpp"
 
 namespace muster::workflows {
@@ -219,12 +219,13 @@ void record_use(const context& ctx, const caller& by, project_id where,
                 const std::string& fingerprint) {
   const auto view = ctx.server().local_view();
   auto i = view->by_name<image>(where, fingerprint);
-  if (!i || view->only<cluster>().value_or(cluster{}).level < levels::second) return;
+  if (!i || !supports(*view, feature::image_origins)) return;
   // The time of the last use is updated at most once an hour.
   if (i->last_used_ms + hour_ms > wall_ms()) return;
   i->last_used_ms = wall_ms();
   const auto seen = i->head.modified;
-  (void)ctx.submit(by, replace_object{*std::move(i), seen}).ok();
+  ignore_error(ctx.submit(by, replace_object{*std::move(i), seen}),
+               "the next use of the image records its time");
 }
 
 }  // namespace muster::workflows

@@ -22,10 +22,9 @@ status update(const context& ctx, const std::vector<image>& all, node::operation
     const auto text =
         "image " + i.fingerprint.substr(0, 12) + " could not be updated: " + done.error().detail;
     ctx.log("warning", text);
-    (void)ctx
-        .submit(internal_caller("image update"),
-                raise_warning{image_update_failed, {}, key_of(i), text, severity::low})
-        .ok();
+    ignore_error(ctx.submit(internal_caller("image update"),
+                            raise_warning{image_update_failed, {}, key_of(i), text, severity::low}),
+                 "the log has the same text");
   }
   return ok();
 }
@@ -46,14 +45,15 @@ refresher_settings make_refresher_settings(const context& ctx, raft::stop_member
                                          : 0);
   };
   with.remove = [&ctx](const std::vector<image>& all) {
-    (void)ctx
-        .begin(ctx.new_operation("Removing unused images"),
-               [&ctx, all](node::operations::handle&) {
-                 for (const auto& i : all)
-                   (void)ctx.submit(nobody, erase_object{key_of(i), i.head.modified}).ok();
-                 return ok();
-               })
-        .ok();
+    ignore_error(ctx.begin(ctx.new_operation("Removing unused images"),
+                           [&ctx, all](node::operations::handle&) {
+                             for (const auto& i : all)
+                               ignore_error(
+                                   ctx.submit(nobody, erase_object{key_of(i), i.head.modified}),
+                                   "the next pass removes the image if it is still unused");
+                             return ok();
+                           }),
+                 "the next pass finds the unused images again");
   };
   with.update = [&ctx](const std::vector<image>& all, const std::function<void()>& then) {
     return ctx

@@ -18,8 +18,8 @@
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
@@ -51,9 +51,12 @@ status create_instance(const context& ctx, const caller& by, instance i, bool st
              i.image_fingerprint);
   auto done = ctx.order(by, key_of(i), orders::create{});
   if (!done) {
-    (void)ctx.submit(by.for_rollback(), erase_object{key_of(i), {}}).ok();
+    warn_on_error(
+        ctx.submit(by.for_rollback(), erase_object{key_of(i), {}}),
+        "Failed to delete the record of instance " + i.name + " after its creation failed");
     i.operation.clear();
-    (void)ctx.order(by, key_of(i), orders::remove{i}).ok();
+    ignore_error(ctx.order(by, key_of(i), orders::remove{i}),
+                 "the periodic maintenance removes files that have no record");
     return done;
   }
   return start ? ctx.order(by, key_of(i), orders::start{}) : done;
@@ -80,7 +83,7 @@ status create_with_files(const context& ctx, const caller& by, instance i,
   const row_key fresh{table::instance, i.head.project, {}};
   const bool has_to_move = to.id() != i.owner;
   i.config.erase(state::destination_key);
-  if (has_to_move && ctx.server().local_view()->cluster_level() >= levels::seventh)
+  if (has_to_move && supports(*ctx.server().local_view(), feature::copy_destinations))
     i.config[state::destination_key] = to.name;
   auto made = ctx.submit(by, kept.empty() ? command_body{create_object{i}}
                                           : command_body{remake_object{fresh, {}, i, true, kept}});
@@ -106,7 +109,8 @@ status create_with_files(const context& ctx, const caller& by, instance i,
   // Delete the files only if the record could be erased. If erasing fails, the instance has moved
   // to another project, or was already deleted with its files.
   if (!ctx.submit(by.for_rollback(), erase_object{key_of(i), {}})) return done;
-  (void)ctx.order(by, key_of(i), orders::remove{i}).ok();
+  ignore_error(ctx.order(by, key_of(i), orders::remove{i}),
+               "the periodic maintenance removes files that have no record");
   return done;
 }
 
@@ -258,7 +262,8 @@ status apply_to_running_instance(const context& ctx, const caller& by, const ins
     return fail(fitted.error().code,
                 "The change was saved, but the devices are attached only at the next start: " +
                     fitted.error().detail);
-  (void)apply_instance_devices(ctx, by, key).ok();  // restores the previous devices
+  warn_on_error(apply_instance_devices(ctx, by, key),
+                "Failed to restore the previous devices of instance " + before.name);
   return fitted;
 }
 

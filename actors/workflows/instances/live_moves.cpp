@@ -64,13 +64,15 @@ public:
     fault_point("live.after_files");
     if (done) done = request_step(live_step::begin);
     if (done) done = copy_and_hand_over();
-    // After a failure, end the incoming migration. If that request fails, the target ends it by
-    // itself.
+    // After a failure, end the incoming migration.
     if (!done && !is_handed_over_ && done.error().code != errc::unknown_outcome && is_online())
-      (void)request_step(live_step::abort).ok();
+      ignore_error(request_step(live_step::abort),
+                   "the target ends an abandoned migration by itself");
     if (!done && !is_handed_over_ && done.error().code != errc::unknown_outcome) volumes_.abandon();
-    // Stop the old QEMU after the handover. If that fails, the next reconciliation stops it.
-    if (is_handed_over_) (void)ctx_.drivers().runtime_of(box_).stop(box_, true, 0).ok();
+    // Stop the old QEMU after the handover.
+    if (is_handed_over_)
+      ignore_error(ctx_.drivers().runtime_of(box_).stop(box_, true, 0),
+                   "the next reconciliation stops the old QEMU");
     return done;
   }
 
@@ -124,7 +126,8 @@ private:
     };
     if (sent) sent = ctx_.drivers().store->send(box_, trees, take);
     if (sent) sent = post->write({});
-    (void)ctx_.drivers().store->drop(box_, {ahead}).ok();
+    ignore_error(ctx_.drivers().store->drop(box_, {ahead}),
+                 "the instance's upkeep removes a tree that has no record");
     return sent;
   }
 
@@ -209,8 +212,8 @@ private:
                                             done.error().detail);
     // Close the connections, so that QEMU does not wait for the target.
     carrier.reset();
-    // If this fails, the VM's monitor process or a reconciliation resumes the VM.
-    (void)machines::cancel_copies_and_resume(directory_).ok();
+    ignore_error(machines::cancel_copies_and_resume(directory_),
+                 "the VM's monitor process or a reconciliation resumes the VM");
     return done;
   }
 

@@ -2,7 +2,7 @@
 
 #include "actors/workflows/calls.hpp"
 #include "schemas/applications.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/output_log.hpp"
 #include "storage/threads/shared_map.hpp"
@@ -27,7 +27,7 @@ storage::shared_map<object_id, fetched_log>& logs_in_transit() {
 
 void offer_log(const context& ctx, const caller& by, const instance& i, const member& to) {
   if (!is_application(i.config) ||
-      ctx.server().local_view()->only<cluster>().value_or(cluster{}).level < levels::sixth)
+      !supports(*ctx.server().local_view(), feature::movable_applications))
     return;
   if (const auto fetched = ctx.peers().call(by, to, calls::fetch_log{rpc::ref_of(i)}); !fetched)
     ctx.log("warning", "Failed to transfer the log of instance " + i.name + " to cluster member " +

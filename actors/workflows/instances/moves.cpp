@@ -26,8 +26,8 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
 #include "schemas/witnesses.hpp"
@@ -56,7 +56,7 @@ status check_volumes_on(const state_view& s, const instance& i, const member& to
   // means that another instance on the target uses the volume.
   const auto others = volumes_of(s, there);
   go_along = go_along && (is_live || pool_sync_obstacle(s, root_pool).empty()) &&
-             s.only<cluster>().value_or(cluster{}).level >= levels::fourth;
+             supports(s, feature::volumes_move_with_instance);
   for (const auto& [name, device] : devices) {
     const auto source = value_in(device, "source");
     const auto pool = value_in(device, "pool");
@@ -183,8 +183,7 @@ status check_move(const state_view& s, const instance& i, const member& to, bool
     return fail(errc::bad_request, "Requested target server is the same as current server");
   MUSTER_TRY(scheduler::check_architecture(i, *now));
   if (awaits_promotion(i)) return needs_promotion(i);
-  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth &&
-      !s.all<backup>(within(i)).empty())
+  if (!supports(s, feature::movable_backups) && !s.all<backup>(within(i)).empty())
     return fail(errc::bad_request, "Instances with backups cannot be moved");
   MUSTER_TRY(check_pool_on(s, i, to.id()));
   if (const auto why = state::device_obstacle(s, i, to.id(), state::device_usage::starting);
@@ -271,12 +270,12 @@ void await_volume_release(const context& ctx, const instance& moved) {
                "the periodic maintenance releases them");
 }
 
-/// Removes the local files of an instance that has moved. If the removal fails, a later
-/// reconciliation retries it.
+/// Removes the local files of an instance that has moved.
 void remove_moved_files(const context& ctx, const caller& by, const instance& i) {
   auto row = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   if (!row || row->owner == i.owner) return;
-  (void)ctx.order(by, key_of(i), instances::orders::leave{*row}).ok();
+  ignore_error(ctx.order(by, key_of(i), instances::orders::leave{*row}),
+               "a later reconciliation removes the files");
   await_volume_release(ctx, *row);
 }
 
@@ -415,12 +414,14 @@ void record_restart(const context& ctx, const caller& by, const instance& i, con
                     const std::string& reason) {
   for (const auto& m : ctx.server().local_view()->all<member>())
     if (state::is_raised(*ctx.server().local_view(), restarted_by_move, m.id(), key_of(i)))
-      (void)ctx.submit(by, settle_warning{restarted_by_move, m.id(), key_of(i)}).ok();
+      ignore_error(ctx.submit(by, settle_warning{restarted_by_move, m.id(), key_of(i)}),
+                   "the warning is only advice, and the next move resolves it");
   if (reason.empty()) return;
   const auto text = i.name + " was restarted on " + to.name + " and not moved live: " + reason;
   ctx.log("warning", text);
-  (void)ctx.submit(by, raise_warning{restarted_by_move, to.id(), key_of(i), text, severity::low})
-      .ok();  // the text is already logged, so a failure is ignored
+  ignore_error(
+      ctx.submit(by, raise_warning{restarted_by_move, to.id(), key_of(i), text, severity::low}),
+      "the log has the same text");
 }
 
 /// Returns the instance's record after the change. Changes nothing without a project.
@@ -439,9 +440,9 @@ status move_running_vm(const context& ctx, const caller& by, const instance& i, 
   const bool has_volumes = !volumes_of(*ctx.server().local_view(), i).empty();
   auto moved = edit_config(ctx, by, key_of(i), before);
   if (moved) moved = move_live(ctx, by, i, to);
-  if (!moved &&
-      !value_in(before, state::move_pool_key).empty())  // or the next move replaces the key
-    (void)edit_config(ctx, by.for_rollback(), key_of(i), {{state::move_pool_key, ""}}).ok();
+  if (!moved && !value_in(before, state::move_pool_key).empty())
+    ignore_error(edit_config(ctx, by.for_rollback(), key_of(i), {{state::move_pool_key, ""}}),
+                 "the next live move replaces the key");
   MUSTER_TRY(moved);
   remove_moved_files(ctx, by, i);
   if (const auto passed = has_volumes ? hand_over_volume_backups(ctx) : ok(); !passed)
@@ -454,7 +455,7 @@ status move_running_vm(const context& ctx, const caller& by, const instance& i, 
 bool was_stopped_by_user(const context& ctx, const instance& i) {
   const auto s = ctx.server().local_view();
   const auto now = s->row<instance>(i.head.project, i.head.id);
-  const bool records_intent = s->only<cluster>().value_or(cluster{}).level >= levels::sixth;
+  const bool records_intent = supports(*s, feature::power_intent);
   return records_intent && now && intent_of(*now) == power::stopped;
 }
 
@@ -533,7 +534,8 @@ status relocate_or_stay(const context& ctx, const caller& by, const instance& i,
        ctx.server().local_view()->referring<instance>(by_id(table::instance, i.head.id)))
     if (now.owner == ctx.server().self() && !value_in(now.config, was_running_key).empty() &&
         ensure_running(ctx, by.for_rollback(), now))
-      (void)edit_config(ctx, by.for_rollback(), key_of(now), {{was_running_key, ""}}).ok();
+      ignore_error(edit_config(ctx, by.for_rollback(), key_of(now), {{was_running_key, ""}}),
+                   "the instance runs again, and a user's stop removes the key");
   return moved;
 }
 

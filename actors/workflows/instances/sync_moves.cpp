@@ -6,7 +6,7 @@
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/attached_volumes.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
@@ -70,7 +70,8 @@ void finish_interrupted_moves(const context& ctx) {
     if (const auto runs = ensure_running(ctx, by, *i); !runs)
       ctx.log("warning", i->name + " was stopped for a move, and failed to start again: " +
                              runs.error().detail);
-    (void)edit_config(ctx, by, key_of(*i), {{was_running_key, ""}}).ok();
+    ignore_error(edit_config(ctx, by, key_of(*i), {{was_running_key, ""}}),
+                 "the next call finds the key again");
   }
 }
 
@@ -89,7 +90,7 @@ status check_volumes_movable(const context& ctx, const instance& i, const member
     return fail(errc::bad_request, "The storage volumes of the instance cannot be moved with it: " +
                                        may.error().detail);
   const auto s = ctx.server().local_view();
-  if (s->only<cluster>().value_or(cluster{}).level >= levels::sixth) return ok();
+  if (supports(*s, feature::movable_backups)) return ok();
   for (const auto& v : all)
     if (std::error_code none; std::filesystem::exists(backups_of(ctx, *s, v), none))
       return fail(errc::bad_request, "Storage volumes with backups cannot be moved");

@@ -4,7 +4,7 @@
 #include "actors/workflows/members/evacuation_planner.hpp"
 #include "actors/workflows/members/evacuation_run.hpp"
 #include "actors/workflows/members/maintenance.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 
 #include <algorithm>
 
@@ -12,9 +12,7 @@ namespace muster::workflows {
 
 namespace {
 
-bool stores_plans(const state_view& s) {
-  return s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
-}
+bool stores_plans(const state_view& s) { return supports(s, feature::maintenance_plans); }
 
 /// Sets the member's state to "evacuating". The mode is stored in the same log entry, so it
 /// survives a crash.

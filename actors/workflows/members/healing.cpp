@@ -11,7 +11,7 @@
 #include "actors/workflows/members/promotion.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
 
@@ -30,8 +30,7 @@ status recreate_elsewhere(const context& ctx, const caller& by, const state_view
                           const failover::planned_start& to) {
   MUSTER_TRY(edit_config(ctx, by, key_of(i),
                          {{origin_key, origin_on_leaving(s, i, lost)}, {choice_key, to.reason}}));
-  if (s.only<cluster>().value_or(cluster{}).level <
-      levels::third)  // later levels do this in the move
+  if (!supports(s, feature::healing_sets_status))  // later levels do this in the move
     MUSTER_TRY(
         ctx.submit(by, report_instance{key_of(i), i.generation, instance_status::creating, ""}));
   // Do not wait for the start: the new owner starts the instance by itself. An unresponsive owner
@@ -230,7 +229,7 @@ bool is_healable(const state_view& s, const member& lost) { return !healable_on(
 void prepare_healing(const context& ctx, const member& silent) {
   const auto s = ctx.server().local_view();
   const auto all = healable_on(*s, silent);
-  if (all.empty() || s->cluster_level() < levels::sixth) return;
+  if (all.empty() || !supports(*s, feature::prepared_failover)) return;
   const auto done = failover::prepare_failover(ctx, silent.id(), all);
   ctx.log("info", "Cluster member " + silent.name +
                       " is silent: the failover of its instances is " +
@@ -239,7 +238,7 @@ void prepare_healing(const context& ctx, const member& silent) {
 
 std::vector<member> returned_lost_members(const context& ctx) {
   const auto s = ctx.server().local_view();
-  if (s->only<cluster>().value_or(cluster{}).level >= levels::sixth) return {};
+  if (supports(*s, feature::member_return)) return {};
   const auto online = ctx.online();
   auto all = s->all<member>();
   std::erase_if(all, [&](const member& m) {

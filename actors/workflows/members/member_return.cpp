@@ -4,7 +4,7 @@
 #include "actors/workflows/members/maintenance.hpp"
 #include "actors/workflows/members/restoration.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 
 namespace muster::workflows {
@@ -51,7 +51,7 @@ private:
     if (me.state == member_state::evacuating) return result_of(evacuate(ctx_, by, me, ""));
     if (me.state == member_state::restoring) return result_of(restore(ctx_, by, me, false));
     const auto s = ctx_.server().local_view();
-    if (s->only<cluster>().value_or(cluster{}).level < levels::sixth) return ok();
+    if (!supports(*s, feature::member_return)) return ok();
     if (is_lost(me)) {
       const auto before = state_before_loss(me);
       return change_own_state(ctx_, by, me.state,

@@ -4,7 +4,7 @@
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "schemas/attached_volumes.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "storage/instances/replica_store.hpp"
 
 #include <algorithm>
@@ -92,7 +92,7 @@ status commit_promotion(const context& ctx, const caller& by, const state_view& 
   if (how.is_owner_back()) return fail(errc::conflict, "Cluster member " + lost.name + " is back");
   heal_instance command{key_of(i), from.on, i.generation, from.loss_ms,
                         promoted_volumes(s, i, from)};
-  if (how.assumed.is_requested && s.only<cluster>().value_or(cluster{}).level >= levels::sixth) {
+  if (how.assumed.is_requested && supports(s, feature::requested_promotions)) {
     command.is_requested = true;
     command.wanted = how.wanted.value_or(intent_of(i));
     command.tree = from.contents.tree;
@@ -108,7 +108,7 @@ status commit_promotion(const context& ctx, const caller& by, const state_view& 
 status check_level_allows(const state_view& s, const instance& i, const replica_status& from) {
   const bool is_plain = i.wanted != power::stopped && from.data != replica_freshness::outdated &&
                         from.volumes.size() == volumes_of(s, i).size();
-  if (is_plain || s.only<cluster>().value_or(cluster{}).level >= levels::sixth) return ok();
+  if (is_plain || supports(s, feature::requested_promotions)) return ok();
   return fail(errc::unavailable,
               "This promotion needs the current release on all members: finish the upgrade");
 }

@@ -165,7 +165,8 @@ void rebalance_if_due(const context& ctx, std::uint64_t minute) {
   };
   if (interval != 0 && minute % interval == 0 &&
       std::ranges::none_of(ctx.server().ops().list(), is_unfinished_run))
-    (void)rebalance(ctx, internal_caller("rebalance")).ok();
+    ignore_error(rebalance(ctx, internal_caller("rebalance")),
+                 "the next interval starts another run");
 }
 
 }  // namespace muster::workflows

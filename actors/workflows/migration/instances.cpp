@@ -144,8 +144,8 @@ status resume_or_delete(const context& ctx, const caller& by, const instance& pl
   auto done = resume_received_vm(ctx, by, *i);
   if (done || ctx.drivers().processes->pid_of(i->head.id) != 0) return ok();
   if (ctx.submit(by.for_rollback(), erase_object{key_of(*i), {}}))
-    (void)ctx.order(by, key_of(*i), instances::orders::remove{*i})
-        .ok();  // or a later reconciliation
+    ignore_error(ctx.order(by, key_of(*i), instances::orders::remove{*i}),
+                 "a later reconciliation removes the files");
   return done;
 }
 

@@ -79,7 +79,8 @@ status send_over(const migration_connections& by, const wire::offer& what, const
   const auto given = agreed ? give(channel_of(*agreed, by)) : status(agreed.error());
   if (!given) {
     const auto deadline = clock::now() + limits::exec_connect_deadline;
-    (void)by.control->send(ws_op::binary, wire::encode(given), deadline).ok();
+    ignore_error(by.control->send(ws_op::binary, wire::encode(given), deadline),
+                 "the target also notices that the file connection is closed");
     by.files->close();  // otherwise the target would wait for more data
   }
   const auto timeout =

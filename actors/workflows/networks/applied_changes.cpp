@@ -6,8 +6,8 @@
 #include "actors/workflows/calls.hpp"
 #include "actors/workflows/repeated_query.hpp"
 #include "schemas/basic/quotes.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/projects.hpp"
 #include "storage/threads/tasks.hpp"
 
@@ -61,7 +61,7 @@ std::vector<std::string> wait_for_networks(const context& ctx,
     request = {{*scope.ids.begin()}, scope.has_zones};
   std::vector<std::string> silent;
   // Members of an earlier version do not support this request.
-  if (ctx.server().local_view()->only<cluster>().value_or(cluster{}).level >= levels::fourth)
+  if (supports(*ctx.server().local_view(), feature::overlay_networks))
     for (const auto& [name, done] : query_until_answered(ctx, request, true))
       if (!done || !done->value) silent.push_back(name);
   if (!here.get()) silent.push_back(ctx.server().name());
@@ -128,8 +128,7 @@ std::vector<std::string> wait_for_local_networks(const context& ctx,
 }
 
 void refresh_host_reports(const context& ctx) {
-  if (ctx.server().local_view()->only<cluster>().value_or(cluster{}).level >= levels::sixth &&
-      ctx.server().wait_readable())
+  if (supports(*ctx.server().local_view(), feature::host_reports) && ctx.server().wait_readable())
     (void)wait_for_networks(ctx, networks::reconcile_scope::of({}, false));
 }
 

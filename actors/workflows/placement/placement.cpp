@@ -15,8 +15,8 @@
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/witnesses.hpp"
@@ -125,7 +125,7 @@ result<std::optional<std::vector<member>>> members_with_volumes(const state_view
 /// name that the instance uses. That is allowed for an application's replica, and for an instance
 /// that only reads its volumes. Any other instance is always placed on the first of those members.
 bool are_volumes_interchangeable(const state_view& s, const instance& i) {
-  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return false;
+  if (!supports(s, feature::movable_applications)) return false;
   return i.config.contains(replica_of_key) ||
          std::ranges::none_of(expand(s, i).devices, [](const auto& named) {
            return !value_in(named.second, "source").empty() &&
@@ -321,8 +321,7 @@ void release_reservation(const context& ctx, const instance& what) {
   gone.project = what.head.project;
   gone.name = what.name;
   gone.is_given_up = true;
-  // If this request fails, the reservation expires by itself.
-  (void)choose(ctx, gone, std::chrono::seconds(0)).ok();
+  ignore_error(choose(ctx, gone, std::chrono::seconds(0)), "the reservation expires by itself");
 }
 
 result<member> choose_member(const context& ctx, const caller& by, const state_view& s,
@@ -361,7 +360,7 @@ result<member> choose_member(const context& ctx, const caller& by, const state_v
     MUSTER_TRY(filter_by_volumes(ctx, s, what, asked));
   if (is_machine(what)) MUSTER_TRY(filter_by_vm_support(ctx, s, asked));
   MUSTER_TRY(filter_by_personality(ctx, s, asked));
-  if (s.cluster_level() >= levels::seventh) asked.copied_on = request.copied_on;
+  if (supports(s, feature::copy_destinations)) asked.copied_on = request.copied_on;
   return decide(ctx, s, what, std::move(asked), request);
 }
 

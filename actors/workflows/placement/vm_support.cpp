@@ -7,8 +7,8 @@
 #include "actors/instances/vms/vm_disks.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/shared_pools.hpp"
 
 namespace muster::workflows {
@@ -88,7 +88,7 @@ status check_live_move(const context& ctx, const instance& i) {
   const auto s = ctx.server().local_view();
   if (has_shared_root(*s, i))
     return no("its root disk is in a shared pool, which only one member can mount");
-  if (s->only<cluster>().value_or(cluster{}).level < levels::sixth)
+  if (!supports(*s, feature::extended_vm_devices))
     for (const auto& [name, drive] : box.drives)
       if (const auto source = value_in(drive, "source");
           !source.empty() && !source.ends_with(":config"))

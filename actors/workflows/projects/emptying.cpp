@@ -8,7 +8,7 @@
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/limits.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -44,7 +44,7 @@ status may_empty(const context& ctx, const state_view& s, const project& p) {
     MUSTER_TRY(check_owner("volume \"" + v.name + "\"", v.owner));
   // Members of an earlier version do not support the request.
   if (!online.empty() && online != std::set<member_id>{ctx.server().self()} &&
-      s.only<cluster>().value_or(cluster{}).level < levels::third)
+      !supports(s, feature::forced_project_deletion))
     return fail(errc::unavailable,
                 "Nothing was deleted: members run different versions. Upgrade them all first, or "
                 "delete the contents of the project one by one");

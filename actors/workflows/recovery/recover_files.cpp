@@ -132,6 +132,15 @@ void release_other_volumes(const context& ctx, const state_view& s, const lost_o
                            i.name + "\", so it is attached without dependent=true");
 }
 
+/// Returns whether the lost instance still runs under its old id. Compares the directory too,
+/// because the process may belong to another instance that has that id now.
+bool is_lost_instance_running(const context& ctx, const lost_one& lost, object_id old_id) {
+  std::error_code none;
+  const auto place = instances::container_directory(ctx.server().data_dir(), old_id);
+  return std::filesystem::equivalent(place, lost.folder, none) &&
+         ctx.drivers().processes->pid_of(old_id) != 0;
+}
+
 status recover_instance(const context& ctx, const caller& by, const state_view& s,
                         const lost_one& lost, project_id home) {
   auto i = std::get<instance>(lost.was.row);
@@ -176,24 +185,22 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   const auto made =
       replace_records(ctx, by, replaced, {{table::instance, home, {}}, {}, i, true, kept});
   if (!made && were_thrown_away && made.error().code != errc::unknown_outcome)
-    (void)instances::move_backup_to_trash(ctx.server().data_dir(), backups).ok();
+    warn_on_error(instances::move_backup_to_trash(ctx.server().data_dir(), backups),
+                  "Failed to return the backups of instance " + i.name + " to the trash");
   MUSTER_TRY(made);
   fault_point("recovery.after_instance_record");
   i.head.id = made->id;
   const auto next = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
-  // To tell whether the lost instance still runs, compare the directory too: a process under its
-  // old id may belong to another instance that has that id now.
-  std::error_code none;
-  const auto place = instances::container_directory(ctx.server().data_dir(), before);
-  const bool runs = std::filesystem::equivalent(place, lost.folder, none) &&
-                    ctx.drivers().processes->pid_of(before) != 0;
+  const bool runs = is_lost_instance_running(ctx, lost, before);
   instances::container old;
   old.data_dir = next.data_dir;
   old.id = before;
   auto taken = runs ? ctx.drivers().runtime_of(old).stop(old, true, 0) : ok();
   if (taken) taken = instances::take_up(lost, next);
   if (!taken) {
-    (void)ctx.submit(by.for_rollback(), erase_object{key_of(i), {}}).ok();
+    warn_on_error(
+        ctx.submit(by.for_rollback(), erase_object{key_of(i), {}}),
+        "Failed to delete the record of instance " + i.name + " after its recovery failed");
     return taken;
   }
   undisturbed->unlock();

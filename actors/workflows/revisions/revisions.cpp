@@ -4,8 +4,8 @@
 #include "schemas/applications.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
 #include "storage/disk/sha256.hpp"
@@ -163,7 +163,7 @@ result<instance> replica_from(const state_view& s, const profile& p,
   record_due_templates(s, i, "create");
   i.config[health_key] = "new";  // the value stays "new" until the replica has run
   i.config[replica_of_key] = std::to_string(p.head.id.value);
-  if (s.only<cluster>().value_or(cluster{}).level >= levels::sixth) {
+  if (supports(s, feature::application_revisions)) {
     pin_to(i, revision);
     i.config[unready_key] = "it has not started";
   } else {  // members of an earlier release know no revisions

@@ -11,8 +11,8 @@
 #include "actors/workflows/rollouts/data_placement.hpp"
 #include "actors/workflows/rollouts/rollout.hpp"
 #include "schemas/applications.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/relations/mac_patterns.hpp"
 #include "storage/threads/waits.hpp"
 
@@ -107,8 +107,8 @@ status reconcile_replica(const context& ctx, const caller& by, const row_key& ke
   if (!i->config.contains(replica_leaves_key))
     return has_never_run(*i) ? ensure_running(ctx, by, *i) : ok();
   const auto timeout_s = instances::shutdown_patience_s(expand(*now->state, *i).config);
-  // If the stop fails, the deletion stops the replica by force.
-  (void)ctx.order(by, key, instances::orders::stop{false, timeout_s}).ok();
+  ignore_error(ctx.order(by, key, instances::orders::stop{false, timeout_s}),
+               "the deletion stops the replica by force");
   return force_delete_instance(ctx, by, key);
 }
 
@@ -122,7 +122,7 @@ status request_replica_reconcile(const context& ctx, const caller& by, const ins
 bool waits_for_successor(const state_view& s, const instance& i, const evacuation_step& step) {
   if (!step.must_move && step.reason.empty()) return false;
   const auto application = application_managing(s, i);
-  return application && s.only<cluster>().value_or(cluster{}).level >= levels::sixth &&
+  return application && supports(s, feature::movable_applications) &&
          !exclusive_resources_of(s, *application, i).has_any() && check_protection(s, i);
 }
 

@@ -7,8 +7,8 @@
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 
@@ -165,14 +165,13 @@ void rollout::report(const profile& p, const std::string& text) {
   if (open_warning(*ctx_.server().local_view(), application_degraded_warning, key_of(p)) == text)
     return;
   const auto by = internal_caller("application");
-  // A failed write is ignored, because the next reconciliation finds the same difference and
-  // retries.
-  (void)(text.empty()
-             ? ctx_.submit(by, settle_warning{application_degraded_warning, {}, key_of(p)})
-             : ctx_.submit(by,
-                           raise_warning{
-                               application_degraded_warning, {}, key_of(p), text, severity::high}))
-      .ok();
+  ignore_error(
+      text.empty()
+          ? ctx_.submit(by, settle_warning{application_degraded_warning, {}, key_of(p)})
+          : ctx_.submit(
+                by,
+                raise_warning{application_degraded_warning, {}, key_of(p), text, severity::high}),
+      "the next reconciliation finds the same difference");
 }
 
 /// Records the result of the step that has finished, if any. Returns false while a step is still
@@ -205,7 +204,7 @@ std::optional<application_revision> rollout::target_revision(const state_view& s
     lacks_image_ = !open_warning(s, application_degraded_warning, key_of(p)).empty();
     return std::nullopt;
   }
-  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return *described;
+  if (!supports(s, feature::application_revisions)) return *described;
   described->head.id = {stored.empty() ? 1 : stored.back().number() + 1};
   if (!stored.empty()) inherit_data(s, stored.back(), *described);
   report(p, "");  // resolves the warning, which was about the previous revision

@@ -112,7 +112,8 @@ result<std::string> take_screenshot(const std::string& directory) {
   const auto set = static_cast<std::uint64_t>(added->object("return").number("fdset-id"));
   const auto taken = to.execute(
       "screendump", {{"filename", "/dev/fdset/" + std::to_string(set)}, {"format", "png"}});
-  (void)to.execute("remove-fd", {{"fdset-id", set}}).ok();
+  ignore_error(to.execute("remove-fd", {{"fdset-id", set}}),
+               "the screenshot is not affected, and at worst QEMU keeps a descriptor");
   return taken ? storage::read_file(path, picture_bytes_max) : taken.error();
 }
 

@@ -4,7 +4,7 @@
 #include "actors/workflows/calls.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/threads/resource_lock.hpp"
@@ -56,7 +56,7 @@ status hand_over_volume_backups(const context& ctx) {
   MUSTER_TRY(one_at_a_time);
   const auto& data_dir = ctx.server().data_dir();
   const auto me = ctx.server().acting();
-  if (!me || me->view->only<cluster>().value_or(cluster{}).level < levels::sixth) return ok();
+  if (!me || !supports(*me->view, feature::movable_backups)) return ok();
   const auto departed = departed_volumes(data_dir, *me);
   if (departed.empty()) return ok();
   status first_error = ok();

@@ -107,7 +107,8 @@ result<std::unique_ptr<stable_copy>> stable_copy::take(const context& ctx, const
   }
   const volumes::place copy{own.data_dir, own.pool, node::make_uuid({0})};
   if (auto copied = copy_consistently(ctx, by, v, copy); !copied) {
-    (void)volumes::remove_unrecorded(copy).ok();
+    ignore_error(volumes::remove_unrecorded(copy),
+                 "a later cleanup removes directories that have no record");
     return copied.error();
   }
   auto held = volumes::volume_lock::take(copy.directory());
@@ -116,8 +117,9 @@ result<std::unique_ptr<stable_copy>> stable_copy::take(const context& ctx, const
 }
 
 stable_copy::~stable_copy() {
-  // If this fails, a later cleanup deletes the copy.
-  if (is_copy_) (void)volumes::remove_unrecorded(files_).ok();
+  if (is_copy_)
+    ignore_error(volumes::remove_unrecorded(files_),
+                 "a later cleanup removes directories that have no record");
 }
 
 }  // namespace muster::workflows

@@ -5,13 +5,15 @@
 namespace muster::workflows {
 
 void discard(const volumes::places& all) {
-  // A failure is ignored, because a later cleanup retries.
-  for (const auto& one : all) (void)volumes::throw_replaced(one).ok();
+  for (const auto& one : all)
+    ignore_error(volumes::throw_replaced(one),
+                 "a later cleanup removes directories that have no record");
 }
 
 void remove(const volumes::places& all) {
-  // A failure is ignored, because a later cleanup retries.
-  for (const auto& one : all) (void)volumes::remove_unrecorded(one).ok();
+  for (const auto& one : all)
+    ignore_error(volumes::remove_unrecorded(one),
+                 "a later cleanup removes directories that have no record");
 }
 
 status confirm_files(const context& ctx, const caller& by, const arrival& what, bool keeps) {
@@ -27,10 +29,9 @@ status confirm_files(const context& ctx, const caller& by, const arrival& what, 
 
 void drop_arrived_files(const context& ctx, const caller& by, const arrival& what,
                         bool is_unrecorded) {
-  (void)ctx.peers()
-      .call(by, what.at, calls::drop_volumes{what.directories, is_unrecorded},
-            {limits::forward_deadline})
-      .ok();
+  ignore_error(ctx.peers().call(by, what.at, calls::drop_volumes{what.directories, is_unrecorded},
+                                {limits::forward_deadline}),
+               "the receiving member removes directories that have no record");
 }
 
 }  // namespace muster::workflows

@@ -233,7 +233,8 @@ void drop_expired_backups(const context& ctx) {
     const auto directory = backups_of(ctx, *s, v);
     for (const auto& f : backups_in(directory))
       if (f.expires_ms != 0 && f.expires_ms <= now)
-        (void)instances::move_backup_to_trash(data_dir, directory + "/" + f.name).ok();
+        ignore_error(instances::move_backup_to_trash(data_dir, directory + "/" + f.name),
+                     "the next pass finds the expired backup again");
   }
   update_backup_links(ctx);
 }

@@ -53,10 +53,9 @@ void release_source_files(const context& ctx, const caller& by, const volume_tra
   const row_key about{table::volume, head_of(j.what.value).project, j.of.head.id};
   const auto why =
       reported.error().detail + ". On this member the files are in " + from[0].directory();
-  (void)ctx
-      .submit(by,
-              raise_warning{instances::files_wait, ctx.server().self(), about, why, severity::low})
-      .ok();
+  warn_on_error(ctx.submit(by, raise_warning{instances::files_wait, ctx.server().self(), about, why,
+                                             severity::low}),
+                "Failed to raise a warning for volume " + j.of.name + " (" + why + ")");
 }
 
 /// Removes the files that a failed transfer has created at the destination. No record refers to

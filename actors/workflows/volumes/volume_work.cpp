@@ -114,7 +114,8 @@ result<int> begin_file_session(const context& ctx, const volume& v) {
 
 void enforce_size(const context& ctx, const row_key& v) {
   const auto now = [&ctx] { return ctx.server().local_view(); };
-  (void)volumes::hold_to_size(now, ctx.server().data_dir(), v).ok();
+  ignore_error(volumes::hold_to_size(now, ctx.server().data_dir(), v),
+               "the periodic maintenance applies the size again, and raises a warning");
 }
 
 namespace {
@@ -125,9 +126,11 @@ status handle_commit_result(const context& ctx, const result<outcome>& done, con
                             const volumes::places& made) {
   if (done) write_volume_record(ctx, v);
   if (done) return ok();
-  // Delete the files unless the commit may still succeed. If that fails, a later cleanup retries.
+  // Delete the files unless the commit may still succeed.
   if (done.error().code != errc::unknown_outcome)
-    for (const auto& one : made) (void)volumes::remove_unrecorded(one).ok();
+    for (const auto& one : made)
+      ignore_error(volumes::remove_unrecorded(one),
+                   "a later cleanup removes directories that have no record");
   return done.error();
 }
 
@@ -258,9 +261,10 @@ status create_volume_from_files(const context& ctx, const caller& by, const volu
   const auto replaced = old ? files_of(ctx, *now, *old) : volumes::places{};
   const auto done = filled ? ctx.submit(by, made) : result<outcome>(filled.error());
   const auto settled = handle_commit_result(ctx, done, new_key(v, done), to);
-  // Discard the replaced files. If that fails, a later cleanup retries.
   if (settled)
-    for (const auto& one : replaced) (void)volumes::throw_replaced(one).ok();
+    for (const auto& one : replaced)
+      ignore_error(volumes::throw_replaced(one),
+                   "a later cleanup removes directories that have no record");
   return settled ? warn_of_left_out(ctx, files_left_out, old ? key_of(*old) : new_key(v, done),
                                     left_out)
                  : settled;
@@ -303,7 +307,9 @@ status restore_volume(const context& ctx, const caller& by, const volume& v,
                                    copied ? ctx.submit(by, replace_object{next, v.head.modified})
                                           : result<outcome>(copied.error()),
                                    key_of(v), {place});
-  if (done) (void)volumes::throw_replaced(old).ok();
+  if (done)
+    ignore_error(volumes::throw_replaced(old),
+                 "a later cleanup removes directories that have no record");
   return done;
 }
 
@@ -330,11 +336,14 @@ status delete_volumes_by(const context& ctx, const std::vector<volume>& all,
     if (ctx.server().local_view()->get(key_of(v))) continue;
     const auto files = files_of(ctx, *s, v);
     // End the SFTP sessions, which would otherwise go on writing to the files in the trash.
-    (void)instances::end_file_servers(files.front().directory()).ok();
-    (void)instances::move_backup_to_trash(ctx.server().data_dir(), backups_of(ctx, *s, v)).ok();
+    warn_on_error(instances::end_file_servers(files.front().directory()),
+                  "Failed to end the SFTP sessions of the deleted volume " + v.name);
+    warn_on_error(instances::move_backup_to_trash(ctx.server().data_dir(), backups_of(ctx, *s, v)),
+                  "Failed to move the backups of the deleted volume " + v.name + " to the trash");
     update_backup_links(ctx);
-    // A failure is ignored, because a later cleanup retries.
-    for (const auto& place : files) (void)volumes::move_to_trash(place).ok();
+    for (const auto& place : files)
+      ignore_error(volumes::move_to_trash(place),
+                   "a later cleanup removes directories that have no record");
   }
   return ok();
 }
@@ -359,7 +368,8 @@ status rebuild_volume(const context& ctx, const caller& by, const volume& v) {
       {place});
   MUSTER_TRY(done);
   enforce_size(ctx, key_of(v));
-  (void)volumes::throw_replaced(old).ok();  // a later cleanup retries
+  ignore_error(volumes::throw_replaced(old),
+               "a later cleanup removes directories that have no record");
   return ok();
 }
 

@@ -3,8 +3,8 @@
 #include "actors/workflows/rollouts/rollout.hpp"
 #include "http/routing/api.hpp"
 #include "schemas/applications.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -96,7 +96,7 @@ std::pair<const char*, std::string> rollout_state(const state_view& s, const pro
   if (!described && settings.replicas != 0) return {"failed", described.error().detail};
   const bool is_stored =
       described && !revisions.empty() && revisions.back().version == described->version;
-  const bool stores_revisions = s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
+  const bool stores_revisions = supports(s, feature::application_revisions);
   if (settings.is_paused && !is_stored && !revisions.empty())
     return {"paused", "Changes wait until application.paused is unset"};
   if (described && !is_stored && stores_revisions) return {"rolling-out", ""};

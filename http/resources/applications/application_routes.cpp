@@ -8,6 +8,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/features.hpp"
 #include "schemas/projects.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/output_log.hpp"
@@ -56,7 +57,7 @@ response change_application(api& a, const request& r) {
   const auto how = [action, number](const request& q, const state_view& s) -> api::change {
     const auto p = requested_application(s, q);
     if (!p) return error(p.error());
-    if (s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+    if (!supports(s, feature::application_revisions))
       return error(
           400, "Members of an earlier release do not support revisions: upgrade all members first");
     auto next = action == "undo"

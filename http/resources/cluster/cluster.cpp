@@ -80,7 +80,9 @@ response join(api& a, const json_object& body) {
       [&a, &n, intent, before, wanted = *wanted](node::operations::handle& h) -> status {
         if (auto heard = a.addresses().set(wanted); !heard) return heard;
         const auto joined = join_cluster(a, intent);
-        if (!joined && !n.is_clustered()) (void)a.addresses().set(before).ok();
+        if (!joined && !n.is_clustered())
+          warn_on_error(a.addresses().set(before),
+                        "Failed to restore the previous listen addresses");
         if (!joined) return joined.error();
         for (const auto& text : joined->warnings) a.log("warning", text);
         h.set_metadata(join_metadata(*joined));
@@ -101,7 +103,9 @@ response enable(api& a, const request& r, const std::string& name) {
                             trace = r.trace](node::operations::handle&) -> status {
                              if (auto heard = a.addresses().set(wanted); !heard) return heard;
                              auto done = n.enable(name, who, trace);
-                             if (!done) (void)a.addresses().set(before).ok();
+                             if (!done)
+                               warn_on_error(a.addresses().set(before),
+                                             "Failed to restore the previous listen addresses");
                              return done;
                            });
 }

@@ -7,7 +7,7 @@
 #include "http/config/join_values.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/wall_clock.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 
 namespace muster::http {
 
@@ -42,7 +42,7 @@ result<checked_join> read_and_check_join(node::node& server, const request& r, b
   if (ticket == tokens.end()) return join;
   if (state::is_over(*ticket, wall_ms())) return fail(errc::forbidden, "Token has expired");
   MUSTER_TRY(check_join_values(s, values.used));
-  if (ticket->replaces && s.cluster_level() >= levels::sixth)
+  if (ticket->replaces && supports(s, feature::member_replacement))
     values.used = state::with_inherited_keys(s, ticket->replaces, std::move(values.used));
   if (auto complete = state::check_member_keys(s, values.used); !complete)
     return fail(complete.error().code,

@@ -1,7 +1,7 @@
 #include "http/resources/failover/selection.hpp"
 
 #include "schemas/basic/quotes.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/projects.hpp"
 
 namespace muster::http {
@@ -32,7 +32,7 @@ result<std::vector<instance>> selected_instances(const state_view& s, const std:
 }
 
 status require_current_level(const state_view& s, const std::string& action) {
-  if (s.only<cluster>().value_or(cluster{}).level >= levels::sixth) return ok();
+  if (supports(s, feature::maintenance_plans)) return ok();
   return fail(
       errc::bad_request,
       "Cannot " + action + ": upgrade all cluster members first, and unset cluster.hold_format");

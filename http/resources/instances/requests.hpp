@@ -1,6 +1,6 @@
 #pragma once
 #include "http/routing/api.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 
 /// Helpers shared by the instance request handlers.
 namespace muster::http {
@@ -18,7 +18,7 @@ status apply_expiry(const state_view& s, const json_object& body, const std::str
   MUSTER_TRY(ms);
   of.expires_ms = *ms;
   const auto sent = body.text("expires_at");
-  const bool can_keep = s.only<cluster>().value_or(cluster{}).level >= levels::fourth;
+  const bool can_keep = supports(s, feature::verbatim_expiry);
   of.expires_as = *ms != 0 && can_keep && sent != render::time(*ms) ? sent : "";
   return ok();
 }

@@ -56,8 +56,9 @@ public:
   }
 
   void cancel() const {
-    (void)send("DELETE", query_, {}).ok();
-  }  // the caller reports the first error
+    warn_on_error(send("DELETE", query_, {}),
+                  "Failed to abort a multipart upload, whose parts may remain in the S3 bucket");
+  }
 
 private:
   failure upload_failure(const std::string& reason) const {

@@ -2,7 +2,7 @@
 #include "actors/state/lifecycle.hpp"
 #include "actors/workflows/networks/applied_changes.hpp"
 #include "http/resources/resources.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/projects.hpp"
 
 /// Generic routes for the named network objects: ACLs, address sets, forwards, load balancers,
@@ -56,7 +56,7 @@ inline result<object_scope> scope_of_network(const state_view& s, const request&
   const bool is_restricted = may != access::full && may != access::member &&
                              !(r.method == "GET" && r.principal->sees(every_project));
   if (!n || (is_restricted && !n->head.project)) return fail(errc::not_found, "Network not found");
-  if (is_restricted && s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+  if (is_restricted && !supports(s, feature::tenant_networking))
     return fail(
         errc::forbidden,
         "Restricted clients can use forwards and load balancers once all members are upgraded");

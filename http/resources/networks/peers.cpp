@@ -3,6 +3,7 @@
 #include "actors/node/node.hpp"
 #include "http/resources/networks/named_objects.hpp"
 #include "schemas/config_key.hpp"
+#include "schemas/features.hpp"
 
 /// The routes for the peers of overlay networks.
 namespace muster::http {
@@ -22,7 +23,7 @@ void read_peer_target(const json_object& body, network_peer& peer, bool) {
 }
 
 status apply_peer_defaults(api&, const request& r, const state_view& s, network_peer& peer) {
-  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+  if (!supports(s, feature::network_peers))
     return fail(errc::unavailable,
                 "Members of an earlier version do not support peering: upgrade them first");
   if (const auto body = json_object::parse(r.body);

@@ -132,7 +132,8 @@ void return_to_trash(api& a, const deleted_one& one) {
   for (const auto& v : now->all<volume>())
     if (uuids.contains(v.uuid)) return;
   for (const auto& uuid : uuids)
-    (void)volumes::move_to_trash({a.server().data_dir(), one.what.pool, uuid}).ok();
+    warn_on_error(volumes::move_to_trash({a.server().data_dir(), one.what.pool, uuid}),
+                  "Failed to return the volume directory " + uuid + " to the trash");
 }
 
 status undelete_object(api& a, const request& r, const state_view& s, const deleted_one& one) {

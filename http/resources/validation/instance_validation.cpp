@@ -11,8 +11,8 @@
 #include "http/config/instance_keys.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 
@@ -143,11 +143,12 @@ status check_all_devices(const state_view& s, const instance* before, const inst
 
 status check_changed_keys(const state_view& s, const string_map& config) {
   MUSTER_TRY(check_instance_config(config));
-  const auto level = s.only<cluster>().value_or(cluster{}).level;
-  if (level < levels::seventh && !value_in(config, "rootfs.full_copy").empty())
+  const auto level = s.cluster_level();
+  if (!supports(level, feature::full_root_copies) && !value_in(config, "rootfs.full_copy").empty())
     return fail(errc::unavailable,
                 "Members of an earlier version would ignore rootfs.full_copy: upgrade them first");
-  return level >= levels::sixth ? ok() : check_known_to_earlier_releases(config);
+  return supports(level, feature::extended_instance_keys) ? ok()
+                                                          : check_known_to_earlier_releases(config);
 }
 
 }  // namespace

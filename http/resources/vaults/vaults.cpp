@@ -188,7 +188,8 @@ status become_member(api& a, const workflows::vault_job& job, const vault& given
   MUSTER_TRY(wanted);
   MUSTER_TRY(a.addresses().set(*wanted));
   auto done = workflows::restore_records(a.work(), job, given, options);
-  if (!done && !a.server().is_clustered()) (void)a.addresses().set(before).ok();
+  if (!done && !a.server().is_clustered())
+    warn_on_error(a.addresses().set(before), "Failed to restore the previous listen addresses");
   return done;
 }
 

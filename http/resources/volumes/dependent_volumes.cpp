@@ -151,8 +151,9 @@ status new_dependent_volumes::create(
     if (const auto v = state::find_volume(*s, i.head.project, state::pool_name(*s, one.row),
                                           i.owner, one.row.name);
         v && v->uuid == one.row.uuid)
-      (void)workflows::delete_volume(ctx, by.for_rollback(), *v)
-          .ok();  // refused if the instance exists
+      ignore_error(workflows::delete_volume(ctx, by.for_rollback(), *v),
+                   "the deletion must be refused if the instance exists, and the caller gets the "
+                   "first error");
   return done;
 }
 

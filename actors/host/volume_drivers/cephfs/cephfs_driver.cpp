@@ -161,9 +161,10 @@ status change(const volume_pool& pool, const std::vector<std::string>& command,
 
 status destroy_volume(const volume_pool& pool, const volume_id& id) {
   const auto directory = directory_of(pool, id);
-  // A snapshot of an interrupted copy would prevent the removal. If this fails, rm reports the
-  // cause.
-  (void)run({"find", directory + "/.snap", "-maxdepth", "1", "-name", "muster-*", "-delete"}).ok();
+  // A snapshot of an interrupted copy would prevent the removal.
+  ignore_error(
+      run({"find", directory + "/.snap", "-maxdepth", "1", "-name", "muster-*", "-delete"}),
+      "the removal of the directory reports a snapshot that remains");
   return change(pool, {"rm", "--recursive", "--force", "--one-file-system", directory},
                 tree_timeout);
 }
@@ -279,7 +280,7 @@ public:
     auto done = source.is_new ? mount_new_source(source) : ok();
     if (done && source.is_new) done = run({"mkdir", "--parents", "--mode=700", point + "/muster"});
     if (done) return storage::opened_pool{point, {{"source", text}}};
-    (void)destroy_pool(source).ok();  // the first error says more
+    ignore_error(destroy_pool(source), "the caller gets the error that caused this rollback");
     return done.error();
   }
 

@@ -88,8 +88,9 @@ result<std::string> read_metadata(const thin_pool& pool, std::vector<std::string
     return host::run_program({"dmsetup", "message", target, "0", message}, command_timeout,
                              package);
   };
-  // A killed process may have left its snapshot. If it has not, the message fails harmlessly.
-  if (::lseek(lock.fd, 0, SEEK_END) > 0) (void)send("release_metadata_snap").ok();
+  // A killed process may have left its snapshot.
+  if (::lseek(lock.fd, 0, SEEK_END) > 0)
+    ignore_error(send("release_metadata_snap"), "the killed process may have left no snapshot");
   if (::ftruncate(lock.fd, 1) != 0) return io_failure("write " + path);
   auto output = send("reserve_metadata_snap");
   if (output) {

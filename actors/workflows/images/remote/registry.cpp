@@ -13,7 +13,7 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
@@ -115,7 +115,7 @@ result<registry_name> registry_name_of(const image_origin& from) {
 /// Checks that the client may pull from the registry. Restricted clients may use only the
 /// registries in `images.registries`, because skopeo follows redirects to any host.
 status check_registry(const state_view& s, const image_query& query, const registry_name& n) {
-  if (s.only<cluster>().value_or(cluster{}).level < levels::fifth)
+  if (!supports(s, feature::application_containers))
     return fail(
         errc::unavailable,
         "members of an earlier version cannot run application containers: upgrade them first");

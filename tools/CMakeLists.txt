@@ -2,21 +2,21 @@ find_package(CAF 0.17.6 REQUIRED COMPONENTS core io)
 pkg_check_modules(SPDLOG REQUIRED IMPORTED_TARGET spdlog)
 
 muster_library(muster_daemon
-  SOURCES daemon.cpp daemon_actors.cpp daemon_shutdown.cpp daemon_sockets.cpp data_dir.cpp log.cpp service/options.cpp service/host_shutdown.cpp service/invitation.cpp service/notify.cpp
-  service/free_memory.cpp service/sudden_end.cpp service/syslog_socket.cpp
+  SOURCES daemon.cpp daemon/actors.cpp daemon/shutdown.cpp daemon/sockets.cpp data_dir.cpp log.cpp service/options.cpp service/host_shutdown.cpp service/invitation.cpp service/notify.cpp
+  daemon/free_memory.cpp service/sudden_end.cpp daemon/syslog_socket.cpp
   LINKS muster_http muster_node PkgConfig::SPDLOG PkgConfig::SYSTEMD PkgConfig::YAML)
 
 muster_library(muster_offline
-  SOURCES offline/recover.cpp offline/show.cpp offline/edit.cpp offline/activate.cpp offline/backup.cpp own_member.cpp incus_remote.cpp init.cpp service/own_address.cpp placement/placement.cpp events/events.cpp
+  SOURCES offline/recover.cpp offline/show.cpp offline/edit.cpp offline/activate.cpp offline/backup.cpp own_member.cpp client/incus_remote.cpp init.cpp service/own_address.cpp placement/placement.cpp events/events.cpp
   LINKS muster_http muster_node PkgConfig::YAML)
 
 muster_library(muster_daemon_main SOURCES musterd.cpp LINKS muster_daemon muster_offline)
-muster_executable(musterd SOURCES service/program_level.cpp LINKS muster_daemon_main)
+muster_executable(musterd SOURCES daemon/program_level.cpp LINKS muster_daemon_main)
 add_subdirectory(box)
 add_dependencies(musterd muster-box)
 add_subdirectory(agent)
 # The same, one level on: tests upgrade a cluster to it.
-muster_executable(musterd-next SOURCES service/program_level.cpp LINKS muster_daemon_main)
+muster_executable(musterd-next SOURCES daemon/program_level.cpp LINKS muster_daemon_main)
 target_compile_definitions(musterd-next PRIVATE MUSTER_LEVELS_AHEAD=1)
 if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
   # Small objects go from thread to thread all the time: a tenth of a write's CPU is saved.
@@ -34,7 +34,8 @@ add_subdirectory(doctor)
 file(GLOB commands CONFIGURE_DEPENDS commands/*.cpp)  # a file each, see commands.hpp
 muster_executable(muster
   SOURCES muster.cpp ${commands}
-          page/local_proxy.cpp status/replicas.cpp status/drills.cpp status/maintenance.cpp status/what_if.cpp status/next_steps.cpp status/screen.cpp status/vault_screens.cpp  support/masked.cpp support/support.cpp
+          cli/local_proxy.cpp status/replicas.cpp status/drills.cpp status/maintenance.cpp status/what_if.cpp
+          status/next_steps.cpp status/screen.cpp status/vault_screens.cpp support/masked.cpp support/support.cpp
   LINKS muster_adopt muster_doctor muster_offline PkgConfig::ARCHIVE)
 # CLI11 is compiled once for all subcommands.
 set_target_properties(muster PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_BATCH_SIZE 0)

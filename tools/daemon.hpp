@@ -23,8 +23,8 @@
 #include "http/routing/api.hpp"
 #include "storage/threads/tasks.hpp"
 #include "storage/threads/waits.hpp"
+#include "tools/daemon/syslog_socket.hpp"
 #include "tools/service/own_address.hpp"
-#include "tools/service/syslog_socket.hpp"
 
 #include <caf/actor_system.hpp>
 

@@ -5,16 +5,16 @@
 #include "schemas/texts/version.hpp"
 #include "storage/threads/tasks.hpp"
 #include "tools/daemon.hpp"
+#include "tools/daemon/free_memory.hpp"
+#include "tools/daemon/program_level.hpp"
 #include "tools/data_dir.hpp"
 #include "tools/init.hpp"
 #include "tools/log.hpp"
 #include "tools/offline/offline.hpp"
-#include "tools/service/free_memory.hpp"
 #include "tools/service/invitation.hpp"
 #include "tools/service/notify.hpp"
 #include "tools/service/options.hpp"
 #include "tools/service/own_address.hpp"
-#include "tools/service/program_level.hpp"
 #include "tools/service/sudden_end.hpp"
 
 #include <CLI/CLI.hpp>

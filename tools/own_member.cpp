@@ -3,8 +3,8 @@
 #include "actors/link/tls/https_client.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "storage/data_layout.hpp"
-#include "tools/incus_remote.hpp"
-#include "tools/progress.hpp"
+#include "tools/client/incus_remote.hpp"
+#include "tools/client/progress.hpp"
 
 namespace muster::tools {
 

@@ -11,7 +11,7 @@ set(extended acknowledged_changes forwarding identity addresses advisories advis
   project_restrictions container_keys evacuated_joins evacuation_plans unset_keys fresh front full_root everyday_features host_safety ids image_files
   export_buffer join_values joins keep link_names lost_relay metacharacters directory_syncs nic_rules overlay_members data_safety pool_files power private
   protection random_changes replay replicas_in_dir_pools btrfs_syncs server_networks spreads states stops syncs trimmed_images vanish failover_order
-  newer_extensions device_extensions server_extensions container_extensions instance_extensions network_extensions)
+  extension_keys device_extensions server_extensions container_extensions instance_extensions network_extensions)
 
 # Slow tests of which the cluster tier runs these cases only.
 set(core_of_exec Exec.test_control_is_not_needed_and_the_order_is_free Exec.test_signals_go_to_the_command

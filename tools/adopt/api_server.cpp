@@ -3,7 +3,7 @@
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/write_all.hpp"
 #include "storage/threads/tasks.hpp"
-#include "tools/progress.hpp"
+#include "tools/client/progress.hpp"
 
 #include <fcntl.h>
 

@@ -1,9 +1,9 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "tools/client/progress.hpp"
 #include "tools/commands/commands.hpp"
 #include "tools/own_member.hpp"
-#include "tools/progress.hpp"
 #include "tools/status/screen.hpp"
 
 #include <iostream>

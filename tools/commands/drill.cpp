@@ -1,7 +1,7 @@
 #include "schemas/json/json_writer.hpp"
+#include "tools/client/progress.hpp"
 #include "tools/commands/commands.hpp"
 #include "tools/own_member.hpp"
-#include "tools/progress.hpp"
 #include "tools/status/drills.hpp"
 
 #include <csignal>

@@ -1,6 +1,6 @@
 #include "actors/events/narration.hpp"
+#include "tools/cli/event_reader.hpp"
 #include "tools/commands/commands.hpp"
-#include "tools/events/event_reader.hpp"
 #include "tools/own_member.hpp"
 
 #include <deque>

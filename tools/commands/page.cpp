@@ -1,6 +1,6 @@
+#include "tools/cli/local_proxy.hpp"
 #include "tools/commands/commands.hpp"
 #include "tools/own_member.hpp"
-#include "tools/page/local_proxy.hpp"
 
 #include <csignal>
 #include <cstdio>

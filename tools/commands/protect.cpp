@@ -1,8 +1,8 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "tools/client/progress.hpp"
 #include "tools/commands/commands.hpp"
 #include "tools/own_member.hpp"
-#include "tools/progress.hpp"
 #include "tools/status/replicas.hpp"
 #include "tools/status/screen.hpp"
 

@@ -2,7 +2,7 @@
 
 #include "schemas/basic/units.hpp"
 #include "schemas/json/json_reader.hpp"
-#include "tools/events/event_reader.hpp"
+#include "tools/cli/event_reader.hpp"
 #include "tools/own_member.hpp"
 
 #include <iostream>

@@ -1,4 +1,4 @@
-#include "tools/service/program_level.hpp"
+#include "tools/daemon/program_level.hpp"
 
 #include "schemas/codec/levels.hpp"
 

@@ -7,7 +7,7 @@ from clients import run_in
 from hosts_case import HostsTest
 
 
-class NewerExtensions(HostsTest):
+class ExtensionKeys(HostsTest):
     def start(self, name="c1", **devices):
         container = self.cluster.create(name, self.n1, devices)
         self.addCleanup(container.delete)

@@ -1,4 +1,4 @@
-#include "tools/service/free_memory.hpp"
+#include "tools/daemon/free_memory.hpp"
 
 #include <cstddef>
 

@@ -1,4 +1,4 @@
-#include "tools/incus_remote.hpp"
+#include "tools/client/incus_remote.hpp"
 
 #include "actors/link/tls/tls_stream.hpp"
 #include "schemas/basic/quotes.hpp"

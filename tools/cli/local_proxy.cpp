@@ -1,4 +1,4 @@
-#include "tools/page/local_proxy.hpp"
+#include "tools/cli/local_proxy.hpp"
 
 #include "actors/node/secrets.hpp"
 #include "schemas/basic/text_rules.hpp"

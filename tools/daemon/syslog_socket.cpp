@@ -1,4 +1,4 @@
-#include "tools/service/syslog_socket.hpp"
+#include "tools/daemon/syslog_socket.hpp"
 
 #include "storage/threads/tasks.hpp"
 

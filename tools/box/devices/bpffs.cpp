@@ -3,15 +3,14 @@
 #include "actors/host/limits/user_ids.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "tools/box/child_process.hpp"
 #include "tools/box/files/mounts.hpp"
 
-#include <csignal>
 #include <cstring>
 #include <fcntl.h>
 #include <sched.h>
 #include <sys/mount.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 #include <utility>
 
@@ -23,17 +22,13 @@ namespace {
 /// there. Returns -1 on failure.
 int open_bpffs_context(pid_t init) {
   storage::descriptor slot(static_cast<int>(::syscall(SYS_pidfd_open, init, 0)));
-  const auto child = static_cast<pid_t>(::syscall(SYS_clone, CLONE_FILES | SIGCHLD, 0, 0, 0, 0));
-  if (child == 0)
-    ::_exit(::setns(slot.fd, CLONE_NEWUSER | CLONE_NEWNS) == 0 && ::setresgid(0, 0, 0) == 0 &&
-                    ::setresuid(0, 0, 0) == 0 &&
-                    ::dup2(::fsopen("bpf", FSOPEN_CLOEXEC), slot.fd) >= 0
-                ? 0
-                : 1);
-  int outcome = -1;
-  return child > 0 && ::waitpid(child, &outcome, 0) == child && outcome == 0
-             ? std::exchange(slot.fd, -1)
-             : -1;
+  auto child = child_process::start_sharing_descriptors([&] {
+    const bool is_open = ::setns(slot.fd, CLONE_NEWUSER | CLONE_NEWNS) == 0 &&
+                         ::setresgid(0, 0, 0) == 0 && ::setresuid(0, 0, 0) == 0 &&
+                         ::dup2(::fsopen("bpf", FSOPEN_CLOEXEC), slot.fd) >= 0;
+    return is_open ? 0 : 1;
+  });
+  return child.wait() == 0 ? std::exchange(slot.fd, -1) : -1;
 }
 
 }  // namespace

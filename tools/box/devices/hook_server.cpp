@@ -1,6 +1,5 @@
 #include "tools/box/devices/hook_server.hpp"
 
-#include "actors/host/process/process.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/write_all.hpp"
 
@@ -36,26 +35,23 @@ hook_server::hook_server(std::string directory,
   std::array reply{-1, -1};
   const pid_t parent = ::getpid();
   if (!run || ::pipe2(request.data(), O_CLOEXEC) != 0) return;
-  process_ = ::pipe2(reply.data(), O_CLOEXEC) == 0 ? ::fork() : -1;
-  if (process_ == 0) {
-    if (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || ::getppid() != parent) ::_exit(1);
-    serve_hook(directory_, request[0], reply[1], run);
-  }
+  if (::pipe2(reply.data(), O_CLOEXEC) == 0)
+    process_ = child_process::start([&] {
+      if (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || ::getppid() != parent) ::_exit(1);
+      serve_hook(directory_, request[0], reply[1], run);
+    });
   const auto link = [&](int fd, const char* name) {
-    const auto target = "/proc/" + std::to_string(process_) + "/fd/" + std::to_string(fd);
+    const auto target = "/proc/" + std::to_string(process_.pid()) + "/fd/" + std::to_string(fd);
     return ::symlink(target.c_str(), (directory_ + name).c_str()) == 0;
   };
-  if (process_ <= 0 || !link(reply[0], hook_reply_link) || !link(request[1], hook_request_link))
+  if (!process_ || !link(reply[0], hook_reply_link) || !link(request[1], hook_request_link))
     remove_links(directory_);
   for (const int fd : {request[0], request[1], reply[0], reply[1]})
     if (fd >= 0) ::close(fd);
 }
 
 hook_server::~hook_server() {
-  if (process_ <= 0) return;
-  remove_links(directory_);
-  ::kill(process_, SIGKILL);
-  host::wait_for_end(process_);
+  if (process_) remove_links(directory_);  // before `process_` kills the server
 }
 
 /// The first redirection completes the word "exec" that liblxc puts before a hook.

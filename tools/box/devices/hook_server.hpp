@@ -1,9 +1,9 @@
 #pragma once
 #include "schemas/basic/result.hpp"
+#include "tools/box/child_process.hpp"
 
 #include <functional>
 #include <string>
-#include <sys/types.h>
 
 /// Runs a container's start hook in a fork of the starting process. Loading muster-box and its
 /// libraries again for the hook would add a quarter to the cost of a start.
@@ -26,7 +26,7 @@ public:
 
 private:
   std::string directory_;
-  pid_t process_ = 0;
+  child_process process_;
 };
 
 }  // namespace muster::instances

@@ -4,6 +4,7 @@
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/disk/write_all.hpp"
+#include "tools/box/child_process.hpp"
 
 #include <array>
 #include <csignal>
@@ -82,22 +83,22 @@ status run_external(external_program what) {
                                                           : ::open("/proc", O_PATH | O_CLOEXEC));
   const storage::descriptor output(what.discards_output ? ::open("/dev/null", O_RDWR | O_CLOEXEC)
                                                         : ::memfd_create("output", MFD_CLOEXEC));
-  const pid_t child = output.fd < 0 ? -1 : ::fork();
-  if (child < 0)
-    return fail(errc::unavailable,
-                std::string("failed to fork a process: ") + std::strerror(errno));
-  if (child == 0) {
+  const auto become_program = [&] {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     ::setpriority(PRIO_PROCESS, 0, behind_instances);
     ::dup2(output.fd, STDOUT_FILENO);
     ::closefrom(STDERR_FILENO + 1);
     for (const auto& [name, value] : what.environment) ::setenv(name.c_str(), value.c_str(), 1);
     ::execv(program.c_str(), exec_arguments(what.command).data());
-    ::_exit(127);
-  }
-  auto watched = watch_external(processes.fd, child, what);
-  if (!watched) ::kill(child, SIGKILL);
-  const int code = host::wait_for_end(child);
+    return 127;
+  };
+  auto child = output.fd < 0 ? child_process() : child_process::start(become_program);
+  if (!child)
+    return fail(errc::unavailable,
+                std::string("failed to fork a process: ") + std::strerror(errno));
+  auto watched = watch_external(processes.fd, child.pid(), what);
+  if (!watched) child.kill_and_reap();
+  const auto code = child.wait();
   std::string part = "\n";
   for (off_t at = 0; !part.empty() && storage::write_all(STDOUT_FILENO, part);) {
     part.resize(1U << 16);
@@ -106,7 +107,7 @@ status run_external(external_program what) {
     at += got;
   }
   if (!watched || code == 0) return watched;
-  return fail(errc::refused, code > 128 ? what.command.front() + " was killed" : "");
+  return fail(errc::refused, !code || *code > 128 ? what.command.front() + " was killed" : "");
 }
 
 }  // namespace muster::instances

@@ -7,6 +7,7 @@
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/instances/container_files.hpp"
+#include "tools/box/child_process.hpp"
 #include "tools/box/files/mounts.hpp"
 #include "tools/box/lxc/lxc_config.hpp"
 
@@ -94,22 +95,22 @@ status resize_console(const winsize& size) {
 /// process. liblxc resizes only its own intermediate terminal.
 void forward_terminal_size(lxc_container& lxc) {
   const pid_t parent = ::getpid();
-  if (::fork() != 0) return;
-  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-  sigset_t resized;
-  ::sigemptyset(&resized);
-  ::sigaddset(&resized, SIGWINCH);
-  ::sigprocmask(SIG_BLOCK, &resized, nullptr);
-  winsize size{};
-  while (::getppid() == parent && ::ioctl(0, TIOCGWINSZ, &size) == 0) {
-    if (const pid_t init = lxc.init_pid(&lxc);
-        init > 0)  // the console is still usable if resizing fails
-      (void)run_inside(init, ids_inside(init).count == 0, [&] {
-        return resize_console(size);
-      }).ok();
-    ::sigwaitinfo(&resized, nullptr);
-  }
-  ::_exit(0);
+  child_process::start_unowned([&] {
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    sigset_t resized;
+    ::sigemptyset(&resized);
+    ::sigaddset(&resized, SIGWINCH);
+    ::sigprocmask(SIG_BLOCK, &resized, nullptr);
+    winsize size{};
+    while (::getppid() == parent && ::ioctl(0, TIOCGWINSZ, &size) == 0) {
+      if (const pid_t init = lxc.init_pid(&lxc);
+          init > 0)  // the console is still usable if resizing fails
+        (void)run_inside(init, ids_inside(init).count == 0, [&] {
+          return resize_console(size);
+        }).ok();
+      ::sigwaitinfo(&resized, nullptr);
+    }
+  });
 }
 
 struct gated_command {

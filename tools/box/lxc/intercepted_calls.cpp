@@ -6,6 +6,7 @@
 #include "storage/disk/descriptor.hpp"
 #include "storage/images/harmless_devices.hpp"
 #include "storage/instances/container_files.hpp"
+#include "tools/box/child_process.hpp"
 #include "tools/box/lxc/intercepted_bpf.hpp"
 #include "tools/box/lxc/intercepted_mounts.hpp"
 
@@ -24,7 +25,6 @@
 #include <sys/syscall.h>
 #include <sys/sysinfo.h>
 #include <sys/sysmacros.h>
-#include <sys/wait.h>
 #include <sys/xattr.h>
 
 namespace muster::instances {
@@ -131,20 +131,16 @@ private:
     ::setfsgid(static_cast<gid_t>(*gid));
     ::setfsuid(static_cast<uid_t>(*uid));
     if (!set_effective_capabilities(UINT64_MAX)) return -1;  // setfsuid has dropped some
-    const auto child = static_cast<pid_t>(::syscall(SYS_clone, CLONE_FILES | SIGCHLD, 0, 0, 0, 0));
-    if (child == 0) {
+    auto child = child_process::start_sharing_descriptors([&] {
       const bool is_found =
           ::fchdir(slot.fd) == 0 && ::chroot(".") == 0 && ::setns(users.fd, CLONE_NEWUSER) == 0 &&
           set_effective_capabilities(capabilities_) &&
           ::dup2(::openat(start.fd, path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC), slot.fd) >=
               0 &&
           ::syscall(SYS_faccessat2, slot.fd, ".", W_OK | X_OK, AT_EACCESS) == 0;
-      ::_exit(is_found ? 0 : 1);
-    }
-    int outcome = -1;
-    return child > 0 && ::waitpid(child, &outcome, 0) == child && outcome == 0
-               ? std::exchange(slot.fd, -1)
-               : -1;
+      return is_found ? 0 : 1;
+    });
+    return child.wait() == 0 ? std::exchange(slot.fd, -1) : -1;
   }
 
   const intercepted_call& call_;

@@ -6,6 +6,7 @@
 #include "actors/host/tree.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "tools/box/child_process.hpp"
 #include "tools/box/files/mounts.hpp"
 
 #include <algorithm>
@@ -17,7 +18,6 @@
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 namespace muster::instances {
@@ -116,15 +116,14 @@ int mount_by_fuse(const intercepted_call& call, const mount_call& what, int user
   ::clearenv();
   ::setenv("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", 1);
   constexpr int not_installed = 127;
-  const pid_t child = ::fork();
-  if (child == 0) {
+  auto child = child_process::start([&] {
     ::execlp(program.c_str(), program.c_str(), what.source.c_str(), what.target.c_str(), "-o",
              options.c_str(), nullptr);
-    ::_exit(not_installed);
-  }
-  int outcome = 0;
-  if (child < 0 || ::waitpid(child, &outcome, 0) != child) return errno;
-  return outcome == 0 ? 0 : WEXITSTATUS(outcome) == not_installed ? ENODEV : EINVAL;
+    return not_installed;
+  });
+  if (!child) return errno;
+  const int code = child.wait().value_or(EXIT_FAILURE);
+  return code == 0 ? 0 : code == not_installed ? ENODEV : EINVAL;
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "tools/box/child_process.hpp"
 #include "tools/box/lxc/intercepted_calls.hpp"
 
 #include <csignal>
@@ -35,22 +36,20 @@ struct proxy_message {
 /// Performs the call in a child with a timeout, because the monitor waits, and a FUSE file system
 /// in the container can block the child.
 int perform_with_timeout(const container& c, const intercepted_call& call) {
-  constexpr int timeout_ms = 5'000;
+  constexpr std::chrono::seconds timeout{5};
   // While the child of an earlier call is blocked, do not add more.
   for (pid_t reaped = 0; (reaped = ::waitpid(-1, nullptr, WNOHANG)) >= 0;)
     if (reaped == 0) return left_to_kernel;
   *call.returned = 0;
-  const pid_t child = ::fork();
-  if (child < 0) return EAGAIN;
-  ::setpgid(child, child);
-  if (child == 0) ::_exit(perform_call(c, call));
-  const storage::descriptor handle(static_cast<int>(::syscall(SYS_pidfd_open, child, 0)));
-  if (pollfd exited{handle.fd, POLLIN, 0}; ::poll(&exited, 1, timeout_ms) != 1) {
-    ::kill(-child, SIGKILL);
-    return ETIMEDOUT;
-  }
-  int outcome = 0;
-  return ::waitpid(child, &outcome, 0) == child && WIFEXITED(outcome) ? WEXITSTATUS(outcome) : EIO;
+  auto child = child_process::start([&] {
+    ::setpgid(0, 0);
+    return perform_call(c, call);
+  });
+  if (!child) return EAGAIN;
+  ::setpgid(child.pid(), child.pid());
+  if (child.ends_within(timeout)) return child.wait().value_or(EIO);
+  ::kill(-child.release(), SIGKILL);  // the child may stay blocked, so a later call reaps it
+  return ETIMEDOUT;
 }
 
 /// Returns false when the connection has ended.
@@ -121,9 +120,7 @@ result<std::string> start_interceptor(const container& c) {
       listener.fd >= 0 &&
       ::bind(listener.fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0 &&
       ::chmod(path.c_str(), 0600) == 0 && ::listen(listener.fd, 4) == 0;
-  const pid_t child = listens ? ::fork() : -1;
-  if (child == 0) serve_calls(c, listener.fd);
-  if (child < 0)
+  if (!listens || child_process::start_unowned([&] { serve_calls(c, listener.fd); }) < 0)
     return fail(errc::refused, "Failed to serve " + path + ": " + std::strerror(errno));
   return path;
 }

@@ -3,14 +3,13 @@
 #include "actors/host/limits/lxcfs.hpp"
 #include "actors/host/process/process.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "tools/box/child_process.hpp"
 #include "tools/box/files/mounts.hpp"
 
 #include <csignal>
 #include <fcntl.h>
 #include <list>
 #include <sys/mount.h>
-#include <sys/wait.h>
-#include <thread>
 #include <unistd.h>
 
 namespace muster::instances {
@@ -40,23 +39,25 @@ status start_own_lxcfs(const container& c) {
   const std::string place = own_lxcfs_directory(c);
   std::error_code reported_by_lxcfs;
   std::filesystem::create_directories(place, reported_by_lxcfs);
-  const pid_t child = ::fork();
-  if (child == 0) {
+  auto child = child_process::start([&] {
     ::setsid();
     const int nothing = ::open("/dev/null", O_RDWR | O_CLOEXEC);
     for (const int fd : {0, 1, 2}) ::dup2(nothing, fd);
     ::closefrom(3);  // releases the instance's lock
     ::execl(program.c_str(), "lxcfs", "--pidfile", (place + ".pid").c_str(), place.c_str(),
             nullptr);
-    ::_exit(1);
-  }
+    return 1;
+  });
   for (const auto deadline = std::chrono::steady_clock::now() + 30s;
-       std::chrono::steady_clock::now() < deadline; std::this_thread::sleep_for(5ms)) {
-    if (child < 0 || ::waitpid(child, nullptr, WNOHANG) != 0)
+       std::chrono::steady_clock::now() < deadline;) {
+    if (child.ends_within(5ms))
       return failed("lxcfs has exited; check that the host has /dev/fuse");
-    if (::access((place + "/proc").c_str(), F_OK) == 0) return ok();
+    if (::access((place + "/proc").c_str(), F_OK) == 0) {
+      child.release();
+      return ok();
+    }
   }
-  ::kill(child, SIGKILL);
+  ::kill(child.release(), SIGKILL);  // lxcfs may be blocked in the kernel, so do not wait for it
   return failed("lxcfs has not mounted its file system within 30 s");
 }
 

@@ -1,14 +1,13 @@
 #include "tools/box/qemu/cpu_probe.hpp"
 
-#include "actors/host/process/process.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/qmp.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "storage/disk/write_all.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "tools/box/child_process.hpp"
 
 #include <algorithm>
-#include <csignal>
 #include <filesystem>
 #include <set>
 
@@ -52,15 +51,16 @@ status print_host_cpu(const std::string& accelerator) {
   std::string directory = "/run/muster-cpu.XXXXXX";
   if (!::mkdtemp(directory.data())) return errno_failure("create a directory in /run");
   const auto listens = listen_on_unix_socket(directory, "qmp");
-  const pid_t child = listens ? ::fork() : -1;
-  if (child == 0)
+  const auto become_qemu = [&] {
     exec_unprivileged({qemu_program, "-S", "-nodefaults", "-no-user-config", "-display", "none",
                        "-machine", pinned_machine_type, "-accel", accelerator, "-chardev",
                        "socket,id=qmp,fd=3,server=on,wait=off", "-mon", "mode=control,chardev=qmp"},
                       user_of({}), {*listens});
+  };
+  auto child = listens ? child_process::start(become_qemu) : child_process();
   if (listens) ::close(*listens);
-  auto done = child > 0 ? print_cpu_of(qmp(directory)) : errno_failure("start QEMU");
-  if (child > 0 && ::kill(child, SIGKILL) == 0) host::wait_for_end(child);
+  auto done = child ? print_cpu_of(qmp(directory)) : errno_failure("start QEMU");
+  child.kill_and_reap();
   std::error_code ignored;
   std::filesystem::remove_all(directory, ignored);
   return done;

@@ -14,6 +14,7 @@
 #include "storage/images/tarball.hpp"
 #include "storage/instances/image_texts.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "tools/box/child_process.hpp"
 #include "tools/box/files/copy_tree.hpp"
 #include "tools/box/files/pack.hpp"
 
@@ -69,12 +70,12 @@ status convert_disk(int from, const char* from_format, int to, const char* to_fo
   if (::fchmod(from, 0644) != 0 || ::fchown(to, user, 0) != 0)
     return errno_failure("give qemu-img access to a disk in " + directory);
   const storage::write_error_watch disk(directory);
-  const pid_t child = ::fork();
-  if (child == 0)
+  const pid_t child = child_process::start_unowned([&] {
     exec_unprivileged({"/usr/bin/qemu-img", "convert", "-U", "-f", from_format, "-O", to_format,
                        "/proc/self/fd/3", "/proc/self/fd/4"},
                       user, {from, to});
-  auto done = follow_writer(disk, child, directory, [] {});
+  });
+  auto done = follow_writer(disk, child, directory, [] {});  // reaps the child
   if (::fchown(to, 0, 0) != 0 || ::fchmod(from, 0600) != 0)
     return errno_failure("restore the ownership of a disk in " + directory);
   return done;

@@ -1,6 +1,5 @@
 #include "tools/box/qemu/kvm_probe.hpp"
 
-#include "actors/host/process/process.hpp"
 #include "actors/host/qemu/command_line.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "storage/data_layout.hpp"
@@ -9,8 +8,8 @@
 #include "storage/disk/write_all.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "tools/box/child_process.hpp"
 
-#include <csignal>
 #include <ctime>
 #include <fcntl.h>
 #include <poll.h>
@@ -69,17 +68,12 @@ std::string boot_with_kvm(const base_hardware& like) {
   if (!storage::write_all(variables.fd, *first) || ::pipe2(ends, O_CLOEXEC) != 0)
     return errno_failure("prepare the KVM test").detail;
   const storage::descriptor from(ends[0]);
-  const pid_t child = ::fork();
-  if (child == 0) {
+  const auto child = child_process::start([&] {
     for (const int fd : {1, 2}) ::dup2(ends[1], fd);
     exec_unprivileged(probe_arguments(like), user_of({}), {variables.fd});
-  }
+  });
   ::close(ends[1]);
-  if (child < 0) return "failed to start a process";
-  auto why = watch_firmware(from.fd);
-  ::kill(child, SIGKILL);
-  host::wait_for_end(child);
-  return why;
+  return child ? watch_firmware(from.fd) : "failed to start a process";
 }
 
 /// Returns the cached result of the KVM test, or runs the test. The result is empty if KVM works,

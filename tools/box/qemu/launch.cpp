@@ -11,6 +11,7 @@
 #include "storage/disk/write_all.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "tools/box/child_process.hpp"
 #include "tools/box/qemu/cdroms.hpp"
 #include "tools/box/qemu/hotplug.hpp"
 #include "tools/box/qemu/monitor.hpp"
@@ -195,20 +196,20 @@ void inherit_cpus(const std::filesystem::path& group) {
   const int nothing = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
   ::dup2(nothing, STDIN_FILENO);
   for (const int fd : {STDOUT_FILENO, STDERR_FILENO}) ::dup2(log, fd);
-  const pid_t qemu = ::fork();
-  if (qemu == 0) {
+  const pid_t qemu = child_process::start_unowned([&] {
     join_cgroups(c, "container");
     // VFIO locks all memory of the guest. If the limit stays, QEMU reports that it cannot.
     if (const rlimit unlimited{RLIM_INFINITY, RLIM_INFINITY}; !c.host_devices.empty())
       ::setrlimit(RLIMIT_MEMLOCK, &unlimited);
     exec_unprivileged(all.words, user_of(c.id), all.qemu);
-  }
-  if (!all.swtpm.empty() && ::fork() == 0) {
-    join_cgroups(c, "container");
-    exec_unprivileged({swtpm_program, "socket", "--tpm2", "--terminate", "--ctrl",
-                       "type=unixio,clientfd=3", "--tpmstate", "dir=/proc/self/fd/4,mode=0600"},
-                      user_of(c.id), all.swtpm);
-  }
+  });
+  if (!all.swtpm.empty())
+    child_process::start_unowned([&] {
+      join_cgroups(c, "container");
+      exec_unprivileged({swtpm_program, "socket", "--tpm2", "--terminate", "--ctrl",
+                         "type=unixio,clientfd=3", "--tpmstate", "dir=/proc/self/fd/4,mode=0600"},
+                        user_of(c.id), all.swtpm);
+    });
   join_cgroups(c, "monitor");
   if (qemu < 0 || ::write(reported, &qemu, sizeof qemu) < 0) ::_exit(1);
   close_other_descriptors(all.monitor);
@@ -262,7 +263,7 @@ result<pid_t> launch(const container& c, hardware& of, const std::string& direct
   int ends[2];
   if (log.fd < 0 || ::pipe2(ends, O_CLOEXEC) != 0) return errno_failure("write to " + directory);
   const storage::descriptor received(ends[0]);
-  if (::fork() == 0) become_monitor(c, all, log.fd, ends[1], is_incoming);
+  child_process::start_unowned([&] { become_monitor(c, all, log.fd, ends[1], is_incoming); });
   ::close(ends[1]);
   pid_t qemu = 0;
   if (::read(received.fd, &qemu, sizeof qemu) != sizeof qemu)

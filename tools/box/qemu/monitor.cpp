@@ -14,6 +14,7 @@
 #include "storage/instances/container_files.hpp"
 #include "storage/instances/exit_causes.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "tools/box/child_process.hpp"
 #include "tools/box/qemu/qga_bridge.hpp"
 #include "tools/box/qemu/shares.hpp"
 
@@ -112,13 +113,13 @@ private:
   void in_child(int client, const std::function<void()>& work) {
     constexpr std::size_t children_max = 64;
     reap_children();
-    const pid_t child = children_.size() < children_max ? ::fork() : -1;
+    if (children_.size() >= children_max) return;
+    const pid_t child = child_process::start_unowned([&] {
+      ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+      close_other_descriptors({client});
+      work();
+    });
     if (child > 0) children_.insert(child);
-    if (child != 0) return;
-    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-    close_other_descriptors({client});
-    work();
-    ::_exit(0);
   }
 
   void reap_children() {

@@ -4,6 +4,7 @@
 #include "actors/host/qemu/running_vm.hpp"
 #include "storage/disk/write_all.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "tools/box/child_process.hpp"
 #include "tools/box/devices/disks.hpp"
 #include "tools/box/files/external_program.hpp"
 #include "tools/box/files/mounts.hpp"
@@ -107,7 +108,8 @@ result<int> start_virtiofsd(const hotplug_context& w, const disk& d, const std::
   MUSTER_TRY(listens);
   const storage::descriptor listener(*listens);
   auto connection = connect_to_unix_socket(w.directory, "share");
-  if (connection && ::fork() == 0) become_virtiofsd(w, mount.fd, listener.fd, cache);
+  if (connection)
+    child_process::start_unowned([&] { become_virtiofsd(w, mount.fd, listener.fd, cache); });
   return connection;
 }
 

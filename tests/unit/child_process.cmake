@@ -1,0 +1,1 @@
+muster_test(child_process_test SOURCES child_process_test.cpp LINKS muster_box_commands)

@@ -234,7 +234,8 @@ private:
         with_.source_server.request("POST", from, w.end_object().end_object().take());
     if (!sends) {
       // Cancel the local operation, which would otherwise wait until it times out.
-      (void)with_.local_server.request("DELETE", operation).ok();
+      ignore_error(with_.local_server.request("DELETE", operation),
+                   "the local operation times out by itself");
       return sends.error();
     }
     const auto taken = with_.local_server.await(waits);

@@ -102,8 +102,8 @@ status discard_files(const container& c) {
 status sweep(const std::string& data_dir) {
   for (const auto& trash : sweep_trash(data_dir))
     if (const auto command = storage::forget_words(trash); !command.empty())
-      (void)host::run_program(command, std::chrono::seconds(30))
-          .ok();  // btrfs quotas may be disabled
+      ignore_error(host::run_program(command, std::chrono::seconds(30)),
+                   "btrfs quotas may be disabled");
   return ok();
 }
 

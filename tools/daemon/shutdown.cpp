@@ -77,7 +77,7 @@ void daemon::finish_shutdown_without(member_id coordinator) {
     log_error(
         "The member that coordinates the shutdown of the cluster is gone; this member shuts down "
         "alone");
-    (void)shut_down().ok();  // it logs its error
+    ignore_error(shut_down(), "the shutdown has logged it");
   }).detach();
 }
 

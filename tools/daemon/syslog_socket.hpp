@@ -14,7 +14,7 @@ public:
   /// @param on_message receives the text of each line, without the syslog prefix
   syslog_socket(std::string path, std::function<void(const std::string&)> on_message)
       : path_(std::move(path)), on_message_(std::move(on_message)) {}
-  ~syslog_socket() { (void)serve(false).ok(); }
+  ~syslog_socket() { ignore_error(serve(false), "the socket is no longer needed"); }
   syslog_socket(const syslog_socket&) = delete;
   syslog_socket& operator=(const syslog_socket&) = delete;
   /// Opens or closes the socket. Not thread-safe.

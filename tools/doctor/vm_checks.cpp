@@ -89,7 +89,7 @@ public:
   [[nodiscard]] result<json_object> state() const { return api_.show(url_ + "/state"); }
 
   [[nodiscard]] status remove() const {
-    (void)change_state("stop").ok();  // it may not be running
+    ignore_error(change_state("stop"), "the VM may not be running");
     auto done = api_.request_and_wait("DELETE", url_);
     return done || done.error().code == errc::not_found ? ok() : done;
   }

@@ -54,7 +54,8 @@ void remove_deleted_image_volumes(const volumes::state_now& now, const std::stri
         continue;
       // After a failure, the next maintenance tries again.
       if (!std::filesystem::exists(place, failed) || move_to_pool_trash(data_dir, pool, place))
-        (void)mark_image_volume(data_dir, pool, image, false).ok();
+        ignore_error(mark_image_volume(data_dir, pool, image, false),
+                     "the next maintenance tries again");
     }
 }
 

@@ -20,7 +20,7 @@ std::pair<std::string, std::string> lxc_runtime::program() const {
 }
 
 status lxc_runtime::limit(const container& c) {
-  (void)hold_to_disk_size(c).ok();  // size_warning.cpp reports a size that the pool cannot enforce
+  ignore_error(hold_to_disk_size(c), "a warning reports a size that the pool cannot enforce");
   if (processes().pid_of(c.id) == 0) return ok();
   reserve(c);
   const auto stored = store_mount_policy(c, false);

@@ -33,7 +33,7 @@ std::pair<std::string, std::string> qemu_runtime::program() const {
 
 status qemu_runtime::start(const container& c) {
   auto started = box_runtime::start(c);
-  if (started) (void)limit(c).ok();  // the next reconcile reports rejected limits
+  if (started) ignore_error(limit(c), "the next reconcile reports rejected limits");
   return started;
 }
 
@@ -50,7 +50,7 @@ status qemu_runtime::limit(const container& c) {
 
 status qemu_runtime::apply_devices(const container& c) {
   auto applied = box_runtime::apply_devices(c);
-  (void)limit(c).ok();  // pins new vCPUs; the next reconcile reports rejected limits
+  ignore_error(limit(c), "the next reconcile reports rejected limits");  // pins new vCPUs
   return applied;
 }
 

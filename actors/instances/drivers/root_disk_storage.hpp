@@ -44,7 +44,7 @@ public:
                                      const std::function<status()>& read) {
     auto done = copy_files(c, tree);
     if (done) done = read();
-    (void)drop(c, {tree}).ok();  // the instance's upkeep removes a tree that has no record
+    ignore_error(drop(c, {tree}), "the instance's upkeep removes a tree that has no record");
     return done;
   }
   /// Moves subdirectories of the instance's directory to the trash.

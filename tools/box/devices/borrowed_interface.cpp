@@ -78,7 +78,8 @@ status move_to_host(const std::string& name, const netns& network, const std::st
 void unpin_network_namespace(const borrowed_interface& link, const std::string& held) {
   if (::access(held.c_str(), F_OK) != 0) return;
   if (const auto name = name_in_container(link, netns(held)))
-    (void)move_to_host(*name, netns(held), link.name).ok();
+    ignore_error(move_to_host(*name, netns(held), link.name),
+                 "the kernel returns a physical interface when its namespace is deleted");
   ::umount2(held.c_str(), MNT_DETACH);
   ::unlink(held.c_str());
 }
@@ -95,10 +96,12 @@ void restore_interface(const std::string& file) {
   unpin_network_namespace(link, pinned_namespace_path(file));
   char now[IF_NAMESIZE] = "";
   if (link.index != 0 && ::if_indextoname(link.index, now) != nullptr && now != link.name)
-    (void)run_steps({[&] { return host_net::set_link({}, now, {"down"}); },
-                     [&] { return host_net::set_link({}, now, {"name", link.name}); }})
-        .ok();
-  if (!link.name.empty()) (void)apply_interface_settings({}, link.name, link.was).ok();
+    ignore_error(run_steps({[&] { return host_net::set_link({}, now, {"down"}); },
+                            [&] { return host_net::set_link({}, now, {"name", link.name}); }}),
+                 "the container must stop even if the name cannot be restored");
+  if (!link.name.empty())
+    ignore_error(apply_interface_settings({}, link.name, link.was),
+                 "the container must stop even if the settings cannot be restored");
   ::unlink(file.c_str());
 }
 
@@ -135,11 +138,11 @@ void record_borrowed_interface(const container& c, const nic& n) {
   const auto link = read_interface({}, n.link);
   const bool is_hardware = link && link->kind.empty();
   if (const auto file = borrowed_interface_file(c, n.device); ::access(file.c_str(), F_OK) != 0)
-    (void)storage::write_passing_file(file, n.link + " " + now->hwaddr + " " + now->mtu + " " +
-                                                now->queue + " " +
-                                                std::to_string(::if_nametoindex(n.link.c_str())) +
-                                                (is_hardware ? " hardware" : " made") + "\n")
-        .ok();
+    ignore_error(storage::write_passing_file(
+                     file, n.link + " " + now->hwaddr + " " + now->mtu + " " + now->queue + " " +
+                               std::to_string(::if_nametoindex(n.link.c_str())) +
+                               (is_hardware ? " hardware" : " made") + "\n"),
+                 "a full disk must not prevent the use of the interface");
 }
 
 interface_settings original_settings(const container& c, const nic& n) {
@@ -162,9 +165,9 @@ void record_container_ifindex(const container& c, const nic& n, pid_t init) {
   const auto noted = storage::read_file(file);
   const auto index = interface_index(netns::of_process(init), n.name);
   if (noted && index != 0 && read_borrowed_interface(file).inside == 0)
-    (void)storage::write_passing_file(
-        file, noted->substr(0, noted->find('\n')) + " " + std::to_string(index) + "\n")
-        .ok();
+    ignore_error(storage::write_passing_file(file, noted->substr(0, noted->find('\n')) + " " +
+                                                       std::to_string(index) + "\n"),
+                 "a physical interface still returns to the host when the container stops");
 }
 
 void pin_network_namespace(const container& c, const nic& n, pid_t init) {
@@ -187,7 +190,7 @@ void return_all_interfaces(const container& c) {
       const auto name = read_borrowed_interface(file.path()).name;
       restore_interface(file.path());
       if (!name.empty())
-        (void)delete_exclusive_vlan(name).ok();  // otherwise the next start reuses it
+        ignore_error(delete_exclusive_vlan(name), "the next start reuses the VLAN");
     }
 }
 

@@ -46,8 +46,8 @@ status mount_rbd_image(const container& c, const disk& d, const ceph::connection
                   ? fail(errc::refused, "cannot record " + *device + ": " + failed.message())
                   : run_mount({"mount", "-o", d.is_read_only ? "ro" : "rw", "--", *device, place});
   if (!done)
-    (void)cluster.run({"rbd", "unmap", "--options=noudev", *device})
-        .ok();  // the first error says more
+    ignore_error(cluster.run({"rbd", "unmap", "--options=noudev", *device}),
+                 "the caller gets the error of the mount");
   return done;
 }
 

@@ -125,7 +125,7 @@ result<std::string> lay_out(const container& c, layout how, const id_range& ids)
   storage::close_container(directory, 0);  // shuts out the user ids of the last run
   if (how == layout::overlay) lift_disk_size(c);
   auto mounted = how == layout::overlay ? mount_rootfs(lower_of(c), directory, *tree, ids) : ok();
-  (void)hold_to_disk_size(c).ok();
+  ignore_error(hold_to_disk_size(c), "a warning reports a size that the pool cannot enforce");
   storage::close_container(directory, ids.base);
   if (how == layout::copy) return tree;
   if (mounted && storage::root_volume_keys(c.config).contains("block.mount_options") &&

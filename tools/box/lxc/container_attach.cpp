@@ -103,11 +103,10 @@ void forward_terminal_size(lxc_container& lxc) {
     ::sigprocmask(SIG_BLOCK, &resized, nullptr);
     winsize size{};
     while (::getppid() == parent && ::ioctl(0, TIOCGWINSZ, &size) == 0) {
-      if (const pid_t init = lxc.init_pid(&lxc);
-          init > 0)  // the console is still usable if resizing fails
-        (void)run_inside(init, ids_inside(init).count == 0, [&] {
-          return resize_console(size);
-        }).ok();
+      if (const pid_t init = lxc.init_pid(&lxc); init > 0)
+        ignore_error(
+            run_inside(init, ids_inside(init).count == 0, [&] { return resize_console(size); }),
+            "the console is usable at its old size");
       ::sigwaitinfo(&resized, nullptr);
     }
   });

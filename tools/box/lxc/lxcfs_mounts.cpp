@@ -24,7 +24,7 @@ status renew_lxcfs(pid_t init, bool is_privileged) {
   return run_inside(init, is_privileged, [&]() -> status {
     for (const auto& o : old) (void)::umount2(o.at.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
     for (const auto& [to, tree] : trees)
-      (void)place_mount(tree.fd, to).ok();  // a container may lack the file
+      ignore_error(place_mount(tree.fd, to), "a container may lack the file");
     return ok();
   });
 }

@@ -259,7 +259,9 @@ private:
     json_writer w;
     w.begin_object().field("method", full_reason_.empty() ? "dirty bitmap" : "full comparison");
     w.field("reason", full_reason_).field("bytes", bytes_).end_object();
-    (void)storage::write_passing_file(run_ + "/" + disk_read_prefix + reader_.name, w.text()).ok();
+    ignore_error(
+        storage::write_passing_file(run_ + "/" + disk_read_prefix + reader_.name, w.text()),
+        "the file only reports how the disks were read");
   }
 
   const std::string directory_;

@@ -75,9 +75,9 @@ status drop_backing(qmp& to, const std::string& name, const vm_device& one) {
         .ok();
   };
   auto done = wait_until(is_removed, 5s, "timed out waiting for QEMU to release the disk");
-  // A VM that an earlier release started has no such thread.
   if (const auto thread = io_thread_of(name, one); done && !thread.empty())
-    (void)to.execute("object-del", {{"id", thread}}).ok();
+    ignore_error(to.execute("object-del", {{"id", thread}}),
+                 "a VM that an earlier release started has no I/O thread");
   return done;
 }
 
@@ -108,7 +108,8 @@ status plug_nic(const hotplug_context& w, const nic& n, vm_device& one) {
     backend.insert(backend.end(), {{"vhost", true}, {"vhostforce", true}, {"vhostfds", *vhosts}});
   MUSTER_TRY(w.to.execute("netdev_add", backend));
   auto added = w.to.execute("device_add", nic_device(n.device, one, w.base));
-  if (!added) (void)drop_backing(w.to, n.device, one).ok();
+  if (!added)
+    ignore_error(drop_backing(w.to, n.device, one), "the caller gets the error of adding the NIC");
   return added && !n.is_connected ? set_link(w.to, n.device, one, false) : added;
 }
 
@@ -126,7 +127,9 @@ status add_drive(const hotplug_context& w, const std::string& name, const vm_dev
     done = w.to.execute(
         "qom-set",
         {{"path", "/machine/peripheral/" + id}, {"property", "attached"}, {"value", true}});
-  if (!done && one.model().is_scsi_controller) (void)w.to.execute("device_del", {{"id", id}}).ok();
+  if (!done && one.model().is_scsi_controller)
+    ignore_error(w.to.execute("device_del", {{"id", id}}),
+                 "the caller gets the error of adding the disk");
   return done;
 }
 
@@ -144,7 +147,8 @@ status plug_disk(const hotplug_context& w, const std::string& name, vm_device& o
   MUSTER_TRY(w.to.add_file(backend_id_of(name, one), file.fd, value_in(one.attributes, "cache"),
                            one.io_engine));
   auto added = add_drive(w, name, one);
-  if (!added) (void)drop_backing(w.to, name, one).ok();
+  if (!added)
+    ignore_error(drop_backing(w.to, name, one), "the caller gets the error of adding the disk");
   return added;
 }
 
@@ -182,7 +186,9 @@ status add_memory(qmp& to, const base_hardware& has, std::size_t number, std::ui
                                          {"size", mib << 20}});
   MUSTER_TRY(added);
   added = to.execute("device_add", {{"driver", "pc-dimm"}, {"id", "dev-" + id}, {"memdev", id}});
-  if (!added) (void)to.execute("object-del", {{"id", id}}).ok();
+  if (!added)
+    ignore_error(to.execute("object-del", {{"id", id}}),
+                 "the caller gets the error of adding the memory");
   return added;
 }
 
@@ -299,9 +305,9 @@ std::map<std::string, failure> apply_forwards(const container& c) {
                                        : apply_forward(c, p);
         !set)
       failed.emplace(p.device, set.error());
-  // If this file is not written, the proxy devices' NAT rules are just applied again at the next
-  // change.
-  if (failed.empty()) (void)storage::write_passing_file(applied, forwards_of(c)).ok();
+  if (failed.empty())
+    ignore_error(storage::write_passing_file(applied, forwards_of(c)),
+                 "the next change applies the NAT rules again");
   return failed;
 }
 

@@ -139,8 +139,8 @@ status probe_kvm(const base_hardware& like, const std::string& data_dir) {
   if (const auto why = cached_probe(like, has_worked); !why.empty())
     return fail(errc::refused, "KVM does not work: " + why);
   if (has_worked || data_dir.empty()) return ok();
-  (void)storage::write_file_durably(data_dir + paths::kvm_has_worked, "")
-      .ok();  // on failure, the next call tries again
+  ignore_error(storage::write_file_durably(data_dir + paths::kvm_has_worked, ""),
+               "the next call tries again");
   return ok();
 }
 

@@ -161,7 +161,7 @@ status take_over(const container& c, const process_mark& qemu) {
   // The guest now runs only here, so no failure below may stop it.
   if (auto has = load_hardware(dir)) {
     connect_after_move(c, *has);
-    (void)store_hardware(dir, *has).ok();  // a failed write is detected at the next reconfiguration
+    ignore_error(store_hardware(dir, *has), "the next reconfiguration detects the failed write");
   }
   return ok();
 }
@@ -261,7 +261,7 @@ status start_vm(const container& c) {
   if (runs) runs = come ? take_over(c, *come) : run_qemu(c, false);
   if (runs) return runs;
   kill_incoming(directory_of(c));
-  (void)kill_leftover_processes(c).ok();
+  ignore_error(kill_leftover_processes(c), "the next start kills leftover processes again");
   return fail(runs.error().code, "Failed to start the virtual machine: " + runs.error().detail);
 }
 
@@ -276,7 +276,7 @@ status stop_vm(const box::stop& request) {
     const auto timeout_s = static_cast<int>(request.timeout_s);
     for (std::int64_t left_ms = 1000LL * timeout_s; is_alive(*qemu); left_ms -= press_every_ms) {
       if (left_ms <= 0) return fail(errc::refused, not_stopped_within(timeout_s));
-      (void)qmp(directory + run_name).execute("system_powerdown").ok();  // QEMU may have exited
+      ignore_error(qmp(directory + run_name).execute("system_powerdown"), "QEMU may have exited");
       wait_until_ended(*qemu, static_cast<int>(std::min<std::int64_t>(left_ms, press_every_ms)));
     }
   }
@@ -291,7 +291,7 @@ status start_vm_stateful(const container& c) {
   auto runs = kill_leftover_processes(c);
   if (runs) runs = run_qemu(c, true);
   if (runs) return runs;
-  (void)kill_leftover_processes(c).ok();
+  ignore_error(kill_leftover_processes(c), "the next start kills leftover processes again");
   return fail(errc::refused,
               "Cannot resume " + in_quotes(c.host_name) + ": " + runs.error().detail +
                   ". To discard the saved memory and boot, use incus start --stateless");

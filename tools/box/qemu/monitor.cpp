@@ -130,9 +130,9 @@ private:
   [[nodiscard]] int wait_for_children() const {
     const int code = host::wait_for_end(qemu_);
     for (const pid_t child : children_) ::kill(child, SIGKILL);
-    (void)wait_until([]() -> result<bool> { return ::waitpid(-1, nullptr, WNOHANG) < 0; },
-                     std::chrono::seconds(1), "")
-        .ok();  // the others are killed when this process exits
+    ignore_error(wait_until([]() -> result<bool> { return ::waitpid(-1, nullptr, WNOHANG) < 0; },
+                            std::chrono::seconds(1), ""),
+                 "the remaining children are killed when the monitor exits");
     return code;
   }
 
@@ -214,7 +214,8 @@ private:
       // The VM may have been migrated while booting, with an empty balloon.
       if (has_come) is_balloon_due_ = true;
       if (event == "DEVICE_DELETED" && said->object("data").has("device"))
-        (void)storage::write_passing_file(directory_ + run_name + unplugged_name, "").ok();
+        ignore_error(storage::write_passing_file(directory_ + run_name + unplugged_name, ""),
+                     "the next change of the devices also releases the removed device");
       if (event == "BLOCK_IO_ERROR" && said->object("data").text("action") == "stop" &&
           !std::exchange(waits_for_space_, true))
         (void)storage::write_all(STDERR_FILENO,
@@ -306,7 +307,8 @@ private:
     if (!alone || !halt_reason().empty()) return;
     qmp to(directory_ + run_name);
     const auto now = to.query_status("query-status");
-    if (now && *now == "io-error") (void)to.execute("cont").ok();
+    if (now && *now == "io-error")
+      ignore_error(to.execute("cont"), "the monitor tries again while the VM is paused");
     if (now && *now == "running") waits_for_space_ = false;
   }
 
@@ -341,7 +343,7 @@ private:
     if (reason != halted_to_send && reason != halted_to_send_paused) return;
     const auto alone = container_lock::take(directory_, container_lock::when_held::refuse);
     if (!alone || halt_reason() != reason) return;
-    (void)roll_back_sending(directory_).ok();
+    ignore_error(roll_back_sending(directory_), "the monitor tries again while the VM is halted");
     std::error_code removed_at_the_next_start;
     if (const auto run = load_run_mark(directory_))
       std::filesystem::remove_all(

@@ -139,7 +139,8 @@ void flush_guest(const container& c) {
         << "The guest's caches were not flushed before saving its memory: " << frozen.error().detail
         << "\n";
   // qemu-guest-agent answers only after the thaw, and muster's agent thaws when it is resumed.
-  if (frozen || frozen.error().code == errc::timed_out) (void)check_agent(c, 60).ok();
+  if (frozen || frozen.error().code == errc::timed_out)
+    ignore_error(check_agent(c, 60), "the request only waits for the guest to thaw");
 }
 
 status save_state(const container& c, qmp& qemu, const std::string& to) {

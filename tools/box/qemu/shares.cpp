@@ -142,7 +142,9 @@ status plug_share(const hotplug_context& w, const std::string& name, const vm_de
                                      {"chardev", id},
                                      {"tag", tag_of_share(name, one)},
                                      {"bus", "port" + std::to_string(one.slot)}});
-  if (!done) (void)w.to.execute("chardev-remove", {{"id", id}}).ok();
+  if (!done)
+    ignore_error(w.to.execute("chardev-remove", {{"id", id}}),
+                 "the caller gets the error of adding the share");
   return done;
 }
 

@@ -209,7 +209,8 @@ void clean_up_taps(const std::string& directory, const std::string& device) {
   if (device.empty())
     remove_all_device_rules(directory, device_rules::kind::filter);
   else
-    (void)remove_device_rules(directory, device_rules::kind::filter, device).ok();
+    ignore_error(remove_device_rules(directory, device_rules::kind::filter, device),
+                 "the rules stay recorded until the VM stops or starts");
   undo_recorded(directory, device.empty() ? std::string(undo_start) : undo_name(device),
                 remove_proxy_entries);
   undo_recorded(directory, device.empty() ? std::string(macvtap_start) : macvtap_record(device),

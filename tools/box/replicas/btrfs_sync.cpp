@@ -64,7 +64,8 @@ void offer_own_syncs_as_parents(const std::string& store) {
 /// deletion is tried again by the next update of the replica.
 void drop_if(const std::string& store, const std::function<bool(const std::string&)>& should_drop) {
   for (const auto& name : parts_in(store))
-    if (should_drop(name)) (void)storage::drop_subvolume(store + "/" + name).ok();
+    if (should_drop(name))
+      ignore_error(storage::drop_subvolume(store + "/" + name), "the next sync tries again");
 }
 
 /// Deletes the subvolumes that an interrupted update of the replica has left in the directory

@@ -171,7 +171,8 @@ void seed_mirror(const std::string& store, const std::string& directory) {
   }
   if (!storage::check_room(store, bytes)) return;
   for (const auto& [name, from] : sources)
-    if (const auto to = begin_part(store, name)) (void)copy_tree(from, *to, [] {}).ok();
+    if (const auto to = begin_part(store, name))
+      ignore_error(copy_tree(from, *to, [] {}), "the next sync sends what the copy lacks");
 }
 
 /// Copies the directory `source` of a complete replica to the new snapshot directory `name`.

@@ -101,7 +101,8 @@ status send_changes(const std::string& store, const std::string& directory,
   if (has_other_parts)
     // If this member later stops being the owner, `list_mirror` reads this file to fill a replica
     // from the instance's old files.
-    (void)storage::write_passing_file(store + sent_name, list->about).ok();
+    ignore_error(storage::write_passing_file(store + sent_name, list->about),
+                 "the file only shortens a later first sync");
   note->base = list->mark;
   note->mark = storage::new_list_id();
   bool has_begun = false;
@@ -121,8 +122,7 @@ status send_changes(const std::string& store, const std::string& directory,
   MUSTER_TRY(has_read);
   if (!has_begun && !has_other_parts) return *has_read ? store_list(*list, list_path) : ok();
   list->mark = note->mark;
-  // Errors are ignored, because a full disk must not prevent a move.
-  (void)store_list(*list, list_path + next_list).ok();
+  ignore_error(store_list(*list, list_path + next_list), "a full disk must not prevent a move");
   return steps.end()
              ? ok()
              : fail(errc::unavailable, "Failed to send replica data: the output stream was closed");

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-/// The calls that prepare all members for an outage. tools/daemon_shutdown.cpp serves them.
+/// The calls that prepare all members for an outage. tools/daemon/shutdown.cpp serves them.
 namespace muster::maintenance::calls {
 
 /// Succeeds once the member has applied `cluster.healing_suspended`, and fences no instance.

@@ -97,6 +97,7 @@ class House(unittest.TestCase):
             "storage/disk/log_pace.cpp",  # paces a copy in favour of the Raft log, also in the thread of Raft's flusher
             "tools/log.cpp",  # tasks report to the log
             "tools/box/files/sparse_writes.cpp",  # its thread must exist before a seccomp filter is installed
+            "tools/box/files/sparse_writes.hpp",
         }
         starts, sleeps = r"std::j?thread(?!::)|std::async", r"this_thread::sleep_"
         is_daemon = lambda path: not path.startswith("tools/") or re.match(r"tools/(daemon|musterd|log|service/)", path)
@@ -130,10 +131,9 @@ class House(unittest.TestCase):
 
     def test_newer_files_give_a_reason_for_ignoring_an_error(self):
         """`ignore_error` and `warn_on_error` log the failure, whereas a cast to void hides it."""
-        not_converted = ("tools/", "actors/instances/drivers/")
         discards = re.compile(r"\(void\)[^;]*\.ok\(\);")
         self.assertTrue(discards.search("(void)ctx.submit(by, command)\n    .ok();"))
-        self.assertEqual([path for path, text in newer_sources() if not path.startswith(not_converted) and discards.search(text)], [])
+        self.assertEqual([path for path, text in newer_sources() if discards.search(text)], [])
 
 
 if __name__ == "__main__":

@@ -16,6 +16,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/projects.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <atomic>
 
@@ -223,7 +224,8 @@ status publish(const workflows::context& ctx, const workflows::caller& by, const
     if (attempt == attempts_max ||
         !ctx.server().local_view()->by_name<image>(w.project, coming->file->finish()))
       break;
-    if (how.metadata.replaces_date) std::this_thread::sleep_for(std::chrono::seconds(1));
+    if (how.metadata.replaces_date)
+      storage::pause(std::chrono::seconds(1), "a new date for the image");
     how.metadata.made_s = wall_ms() / 1000;
     how.metadata.replaces_date = true;
   }

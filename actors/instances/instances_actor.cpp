@@ -43,8 +43,11 @@ void start_worker(self_pointer self, const order_ptr& what) {
   what->forced_ends = self->state.with->forced_ends();
   if (known.failing_since_ms != 0)
     what->failing_for_ms = now_ms(*self->state.with) - known.failing_since_ms;
+  const auto kill = self->state.kills.extract(what);
   self->state.workers->run(
-      task_name(*what), [with = self->state.with, what, boss = instances_handle(self)] {
+      task_name(*what), [with = self->state.with, what, boss = instances_handle(self),
+                         killed = kill ? kill.mapped() : std::shared_future<void>()] {
+        if (killed.valid()) killed.wait();
         const works_for its_request(what->trace);
         const auto name = what->is_own ? std::string{} : logged_name(*with, *what);
         auto how = carry_out_or_fail(*with, *what);
@@ -98,6 +101,18 @@ void stop_at_once(self_pointer self, const order_ptr& what) {
   });
 }
 
+/// Ends a clean stop that is in the way. Finding the process reads the instance's pool, so a worker
+/// kills it. The order waits for the kill, which would otherwise hit the instance after a restart.
+void kill_first(self_pointer self, const order_ptr& what) {
+  const auto killed = std::make_shared<std::promise<void>>();
+  self->state.kills[what] = killed->get_future();
+  self->state.workers->run(container_name(what->key.id) + ": kill",
+                           [with = self->state.with, id = what->key.id, killed] {
+                             with->drivers.processes->kill(id);
+                             killed->set_value();
+                           });
+}
+
 /// Of people.
 void take_asked(self_pointer self, const order_ptr& what) {
   if (!self->state.boot && orders::is_one_of<orders::create, orders::stop>(what->what))
@@ -114,7 +129,7 @@ void take_asked(self_pointer self, const order_ptr& what) {
   const bool is_stop = std::holds_alternative<orders::stop>(what->what);
   what->may_be_done = now != order_schedule::waits || (is_stop && is_waiting_for_stop(first));
   if (now == order_schedule::ends_first)
-    with.drivers.processes->kill(what->key.id);
+    kill_first(self, what);
   else if (what->may_be_done && !how.force && how.timeout_s > 0)
     self->delayed_send(self, std::chrono::seconds(how.timeout_s), lose_patience{what});
   take_order(self, what);

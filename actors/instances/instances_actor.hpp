@@ -70,10 +70,10 @@ struct pool_tasks {
   /// Takes the place of `records_written_at` if a running upkeep made the pool miss a round.
   std::optional<log_index> records_behind_since;
   bool is_upkeep_due = false;
-  bool is_maintained = false;  ///< the upkeep is running
+  bool is_maintaining = false;
 
   [[nodiscard]] bool is_unused() const {
-    return !has_instances && !is_observing && correcting == 0 && !is_maintained;
+    return !has_instances && !is_observing && correcting == 0 && !is_maintaining;
   }
 };
 
@@ -90,6 +90,7 @@ struct instances_state {
   std::set<object_id> held;      ///< a correction or the autostart runs, and orders wait for it
   std::uint64_t work_ended = 0;  ///< counts the ends of orders and corrections
   std::map<object_id, std::uint64_t> last_work;  ///< `work_ended` after each instance's last work
+  std::map<order_ptr, std::shared_future<void>> kills;  ///< that must precede these orders
   start_slots starts;
   std::map<object_id, memory> known;
   std::map<object_id, std::string> logged_failures;  ///< the last reason, until an order succeeds
@@ -108,14 +109,15 @@ struct instances_state {
   previous_look previous;
   hotplug_watch nodes;
   std::uint64_t forced_ends = 0;  ///< as at the last look
-  std::string shown_since;        ///< the same
+  std::uint64_t fenced_at = 0;    ///< `work_ended` when `forced_ends` last changed
+  std::string shown_since;        ///< the LXCFS generation at the last look
   bool is_early_look_due = false;
 
   std::uint64_t began_ms = wall_ms();
   log_index records_written_at;      ///< the entry that the record files follow
   std::optional<time_point> tended;  ///< when the upkeep was last due
   std::shared_ptr<volume_rounds> volumes = std::make_shared<volume_rounds>();  ///< of the member
-  bool is_member_maintained = false;  ///< the member's upkeep is running
+  bool is_maintaining_member = false;
   shared_pool_jobs shared_pools;
   std::set<std::string> unheld;  ///< pools on which something has a size that nobody holds it to
   time_point trash_checked_at{};

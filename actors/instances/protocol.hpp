@@ -42,8 +42,7 @@ struct boot_planned {
 struct observation {
   std::set<object_id> asked{};
   std::map<object_id, found> found_here{};
-  std::uint64_t began_at = 0;     ///< `instances_state::work_ended` when the observation began
-  std::uint64_t forced_ends = 0;  ///< `instances_settings::forced_ends` at that time
+  std::uint64_t began_at = 0;  ///< `instances_state::work_ended` when the observation began
 };
 struct pool_observed {
   std::string pool;

@@ -38,7 +38,7 @@ bool is_observed(const instances_state& state, object_id id) {
   const auto listed = state.listing.find(id);
   if (listed == state.listing.end()) return !has_had_work_since(state, id, state.listed_at);
   const auto& last = state.pools.at(listed->second).observed;
-  return last.asked.contains(id) && last.forced_ends == state.forced_ends &&
+  return last.asked.contains(id) && last.began_at >= state.fenced_at &&
          !has_had_work_since(state, id, last.began_at);
 }
 
@@ -184,11 +184,11 @@ std::map<std::string, pool_upkeep> due_upkeep(instances_state& state, const acti
     const auto& jobs = state.pools[pool];
     const auto since = jobs.records_behind_since.value_or(state.records_written_at);
     const bool is_changed = since && modified > since;
-    if (jobs.is_maintained || (!jobs.is_upkeep_due && !is_changed)) return nullptr;
+    if (jobs.is_maintaining || (!jobs.is_upkeep_due && !is_changed)) return nullptr;
     return &all.try_emplace(pool, pool_upkeep{pool, jobs.is_upkeep_due}).first->second;
   };
   const auto is_current = [&](const auto& one) {
-    return one.second.is_maintained ||
+    return one.second.is_maintaining ||
            (!one.second.is_upkeep_due && !one.second.records_behind_since);
   };
   if (state.records_written_at == me.view->applied() &&
@@ -212,12 +212,12 @@ void begin_pool_upkeep(actor_pointer self, const acting_member& me) {
   auto due = due_upkeep(state, me);
   const auto since = std::exchange(state.records_written_at, me.view->applied());
   for (auto& [pool, jobs] : state.pools)
-    jobs.records_behind_since = jobs.is_maintained
+    jobs.records_behind_since = jobs.is_maintaining
                                     ? std::optional(jobs.records_behind_since.value_or(since))
                                     : std::nullopt;
   for (auto& [pool, what] : due) {
     auto& jobs = state.pools[pool];
-    jobs.is_maintained = true;
+    jobs.is_maintaining = true;
     jobs.is_upkeep_due = false;
     if (!jobs.rounds) jobs.rounds = std::make_shared<volume_rounds>(volume_rounds{state.began_ms});
     state.upkeep->request(
@@ -259,7 +259,7 @@ void begin_upkeep(actor_pointer self, const acting_member& me) {
     std::set<object_id> running;
     for (const auto& [id, seen] : now.seen)
       if (seen.is_running) running.insert(id);
-    if (!std::exchange(state.is_member_maintained, true))
+    if (!std::exchange(state.is_maintaining_member, true))
       state.upkeep->request(
           "upkeep of this member", member_maintained{},
           [with = state.with, workers = *state.upkeep, rounds = state.volumes, running] {
@@ -284,6 +284,7 @@ situation current_situation(instances_state& state, const acting_member& me) {
   const auto forced_ends = state.with->forced_ends();
   // Fenced instances are to run again, also those that were seen while the guard was killing them.
   const bool was_fenced = std::exchange(state.forced_ends, forced_ends) != forced_ends;
+  if (was_fenced) state.fenced_at = ++state.work_ended;
   for (const auto& [id, row] : now.rows)
     if (!is_observed(state, id)) now.busy.insert(id);
   for (const auto& [id, seen] : now.seen)
@@ -320,19 +321,20 @@ void plan_round(actor_pointer self) {
   });
   state.previous = {me->view->applied(), std::move(now)};
   dispatch_plan(self, *me, tasks);
+  if (state.listed_at < state.fenced_at) schedule_early_look(self);
   begin_upkeep(self, *me);
 }
 
 /// A pool whose last observation has not ended is not awaited, so it delays no other pool.
 void observe_pools(actor_pointer self, bool is_periodic) {
   auto& state = self->state;
+  if (is_periodic && !state.awaited_pools.empty()) plan_round(self);  // the last round is late
   state.listed_at = state.work_ended;
   state.listing = state.with->drivers.processes->list_with_pools();
   state.awaited_pools.clear();
   std::map<std::string, observation> all;
   for (const auto& [id, pool] : state.listing) all[pool].asked.insert(id);
   for (auto& [pool, jobs] : state.pools) jobs.has_instances = all.contains(pool);
-  const auto forced_ends = state.with->forced_ends();
   const auto& rows = state.previous.found.rows;
   for (auto& [pool, next] : all) {
     auto& jobs = state.pools[pool];
@@ -342,7 +344,6 @@ void observe_pools(actor_pointer self, bool is_periodic) {
       continue;
     }
     next.began_at = state.listed_at;
-    next.forced_ends = forced_ends;
     std::set<object_id> vms;
     for (const auto id : next.asked)
       if (rows.contains(id) && is_machine(rows.at(id))) vms.insert(id);
@@ -414,7 +415,7 @@ void on_correction_done(actor_pointer self, const correction_done& m) {
 
 void on_pool_maintained(actor_pointer self, const pool_maintained& m) {
   auto& state = self->state;
-  state.pools[m.pool].is_maintained = false;
+  state.pools[m.pool].is_maintaining = false;
   warn_of_size(self, m.pool, m.result.size_enforced);
   for (const auto id : m.result.gatherings)
     if (!has_work(state, id)) begin_correction(self, m.pool, {.id = id, .gathering_pool = m.pool});
@@ -422,7 +423,7 @@ void on_pool_maintained(actor_pointer self, const pool_maintained& m) {
 }
 
 void on_member_maintained(actor_pointer self, const member_maintained& m) {
-  self->state.is_member_maintained = false;
+  self->state.is_maintaining_member = false;
   for (const auto& pool : m.pools_without_sizes) self->state.unheld.erase(pool);
 }
 

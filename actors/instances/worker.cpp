@@ -81,8 +81,8 @@ public:
     return start("started");
   }
   status start(const char* action) {
-    if (drivers().processes->pid_of(row_.head.id) != 0)
-      return fail(errc::refused, "The instance is already running");
+    if (drivers().processes->pid_of(row_.head.id) != 0)  // a client's start may have come first
+      return what_.is_own ? ok() : fail(errc::refused, "The instance is already running");
     if (row_.status == instance_status::creating)  // cut short
       if (auto made = (*this)(orders::create{}); !made) return made;
     if (what_.is_own) return start_again(action);

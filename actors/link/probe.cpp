@@ -29,7 +29,11 @@ caf::behavior probe_actor(caf::event_based_actor* self,
   self->set_default_handler([](caf::scheduled_actor*, const caf::message_view&) {
     return caf::result<caf::message>{caf::sec::unexpected_message};
   });
-  return {[report](caf::get_atom) { return flat{codec::encode(report())}; }};
+  return {[report](caf::get_atom) {
+    flat reply{codec::encode(report())};
+    storage::release_thread_cache();
+    return reply;
+  }};
 }
 
 /// Connects and asks; answers the promise once.
@@ -74,6 +78,8 @@ probe_host::probe_host(std::function<codec::probe_report()> report)
 
 probe_host::~probe_host() = default;
 
+/// One thread allocates a probe's memory, and another frees it. Each of them releases its cache,
+/// which would otherwise grow for thousands of probes.
 void probe_host::serve(std::shared_ptr<tls::stream> stream) {
   const std::lock_guard guard(lock_);
   if (served_ >= served_max && impl_->open->load() == 0) {
@@ -88,7 +94,11 @@ void probe_host::serve(std::shared_ptr<tls::stream> stream) {
   if (impl_->open->load() >= probes_max) return;
   ++served_;
   ++*impl_->open;
-  basp_serve(impl_->system, std::move(stream), impl_->actor, [open = impl_->open] { --*open; });
+  basp_serve(impl_->system, std::move(stream), impl_->actor, [open = impl_->open] {
+    --*open;
+    storage::release_thread_cache();
+  });
+  storage::release_thread_cache();
 }
 
 result<codec::probe_report> ask_probe(std::shared_ptr<tls::stream> stream,

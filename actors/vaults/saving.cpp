@@ -11,6 +11,7 @@
 #include "actors/workflows/volumes/stable_copy.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/basic/fault_point.hpp"
+#include "schemas/basic/limits.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -303,9 +304,14 @@ result<saving_outcome> save_subject(const context& ctx, const vault_job& job, co
     MUSTER_TRY(chain);
     files.chain = *std::move(chain);
   }
+  // The copy of a VM takes two orders, and the copy for another vault must not come between them.
+  auto capturing = job.lock(storage::lock_kind::backup_capture, {std::to_string(what.id.value)},
+                            clock::now() + 2 * limits::order_time_max);
+  MUSTER_TRY(capturing);
   const auto kept = it->owner == ctx.server().self() ? files.capture_own(job.by(), what)
                                                      : files.capture_replica(*i, after_ms);
   MUSTER_TRY(kept);
+  capturing->unlock();
   fault_point("vault.before_restic");
   describe_files(files, *plan);
   files.shown.texts[saved_record_name] = text_of(files.record);
@@ -348,9 +354,27 @@ saving_outcome save_locally(const context& ctx, const vault_job& job, const vaul
   if (!alone) return refusal(alone.error());
   std::vector<std::string> slots(backups_at_once_max);
   for (std::size_t n = 0; n < slots.size(); ++n) slots[n] = std::to_string(n);
-  const auto slot = job.lock(storage::lock_kind::backup_slot, slots, deadline);
+  auto slot = job.lock(storage::lock_kind::backup_slot, slots, deadline);
   if (!slot) return refusal(slot.error());
+  static std::atomic<std::uint64_t> backups_ended = 0;
+  const auto ended_before = backups_ended.load();
   auto saved = save_subject(ctx, job, v, what, after_ms);
+  const bool has_other_ended = backups_ended++ != ended_before;
+  slot->unlock();
+  const auto is_taken = [](const std::string& one) {
+    return !storage::resource_lock::if_free(storage::lock_kind::backup_slot, one);
+  };
+  // The copies of other backups may have taken the space, so the backup is repeated alone.
+  if (!saved && saved.error().detail.find("No space left") != std::string::npos &&
+      (has_other_ended || std::ranges::any_of(slots, is_taken))) {
+    std::vector<storage::resource_lock> all;
+    for (const auto& one : slots) {
+      auto taken = job.lock(storage::lock_kind::backup_slot, {one}, deadline);
+      if (!taken) return {.error = saved.error().detail};
+      all.push_back(*std::move(taken));
+    }
+    saved = save_subject(ctx, job, v, what, after_ms);
+  }
   return saved ? *std::move(saved) : saving_outcome{.error = saved.error().detail};
 }
 

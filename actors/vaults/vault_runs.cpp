@@ -24,8 +24,6 @@ namespace {
 
 constexpr std::size_t savers_at_once = 8;
 
-/// Returns the name of the lock that is held during a backup run or a check of the vault.
-
 void warn_of_vault(const context& ctx, const caller& by, const vault& v, const char* type,
                    const std::string& why, severity level = severity::high) {
   if (!why.empty())

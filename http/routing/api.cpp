@@ -504,7 +504,15 @@ response api::change_again(std::shared_ptr<const request> r, changer how) {
 
 std::optional<response> api::passed_to_owner(const request& r, const state_view& s,
                                              const instance& row) {
-  if (row.owner == node_.self()) return std::nullopt;
+  if (row.owner == node_.self()) {
+    // A change of the state is an operation, which holds no HTTP worker while it waits.
+    const bool changes_state = r.method == "PUT" && r.segments.back() == "state";
+    const auto stalled =
+        changes_state ? std::nullopt : drivers().processes->stalled_pool_of(row.head.id);
+    if (!stalled) return std::nullopt;
+    return error(503, "The storage pool \"" + *stalled + "\" of the instance does not answer on " +
+                          node_.name() + ": check its disks and the kernel log");
+  }
   const auto owner = s.row<member>({}, {row.owner.value});
   if (!owner)
     return error(503, "the cluster member that hosts the instance is not known to this member yet");

@@ -8,21 +8,28 @@ namespace muster::http {
 result<std::shared_ptr<void>> storage_requests::admit(const volume& about,
                                                       const std::string& pool_name) {
   const std::tuple source(about.pool, about.owner, about.head.project);
+  const auto now = std::chrono::steady_clock::now();
   {
     const std::lock_guard guard(mutex_);
-    const auto known = waiting_.find(source);
-    if (total_ >= total_max || (known != waiting_.end() && known->second >= of_one_source_max))
+    if (const auto known = waiting_since_.find(source);
+        known != waiting_since_.end() && known->second.size() >= stalled_max &&
+        now - *std::next(known->second.begin(), stalled_max - 1) > stalled_after)
       return fail(
           errc::busy,
           "Too many requests are waiting for storage pool " + in_quotes(pool_name) +
               " on the volume's member: check whether its storage is stalled, and try again");
-    ++waiting_[source];
+    if (total_ >= total_max)
+      return fail(errc::busy,
+                  "Too many requests about storage volumes are running on this member: try again");
+    waiting_since_[source].insert(now);
     ++total_;
   }
   worker_pool::release_this_thread();
-  return std::shared_ptr<void>(nullptr, [this, source](void*) {
+  return std::shared_ptr<void>(nullptr, [this, source, now](void*) {
     const std::lock_guard guard(mutex_);
-    if (--waiting_[source] == 0) waiting_.erase(source);
+    auto& all = waiting_since_[source];
+    all.erase(all.find(now));
+    if (all.empty()) waiting_since_.erase(source);
     --total_;
   });
 }

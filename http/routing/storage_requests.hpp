@@ -1,9 +1,11 @@
 #pragma once
 #include "schemas/records.hpp"
 
+#include <chrono>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <tuple>
 
 namespace muster::http {
@@ -12,7 +14,10 @@ namespace muster::http {
 /// their own, and do not count as HTTP workers. Each call is atomic.
 class storage_requests {
 public:
-  static constexpr std::size_t of_one_source_max = 64;  ///< for one pool, member and project
+  /// Further requests for one pool, member and project are refused while this many have been
+  /// waiting for `stalled_after`.
+  static constexpr std::size_t stalled_max = 16;
+  static constexpr std::chrono::seconds stalled_after{10};
   static constexpr std::size_t total_max = 1024;
 
   /// Admits the request that the calling HTTP worker serves, for as long as the token is held.
@@ -21,7 +26,9 @@ public:
 
 private:
   std::mutex mutex_;
-  std::map<std::tuple<object_id, member_id, project_id>, std::size_t> waiting_;
+  std::map<std::tuple<object_id, member_id, project_id>,
+           std::multiset<std::chrono::steady_clock::time_point>>
+      waiting_since_;
   std::size_t total_ = 0;
 };
 

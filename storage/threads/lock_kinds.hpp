@@ -13,6 +13,7 @@
   K(vault,                  "another run, check or key rotation of the vault")                  \
   K(vault_backup,           "another backup to the vault")                                      \
   K(backup_slot,            "the other backups of this member")                                 \
+  K(backup_capture,         "another backup's copy of the instance")                            \
   K(restore_journal,        "another restore from a vault")                                     \
   K(file_recovery,          "another recovery of instances or volumes")                         \
   K(instance_recovery,      "the recovery of the instance")                                     \
@@ -42,6 +43,7 @@
   K(kernel_module,          "the loading of a kernel module")                                   \
   K(host_ruleset,           "another change of the host's nftables ruleset")                    \
   K(shared_disk,            "another operation on the shared disk")                             \
+  K(zfs_import,             "the import of the ZFS pool")                                       \
   K(zfs_sync,               "another sync of the ZFS pool")                                     \
   K(zfs_handle,             "another query of the ZFS pool")                                    \
   K(incoming_snapshot,      "the transfer of another Raft snapshot")                            \
@@ -70,6 +72,8 @@ constexpr std::string_view awaited_by(lock_kind kind) {
 }
 
 /// Returns whether a thread may hold several locks of this kind.
-constexpr bool is_held_in_sets(lock_kind kind) { return kind == lock_kind::volume_move; }
+constexpr bool is_held_in_sets(lock_kind kind) {
+  return kind == lock_kind::volume_move || kind == lock_kind::backup_slot;
+}
 
 }  // namespace muster::storage

@@ -95,6 +95,8 @@ public:
   [[nodiscard]] pid_t pid_of(object_id id) override {
     return running.contains(id) ? 4000 : 0;
   }
+  [[nodiscard]] pid_t last_pid_of(object_id id) const override { return running.contains(id) ? 4000 : 0; }
+  [[nodiscard]] std::optional<std::string> stalled_pool_of(object_id) const override { return {}; }
   [[nodiscard]] std::vector<std::string> unpacked() const override { return {}; }
   void remove_unpacked(const std::string&, bool, const std::function<bool()>&) override {}
   void set_pool_status(const std::string&, const status&, bool) override {}

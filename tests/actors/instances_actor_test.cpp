@@ -184,6 +184,9 @@ BOOST_AUTO_TEST_CASE(forced_stop_kills_the_instance_while_a_clean_stop_is_pendin
   k.pass(2s);
   auto patient = k.ask(i, orders::stop{false, 600});
   auto forced = k.ask(i, orders::stop{true});
+  BOOST_REQUIRE(k.work.size() == 2U);
+  k.work.back()();  // the kill, while the clean stop is pending
+  k.work.pop_back();
   BOOST_TEST(k.driver->killed.contains(i.head.id));
   k.finish();
   BOOST_TEST(patient.get().ok());

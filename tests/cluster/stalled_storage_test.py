@@ -5,7 +5,7 @@ import os
 import signal
 import socket
 import unittest
-from concurrent.futures import ThreadPoolExecutor, as_completed
+from concurrent.futures import ThreadPoolExecutor
 
 from holding import Holding, state
 from hosts_case import HostsTest
@@ -33,17 +33,23 @@ def tasks_of(member):
     return {task["name"]: task for task in member.unix().get("/internal/tasks").metadata}
 
 
-def wait_until_hanging(member, name):
-    wait_for(lambda: tasks_of(member).get(name, {}).get("age_ms", 0) > 2000)
+def is_meant_to_run(client, name):
+    return client.get(f"/1.0/instances/{name}").metadata["config"].get("volatile.last_state.power") == "RUNNING"
+
+
+def wait_until_hanging(member, name, for_ms=2000):
+    wait_for(lambda: tasks_of(member).get(name, {}).get("age_ms", 0) > for_ms)
 
 
 class StalledPool(Holding):
     count = 2
 
-    def create_pool(self, name, source=None):
+    def define_pool(self, name):
         for member in self.cluster.members:
-            config = {"source": source} if source and member is self.member else {}
-            self.client().done("POST", f"{POOLS}?target={member.name}", {"name": name, "driver": "dir", "config": config})
+            self.client().done("POST", f"{POOLS}?target={member.name}", {"name": name, "driver": "dir"})
+
+    def create_pool(self, name):
+        self.define_pool(name)
         return self.client().ask("POST", POOLS, {"name": name, "driver": "dir"})
 
     def in_pool(self, pool):
@@ -62,39 +68,61 @@ class StalledPool(Holding):
             self.stop("new")
             self.assertIsNone(self.change("new", "start"))
             os.kill(crashing, signal.SIGKILL)
-            wait_for(lambda: any(e["metadata"]["action"] == "instance-shutdown" for e in self.history()))
+            wait_for(lambda: not is_meant_to_run(self.client(), "crashing"))
             self.stop("new")
             self.client().done("DELETE", "/1.0/instances/new")
         wait_for(lambda: "observation of pool slow" not in tasks_of(self.member))
         self.assertEqual(state(self.client(), "stalled")["pid"], stalled_pid)
 
-    def history(self):
-        text = self.member.muster("history", "--format", "json").stdout
-        return [{"metadata": {"action": "instance-shutdown"}}] if "instance-shutdown" in text else []
+    def test_requests_for_the_instances_of_a_stalled_pool_fail_at_once_and_others_are_served(self):
+        self.assertEqual(self.create_pool("slow").status, 201)
+        self.launch("stalled", devices=self.in_pool("slow"))
+        self.launch("healthy")
+        with stalled(os.path.join(self.member.dir, "storage-pools", "slow")):
+            wait_until_hanging(self.member, "observation of pool slow", 11_000)
+            for client in (self.client(0), self.client(1)):
+                refused = client.get("/1.0/instances/stalled/state")
+                self.assertEqual(refused.status, 503)
+                self.assertIn('storage pool "slow"', refused.json["error"])
+                listed = {one["name"]: one["state"] for one in client.get("/1.0/instances?recursion=2").metadata}
+                self.assertEqual(listed["healthy"]["status"], "Running")
+            for force in (False, True):
+                self.assertEqual(self.client().ask("PUT", "/1.0/instances/stalled/state", {"action": "stop", "force": force}).status, 202)
+                wait_for(lambda: any(name.endswith(": kill" if force else ": stop") for name in tasks_of(self.member)))
+            self.stop("healthy")
+        wait_for(lambda: self.client().get("/1.0/instances/stalled").metadata["status"] == "Stopped")
 
-    def test_pool_that_hangs_while_it_is_created_delays_no_other_pool(self):
-        source = os.path.join(self.cluster.folder, "source")
-        os.mkdir(source)
-        with ThreadPoolExecutor() as threads, stalled(source):
-            threads.submit(self.create_pool, "slow", source)
+    def test_pool_that_hangs_while_it_is_changed_delays_no_other_pool(self):
+        self.assertEqual(self.create_pool("slow").status, 201)
+        with ThreadPoolExecutor() as threads, stalled(os.path.join(self.member.dir, "storage-pools", "slow")):
+            threads.submit(self.client(1).ask, "PATCH", f"{POOLS}/slow", {"config": {"rsync.bwlimit": "1MiB"}})
             wait_until_hanging(self.member, "pool slow")
-            created = self.create_pool("other")
+            self.define_pool("other")
+            created = self.client(1).ask("POST", POOLS, {"name": "other", "driver": "dir"})
             self.assertEqual(created.status, 201, created)
             self.client().done("POST", f"{POOLS}/other/volumes/custom?target=n1", {"name": "data"})
             self.assertIn("pool slow", tasks_of(self.member))
 
-    def test_requests_for_a_stalled_pool_are_limited_and_leave_the_workers_free(self):
+    def test_requests_for_the_volumes_of_a_stalled_pool_are_limited_and_those_of_a_healthy_pool_are_not(self):
         for pool in ("slow", "healthy"):
             self.assertEqual(self.create_pool(pool).status, 201)
             self.client().done("POST", f"{POOLS}/{pool}/volumes/custom?target=n1", {"name": "data"})
 
-        def resize(pool):
-            return self.client(1).ask("PATCH", f"{POOLS}/{pool}/volumes/custom/data", {"config": {"security.shifted": "false", "size": "20MiB"}})
-        with ThreadPoolExecutor(70) as threads, stalled(os.path.join(self.member.dir, "storage-pools", "slow")):
-            first = next(as_completed([threads.submit(resize, "slow") for _ in range(70)])).result()
-            self.assertEqual(first.status, 503, first)
-            self.assertIn('Too many requests are waiting for storage pool "slow"', first.json["error"])
-            self.assertEqual(self.client(1).get(f"{POOLS}/healthy/volumes/custom/data/state").status, 200)
+        def show(pool):
+            return self.client(1).get(f"{POOLS}/{pool}/volumes/custom/data/state")
+
+        def resize():
+            return self.client(1).ask("PATCH", f"{POOLS}/slow/volumes/custom/data", {"config": {"security.shifted": "false", "size": "20MiB"}})
+        with ThreadPoolExecutor(400) as threads, stalled(os.path.join(self.member.dir, "storage-pools", "slow")):
+            sent = []
+
+            def first_answer():
+                sent.append(threads.submit(resize))
+                return next((one.result() for one in sent if one.done()), None)
+            refused = wait_for(first_answer, 60, 0.25)
+            self.assertEqual(refused.status, 503, refused)
+            self.assertIn('Too many requests are waiting for storage pool "slow"', refused.json["error"])
+            self.assertEqual({answer.status for answer in threads.map(show, ["healthy"] * 150)}, {200})
 
 
 class SlowRaftLog(Holding):
@@ -112,7 +140,7 @@ class SlowRaftLog(Holding):
             self.assertEqual(state(self.client(), "running")["pid"], running)
             self.assertEqual(self.change("stopped", "stop"), "The instance is already stopped")  # the instances actor answers this
             self.assertGreaterEqual(waiting_report()["waited_ms"], before["waited_ms"])
-        wait_for(lambda: self.client().get("/1.0/instances/exiting").metadata["config"].get("volatile.last_state.power") == "STOPPED")
+        wait_for(lambda: not is_meant_to_run(self.client(), "exiting"))
 
 
 class SilentNameServer(HostsTest):

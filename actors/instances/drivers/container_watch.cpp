@@ -120,7 +120,10 @@ std::shared_ptr<const container_watch::known> container_watch::read(
   auto k = std::make_shared<known>();
   timespec now{};
   ::clock_gettime(CLOCK_REALTIME, &now);
-  if (::stat(directory.c_str(), &k->folder) != 0) return k;
+  // A call that was waiting when a stalled pool came back may fail, and must not count as an exit.
+  if (::stat(directory.c_str(), &k->folder) != 0 &&
+      (errno == ENOENT || ::stat(directory.c_str(), &k->folder) != 0))
+    return k;
   if (auto who = load_container_identity(directory)) k->who = *std::move(who);
   auto run = load_run_mark(directory);
   k->can_stay = ns_of(now) - ns_of(k->folder.st_mtim) > tick_max_ns;
@@ -180,7 +183,9 @@ std::map<object_id, std::string> container_watch::list_with_pools() {
 
 std::map<object_id, found> container_watch::observe(const std::set<object_id>& ids) {
   std::map<object_id, found> all;
+  const std::shared_ptr<void> ended(nullptr, [&](void*) { reading_.erase(&all); });
   for (const auto id : ids) {
+    reading_.put(&all, {id, std::chrono::steady_clock::now()});
     const auto k = look(id);
     if (!k->who) continue;
     all[id] = {k->who->cluster,
@@ -198,6 +203,19 @@ std::map<object_id, found> container_watch::observe(const std::set<object_id>& i
 pid_t container_watch::pid_of(object_id id) {
   const auto k = look(id);
   return k->runs ? k->runs->run.init.pid : 0;
+}
+
+pid_t container_watch::last_pid_of(object_id id) const {
+  const auto k = known_.get(id);
+  return k && k->runs && k->runs->go_on() ? k->runs->run.init.pid : 0;
+}
+
+std::optional<std::string> container_watch::stalled_pool_of(object_id id) const {
+  constexpr std::chrono::seconds stalled_after{10};
+  for (const auto& [observation, read] : reading_.copy())
+    if (std::chrono::steady_clock::now() - read.second > stalled_after)
+      if (auto pool = pool_of(data_dir_, id); pool == pool_of(data_dir_, read.first)) return pool;
+  return std::nullopt;
 }
 
 std::optional<usage> container_watch::use_of(object_id id) {

@@ -18,6 +18,8 @@ public:
   [[nodiscard]] std::map<object_id, found> observe(const std::set<object_id>& ids) override;
   [[nodiscard]] std::optional<usage> use_of(object_id id) override;
   [[nodiscard]] pid_t pid_of(object_id id) override;
+  [[nodiscard]] pid_t last_pid_of(object_id id) const override;
+  [[nodiscard]] std::optional<std::string> stalled_pool_of(object_id id) const override;
   void kill(object_id id) override;
   [[nodiscard]] status kill_and_wait(object_id id) override;
   void rebalance_cpus(const std::map<object_id, string_map>& configs) override;
@@ -34,6 +36,9 @@ private:
   const std::string data_dir_;
   std::atomic<std::uint64_t> changes_ = 0;  ///< that this process has made
   storage::shared_map<object_id, std::shared_ptr<const known>> known_;
+  /// The instance that each running observation is reading, and since when.
+  storage::shared_map<const void*, std::pair<object_id, std::chrono::steady_clock::time_point>>
+      reading_;
 };
 
 }  // namespace muster::instances

@@ -33,6 +33,12 @@ public:
   [[nodiscard]] virtual std::map<object_id, found> observe(const std::set<object_id>& ids) = 0;
   [[nodiscard]] virtual std::optional<usage> use_of(object_id id) = 0;
   [[nodiscard]] virtual pid_t pid_of(object_id id) = 0;
+  /// Returns the init process that was last seen, if that process still runs, and otherwise 0.
+  /// Reads no pool.
+  [[nodiscard]] virtual pid_t last_pid_of(object_id id) const = 0;
+  /// Returns the instance's pool if an observation of that pool has been hanging for a while, so
+  /// that any access to the instance's files would hang too. Reads no pool.
+  [[nodiscard]] virtual std::optional<std::string> stalled_pool_of(object_id id) const = 0;
   /// Kills the instance's processes, even during another operation. Returns at once.
   virtual void kill(object_id id) = 0;
   /// Kills the instance's processes and waits until they have exited.

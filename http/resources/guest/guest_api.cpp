@@ -24,13 +24,20 @@ namespace {
 
 std::optional<instance> instance_of(const workflows::context& ctx, const state_view& s, pid_t pid) {
   const auto around = host::pid_namespaces_of(pid);
-  for (auto& i : s.referring<instance>(by_id(table::member, ctx.server().self()))) {
-    const auto init = ctx.drivers().processes->pid_of(i.head.id);
+  const auto contains_client = [&](const instance& i, pid_t init) {
     // The monitor process of a VM, which is QEMU's parent, relays the guest's connections.
-    if (init != 0 && (is_machine(i) ? pid > 1 && instances::parent_of(init) == pid
-                                    : host::is_in_pid_namespace(init, around)))
+    return init != 0 && (is_machine(i) ? pid > 1 && instances::parent_of(init) == pid
+                                       : host::is_in_pid_namespace(init, around));
+  };
+  auto& processes = *ctx.drivers().processes;
+  auto all = s.referring<instance>(by_id(table::member, ctx.server().self()));
+  for (auto& i : all)
+    if (contains_client(i, processes.last_pid_of(i.head.id))) return std::move(i);
+  // Only an instance that has just started is still unknown. Reading a pool may hang.
+  for (auto& i : all)
+    if (processes.last_pid_of(i.head.id) == 0 && !processes.stalled_pool_of(i.head.id) &&
+        contains_client(i, processes.pid_of(i.head.id)))
       return std::move(i);
-  }
   return std::nullopt;
 }
 

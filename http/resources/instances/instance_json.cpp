@@ -229,6 +229,7 @@ std::map<object_id, std::string> states(api& a, const std::vector<instance>& row
   const auto threads = std::min<std::size_t>(rpc::cpus(), rows.size() / worth_a_thread + 1);
   rpc::run_in_parallel("states of instances", rows.size(), threads, [&] {
     return [&, s = std::shared_ptr(a.server().local_view())](std::size_t i) {
+      if (a.drivers().processes->stalled_pool_of(rows[i].head.id)) return;
       const bool is_stopped = rows[i].status == instance_status::stopped;
       found[i] = state(*s, rows[i],
                        is_stopped ? std::nullopt : a.drivers().processes->use_of(rows[i].head.id),
@@ -236,7 +237,8 @@ std::map<object_id, std::string> states(api& a, const std::vector<instance>& row
     };
   });
   std::map<object_id, std::string> all;
-  for (std::size_t i = 0; i < rows.size(); ++i) all[rows[i].head.id] = std::move(found[i]);
+  for (std::size_t i = 0; i < rows.size(); ++i)
+    if (!found[i].empty()) all[rows[i].head.id] = std::move(found[i]);
   return all;
 }
 

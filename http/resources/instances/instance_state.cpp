@@ -154,7 +154,9 @@ response show_state(api& a, const request& r, const state_view& s, const std::st
   const auto i = s.by_name<instance>(api::project_of(s, r, ""), name);
   if (!i) return error(404, "Instance not found");
   if (auto there = a.passed_to_owner(r, s, *i)) return *std::move(there);
-  return sync(instance_json::states(a, {*i}).begin()->second);
+  const auto found = instance_json::states(a, {*i});
+  return found.empty() ? error(503, "The storage pool of the instance does not answer")
+                       : sync(found.begin()->second);
 }
 
 }  // namespace

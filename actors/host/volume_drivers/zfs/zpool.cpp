@@ -5,6 +5,7 @@
 #include "schemas/basic/units.hpp"
 #include "storage/driver_pools/metadata_space.hpp"
 #include "storage/driver_volumes/mount_points.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <algorithm>
 #include <array>
@@ -132,8 +133,15 @@ status create_zpool(const storage::pool_source& source, const parsed_source& fro
   return created;
 }
 
+/// Several storage pools may share a zpool and its encryption key, and each has its own job.
+storage::resource_lock lock_zpool(const std::string& dataset) {
+  return {storage::lock_kind::zfs_import, zpool_of(dataset), storage::program_lock_timeout};
+}
+
 status open_zpool(const storage::pool_source& source, const parsed_source& from,
                   std::uint64_t bytes) {
+  const auto alone = lock_zpool(from.dataset);
+  MUSTER_TRY(alone);
   const auto state = state_of(zpool_of(from.dataset));
   if (state == "SUSPENDED")
     return fail(errc::unavailable, "the zpool " + zpool_of(from.dataset) +
@@ -158,6 +166,8 @@ status create_if_missing(const std::string& dataset, const std::vector<std::stri
 
 /// Loads the encryption key if ZFS knows its location, so that a reboot needs no operator.
 status load_key(const std::string& dataset) {
+  const auto alone = lock_zpool(dataset);
+  MUSTER_TRY(alone);
   const auto state = property_of(dataset, "keystatus");
   if (!state || *state != "unavailable") return state ? ok() : state.error();
   const auto root = property_of(dataset, "encryptionroot");

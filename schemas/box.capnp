@@ -5,13 +5,26 @@ using Cxx = import "/capnp/c++.capnp";
 using Records = import "records.capnp";
 $Cxx.namespace("muster::wire::box");
 
-struct Nic { device @0 :Text; name @1 :Text; type @2 :Text; link @3 :Text; hwaddr @4 :Text; hostName @5 :Text; mtu @6 :Text;
-  queue @7 :Text; ingress @8 :Text; egress @9 :Text; filter @10 :Text; filterLabel @11 :Text; ipv4 @12 :Text; ipv6 @13 :Text;
-  gate @14 :Text; routes @15 :Text; vlan @16 :Text; own @17 :Text; gateway @18 :Text; bridgeMtu @19 :Text;
-  mode @20 :Text; hostAddresses @21 :Text; withoutGateway @22 :Text; ipv4Tables @23 :Text; ipv6Tables @24 :Text;
-  unprobed @25 :Text; taggedVlans @26 :Text; priority @27 :Text; qdisc @28 :Text; qdiscAttachment @29 :Text;
-  own6 @30 :Text; gateway6 @31 :Text; ipvlanAddresses @32 :Text; hasGvrp @33 :Bool; isConnected @34 :Bool;
-  ingressBucket @35 :Text; ingressBurst @36 :Text; egressBucket @37 :Text; egressBurst @38 :Text; }
+struct Address { family @0 :UInt8; bytes @1 :Data; }
+struct Prefix { host @0 :Address; length @1 :UInt32; }
+struct MacAddress { bytes @0 :Data; }
+struct NumberRange { first @0 :UInt32; last @1 :UInt32; }
+struct FamilySet { hasV4 @0 :Bool; hasV6 @1 :Bool; }
+struct NicRate { rate @0 :UInt64; bucket @1 :UInt64; burst @2 :UInt64; }
+struct NicVlan { parent @0 :Text; id @1 :OptionalNumber; }
+struct HostTables { ids @0 :List(UInt32); vrf @1 :Text; }
+struct OptionalNumber { isSet @0 :Bool; value @1 :UInt32; }
+struct Optional(Value) { isSet @0 :Bool; value @1 :Value; }
+struct AutomaticOr(Value) { isAutomatic @0 :Bool; value @1 :Optional(Value); }
+
+struct Nic { device @0 :Text; name @1 :Text; type @2 :UInt8; link @3 :Text; hwaddr @4 :Text; hostName @5 :Text; mtu @6 :OptionalNumber;
+  queue @7 :OptionalNumber; ingress @8 :NicRate; egress @9 :NicRate; filter @10 :Text; filterLabel @11 :Text; ipv4 @12 :List(Address);
+  ipv6 @13 :List(Address); gate @14 :Optional(MacAddress); routes @15 :List(Prefix); vlan @16 :Optional(NicVlan);
+  own @17 :Optional(Prefix); gateway @18 :Optional(Address); bridgeMtu @19 :OptionalNumber; mode @20 :UInt8;
+  hostAddresses @21 :List(Address); withoutGateway @22 :FamilySet; ipv4Tables @23 :HostTables; ipv6Tables @24 :HostTables;
+  unprobed @25 :FamilySet; taggedVlans @26 :List(NumberRange); priority @27 :OptionalNumber; qdisc @28 :Text; qdiscAttachment @29 :Text;
+  own6 @30 :AutomaticOr(Prefix); gateway6 @31 :AutomaticOr(Address); ipvlanAddresses @32 :List(Prefix); hasGvrp @33 :Bool;
+  isConnected @34 :Bool; invalidValue @35 :Text; }
 struct Disk { device @0 :Text; directory @1 :Text; path @2 :Text; hostPath @3 :Text; below @4 :Text; isReadOnly @5 :Bool;
   isRecursive @6 :Bool; isShifted @7 :Bool; isRequired @8 :Bool; node @9 :Text; owners @10 :Text; propagation @11 :Text; options @12 :Text;
   }

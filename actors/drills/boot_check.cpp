@@ -7,6 +7,7 @@
 #include "schemas/applications.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/box/nic_text.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/threads/tasks.hpp"
 #include "storage/threads/waits.hpp"
@@ -58,7 +59,8 @@ status run_check(const instances::instance_drivers& drivers, const instances::co
   if (copy.nics.empty())
     return fail(errc::refused, "the VM has no NIC on which a port could be checked");
   const auto& n = copy.nics.front();
-  return instances::probe_address(instances::dhcp_server_of(copy.data_dir, n.link), n.ipv4, check);
+  return instances::probe_address(instances::dhcp_server_of(copy.data_dir, n.link),
+                                  instances::nic_text::format(n.ipv4), check);
 }
 
 /// Runs the check in a thread of its own, because a check of a port changes its thread's network

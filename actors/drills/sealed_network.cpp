@@ -7,6 +7,7 @@
 #include "actors/state/instance_references.hpp"
 #include "actors/state/networks/leases.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/box/nic_text.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
@@ -43,7 +44,8 @@ status start_router(const std::string& sandbox, const instances::nic& n,
     commands.add({"addr", "add", config.ipv6.gateway->text(), "dev", "gw0", "nodad"});
   MUSTER_TRY(commands.run(router));
   auto arguments = networks::router_dnsmasq_arguments(config);
-  arguments.insert(arguments.end(), {"--no-resolv", "--dhcp-host=" + n.hwaddr + "," + n.ipv4});
+  arguments.insert(arguments.end(), {"--no-resolv", "--dhcp-host=" + n.hwaddr + "," +
+                                                        instances::nic_text::format(n.ipv4)});
   return networks::dhcp_server(sandbox, n.link).reconcile(router, arguments, "");
 }
 
@@ -71,21 +73,20 @@ status seal_network(const state_view& s, const instance& row, instances::contain
     if (!config.mtu) config.mtu = 1500;
     instances::nic sealed{n.device,
                           n.name,
-                          instances::wire_type,
+                          instances::nic_type::overlay,
                           "sealed" + number,
                           n.hwaddr.empty() ? "02:00:00:00:01:" + number : n.hwaddr,
                           "copy0"};
     sealed.mtu = n.mtu;
-    sealed.gate = router_hwaddr;
-    sealed.ipv4 = address_for(leases.contains(n.device) ? leases.at(n.device)
-                                                        : net::nic_address(device, "ipv4.address"),
-                              *config.ipv4.gateway)
-                      .text();
-    sealed.ipv6 = n.ipv6.empty() && net::address::parse(net::nic_address(device, "ipv6.address"))
-                      ? net::nic_address(device, "ipv6.address")
-                      : n.ipv6;
-    sealed.own =
-        n.type == instances::routed_type || n.type == "ipvlan" ? sealed.ipv4 + "/32" : n.own;
+    sealed.gate = net::mac_address::parse(router_hwaddr);
+    sealed.ipv4 = {address_for(
+        leases.contains(n.device) ? leases.at(n.device) : net::nic_address(device, "ipv4.address"),
+        *config.ipv4.gateway)};
+    const auto fixed6 = net::address::parse(net::nic_address(device, "ipv6.address"));
+    sealed.ipv6 = n.ipv6.empty() && fixed6 ? std::vector{*fixed6} : n.ipv6;
+    sealed.own = n.type == instances::nic_type::routed || n.type == instances::nic_type::ipvlan
+                     ? net::prefix::of(sealed.ipv4.front())
+                     : n.own;
     sealed.gateway = n.gateway;
     if ((net::nic_address(device, "ipv4.address") + net::nic_address(device, "ipv6.address"))
             .find(',') != std::string::npos)

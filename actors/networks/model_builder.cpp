@@ -221,12 +221,12 @@ private:
           model_.problems.push_back("The route " + in_quotes(item) + " of instance " +
                                     in_quotes(user.name) + " is not valid, and is ignored.");
       }
-    port.priority = net::parse_number(nic.priority, UINT32_MAX).value_or(0);
+    port.priority = nic.priority.value_or(0);
     add_external_addresses(user, device, port);
     if (const auto outer = value_in(device, "nested"); !outer.empty() && hwaddr)
       for (const auto& parent : instances::nics_of(s_, expand(s_, user).devices, user.uuid,
                                                    user.owner, user.head.project))
-        if (parent.device == outer && parent.type == instances::wire_type)
+        if (parent.device == outer && parent.type == instances::nic_type::overlay)
           port.nested = network_port::nesting{
               parent.link, parent.host_name,
               net::parse_number(value_in(device, "vlan"), UINT16_MAX).value_or(0), *hwaddr};

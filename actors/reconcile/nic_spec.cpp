@@ -14,6 +14,7 @@
 #include "schemas/applications.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/box/nic_text.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
 #include "schemas/intent.hpp"
@@ -32,10 +33,6 @@ namespace muster::instances {
 
 namespace {
 
-void append_item(std::string& list, const std::string& item) {
-  if (!item.empty()) list += (list.empty() ? "" : ",") + item;
-}
-
 /// Type and link of a device: of its network, or as it says itself.
 nic nic_on(const state_view& state, const string_map& device, member_id self, project_id of) {
   nic n;
@@ -52,18 +49,18 @@ nic nic_on(const state_view& state, const string_map& device, member_id self, pr
              : part == row->across.parts.end() ? std::string{}
                                                : value_in(part->second.config, "parent");
   }
-  if (row && kind_of_network(row->type).is_cluster_wide) n.type = wire_type;
-  if (kind == "bridged" || kind == "p2p") n.type = "veth";
+  if (row && kind_of_network(row->type).is_cluster_wide) n.type = nic_type::overlay;
+  if (kind == "bridged" || kind == "p2p") n.type = nic_type::veth;
   if (kind == "p2p") n.link.clear();  // its other end is the host's
-  if (kind == "macvlan" || kind == "ipvlan") n.type = kind;
-  if (kind == "routed") n.type = routed_type;
-  if (kind == "physical") n.type = "phys";
+  if (kind == "macvlan") n.type = nic_type::macvlan;
+  if (kind == "ipvlan") n.type = nic_type::ipvlan;
+  if (kind == "routed") n.type = nic_type::routed;
+  if (kind == "physical") n.type = nic_type::physical;
   const auto of_network = row ? value_in(row->config, "vlan") : std::string{};
   assign_vlan(n, of_network.empty() ? value_in(device, "vlan") : of_network);
   n.has_gvrp = units::is_true(value_in(of_network.empty() ? device : row->config, "gvrp"));
   if (const auto tagged = value_in(device, "vlan.tagged"); !tagged.empty())
-    if (const auto ranges = net::parse_ports(tagged))
-      for (const auto& range : net::merged(*ranges)) append_item(n.tagged_vlans, range.text());
+    if (const auto ranges = net::parse_ports(tagged)) n.tagged_vlans = net::merged(*ranges);
   return n;
 }
 
@@ -78,24 +75,15 @@ std::string host_name_for(const state_view& state, const std::string& uuid, cons
   return generate_host_name(uuid, n, value_in(config, "instances.nic.host_name") == "mac");
 }
 
-/// `ip` and liblxc would read a number with leading zeros as octal.
-std::string decimal_in(const string_map& config, const char* key) {
-  const auto number =
-      net::parse_number(value_in(config, key), UINT32_MAX, net::number_syntax::lenient);
-  return number ? std::to_string(*number) : std::string{};
+std::optional<unsigned> decimal_in(const string_map& config, const char* key) {
+  return net::parse_number(value_in(config, key), UINT32_MAX, net::number_syntax::lenient);
 }
 
-void add_rate_limits(const string_map& device, nic& n) {
-  const auto limit = [&](const char* direction, const char* suffix) {
-    const auto bits = nic_limit(device, direction, suffix);
-    return bits ? std::to_string(*bits) : std::string{};
+nic_rate rate_limit_of(const string_map& device, const char* direction) {
+  const auto bits = [&](const char* suffix) {
+    return nic_limit(device, direction, suffix).value_or(0);
   };
-  n.ingress = limit("ingress", "");
-  n.ingress_burst = limit("ingress", ".burst");
-  n.ingress_bucket = limit("ingress", ".bucket");
-  n.egress = limit("egress", "");
-  n.egress_burst = limit("egress", ".burst");
-  n.egress_bucket = limit("egress", ".bucket");
+  return {.rate = bits(""), .bucket = bits(".bucket"), .burst = bits(".burst")};
 }
 
 /// Returns the NIC's fixed IPv6 address, or else the one that it derives from its MAC address. On
@@ -105,7 +93,7 @@ std::optional<net::address> ipv6_address_of(const string_map& device, const nic&
   const auto text = net::nic_address(device, "ipv6.address");
   if (text == "none") return std::nullopt;
   const auto fixed = net::address::parse(text);
-  if (fixed && n.type != wire_type) return fixed;
+  if (fixed && n.type != nic_type::overlay) return fixed;
   const auto subnet = on ? net::prefix::parse(value_in(on->config, "ipv6.address")) : std::nullopt;
   const auto hwaddr = net::mac_address::parse(n.hwaddr);
   if (!subnet || subnet->host.is_v4() || !hwaddr) return std::nullopt;
@@ -121,33 +109,36 @@ std::vector<nic> nics_of(const state_view& state, const device_map& devices,
   for (const auto& [name, device] : devices) {
     if (value_in(device, "type") != "nic") continue;
     auto n = nic_on(state, device, self, of);
-    if (n.type.empty() ||
-        (n.link.empty() && value_in(device, "nictype") != "p2p" && n.type != routed_type))
+    if (n.type == nic_type::none ||
+        (n.link.empty() && value_in(device, "nictype") != "p2p" && n.type != nic_type::routed))
       continue;
     n.device = name;
     n.name = value_in(device, "name");
     n.hwaddr = value_in(device, "hwaddr");
-    if (n.hwaddr.empty() && n.type != "phys" && n.type != "ipvlan")
+    if (n.hwaddr.empty() && n.type != nic_type::physical && n.type != nic_type::ipvlan)
       n.hwaddr = address_for(seed, name);
-    if (n.type == "veth" || n.type == routed_type) n.host_name = value_in(device, "host_name");
-    if ((n.type == "veth" || n.type == routed_type) && n.host_name.empty())
+    if (n.type == nic_type::veth || n.type == nic_type::routed)
+      n.host_name = value_in(device, "host_name");
+    if ((n.type == nic_type::veth || n.type == nic_type::routed) && n.host_name.empty())
       n.host_name = host_name_for(state, seed, n);
-    if (n.type == wire_type) n.host_name = "c" + sha256_hex(seed + "/" + name).substr(0, 12);
-    if (n.type == wire_type)
+    if (n.type == nic_type::overlay)
+      n.host_name = "c" + sha256_hex(seed + "/" + name).substr(0, 12);
+    if (n.type == nic_type::overlay)
       if (const auto address =
               ipv6_address_of(device, n, find_network(state, of, value_in(device, "network"))))
-        n.ipv6 = address->text();
+        n.ipv6 = {*address};
     n.mtu = decimal_in(device, "mtu");
-    if (n.mtu.empty() && (n.type == "phys" || n.type == "macvlan"))
+    if (!n.mtu && (n.type == nic_type::physical || n.type == nic_type::macvlan))
       n.mtu = decimal_in(
           find_network(state, of, value_in(device, "network")).value_or(network{}).config, "mtu");
     n.queue = decimal_in(device, "queue.tx.length");
-    n.mode = units::is_true(value_in(device, "security.port_isolation")) ? isolated_port
-                                                                         : value_in(device, "mode");
-    add_rate_limits(device, n);
+    nic_text::parse(value_in(device, "mode"), n.mode);
+    if (units::is_true(value_in(device, "security.port_isolation"))) n.mode = nic_mode::isolated;
+    n.ingress = rate_limit_of(device, "ingress");
+    n.egress = rate_limit_of(device, "egress");
     n.priority = decimal_in(device, "limits.priority");
-    if (n.priority == "0" || (!n.priority.empty() && !state::may_prioritize_traffic(state, of)))
-      n.priority.clear();
+    if (n.priority && (*n.priority == 0 || !state::may_prioritize_traffic(state, of)))
+      n.priority.reset();
     n.qdisc = value_in(device, "queue.discipline");
     n.qdisc_attachment = value_in(device, "queue.discipline.attach");
     n.is_connected = units::flag(value_in(device, "connected")).value_or(true);
@@ -187,13 +178,12 @@ std::vector<net::prefix> prefixes_of(const string_map& device, const std::string
 /// Addresses that an interface may send under, and what a filter says of them.
 void add_filter(const state_view& state, const instance& row, const string_map& device,
                 const string_map& leases, nic& n) {
-  if (n.type != "veth") return;
+  if (n.type != nic_type::veth) return;
   const auto on = find_network(state, row.head.project, n.link);
-  if (on && n.mtu.empty()) {
-    if (const auto mtu = net::parse_network_config(on->config).mtu)
-      n.bridge_mtu = std::to_string(*mtu);
+  if (on && !n.mtu) {
+    n.bridge_mtu = net::parse_network_config(on->config).mtu;
     // A tap does not know its former value, so it could not tell that the key was unset.
-    if (n.bridge_mtu.empty() && is_machine(row)) n.bridge_mtu = "1500";
+    if (!n.bridge_mtu && is_machine(row)) n.bridge_mtu = 1500;
   }
   // Other NICs' ACLs may trust an address, so a tenant's NIC with ACLs must keep to its own.
   const bool has_acls =
@@ -211,7 +201,7 @@ void add_filter(const state_view& state, const instance& row, const string_map& 
     filter.v4 = prefixes_of(
         device, "ipv4", net::address::parse(fixed.empty() ? value_in(leases, n.device) : fixed));
   if (filters_v6) filter.v6 = prefixes_of(device, "ipv6", ipv6_address_of(device, n, on));
-  filter.is_in_vlan = !n.vlan.empty();
+  filter.is_in_vlan = n.vlan.has_value();
   filter.checks_destination = has_acls;
   if (on)
     if (const auto subnet =
@@ -223,8 +213,8 @@ void add_filter(const state_view& state, const instance& row, const string_map& 
 /// Adds the NIC's priority to its filter, and names the filter. On an overlay network, the router
 /// sets the priority.
 void complete_filter(const state_view& state, const instance& row, nic& n) {
-  if (!n.priority.empty() && (n.type == "veth" || n.type == routed_type))
-    n.filter.insert(0, "iifname \"%\" meta priority set " + n.priority + "\n");
+  if (n.priority && (n.type == nic_type::veth || n.type == nic_type::routed))
+    n.filter.insert(0, "iifname \"%\" meta priority set " + std::to_string(*n.priority) + "\n");
   if (n.filter.empty()) return;
   const auto in = project_name(state, row.head.project);
   n.filter_label = filter_label(in == default_project ? "" : in, row.name, n.device,
@@ -232,59 +222,59 @@ void complete_filter(const state_view& state, const instance& row, nic& n) {
 }
 
 void add_host_routing(const string_map& device, nic& n) {
-  for (const auto& [family, tables] : {std::pair{"4", &n.ipv4_tables}, {"6", &n.ipv6_tables}}) {
-    const auto prefix = std::string("ipv") + family;
-    append_item(n.host_addresses, value_in(device, prefix + ".host_address"));
-    if (value_in(device, prefix + ".gateway") == "none") append_item(n.without_gateway, family);
+  nic_text::assign(
+      n, n.host_addresses,
+      value_in(device, "ipv4.host_address") + "," + value_in(device, "ipv6.host_address"));
+  for (const auto& [family, tables] : {std::pair{4, &n.ipv4_tables}, {6, &n.ipv6_tables}}) {
+    const auto prefix = "ipv" + std::to_string(family);
+    if (value_in(device, prefix + ".gateway") == "none") n.without_gateway.insert(family);
     if (units::flag(value_in(device, prefix + ".neighbor_probe")) == false)
-      append_item(n.unprobed, family);
-    *tables = value_in(device, prefix + ".host_tables");
-    if (const auto extra = value_in(device, prefix + ".host_table"); !extra.empty())
-      *tables = "254," + extra;  // 254 is the main table
-    if (const auto vrf = value_in(device, "vrf"); !vrf.empty())
-      append_item(*tables, vrf_table_prefix + vrf);
+      n.unprobed.insert(family);
+    const auto extra = value_in(device, prefix + ".host_table");  // besides 254, the main table
+    nic_text::assign(n, *tables,
+                     extra.empty() ? value_in(device, prefix + ".host_tables") : "254," + extra);
+    tables->vrf = value_in(device, "vrf");
   }
 }
 
 void add_ipvlan_addresses(const string_map& device, nic& n) {
-  if (n.mode.empty()) n.mode = "l3s";
-  for (const auto& [family, usual_length, gateway] :
-       {std::tuple{std::string("ipv4"), "/24", &n.gateway}, {"ipv6", "/64", &n.gateway6}}) {
-    for (const auto& text : units::words(value_in(device, family + ".address")))
+  if (n.mode == nic_mode::unset) n.mode = nic_mode::l3s;
+  for (const auto& [key, usual_length] :
+       {std::pair{"ipv4.address", "/24"}, {"ipv6.address", "/64"}})
+    for (const auto& text : units::words(value_in(device, key)))
       if (const auto address = net::prefix::parse_route(
-              n.mode == "l2" && text.find('/') == text.npos ? text + usual_length : text))
-        append_item(n.ipvlan_addresses, address->text());
-    if (const auto address = net::address::parse(value_in(device, family + ".gateway")))
-      *gateway = address->text();
-  }
+              n.mode == nic_mode::l2 && text.find('/') == text.npos ? text + usual_length : text))
+        n.ipvlan_addresses.push_back(*address);
+  n.gateway = net::address::parse(value_in(device, "ipv4.gateway"));
+  if (const auto gateway = net::address::parse(value_in(device, "ipv6.gateway")))
+    n.gateway6 = {false, gateway};
 }
 
 /// What a wire needs to know of its network.
 void add_way(const state_view& state, const instance& row, const string_map& device,
              const string_map& leases, nic& n) {
   const auto on = find_network(state, row.head.project, value_in(device, "network"));
-  if (n.type == "ipvlan") add_ipvlan_addresses(device, n);
-  if (n.type == routed_type || n.type == "ipvlan") {
-    n.ipv4 = net::nic_address(device, "ipv4.address");
-    n.ipv6 = net::nic_address(device, "ipv6.address");
+  if (n.type == nic_type::ipvlan) add_ipvlan_addresses(device, n);
+  if (n.type == nic_type::routed || n.type == nic_type::ipvlan) {
+    nic_text::assign(n, n.ipv4, net::nic_address(device, "ipv4.address"));
+    nic_text::assign(n, n.ipv6, net::nic_address(device, "ipv6.address"));
     add_host_routing(device, n);
     // The probe cannot be turned off until all members are upgraded.
-    if (!supports(state, feature::extended_devices)) n.unprobed = "4,6";
+    if (!supports(state, feature::extended_devices)) n.unprobed = {true, true};
     // A lost member may still answer for the address, which must not prevent a failover.
     if (std::ranges::any_of(state.all<member>(), [](const member& m) { return is_lost(m); }))
-      n.unprobed = "4,6";
+      n.unprobed = {true, true};
   }
-  if (n.type != wire_type || !on) return;
-  n.ipv4 = value_in(leases, n.device);
+  if (n.type != nic_type::overlay || !on) return;
+  nic_text::assign(n, n.ipv4, value_in(leases, n.device));
   if (value_in(device, "ipv6.address") == "none" ||
       units::flag(value_in(on->config, "ipv6.dhcp")) == false)
-    n.own6 = "none";
+    n.own6 = {false, std::nullopt};
   else if (!n.ipv6.empty() && units::is_true(value_in(on->config, "ipv6.l3only")))
-    n.own6 = n.ipv6 + "/128";
-  n.gate = value_in(on->config, "bridge.hwaddr");
+    n.own6 = {false, net::prefix::of(n.ipv6.front())};
+  nic_text::assign(n, n.gate, value_in(on->config, "bridge.hwaddr"));
   const auto most = decimal_in(on->config, "bridge.mtu");
-  if (n.mtu.empty() || units::number(most).value_or(0) < units::number(n.mtu).value_or(0))
-    n.mtu = most;
+  if (!n.mtu || most.value_or(0) < *n.mtu) n.mtu = most;
 }
 
 /// On the bridges that this cluster has made.
@@ -293,8 +283,8 @@ std::vector<reservation> reservations_of(const state_view& state, const device_m
                                          const string_map& leases) {
   std::vector<reservation> all;
   for (const auto& n : nics) {
-    const bool is_wire = n.type == wire_type;
-    if (n.type != "veth" && !is_wire) continue;
+    const bool is_wire = n.type == nic_type::overlay;
+    if (n.type != nic_type::veth && !is_wire) continue;
     const auto named = is_wire ? value_in(devices.at(n.device), "network") : n.link;
     const auto on = find_network(state, row.head.project, named);
     if (!on || !kind_of_network(on->type).has_dhcp_and_dns) continue;
@@ -327,7 +317,7 @@ std::optional<net::address> proxy_target(const state_view& state, const instance
              net::nic_address(devices.at(n.device), is_v6 ? "ipv6.address" : "ipv4.address")))
       if (const auto fixed = net::address::parse(text)) return fixed;
   for (const auto& n : nics) {
-    if (n.type != "veth") continue;
+    if (n.type != nic_type::veth) continue;
     const auto assigned =
         is_v6 ? ipv6_address_of(devices.at(n.device), n,
                                 find_network(state, row.head.project, n.link))
@@ -374,10 +364,11 @@ void add_nics(const state_view& state, const instance& row, device_map& devices,
   c.nics = nics_of(state, devices, row.uuid, row.owner, row.head.project);
   const auto leases = state::leases_of(state, row);
   for (auto& n : c.nics) {
+    std::string routes;
     for (const char* family : {"ipv4", "ipv6"})
-      for (const auto& one : ranges_behind(devices.at(n.device), family))
-        n.routes += (n.routes.empty() ? "" : ",") + one;
-    if (n.type == "macvlan" && is_machine(row))
+      for (const auto& one : ranges_behind(devices.at(n.device), family)) routes += one + ",";
+    nic_text::assign(n, n.routes, routes);
+    if (n.type == nic_type::macvlan && is_machine(row))
       n.host_name = "mac" + sha256_hex(row.uuid + "/" + n.device).substr(0, 12);
     add_filter(state, row, devices.at(n.device), leases, n);
     complete_filter(state, row, n);

@@ -1,5 +1,6 @@
 #pragma once
 #include "schemas/basic/result.hpp"
+#include "schemas/box/nic.hpp"
 #include "schemas/records.hpp"
 
 #include <map>
@@ -8,57 +9,6 @@
 
 /// An instance as one member runs it: its devices and limits are resolved for that member.
 namespace muster::instances {
-
-/// A network interface of a container.
-struct nic {
-  std::string device;
-  std::string name;  ///< inside; empty: the first that is free
-  std::string type;  ///< of liblxc: veth, macvlan, ipvlan or phys; or wire_type, routed_type
-  std::string link;  ///< on this server
-  std::string hwaddr;
-  std::string host_name;  ///< of a veth: its other end
-  std::string mtu{};
-  std::string queue{};    ///< length of the transmit queue
-  std::string ingress{};  ///< most bits a second that it receives
-  std::string egress{};   ///< most that it sends
-  std::string filter{};   ///< what it may send on a bridge: see nic_filter.hpp; empty: anything
-  std::string filter_label{};
-  std::string ipv4{};  ///< of a wire: addresses, and the MAC address of the gateway. Routed: lists
-  std::string ipv6{};
-  std::string gate{};
-  std::string routes{};  ///< further ranges that lead to it, with commas
-  std::string vlan{};    ///< PARENT.NUMBER: see vlans.hpp
-  /// Of an application container, which asks no DHCP server: its IPv4 address with the bits of its
-  /// network, and where all else goes.
-  std::string own{};
-  std::string gateway{};
-  std::string bridge_mtu{};  ///< `bridge.mtu` of its managed bridge, unless it has an `mtu` itself
-  std::string mode{};  ///< of a macvlan, empty for "bridge"; `isolated_port` for an isolated port
-                       ///< of a bridge
-  // Comma-separated settings of a routed NIC.
-  std::string host_addresses{};   ///< replace the default gateway addresses
-  std::string without_gateway{};  ///< the address families, 4 and 6, that get no default route
-  std::string ipv4_tables{};      ///< the host's routing tables; empty for the main table
-  std::string ipv6_tables{};
-  std::string unprobed{};      ///< the address families, 4 and 6, without a neighbour probe
-  std::string tagged_vlans{};  ///< comma-separated ids and ranges
-  std::string priority{};      ///< of the packets that the instance sends
-  std::string qdisc{};
-  std::string qdisc_attachment{};  ///< "root", or else each queue of a tap has the `qdisc`
-  /// The IPv6 address to configure inside, in CIDR notation, and the gateway. Each is empty for
-  /// automatic configuration, or "none".
-  std::string own6{};
-  std::string gateway6{};
-  std::string ipvlan_addresses{};  ///< comma-separated, in CIDR notation
-  bool has_gvrp = false;
-  bool is_connected = true;
-  // The bits that may exceed `ingress` or `egress`, and the bit rate at which they may.
-  std::string ingress_bucket{};
-  std::string ingress_burst{};
-  std::string egress_bucket{};
-  std::string egress_burst{};
-  bool operator==(const nic&) const = default;
-};
 
 /// A custom volume, a file or folder of this server, or a device of it, in a container.
 struct disk {
@@ -168,12 +118,6 @@ inline constexpr const char* dhcp_name_servers_key = "volatile.dns.nameservers";
 inline constexpr const char* dhcp_search_key = "volatile.dns.search";
 /// Likewise; present if `instances.lxcfs.per_instance` is set.
 inline constexpr const char* own_lxcfs_key = "volatile.lxcfs";
-
-/// Type of an interface on a network that is the same on all members: see devices/routed_nics.hpp.
-constexpr const char* wire_type = "wire";
-/// The same of one that the server leads addresses to.
-constexpr const char* routed_type = "routed";
-constexpr const char* isolated_port = "isolated";
 
 /// Seconds that it has to end by itself when its server or member goes out of service:
 /// `boot.host_shutdown_timeout`.

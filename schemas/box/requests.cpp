@@ -2,9 +2,63 @@
 
 #include "schemas/codec/structs.hpp"
 
+#include <algorithm>
 #include <schemas/box.capnp.h>
 
 namespace muster::codec::detail {
+
+template <class Value>
+struct fields<std::optional<Value>> {
+  static void put(const std::optional<Value>& row, auto to) {
+    if (!row) return;
+    to.setIsSet(true);
+    if constexpr (std::is_arithmetic_v<Value>)
+      to.setValue(*row);
+    else
+      fields<Value>::put(*row, to.initValue());
+  }
+  static void get(std::optional<Value>& row, auto from, const source& in) {
+    row.reset();
+    if (from.getIsSet()) in.get(row.emplace(), from.getValue());
+  }
+};
+
+template <std::size_t Size>
+void get_address_bytes(std::array<std::uint8_t, Size>& to, capnp::Data::Reader from) {
+  if (from.size() != Size) throw unreadable("an address of the wrong length");
+  std::copy(from.begin(), from.end(), to.begin());
+}
+
+template <>
+struct fields<net::address> {
+  static void put(const net::address& row, wire::box::Address::Builder to) {
+    to.setFamily(static_cast<std::uint8_t>(row.family));
+    to.setBytes({row.bytes.data(), row.bytes.size()});
+  }
+  static void get(net::address& row, wire::box::Address::Reader from, const source&) {
+    row.family = from.getFamily();
+    get_address_bytes(row.bytes, from.getBytes());
+  }
+};
+
+template <>
+struct fields<net::mac_address> {
+  static void put(const net::mac_address& row, wire::box::MacAddress::Builder to) {
+    to.setBytes({row.bytes.data(), row.bytes.size()});
+  }
+  static void get(net::mac_address& row, wire::box::MacAddress::Reader from, const source&) {
+    get_address_bytes(row.bytes, from.getBytes());
+  }
+};
+
+MUSTER_STRUCT(net::prefix, (host, Host), (length, Length))
+MUSTER_STRUCT(net::port_range, (first, First), (last, Last))
+MUSTER_STRUCT(instances::family_set, (has_v4, HasV4), (has_v6, HasV6))
+MUSTER_STRUCT(instances::nic_rate, (rate, Rate), (bucket, Bucket), (burst, Burst))
+MUSTER_STRUCT(instances::nic_vlan, (parent, Parent), (id, Id))
+MUSTER_STRUCT(instances::host_tables, (ids, Ids), (vrf, Vrf))
+MUSTER_STRUCT(instances::automatic_or<net::prefix>, (is_automatic, IsAutomatic), (value, Value))
+MUSTER_STRUCT(instances::automatic_or<net::address>, (is_automatic, IsAutomatic), (value, Value))
 MUSTER_STRUCT(instances::nic, (device, Device), (name, Name), (type, Type), (link, Link),
               (hwaddr, Hwaddr), (host_name, HostName), (mtu, Mtu), (queue, Queue),
               (ingress, Ingress), (egress, Egress), (filter, Filter), (filter_label, FilterLabel),
@@ -15,8 +69,7 @@ MUSTER_STRUCT(instances::nic, (device, Device), (name, Name), (type, Type), (lin
               (tagged_vlans, TaggedVlans), (priority, Priority), (qdisc, Qdisc),
               (qdisc_attachment, QdiscAttachment), (own6, Own6), (gateway6, Gateway6),
               (ipvlan_addresses, IpvlanAddresses), (has_gvrp, HasGvrp), (is_connected, IsConnected),
-              (ingress_bucket, IngressBucket), (ingress_burst, IngressBurst),
-              (egress_bucket, EgressBucket), (egress_burst, EgressBurst))
+              (invalid_value, InvalidValue))
 MUSTER_STRUCT(instances::disk, (device, Device), (directory, Directory), (path, Path),
               (host_path, HostPath), (below, Below), (is_read_only, IsReadOnly),
               (is_recursive, IsRecursive), (is_shifted, IsShifted), (is_required, IsRequired),

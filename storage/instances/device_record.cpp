@@ -1,6 +1,7 @@
 #include "storage/instances/device_record.hpp"
 
 #include "schemas/basic/units.hpp"
+#include "schemas/box/nic_text.hpp"
 #include "storage/identity.hpp"
 
 #include <cstring>
@@ -43,37 +44,17 @@ private:
   bool is_cut_ = false;
 };
 
-constexpr std::string nic::* nic_texts[]{&nic::device,  &nic::name,      &nic::type, &nic::link,
-                                         &nic::hwaddr,  &nic::host_name, &nic::mtu,  &nic::queue,
-                                         &nic::ingress, &nic::egress};
-/// Each of these is a separate entry, which is written only if the text is not empty.
-constexpr std::string nic::* later_nic_texts[]{&nic::filter,
-                                               &nic::filter_label,
-                                               &nic::ipv4,
-                                               &nic::ipv6,
-                                               &nic::gate,
-                                               &nic::routes,
-                                               &nic::vlan,
-                                               &nic::own,
-                                               &nic::gateway,
-                                               &nic::bridge_mtu,
-                                               &nic::mode,
-                                               &nic::host_addresses,
-                                               &nic::without_gateway,
-                                               &nic::ipv4_tables,
-                                               &nic::ipv6_tables,
-                                               &nic::unprobed,
-                                               &nic::tagged_vlans,
-                                               &nic::priority,
-                                               &nic::qdisc,
-                                               &nic::qdisc_attachment,
-                                               &nic::own6,
-                                               &nic::gateway6,
-                                               &nic::ipvlan_addresses,
-                                               &nic::ingress_bucket,
-                                               &nic::ingress_burst,
-                                               &nic::egress_bucket,
-                                               &nic::egress_burst};
+/// The first texts of a NIC follow the word "nic". Each of the others is a separate entry, which is
+/// written only if the text is not empty.
+constexpr std::size_t first_nic_texts = 10;
+constexpr std::size_t later_nic_texts = std::tuple_size_v<nic_text::record> - first_nic_texts;
+
+struct stored_nic {
+  nic_text::record texts;
+  bool has_gvrp = false;
+  bool is_connected = true;
+};
+
 constexpr std::string disk::* disk_texts[]{&disk::device,    &disk::directory, &disk::path,
                                            &disk::host_path, &disk::below,     &disk::node};
 constexpr bool disk::* disk_flags[]{&disk::is_read_only, &disk::is_recursive, &disk::is_shifted,
@@ -89,9 +70,16 @@ proxy next_proxy(word_reader& from) {
   return p;
 }
 
-nic next_nic(word_reader& from) {
-  nic n;
-  for (const auto text : nic_texts) n.*text = from.next();
+stored_nic next_nic(word_reader& from) {
+  stored_nic n;
+  for (std::size_t i = 0; i < first_nic_texts; ++i) n.texts[i] = from.next();
+  return n;
+}
+
+nic parse_stored_nic(const stored_nic& stored) {
+  auto n = nic_text::from_record(stored.texts);
+  n.has_gvrp = stored.has_gvrp;
+  n.is_connected = stored.is_connected;
   return n;
 }
 
@@ -112,9 +100,10 @@ status store_device_record(const std::string& path, const device_record& record)
   if (!c.uuid.empty()) to.put({"field", "uuid", c.uuid});
   for (const auto& n : c.nics) {
     to.put({"nic"});
-    for (const auto text : nic_texts) to.put({n.*text});
-    for (std::size_t i = 0; i < std::size(later_nic_texts); ++i)
-      if (const auto& text = n.*later_nic_texts[i]; !text.empty())
+    const auto texts = nic_text::to_record(n);
+    for (std::size_t i = 0; i < first_nic_texts; ++i) to.put({texts[i]});
+    for (std::size_t i = 0; i < later_nic_texts; ++i)
+      if (const auto& text = texts[first_nic_texts + i]; !text.empty())
         to.put({"of nic", std::to_string(i), text});
     if (n.has_gvrp) to.put({"gvrp", "", ""});
     if (!n.is_connected) to.put({"disconnected", "", ""});
@@ -142,9 +131,10 @@ result<device_record> load_device_record(const std::string& path) {
   device_record record;
   auto& c = record.has;
   word_reader from(*text);
+  std::vector<stored_nic> nics;
   while (!from.is_at_end()) {
     const auto kind = from.next();
-    if (kind == "nic") c.nics.push_back(next_nic(from));
+    if (kind == "nic") nics.push_back(next_nic(from));
     if (kind == "disk") c.disks.push_back(next_disk(from));
     if (kind == "proxy") c.proxies.push_back(next_proxy(from));
     if (kind == "nic" || kind == "disk" || kind == "proxy") continue;
@@ -156,15 +146,16 @@ result<device_record> load_device_record(const std::string& path) {
     if (kind == "owners" && !c.disks.empty()) c.disks.back().owners = value;
     if (kind == "propagation" && !c.disks.empty()) c.disks.back().propagation = value;
     if (kind == "mount" && !c.disks.empty()) c.disks.back().options = value;
-    if (const auto i = units::number(key, std::size(later_nic_texts) - 1);
-        kind == "of nic" && i && !c.nics.empty())
-      c.nics.back().*later_nic_texts[*i] = value;
-    if (kind == "gvrp" && !c.nics.empty()) c.nics.back().has_gvrp = true;
-    if (kind == "disconnected" && !c.nics.empty()) c.nics.back().is_connected = false;
+    if (const auto i = units::number(key, later_nic_texts - 1);
+        kind == "of nic" && i && !nics.empty())
+      nics.back().texts[first_nic_texts + *i] = value;
+    if (kind == "gvrp" && !nics.empty()) nics.back().has_gvrp = true;
+    if (kind == "disconnected" && !nics.empty()) nics.back().is_connected = false;
     if (kind == "config") c.config[key] = value;
     if (kind == "option") record.notes[key] = value;
   }
   if (from.is_cut()) return fail(errc::corrupt, "The file " + path + " is truncated");
+  for (const auto& n : nics) c.nics.push_back(parse_stored_nic(n));
   return record;
 }
 

@@ -196,7 +196,7 @@ BOOST_AUTO_TEST_CASE(request_to_the_helper_preserves_any_bytes) {
   w.target.generation = 3;
   w.target.tree = "tree";
   w.target.config = {{"user.a = b", "x\0y\n"s}, {"environment.LARGE", std::string(3u << 20, 'x')}};
-  w.target.nics = {{"a nic", "eth 0", "veth", "", "00:16:3e:00:00:01", "host", "9000", "", "1", "2"}};
+  w.target.nics = {{"a nic", "eth 0", nic_type::veth, "", "00:16:3e:00:00:01", "host", 9000, {}, {1}, {2}}};
   w.target.disks = {
       {"data", "/a volume", "srv", "/a host", "/a", true, false, true, false, "c 1 3 0600 0 0"}};
   w.target.bounds = {{"/a", "1MB", ""}};
@@ -238,8 +238,8 @@ BOOST_AUTO_TEST_CASE(device_record_of_an_earlier_release_is_read) {
   for (int pass = 0; pass < 2; ++pass) {  // the second pass reads what this build has written
     const auto record = load_device_record(path);
     BOOST_REQUIRE(record.ok());
-    nic eth0{"eth0", "eth0", "veth", "br0", "00:16:3e:00:00:01", "veth1", "1400", "", "", "8000"};
-    eth0.vlan = "br0.7";
+    nic eth0{"eth0", "eth0", nic_type::veth, "br0", "00:16:3e:00:00:01", "veth1", 1400, {}, {}, {8000}};
+    eth0.vlan = nic_vlan{"br0", 7};
     BOOST_TEST((record->has.nics == std::vector{eth0}));
     BOOST_TEST((record->has.disks == std::vector{disk{"data", "/volume", "/srv", "", "", true, false, true, true, "", "", "shared"}}));
     BOOST_TEST((record->has.proxies == std::vector{proxy{"web", "tcp:0.0.0.0:80", "tcp:10.0.0.2:80", "", "", "", "", "", "", "", "true"}}));
@@ -278,7 +278,7 @@ BOOST_AUTO_TEST_CASE(devices_that_change_and_those_that_lie_below_them) {
 
 BOOST_AUTO_TEST_CASE(interfaces_keep_their_names) {
   const auto a_nic = [](const std::string& device, const std::string& name) {
-    return nic{device, name, "veth", "", "", "host-" + device};
+    return nic{device, name, nic_type::veth, "", "", "host-" + device};
   };
   container there;
   there.nics = {a_nic("a", ""), a_nic("b", ""), a_nic("c", "eth1")};
@@ -286,7 +286,7 @@ BOOST_AUTO_TEST_CASE(interfaces_keep_their_names) {
   BOOST_TEST((there.nics[0].name == "eth0" && there.nics[1].name == "eth2"));
   container wanted;
   wanted.nics = {a_nic("b", ""), a_nic("c", "eth1"), a_nic("d", "")};
-  wanted.nics[0].mtu = "1400";
+  wanted.nics[0].mtu = 1400;
   name_nics(wanted.nics, there.nics);
   BOOST_TEST((wanted.nics[0].name == "eth2" && wanted.nics[2].name == "eth0"));
   const auto to_do = changes_between(there, wanted);

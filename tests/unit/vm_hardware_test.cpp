@@ -22,7 +22,7 @@ instances::container a_machine(string_map config = {}) {
   instances::container c;
   c.config = std::move(config);
   c.drives["root"] = {{"path", "/"}, {"pool", "default"}};
-  c.nics.push_back({"eth0", "", "veth", "br0", "00:16:3e:00:00:01", "veth0"});
+  c.nics.push_back({"eth0", "", instances::nic_type::veth, "br0", "00:16:3e:00:00:01", "veth0"});
   return c;
 }
 
@@ -109,7 +109,7 @@ BOOST_AUTO_TEST_CASE(guest_visible_device_changes_wait_for_a_restart_and_others_
   auto c = a_machine();
   const auto running = plan_hardware(c, with_kvm, true).value();
   c.drives["root"]["io.cache"] = "none";
-  c.nics[0].mtu = "1400";
+  c.nics[0].mtu = 1400;
   BOOST_TEST(matches_configuration(running, c, 0));
   BOOST_TEST(
       (pending_changes(running, c, 0) ==
@@ -150,7 +150,7 @@ BOOST_AUTO_TEST_CASE(live_migration_is_refused_for_writable_host_files_and_nvme_
 
 BOOST_AUTO_TEST_CASE(the_mtu_of_a_nic_is_a_json_number_as_qemu_10_requires) {
   auto c = a_machine();
-  c.nics[0].mtu = "1442";
+  c.nics[0].mtu = 1442;
   const auto json = argument::object("", nic_device("eth0", vm_devices_of(c).at("eth0"), {})).json;
   BOOST_TEST(json.find(R"("host_mtu":1442)") != std::string::npos, json);
 }

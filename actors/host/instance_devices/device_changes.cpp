@@ -16,22 +16,30 @@ const Device* find_device(const std::vector<Device>& all, const std::string& nam
   return at == all.end() ? nullptr : &*at;
 }
 
+/// Removes `invalid_value`, which a device record does not store and which is therefore no change.
+nic recorded_part(nic n) {
+  n.invalid_value.clear();
+  return n;
+}
+
 /// Without what can change while it stays.
 nic fixed_part(nic n) {
-  n.mtu.clear();
-  n.queue.clear();
-  n.ingress.clear();
-  n.egress.clear();
-  n.ingress_bucket = n.ingress_burst = n.egress_bucket = n.egress_burst = {};
+  n.mtu = n.queue = n.priority = n.bridge_mtu = std::nullopt;
+  n.ingress = n.egress = {};
   n.filter.clear();
   n.filter_label.clear();
-  if (n.type == "veth") n.routes.clear();  // the server has these
-  if (n.type == wire_type) n.ipv6 = n.own6 = n.gate = {};
-  n.priority = n.qdisc = n.qdisc_attachment = n.unprobed = {};
+  if (n.type == nic_type::veth) n.routes.clear();  // the server has these
+  if (n.type == nic_type::overlay) {
+    n.ipv6.clear();
+    n.own6 = {};
+    n.gate.reset();
+  }
+  n.qdisc = n.qdisc_attachment = {};
+  n.unprobed = {};
   n.is_connected = true;
-  n.bridge_mtu.clear();
-  if (n.type != routed_type) n.host_name.clear();
-  if (n.type == "phys") n.hwaddr.clear();
+  n.invalid_value.clear();
+  if (n.type != nic_type::routed) n.host_name.clear();
+  if (n.type == nic_type::physical) n.hwaddr.clear();
   return n;
 }
 
@@ -76,7 +84,7 @@ device_changes changes_between(const container& there, const container& wanted) 
     const auto* old = find_device(there.nics, n.device);
     if (!old || fixed_part(*old) != fixed_part(n))
       c.nics_on.push_back(n);
-    else if (*old != n)
+    else if (recorded_part(*old) != recorded_part(n))
       c.nics_tuned.push_back(n);
   }
   for (const auto& n : there.nics)

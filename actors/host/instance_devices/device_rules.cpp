@@ -54,14 +54,14 @@ host_net::table_name priority_table(const std::string& directory, const std::str
 /// resets the priority that the bridge has set.
 std::string priority_commands(const container& c, const nic& n) {
   const auto hwaddr = net::mac_address::parse(n.hwaddr);
-  const auto interface =
-      net::interface_name::parse(n.type == "veth" && !n.link.empty() ? n.link : n.host_name);
-  if (n.priority.empty() || !hwaddr || !interface) return {};
+  const auto interface = net::interface_name::parse(
+      n.type == nic_type::veth && !n.link.empty() ? n.link : n.host_name);
+  if (!n.priority || !hwaddr || !interface) return {};
   const auto table = priority_table(container_directory(c.data_dir, c.id), n.device);
   return table_deletion(table) + "table inet " + table.name +
          " {\nchain routed { type filter hook forward priority mangle;\niifname " +
          in_quotes(interface->text()) + " ether saddr " + hwaddr->text() + " meta priority set " +
-         n.priority + "\n}\n}\n";
+         std::to_string(*n.priority) + "\n}\n}\n";
 }
 
 bool sets_priority(const device_rules& rules) {
@@ -142,7 +142,7 @@ std::string hairpin_rules(const container& c, const net::address& target) {
       nft_family_of(target) + " daddr " + target.text() + " ct status dnat masquerade\n";
   auto rules = nft_family_of(target) + " saddr " + target.text() + " " + rest;
   for (const auto& n : c.nics)
-    if (const auto bridge = net::interface_name::parse(n.link); bridge && n.type == "veth")
+    if (const auto bridge = net::interface_name::parse(n.link); bridge && n.type == nic_type::veth)
       rules += "iifname " + in_quotes(bridge->text()) + " oifname " + in_quotes(bridge->text()) +
                " " + rest;
   return rules;
@@ -155,7 +155,7 @@ status enable_hairpin(const container& c) {
   const auto sees_bridges = host_net::sysctl({}, "bridge/bridge-nf-call-iptables");
   if (!sees_bridges || *sees_bridges != "1") return ok();
   for (const auto& n : c.nics) {
-    if (n.type != "veth" || n.link.empty()) continue;
+    if (n.type != nic_type::veth || n.link.empty()) continue;
     const auto first = initial_name(c.uuid, n);
     const auto& port = interface_index({}, first) != 0 ? first : n.host_name;
     if (interface_index({}, port) == 0) continue;

@@ -75,7 +75,8 @@ bool provably_owns_host_interface(const std::string& uuid, const nic& n) {
 }
 
 status check_name_is_free(const std::string& uuid, const nic& n) {
-  if ((n.type != "veth" && n.type != routed_type) || is_generated_name(n.host_name)) return ok();
+  if ((n.type != nic_type::veth && n.type != nic_type::routed) || is_generated_name(n.host_name))
+    return ok();
   const auto end = std::chrono::steady_clock::now() + gone_within;
   for (;;) {
     const auto there = read_interface({}, n.host_name);

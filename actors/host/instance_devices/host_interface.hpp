@@ -42,7 +42,4 @@ status mark_host_interface(const std::string& uuid, const nic& n);
 /// @errors errc::refused
 status rename_host_interface(const std::string& uuid, const nic& was, const nic& n);
 
-/// Marks the item in the routing tables of a routed NIC that names its VRF.
-inline constexpr const char* vrf_table_prefix = "vrf:";
-
 }  // namespace muster::instances

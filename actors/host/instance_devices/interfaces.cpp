@@ -8,7 +8,7 @@
 namespace muster::instances {
 
 netns host_side_of(const container& c, const nic& n) {
-  return n.type == wire_type ? netns(router_of(c.data_dir, n.link)) : netns();
+  return n.type == nic_type::overlay ? netns(router_of(c.data_dir, n.link)) : netns();
 }
 
 unsigned interface_index(const netns& where, const std::string& name) {

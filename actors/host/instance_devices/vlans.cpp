@@ -1,7 +1,6 @@
 #include "actors/host/instance_devices/vlans.hpp"
 
 #include "actors/host/instance_devices/interfaces.hpp"
-#include "schemas/basic/units.hpp"
 #include "schemas/net/ports.hpp"
 #include "storage/disk/sha256.hpp"
 
@@ -13,8 +12,10 @@ namespace {
 
 constexpr const char* exclusive_vlan_alias = "muster: VLAN of a physical NIC";
 
-std::string vlan_parent(const nic& n) { return n.vlan.substr(0, n.vlan.rfind('.')); }
-std::string vlan_number(const nic& n) { return n.vlan.substr(n.vlan.rfind('.') + 1); }
+std::string vlan_parent(const nic& n) { return n.vlan ? n.vlan->parent : ""; }
+std::string vlan_number(const nic& n) {
+  return n.vlan && n.vlan->id ? std::to_string(*n.vlan->id) : "none";
+}
 
 /// Enables VLAN filtering on a bridge. Fails for a bridge that muster did not create, because
 /// tagged packets would stop passing that bridge.
@@ -32,7 +33,8 @@ status enable_vlan_filtering(const std::string& name) {
 status keep_host_out_of_vlan(const nic& n) {
   const auto setting = "ipv6/conf/" + n.link + "/accept_ra";
   if (!host_net::sysctl({}, setting)) return ok();  // the interface has no IPv6
-  if (auto set = host_net::set_sysctl({}, setting, "0"); !set || n.type == routed_type) return set;
+  if (auto set = host_net::set_sysctl({}, setting, "0"); !set || n.type == nic_type::routed)
+    return set;
   return host_net::set_link({}, n.link, {"addrgenmode", "none"});
 }
 
@@ -42,7 +44,7 @@ status ensure_vlan_link(nic n) {
                                  {"link", vlan_parent(n), "type", "vlan", "id", vlan_number(n)});
   if (made) {
     MUSTER_TRY(keep_host_out_of_vlan(n));
-    if (n.type == "phys")
+    if (n.type == nic_type::physical)
       MUSTER_TRY(host_net::set_link({}, n.link, {"alias", exclusive_vlan_alias}));
   } else if (const auto there = read_interface({}, n.link);
              !there || std::to_string(there->tag) != vlan_number(n)) {
@@ -56,15 +58,16 @@ status ensure_vlan_link(nic n) {
 }  // namespace
 
 void assign_vlan(nic& n, const std::string& text) {
-  if (text.empty() || n.link.empty() || n.type == wire_type) return;
+  if (text.empty() || n.link.empty() || n.type == nic_type::overlay) return;
   // An invalid VLAN id becomes 0, which `prepare_vlan` refuses when the instance starts.
   constexpr unsigned vlan_max = 4094;
-  const auto number =
-      std::to_string(net::parse_number(text, vlan_max, net::number_syntax::lenient).value_or(0));
-  n.vlan = n.link + "." + (text == "none" && n.type == "veth" ? text : number);
-  if (n.type == "veth") return;
-  n.link =
-      n.vlan.size() < IFNAMSIZ ? n.vlan : "muv" + sha256_hex(n.link).substr(0, 7) + "." + number;
+  n.vlan = nic_vlan{n.link, std::nullopt};
+  if (text != "none" || n.type != nic_type::veth)
+    n.vlan->id = net::parse_number(text, vlan_max, net::number_syntax::lenient).value_or(0);
+  if (n.type == nic_type::veth) return;
+  const auto suffix = "." + vlan_number(n);
+  if (n.link.size() + suffix.size() >= IFNAMSIZ) n.link = "muv" + sha256_hex(n.link).substr(0, 7);
+  n.link += suffix;
 }
 
 std::optional<vlan_link> read_vlan(const std::string& name) {
@@ -75,7 +78,7 @@ std::optional<vlan_link> read_vlan(const std::string& name) {
 }
 
 std::string parent_link(const nic& n) {
-  if (n.vlan.empty() || n.type == "veth" || interface_index({}, n.link) != 0) return n.link;
+  if (!n.vlan || n.type == nic_type::veth || interface_index({}, n.link) != 0) return n.link;
   const auto parent = interface_index({}, vlan_parent(n));
   if (const auto all = host_net::links({}))
     for (const auto& one : *all)
@@ -85,9 +88,9 @@ std::string parent_link(const nic& n) {
 }
 
 status prepare_vlan(const nic& n) {
-  if (n.vlan.empty()) return n.tagged_vlans.empty() ? ok() : enable_vlan_filtering(n.link);
-  if (vlan_number(n) == "0") return fail(errc::bad_request, "Invalid \"vlan\": use 1 to 4094");
-  const auto there = n.type == "veth" ? enable_vlan_filtering(n.link) : ensure_vlan_link(n);
+  if (!n.vlan) return n.tagged_vlans.empty() ? ok() : enable_vlan_filtering(n.link);
+  if (n.vlan->id == 0U) return fail(errc::bad_request, "Invalid \"vlan\": use 1 to 4094");
+  const auto there = n.type == nic_type::veth ? enable_vlan_filtering(n.link) : ensure_vlan_link(n);
   if (there) return ok();
   if (interface_index({}, vlan_parent(n)) == 0)
     return fail(errc::refused,
@@ -97,23 +100,23 @@ status prepare_vlan(const nic& n) {
 }
 
 status join_vlan(const nic& n) {
-  if ((n.vlan.empty() && n.tagged_vlans.empty()) || n.type != "veth") return ok();
+  if ((!n.vlan && n.tagged_vlans.empty()) || n.type != nic_type::veth) return ok();
   const auto bridge = read_interface({}, n.link);
   MUSTER_TRY(bridge);
   auto commands = host_net::batch::for_bridges();
   const auto usual = std::to_string(bridge->default_vlan);
-  const auto untagged = n.vlan.empty() ? usual : vlan_number(n);
+  const auto untagged = !n.vlan ? usual : vlan_number(n);
   if (usual != "0" && usual != untagged)
     commands.add({"vlan", "del", "dev", n.host_name, "vid", usual});
-  for (const auto& range : units::words(n.tagged_vlans))
-    commands.add({"vlan", "add", "dev", n.host_name, "vid", range});
+  for (const auto& range : n.tagged_vlans)
+    commands.add({"vlan", "add", "dev", n.host_name, "vid", range.text()});
   if (untagged != "none" && untagged != "0")
     commands.add({"vlan", "add", "dev", n.host_name, "vid", untagged, "pvid", "untagged"});
   return commands.run({});
 }
 
 status configure_bridge_port(const nic& n) {
-  if (n.mode == isolated_port)
+  if (n.mode == nic_mode::isolated)
     MUSTER_TRY(host_net::set_link({}, n.host_name, {"type", "bridge_slave", "isolated", "on"}));
   return join_vlan(n);
 }

@@ -4,6 +4,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/box/nic_text.hpp"
 #include "schemas/keys/vm_device_models.hpp"
 
 #include <algorithm>
@@ -130,25 +131,20 @@ vm_device make_nic_device(const container& c, const nic& n) {
   vm_device one;
   one.attributes = {{"kind", "nic"},
                     {"hwaddr", n.hwaddr},
-                    {"mtu", n.mtu},
+                    {"mtu", nic_text::format(n.mtu)},
                     {"end", n.host_name},
-                    {"way", n.type + " " + n.link + " " + n.vlan + " " + n.ipv4 + " " + n.ipv6 +
-                                " " + n.gate + " " + (n.type == "veth" ? "" : n.routes)}};
-  one.limits = {
-      {"ingress", n.ingress}, {"egress", n.egress}, {"filter", n.filter}, {"queue", n.queue}};
-  for (const auto& [label, text] : {std::pair{" mode=", n.mode},
-                                    {" via=", n.host_addresses},
-                                    {" tagged=", n.tagged_vlans},
-                                    {" gvrp=", n.has_gvrp ? "on" : ""},
-                                    {" tables4=", n.ipv4_tables},
-                                    {" tables6=", n.ipv6_tables}})
-    if (!text.empty()) one.attributes["way"] += label + text;
-  if (!(n.ingress_bucket + n.egress_bucket).empty())
-    one.limits["burst"] =
-        n.ingress_bucket + "/" + n.ingress_burst + "/" + n.egress_bucket + "/" + n.egress_burst;
+                    {"way", nic_text::to_connection(n)}};
+  using nic_text::format_bits;
+  one.limits = {{"ingress", format_bits(n.ingress.rate)},
+                {"egress", format_bits(n.egress.rate)},
+                {"filter", n.filter},
+                {"queue", nic_text::format(n.queue)}};
+  if (n.ingress.bucket != 0 || n.egress.bucket != 0)
+    one.limits["burst"] = format_bits(n.ingress.bucket) + "/" + format_bits(n.ingress.burst) + "/" +
+                          format_bits(n.egress.bucket) + "/" + format_bits(n.egress.burst);
   if (!n.qdisc.empty()) one.limits["qdisc"] = n.qdisc + " " + n.qdisc_attachment;
   if (!n.is_connected) one.limits["link"] = "down";
-  if (!n.bridge_mtu.empty()) one.limits["bridge_mtu"] = n.bridge_mtu;
+  if (n.bridge_mtu) one.limits["bridge_mtu"] = std::to_string(*n.bridge_mtu);
   auto model = value_in(c.nic_models, n.device);
   if (model.empty()) model = lacks_virtio(c) ? "e1000" : "virtio";
   if (model != "virtio") one.attributes["bus"] = model;

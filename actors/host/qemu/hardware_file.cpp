@@ -1,6 +1,7 @@
 #include "actors/host/qemu/hardware_file.hpp"
 
 #include "schemas/basic/units.hpp"
+#include "schemas/box/nic_text.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "storage/identity.hpp"
@@ -80,6 +81,10 @@ result<hardware> load_hardware(const std::string& directory) {
                                      one.flag("leaving"),
                                      !one.flag("disconnected"),
                                      one.text("io_engine")};
+  // Earlier releases wrote addresses as the user spelled them, which must not count as a change.
+  for (auto& [name, one] : all.devices)
+    if (const auto way = one.attributes.find("way"); way != one.attributes.end())
+      way->second = nic_text::to_connection(nic_text::from_connection(way->second));
   all.failed = json->map("failed").value_or(string_map{});
   return all;
 }

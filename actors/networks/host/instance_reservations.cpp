@@ -28,8 +28,9 @@ void add_ranges(link_routes& to, const std::string& ranges, const std::string& l
 /// interface if it has no bridge.
 void add_routes_of(const instances::container& c, link_routes& to) {
   for (const auto& n : c.nics)
-    if (n.type == "veth" && (n.is_connected || !n.link.empty()))
-      add_ranges(to, n.routes, n.link.empty() ? n.host_name : n.link);
+    if (n.type == instances::nic_type::veth && (n.is_connected || !n.link.empty()))
+      for (const auto& route : n.routes)
+        to.try_emplace(route.subnet(), n.link.empty() ? n.host_name : n.link);
 }
 
 }  // namespace
@@ -51,7 +52,9 @@ void instance_reservations::read_records(const acting_member& me, bool is_whole)
     // Do not write DHCP reservations while a NIC on an overlay network has no address lease in this
     // view of the cluster state. A concurrent start of the instance may have leased and reserved an
     // address since the view was taken.
-    const auto is_veth = [](const instances::nic& n) { return n.type == instances::wire_type; };
+    const auto is_veth = [](const instances::nic& n) {
+      return n.type == instances::nic_type::overlay;
+    };
     if (std::none_of(c.nics.begin(), c.nics.end(), is_veth) || state::has_leases(*me.view, i))
       instances::reserve(c, existing);
     for (auto& file : instances::reservation_files(c)) files.insert(std::move(file));

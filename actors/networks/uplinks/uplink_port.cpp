@@ -29,14 +29,14 @@ constexpr std::pair<std::string_view, const char*> port_sysctls[]{
 status create_port(const host_net::netns& edge, const network& uplink, const host_net::link& parent,
                    const net::mac_address& hwaddr) {
   instances::nic way;
-  way.type = parent.kind == "bridge" ? "veth" : "macvlan";
+  way.type = parent.kind == "bridge" ? instances::nic_type::veth : instances::nic_type::macvlan;
   way.link = parent.name;
   way.host_name = "muop" + sha256_hex(edge.file()).substr(0, 8);
   way.has_gvrp = units::is_true(value_in(uplink.config, "gvrp"));
   instances::assign_vlan(way, value_in(uplink.config, "vlan"));
   MUSTER_TRY(instances::prepare_vlan(way));
   const auto mtu = std::to_string(net::parse_uplink_config(uplink.config).mtu.value_or(parent.mtu));
-  if (way.type == "macvlan")
+  if (way.type == instances::nic_type::macvlan)
     return host_net::add_link({}, "port",
                               {"link", instances::parent_link(way), "netns", edge.file(), "address",
                                hwaddr.text(), "mtu", mtu, "type", "macvlan", "mode", "bridge"});

@@ -7,6 +7,7 @@
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/box/nic_text.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
@@ -90,8 +91,8 @@ struct zone_network {
           : i.owner == me.self ? value_in(lent, text_rules::lower(nic.hwaddr))
                                : std::string{});
       add(domain, i.name,
-          nic.type == instances::wire_type ? nic.ipv6
-          : !v6.empty()                    ? v6
+          nic.type == instances::nic_type::overlay ? instances::nic_text::format(nic.ipv6)
+          : !v6.empty()                            ? v6
                         : ip_text::eui64(value_in(of.config, "ipv6.address"), nic.hwaddr));
     }
   }

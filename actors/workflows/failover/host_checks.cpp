@@ -1,6 +1,5 @@
 #include "actors/workflows/failover/host_checks.hpp"
 
-#include "actors/host/instance_devices/host_interface.hpp"
 #include "actors/host/instance_devices/proxy_address.hpp"
 #include "actors/host/personalities.hpp"
 #include "actors/host/process/process.hpp"
@@ -10,7 +9,6 @@
 #include "actors/reconcile/vm_spec.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/quotes.hpp"
-#include "schemas/basic/units.hpp"
 #include "schemas/disk_sources.hpp"
 #include "schemas/projects.hpp"
 
@@ -67,15 +65,14 @@ std::string proxy_obstacle(const instances::proxy& device) {
 }
 
 std::string nic_obstacle(const state_view& s, const instance& i, const instances::nic& device) {
-  for (const auto& table : units::words(device.ipv4_tables + "," + device.ipv6_tables))
-    if (const auto name = table.substr(table.find(':') + 1);
-        table.starts_with(instances::vrf_table_prefix) && ::if_nametoindex(name.c_str()) == 0)
+  for (const auto& name : {device.ipv4_tables.vrf, device.ipv6_tables.vrf})
+    if (!name.empty() && ::if_nametoindex(name.c_str()) == 0)
       return "it lacks the VRF " + in_quotes(name) + " for the device " + in_quotes(device.device);
-  const auto link =
-      device.vlan.empty() ? device.link : device.vlan.substr(0, device.vlan.rfind('.'));
-  if (device.type == instances::wire_type || link.empty() || ::if_nametoindex(link.c_str()) != 0)
+  const auto link = device.vlan ? device.vlan->parent : device.link;
+  if (device.type == instances::nic_type::overlay || link.empty() ||
+      ::if_nametoindex(link.c_str()) != 0)
     return {};
-  if (device.type == "veth" && find_network(s, i.head.project, link))
+  if (device.type == instances::nic_type::veth && find_network(s, i.head.project, link))
     return {};  // managed networks are checked in the cluster state
   return "it lacks the interface " + in_quotes(link) + " for the device " +
          in_quotes(device.device);

@@ -211,7 +211,9 @@ status wait_for_network_rules(const context& ctx, const row_key& key) {
   const auto i = state->row<instance>(key.project, key.id);
   if (!i) return ok();
   const auto nics = instances::container_of(*state, *i, ctx.server().data_dir()).nics;
-  const auto is_veth = [](const instances::nic& n) { return n.type == instances::wire_type; };
+  const auto is_veth = [](const instances::nic& n) {
+    return n.type == instances::nic_type::overlay;
+  };
   if (nics.empty()) return ok();
   const auto has_any = [&](const auto& is_so) {
     return std::any_of(nics.begin(), nics.end(), is_so);

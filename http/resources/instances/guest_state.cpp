@@ -69,9 +69,11 @@ void add_assigned_addresses(const instances::container& c, guest_facts& to) {
     auto& one = to.interfaces[n.device];
     one.hwaddr = n.hwaddr;
     one.is_up = true;
-    const auto address = n.type == "veth" ? value_in(instances::lent_addresses(c.data_dir, n.link),
-                                                     text_rules::lower(n.hwaddr))
-                                          : n.ipv4.substr(0, n.ipv4.find(','));
+    const auto address =
+        n.type == instances::nic_type::veth
+            ? value_in(instances::lent_addresses(c.data_dir, n.link), text_rules::lower(n.hwaddr))
+        : n.ipv4.empty() ? ""
+                         : n.ipv4.front().text();
     if (!address.empty()) one.addresses.push_back({"inet", address, "", "global"});
   }
 }

@@ -196,7 +196,7 @@ assigned_leases leases_in_state(api& a, const state_view& s, const network& n) {
       for (const char* key : {"ipv4.address", "ipv6.address"})
         add(net::nic_address(nics.at(nic.device), key), "static");
       add(value_in(state::leases_of(s, user), nic.device), "dynamic");
-      add(nic.ipv6, "dynamic");
+      for (const auto& address : nic.ipv6) add(address.text(), "dynamic");
       if (n.type == "bridge" && config.ipv6.gateway && !config.has_stateful_dhcp6)
         add(net::eui64(*config.ipv6.gateway, *hwaddr).text(), "dynamic");
     }

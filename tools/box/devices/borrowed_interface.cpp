@@ -133,7 +133,7 @@ status apply_interface_settings(const netns& where, const std::string& name,
 }
 
 void record_borrowed_interface(const container& c, const nic& n) {
-  const auto now = n.type == "phys" ? read_interface_settings(n.link) : std::nullopt;
+  const auto now = n.type == nic_type::physical ? read_interface_settings(n.link) : std::nullopt;
   if (!now) return;
   const auto link = read_interface({}, n.link);
   const bool is_hardware = link && link->kind.empty();

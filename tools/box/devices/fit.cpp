@@ -65,7 +65,7 @@ void note_start(const container& c, pid_t init) {
   auto has = c;
   for (auto& n : has.nics) {
     n = as_begun(c, n);
-    if (n.type == "phys") record_container_ifindex(c, n, init);
+    if (n.type == nic_type::physical) record_container_ifindex(c, n, init);
   }
   note(c, has, start_devices_name, init);
   for (std::size_t i = 0; i < c.nics.size(); ++i)  // what cannot be is tried again soon, and told
@@ -120,7 +120,8 @@ void cut_off(const container& c) {
   for (const auto* name : {devices_name, start_devices_name})  // it may have started itself anew
     if (const auto there = load_device_record(container_directory(c.data_dir, c.id) + name))
       for (const auto& n : there->has.nics)
-        if (n.type == "ipvlan" || std::ranges::find(had, n.host_name, &nic::host_name) == had.end())
+        if (n.type == nic_type::ipvlan ||
+            std::ranges::find(had, n.host_name, &nic::host_name) == had.end())
           had.push_back(n);
   for (const auto& n : had) cut_off(c, n);
   for (const auto* name :

@@ -64,7 +64,7 @@ status set_sysctls_inside(const string_map& sysctls, pid_t init) {
 }
 
 status set_up_nic(const container& c, const nic& n, pid_t init) {
-  if (n.type == "ipvlan") return configure_ipvlan(n, netns::of_process(init));
+  if (n.type == nic_type::ipvlan) return configure_ipvlan(n, netns::of_process(init));
   return run_steps(
       {[&] { return is_routed_nic(n) ? create_routed_nic(c, n, init) : configure_bridge_port(n); },
        [&] { return is_routed_nic(n) ? ok() : configure_static_ipv6(n, netns::of_process(init)); },
@@ -72,8 +72,9 @@ status set_up_nic(const container& c, const nic& n, pid_t init) {
 }
 
 bool needs_start_hook(const nic& n) {
-  return n.type == "ipvlan" || !n.is_connected || !(n.own6 + n.gateway6 + n.tagged_vlans).empty() ||
-         (n.type == "veth" && (!n.vlan.empty() || n.mode == isolated_port));
+  return n.type == nic_type::ipvlan || !n.is_connected || !n.own6.is_automatic ||
+         !n.gateway6.is_automatic || !n.tagged_vlans.empty() ||
+         (n.type == nic_type::veth && (n.vlan || n.mode == nic_mode::isolated));
 }
 
 status set_up_container(const device_record& record, const std::string& pid_text) {
@@ -136,7 +137,7 @@ result<lxc_lines> prepare_hooks(const container& c) {
     } else if (!needs_start_hook(n)) {
       continue;
     }
-    if (n.type == "veth") n.host_name = initial_name(c.uuid, n);
+    if (n.type == nic_type::veth) n.host_name = initial_name(c.uuid, n);
     needs_stop_hook = needs_stop_hook || !proxy_entries_of(n).empty();
     record.has.nics.push_back(std::move(n));
   }

@@ -5,7 +5,7 @@
 #include "actors/host/instance_devices/vlans.hpp"
 #include "actors/host/net/qdiscs.hpp"
 #include "schemas/applications.hpp"
-#include "schemas/basic/units.hpp"
+#include "schemas/box/nic_text.hpp"
 #include "storage/data_layout.hpp"
 #include "tools/box/devices/borrowed_interface.hpp"
 #include "tools/box/devices/hooks.hpp"
@@ -22,13 +22,13 @@ namespace {
 
 /// One of the server is as it was there, others as the link that they are on.
 interface_settings usual_sizes(const container& c, const nic& n) {
-  if (n.type == "phys") return original_settings(c, n);
+  if (n.type == nic_type::physical) return original_settings(c, n);
   const auto above = read_interface_settings(parent_link(n));
   return {{}, above ? above->mtu : "1500", "1000"};
 }
 
 status make_veth(const container& c, const nic& n, pid_t init) {
-  const auto mtu = n.mtu.empty() ? usual_sizes(c, n).mtu : n.mtu;
+  const auto mtu = n.mtu ? std::to_string(*n.mtu) : usual_sizes(c, n).mtu;
   return run_steps(
       {[&] { return check_name_is_free(c.uuid, n); },
        [&] {
@@ -50,7 +50,7 @@ status make_on_parent(const nic& n, pid_t init) {
   const auto first = "mum" + there;
   host_net::arguments settings{"link", n.link, "netns", there};
   if (!n.hwaddr.empty()) settings.insert(settings.end(), {"address", n.hwaddr});
-  settings.insert(settings.end(), {"type", n.type, "mode", n.mode.empty() ? "bridge" : n.mode});
+  settings.insert(settings.end(), {"type", nic_text::format(n.type), "mode", link_mode_of(n)});
   if (auto made = host_net::add_link({}, first, settings); !made) return made;
   auto named = host_net::set_link(netns::of_process(init), first, {"name", n.name});
   if (!named) (void)delete_interface(netns::of_process(init), first).ok();
@@ -58,29 +58,28 @@ status make_on_parent(const nic& n, pid_t init) {
 }
 
 status give_address(const nic& n, pid_t init) {
-  if (n.type == "ipvlan") return configure_ipvlan(n, netns::of_process(init));
-  if (auto done = configure_static_ipv6(n, netns::of_process(init)); !done || n.own.empty())
-    return done;
+  if (n.type == nic_type::ipvlan) return configure_ipvlan(n, netns::of_process(init));
+  if (auto done = configure_static_ipv6(n, netns::of_process(init)); !done || !n.own) return done;
   host_net::batch commands;
-  commands.add({"addr", "add", n.own, "dev", n.name});
-  if (!n.gateway.empty())
-    commands.add({"route", "append", "default", "via", n.gateway, "dev", n.name});
+  commands.add({"addr", "add", n.own->text(), "dev", n.name});
+  if (n.gateway)
+    commands.add({"route", "append", "default", "via", n.gateway->text(), "dev", n.name});
   return commands.run(netns::of_process(init));
 }
 
 /// Returns whether the host-side interface is not that of another NIC with the same `host_name`.
 bool has_own_host_side(const container& c, const nic& n) {
-  return n.type != routed_type || provably_owns_host_interface(c.uuid, n);
+  return n.type != nic_type::routed || provably_owns_host_interface(c.uuid, n);
 }
 
-bool has_host_rules(const nic& n) { return n.type == "veth" || n.type == routed_type; }
+bool has_host_rules(const nic& n) { return n.type == nic_type::veth || n.type == nic_type::routed; }
 
 /// Adds the NIC's queuing discipline: below its rate limit, at each queue of a tap, or at the root.
 void add_qdisc(host_net::batch& to, const nic& n, unsigned queues) {
   const auto add = [&](const std::string& parent) {
     to.add({"qdisc", "add", "dev", n.host_name, "parent", parent, n.qdisc});
   };
-  if (!n.ingress.empty()) return add("1:1");
+  if (n.ingress.rate != 0) return add("1:1");
   if (queues <= 1 || n.qdisc_attachment == "root") return add("root");
   to.add({"qdisc", "add", "dev", n.host_name, "root", "handle", "1:", "mq"});
   for (unsigned queue = 1; queue <= queues; ++queue) {
@@ -92,20 +91,18 @@ void add_qdisc(host_net::batch& to, const nic& n, unsigned queues) {
 
 /// Appends the parameters of a token bucket, which tbf and police have in common.
 std::vector<std::string> with_token_bucket(std::vector<std::string> command,
-                                           const std::string& rate, const std::string& bucket,
-                                           const std::string& burst_rate) {
+                                           const nic_rate& limit) {
   // A bucket holds at least 10 ms of traffic, and a large packet.
-  const auto least_bytes = [](const std::string& of) {
-    return std::max<std::uint64_t>(units::number(of).value_or(0) / 800, 65536);
+  const auto least_bytes = [](std::uint64_t rate) {
+    return std::max<std::uint64_t>(rate / 800, 65536);
   };
-  command.insert(
-      command.end(),
-      {"rate", rate + "bit", "burst",
-       std::to_string(std::max(least_bytes(rate), units::number(bucket).value_or(0) / 8))});
+  command.insert(command.end(),
+                 {"rate", std::to_string(limit.rate) + "bit", "burst",
+                  std::to_string(std::max(least_bytes(limit.rate), limit.bucket / 8))});
   // The burst rate has a second bucket, whose size tc calls "mtu".
-  if (!burst_rate.empty())
-    command.insert(command.end(), {"peakrate", burst_rate + "bit", "mtu",
-                                   std::to_string(2 * least_bytes(burst_rate))});
+  if (limit.burst != 0)
+    command.insert(command.end(), {"peakrate", std::to_string(limit.burst) + "bit", "mtu",
+                                   std::to_string(2 * least_bytes(limit.burst))});
   return command;
 }
 
@@ -113,10 +110,10 @@ status make(const container& c, nic n, pid_t init) {
   if (is_routed_nic(n))
     return run_steps(
         {[&] { return create_routed_nic(c, n, init); }, [&] { return update_hooked_nic(c, n); }});
-  if (n.type == "veth") return make_veth(c, n, init);
-  if (n.type == "phys") return_interface_after_reboot(c, n);
+  if (n.type == nic_type::veth) return make_veth(c, n, init);
+  if (n.type == nic_type::physical) return_interface_after_reboot(c, n);
   n.link = parent_link(n);
-  if (n.type != "phys") return make_on_parent(n, init);
+  if (n.type != nic_type::physical) return make_on_parent(n, init);
   record_borrowed_interface(c, n);
   return run_steps(
       {[&] { return host_net::set_link({}, n.link, {"down"}); },
@@ -130,6 +127,10 @@ status make(const container& c, nic n, pid_t init) {
 
 }  // namespace
 
+std::string link_mode_of(const nic& n) {
+  return nic_text::format(n.mode == nic_mode::unset ? nic_mode::bridge : n.mode);
+}
+
 /// What it receives is held where the server sends it; what it sends, where the server takes it.
 status hold_to_rates(const container& c, const nic& n) {
   const auto where = host_side_of(c, n);
@@ -139,26 +140,26 @@ status hold_to_rates(const container& c, const nic& n) {
   auto commands = host_net::batch::for_traffic_control();
   if (present->has_root) commands.add({"qdisc", "del", "dev", end, "root"});
   if (present->has_ingress) commands.add({"qdisc", "del", "dev", end, "ingress"});
-  if (!n.ingress.empty())
+  if (n.ingress.rate != 0)
     commands.add(with_token_bucket(
-        {"qdisc", "add", "dev", end, "root", "handle", "1:", "tbf", "latency", "100ms"}, n.ingress,
-        n.ingress_bucket, n.ingress_burst));
+        {"qdisc", "add", "dev", end, "root", "handle", "1:", "tbf", "latency", "100ms"},
+        n.ingress));
   if (!n.qdisc.empty()) {
     const auto link = read_interface(where, end);
     if (!link) return link.error();
     add_qdisc(commands, n, link->tap_queues);
   }
-  if (!n.egress.empty()) {
+  if (n.egress.rate != 0) {
     commands.add({"qdisc", "add", "dev", end, "ingress"});
     commands.add(with_token_bucket({"filter", "add", "dev", end, "parent", "ffff:", "matchall",
                                     "action", "police", "conform-exceed", "drop"},
-                                   n.egress, n.egress_bucket, n.egress_burst));
+                                   n.egress));
   }
   return commands.run(where);
 }
 
 status set_carrier(const container& c, const nic& n) {
-  if (n.type != "veth" && !is_routed_nic(n)) return ok();
+  if (n.type != nic_type::veth && !is_routed_nic(n)) return ok();
   const auto link = read_interface(host_side_of(c, n), n.host_name);
   if (!link) return link.error();
   if (link->is_up == n.is_connected) return ok();
@@ -186,18 +187,18 @@ result<lxc_lines> nic_lines(const container& c) {
     const auto add = [&](const char* key, const std::string& value) {
       if (!value.empty()) all.emplace_back("lxc.net." + std::to_string(i) + "." + key, value);
     };
-    add("type", n.type);
+    add("type", nic_text::format(n.type));
     add("link", n.link);
     add("name", n.name);
     add("flags", "up");
-    add("mtu", n.mtu);
-    if (n.type == "ipvlan") add("ipvlan.mode", n.mode);
-    if (n.type == "macvlan") add("macvlan.mode", n.mode.empty() ? "bridge" : n.mode);
-    if (n.type == "veth") add("veth.pair", initial_name(c.uuid, n));
+    add("mtu", nic_text::format(n.mtu));
+    if (n.type == nic_type::ipvlan) add("ipvlan.mode", nic_text::format(n.mode));
+    if (n.type == nic_type::macvlan) add("macvlan.mode", link_mode_of(n));
+    if (n.type == nic_type::veth) add("veth.pair", initial_name(c.uuid, n));
     add("hwaddr", n.hwaddr);
-    if (const auto own = net::prefix::parse(n.own))  // liblxc 5.0 miscounts the broadcast address
-      add("ipv4.address", own->text() + " " + own->addresses().last.text());
-    if (!n.own.empty()) add("ipv4.gateway", n.gateway);
+    if (n.own)  // liblxc 5.0 miscounts the broadcast address
+      add("ipv4.address", n.own->text() + " " + n.own->addresses().last.text());
+    if (n.own) add("ipv4.gateway", nic_text::format(n.gateway));
     record_borrowed_interface(c, n);
     ++i;
   }
@@ -205,8 +206,9 @@ result<lxc_lines> nic_lines(const container& c) {
 }
 
 status plug(const container& c, const nic& n, pid_t init) {
-  const bool is_usual = (n.mtu + n.queue + n.ingress + n.egress + n.filter + n.qdisc).empty() &&
-                        n.is_connected && (n.type != "phys" || n.hwaddr.empty());
+  const bool is_usual = !n.mtu && !n.queue && n.ingress.rate == 0 && n.egress.rate == 0 &&
+                        n.filter.empty() && n.qdisc.empty() && n.is_connected &&
+                        (n.type != nic_type::physical || n.hwaddr.empty());
   return run_steps({[&] { return prepare_vlan(n); }, [&] { return probe_neighbours(n); },
                     [&] { return has_host_rules(n) ? apply_filter(c, n) : ok(); },
                     [&] { return make(c, n, init); },
@@ -228,7 +230,7 @@ status unplug(const container& c, const nic& n, pid_t init) {
                         return remove_device_rules(container_directory(c.data_dir, c.id),
                                                    device_rules::kind::filter, n.device);
                       }});
-  if (n.type == "veth") {  // one that has gone is nobody else's
+  if (n.type == nic_type::veth) {  // one that has gone is nobody else's
     if (auto gone = owns_host_interface(c.uuid, n) ? delete_interface({}, n.host_name) : ok();
         !gone)
       return gone;
@@ -236,7 +238,7 @@ status unplug(const container& c, const nic& n, pid_t init) {
                                n.device);
   }
   if (auto removed = unroute_ipvlan(n); !removed) return removed;
-  if (n.type != "phys") return delete_interface(netns::of_process(init), n.name);
+  if (n.type != nic_type::physical) return delete_interface(netns::of_process(init), n.name);
   return return_interface_to_host(c, n, init);
 }
 
@@ -248,13 +250,15 @@ void cut_off(const container& c, const nic& n) {
   if (interface_index(where, n.host_name) == 0 || !has_own_host_side(c, n)) return;
   if (is_routed_nic(n))
     (void)host_net::set_link(where, n.host_name, {"down"}).ok();  // quicker than to go
-  else if (n.type == "veth" && provably_owns_host_interface(c.uuid, n))
+  else if (n.type == nic_type::veth && provably_owns_host_interface(c.uuid, n))
     (void)unplug(c, n, 0).ok();  // liblxc takes only those that it has made
 }
 
 nic as_begun(const container& c, nic n) {
-  if (n.type == "veth") n.host_name = initial_name(c.uuid, n);
-  n.queue = n.qdisc = n.ingress = n.egress = {};  // filters are there from the beginning
+  if (n.type == nic_type::veth) n.host_name = initial_name(c.uuid, n);
+  n.queue.reset();
+  n.qdisc.clear();
+  n.ingress.rate = n.egress.rate = 0;  // filters are there from the beginning
   return n;
 }
 
@@ -273,21 +277,21 @@ status tune(const container& c, const nic& was, const nic& n, pid_t init) {
   if (auto set = set_carrier(c, n); !set) return set;
   auto wanted = usual_sizes(c, n);
   // The bridge itself may get its new MTU a moment later.
-  if (was.bridge_mtu != n.bridge_mtu) wanted.mtu = n.bridge_mtu.empty() ? "1500" : n.bridge_mtu;
-  if (!n.mtu.empty()) wanted.mtu = n.mtu;
-  if (!n.queue.empty()) wanted.queue = n.queue;
-  if (n.type == "phys" && !n.hwaddr.empty()) wanted.hwaddr = n.hwaddr;
+  if (was.bridge_mtu != n.bridge_mtu) wanted.mtu = std::to_string(n.bridge_mtu.value_or(1500));
+  if (n.mtu) wanted.mtu = std::to_string(*n.mtu);
+  if (n.queue) wanted.queue = std::to_string(*n.queue);
+  if (n.type == nic_type::physical && !n.hwaddr.empty()) wanted.hwaddr = n.hwaddr;
   if (auto set = apply_interface_settings(netns::of_process(init), n.name, wanted); !set)
     return set;
-  if (n.type == wire_type)
+  if (n.type == nic_type::overlay)
     if (auto updated = update_overlay_nic(c, was, n, init); !updated) return updated;
-  if (n.type == routed_type && !(was.queue + n.queue).empty())
-    if (auto set =
-            host_net::set_link({}, n.host_name, {"txqueuelen", n.queue.empty() ? "1000" : n.queue});
+  if (n.type == nic_type::routed && (was.queue || n.queue))
+    if (auto set = host_net::set_link({}, n.host_name,
+                                      {"txqueuelen", std::to_string(n.queue.value_or(1000))});
         !set)
       return set;
   if (is_routed_nic(n)) return hold_to_rates(c, n);
-  if (n.type != "veth") return ok();
+  if (n.type != nic_type::veth) return ok();
   if (auto set = apply_interface_settings({}, n.host_name, wanted); !set) return set;
   return hold_to_rates(c, n);
 }

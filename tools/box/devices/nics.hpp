@@ -27,4 +27,7 @@ status hold_to_rates(const container& c, const nic& n);
 /// As liblxc makes it, also when the container starts itself anew.
 nic as_begun(const container& c, nic n);
 
+/// Returns the mode of a macvlan or ipvlan NIC as `ip` and liblxc name it.
+std::string link_mode_of(const nic& n);
+
 }  // namespace muster::instances

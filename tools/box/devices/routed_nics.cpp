@@ -6,7 +6,6 @@
 #include "actors/host/net/neighbour_discovery.hpp"
 #include "actors/host/net/routes.hpp"
 #include "schemas/basic/quotes.hpp"
-#include "schemas/basic/units.hpp"
 #include "schemas/net/names.hpp"
 #include "schemas/net/ports.hpp"
 #include "tools/box/devices/borrowed_interface.hpp"
@@ -25,7 +24,7 @@ namespace {
 /// advertisement.
 constexpr unsigned overlay_ipv6_metric = 1025;
 
-/// The parsed values of a routed or overlay `nic`.
+/// A routed or overlay `nic`, with its defaults filled in and its interface names validated.
 struct routed_nic {
   struct host_routing {
     std::string gateway;  ///< the host's address on its side of the NIC
@@ -62,70 +61,70 @@ struct routed_nic {
   }
 };
 
-std::string mtu_of_routed(const nic& n) {
-  if (!n.mtu.empty()) return n.mtu;
-  const auto parent =
-      n.type == routed_type ? read_interface_settings(parent_link(n)) : std::nullopt;
-  return parent ? parent->mtu : "1500";
+unsigned mtu_of_routed(const nic& n) {
+  constexpr unsigned usual_mtu = 1500;
+  if (n.mtu || n.type != nic_type::routed) return n.mtu.value_or(usual_mtu);
+  const auto parent = read_interface_settings(parent_link(n));
+  return parent ? net::parse_number(parent->mtu, UINT32_MAX).value_or(usual_mtu) : usual_mtu;
+}
+
+std::vector<net::address> addresses_of_nic(const nic& n) {
+  auto all = n.ipv4;
+  all.insert(all.end(), n.ipv6.begin(), n.ipv6.end());
+  return all;
 }
 
 void read_inside_ipv6(routed_nic& r, const nic& n) {
   constexpr unsigned subnet_length = 64;
-  r.has_automatic_address6 = n.own6.empty();
-  r.has_automatic_gateway6 = n.gateway6.empty();
-  r.inside6 = net::prefix::parse(n.own6);
-  if (const auto address = r.address_of(6); address && n.own6.empty())
+  r.has_automatic_address6 = n.own6.is_automatic;
+  r.has_automatic_gateway6 = n.gateway6.is_automatic;
+  r.inside6 = n.own6.value;
+  if (const auto address = r.address_of(6); address && n.own6.is_automatic)
     r.inside6 = {*address, subnet_length};
-  r.gateway6 = n.gateway6.empty() ? net::eui64(*net::prefix::parse("fe80::/64"), r.gateway_hwaddr)
-                                  : net::address::parse(n.gateway6);
+  r.gateway6 = n.gateway6.is_automatic
+                   ? net::eui64(*net::prefix::parse("fe80::/64"), r.gateway_hwaddr)
+                   : n.gateway6.value;
 }
 
-result<routed_nic> parse_routed_nic(const container& c, const nic& n) {
+result<routed_nic> resolve_routed_nic(const container& c, const nic& n) {
   constexpr unsigned mtu_max = 65535;
   std::optional<std::string> invalid;
-  const auto parsed = [&](const std::string& text, auto value) {
+  const auto required = [&](const std::string& text, const std::optional<net::mac_address>& value) {
     if (!value) invalid = text;
-    return value.value_or(typename decltype(value)::value_type{});
+    return value.value_or(net::mac_address{});
   };
   const auto interface = [&](const std::string& text) {
     if (!text.empty() && !net::interface_name::parse(text)) invalid = text;
     return text;
   };
   routed_nic r;
-  r.is_overlay = n.type == wire_type;
+  r.is_overlay = n.type == nic_type::overlay;
   r.host_side = host_side_of(c, n);
   r.name = interface(n.name);
   r.host_name = interface(n.host_name);
-  r.hwaddr = parsed(n.hwaddr, net::mac_address::parse(n.hwaddr));
+  r.hwaddr = required(n.hwaddr, net::mac_address::parse(n.hwaddr));
   if (r.is_overlay)
-    r.gateway_hwaddr = parsed(n.gate, net::mac_address::parse(n.gate));
+    r.gateway_hwaddr = required("", n.gate);
   else
     r.parent = interface(parent_link(n));
-  r.mtu = parsed(n.mtu, net::parse_number(mtu_of_routed(n), mtu_max, net::number_syntax::lenient));
-  for (const auto* list : {&n.ipv4, &n.ipv6})
-    for (const auto& text : units::words(*list))
-      r.addresses.push_back(parsed(text, net::address::parse(text)));
-  for (const auto& text : units::words(n.routes))
-    r.routes.push_back(parsed(text, net::prefix::parse_route(text)));
-  for (const auto& text : units::words(n.host_addresses)) {
-    const auto address = parsed(text, net::address::parse(text));
-    r.routing[address.family].gateway = address.text();
+  r.mtu = mtu_of_routed(n);
+  if (r.mtu > mtu_max) invalid = std::to_string(r.mtu);
+  r.addresses = addresses_of_nic(n);
+  r.routes = n.routes;
+  for (const auto& address : n.host_addresses) r.routing[address.family].gateway = address.text();
+  for (const auto& [family, tables] : {std::pair{4, &n.ipv4_tables}, {6, &n.ipv6_tables}}) {
+    auto& routing = r.routing[family];
+    routing.has_default_route = !n.without_gateway.contains(family);
+    routing.tables.insert(tables->ids.begin(), tables->ids.end());
+    if (!tables->vrf.empty())
+      r.vrf = interface(tables->vrf);
+    else if (tables->ids.empty())
+      routing.tables.insert(host_net::main_table);
   }
-  for (const auto& text : units::words(n.without_gateway))
-    r.routing[text == "4" ? 4 : 6].has_default_route = false;
-  for (const auto& [family, tables] : {std::pair{4, n.ipv4_tables}, {6, n.ipv6_tables}})
-    for (const auto& text : units::words(tables.empty() ? "254" : tables))
-      if (text.starts_with(vrf_table_prefix))
-        r.vrf = interface(text.substr(text.find(':') + 1));
-      else
-        r.routing[family].tables.insert(
-            parsed(text, net::parse_number(text, UINT32_MAX, net::number_syntax::lenient)));
-  if (!n.own.empty())
-    r.static_address = parsed(n.own, net::prefix::parse(net::without_leading_zeros(n.own)));
-  if (!n.gateway.empty())
-    r.static_gateway =
-        parsed(n.gateway, net::address::parse(net::without_leading_zeros(n.gateway)));
+  r.static_address = n.own;
+  r.static_gateway = n.gateway;
   read_inside_ipv6(r, n);
+  if (!n.invalid_value.empty()) invalid = n.invalid_value;
   if (invalid)
     return fail(errc::bad_request, "The NIC " + in_quotes(n.device) + " has the invalid value " +
                                        in_quotes(*invalid) + ": correct the device or its network");
@@ -296,15 +295,17 @@ status replace_ipv6_inside(const routed_nic& r, const std::optional<net::address
 
 }  // namespace
 
-bool is_routed_nic(const nic& n) { return n.type == wire_type || n.type == routed_type; }
+bool is_routed_nic(const nic& n) {
+  return n.type == nic_type::overlay || n.type == nic_type::routed;
+}
 
 status check_routed_nic(const container& c, const nic& n) {
-  const auto r = parse_routed_nic(c, n);
+  const auto r = resolve_routed_nic(c, n);
   return r ? ok() : status(r.error());
 }
 
 status create_routed_nic(const container& c, const nic& n, pid_t init) {
-  const auto r = parse_routed_nic(c, n);
+  const auto r = resolve_routed_nic(c, n);
   MUSTER_TRY(r);
   const bool has_chosen_name = !r->is_overlay && !is_generated_name(n.host_name);
   MUSTER_TRY(has_chosen_name ? check_name_is_free(c.uuid, n)
@@ -328,32 +329,32 @@ status create_routed_nic(const container& c, const nic& n, pid_t init) {
 }
 
 status probe_neighbours(const nic& n) {
-  if (n.type != routed_type || n.link.empty()) return ok();
+  if (n.type != nic_type::routed || n.link.empty()) return ok();
   MUSTER_TRY(prepare_vlan(n));
   const auto parent = parent_link(n);
-  for (const auto& text : units::words(n.ipv4 + "," + n.ipv6)) {
-    const auto address = net::address::parse(text);
-    if (!address || n.unprobed.find(std::to_string(address->family)) != std::string::npos) continue;
-    const auto is_used = host_net::is_address_in_use(parent, *address);
+  for (const auto& address : addresses_of_nic(n)) {
+    if (n.unprobed.contains(address.family)) continue;
+    const auto is_used = host_net::is_address_in_use(parent, address);
     MUSTER_TRY(is_used);
     if (*is_used)
-      return fail(errc::refused, "IP address " + in_quotes(text) + " in use on parent network " +
-                                     in_quotes(parent) + ": choose another address for the NIC " +
-                                     in_quotes(n.device) + ", or set ipv" +
-                                     std::to_string(address->family) + ".neighbor_probe=false");
+      return fail(errc::refused, "IP address " + in_quotes(address.text()) +
+                                     " in use on parent network " + in_quotes(parent) +
+                                     ": choose another address for the NIC " + in_quotes(n.device) +
+                                     ", or set ipv" + std::to_string(address.family) +
+                                     ".neighbor_probe=false");
   }
   return ok();
 }
 
 status reconnect_routed_nic(const container& c, const nic& n) {
-  const auto r = parse_routed_nic(c, n);
+  const auto r = resolve_routed_nic(c, n);
   MUSTER_TRY(r);
   auto flushed = host_net::run_ip(r->host_side, {"addr", "flush", "dev", r->host_name});
   return flushed ? configure_host_side({}, *r) : flushed;
 }
 
 status route_to_tap(const container& c, const nic& n) {
-  const auto r = parse_routed_nic(c, n);
+  const auto r = resolve_routed_nic(c, n);
   MUSTER_TRY(r);
   host_net::batch commands;
   if (r->is_overlay)
@@ -367,9 +368,9 @@ status route_to_tap(const container& c, const nic& n) {
 status update_overlay_nic(const container& c, const nic& was, const nic& n, pid_t init) {
   if (was.mtu == n.mtu && was.ipv6 == n.ipv6 && was.own6 == n.own6 && was.gate == n.gate)
     return ok();
-  const auto r = parse_routed_nic(c, n);
+  const auto r = resolve_routed_nic(c, n);
   MUSTER_TRY(r);
-  const auto old = net::address::parse(was.ipv6);
+  const auto old = was.ipv6.empty() ? std::nullopt : std::optional(was.ipv6.front());
   const bool has_new_address = old != r->address_of(6);
   if (old && has_new_address) MUSTER_TRY(unroute_address(*r, *old));
   host_net::batch commands;
@@ -383,10 +384,9 @@ status update_overlay_nic(const container& c, const nic& was, const nic& n, pid_
 
 std::string proxy_entries_of(const nic& n) {
   std::string lines;
-  if ((n.type != routed_type && n.mode != "l3s") || n.link.empty()) return lines;
-  for (const auto* list : {&n.ipv4, &n.ipv6})
-    for (const auto& address : units::words(*list))
-      lines += "proxy " + address + " dev " + parent_link(n) + "\n";
+  if ((n.type != nic_type::routed && n.mode != nic_mode::l3s) || n.link.empty()) return lines;
+  for (const auto& address : addresses_of_nic(n))
+    lines += "proxy " + address.text() + " dev " + parent_link(n) + "\n";
   return lines;
 }
 

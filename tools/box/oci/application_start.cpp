@@ -174,7 +174,7 @@ result<std::vector<std::string>> first_process_of(const container& c) {
 status write_hostname_and_resolver(const container& c, layout how) {
   std::string own = "127.0.1.1";
   for (const auto& n : c.nics)
-    if (!n.own.empty() && own == "127.0.1.1") own = n.own.substr(0, n.own.find('/'));
+    if (n.own && own == "127.0.1.1") own = n.own->host.text();
   const auto write = [&] {
     for (const char* directory : {"/etc", "/proc", "/sys", "/dev"}) ::mkdir(directory, 0755);
     replace_container_file("/etc/hostname", c.host_name + "\n");

@@ -5,6 +5,7 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/box/nic_text.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/vm_files.hpp"
 #include "tools/box/files/template_files.hpp"
@@ -69,7 +70,7 @@ status make_agent_cdrom(const container& c, const hardware& of, const std::strin
   if (units::is_true(value_in(c.config, "agent.nic_config")))
     for (const auto& n : c.nics)
       nics.insert(nics.end(), {text_rules::lower(n.hwaddr), n.name.empty() ? n.device : n.name,
-                               n.mtu.empty() ? n.bridge_mtu : n.mtu});
+                               nic_text::format(n.mtu ? n.mtu : n.bridge_mtu)});
   return write_cdrom(path, "incus-agent",
                      {{"incus-agent", *std::move(program)},
                       {"install.sh", agent_installer},

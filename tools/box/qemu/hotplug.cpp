@@ -6,6 +6,7 @@
 #include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/qemu_migration.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/box/nic_text.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/identity.hpp"
@@ -210,7 +211,7 @@ bool may_be_absent(const container& c, const std::string& name, const failure& w
 std::string disk_io_engine() { return has_io_uring() ? "io_uring" : "threads"; }
 
 nic with_running_mtu(nic n, const vm_device& running) {
-  if (n.type == "veth") n.mtu = value_in(running.attributes, "mtu");
+  if (n.type == nic_type::veth) nic_text::parse(value_in(running.attributes, "mtu"), n.mtu);
   return n;
 }
 

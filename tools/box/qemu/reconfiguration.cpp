@@ -4,6 +4,7 @@
 #include "actors/host/qemu/agent_calls.hpp"
 #include "actors/host/qemu/changes.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/box/nic_text.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/vm_files.hpp"
 #include "tools/box/devices/routed_nics.hpp"
@@ -19,12 +20,8 @@ namespace {
 
 /// Returns a `nic` with the type, the link and the host-side name of a running NIC's tap.
 nic tap_of(const std::string& name, const vm_device& one) {
-  const auto way = value_in(one.attributes, "way");
-  const auto first = way.find(' ');
-  nic n;
+  auto n = nic_text::from_connection(value_in(one.attributes, "way"));
   n.device = name;
-  n.type = way.substr(0, first);
-  n.link = way.substr(first + 1, way.find(' ', first + 1) - first - 1);
   n.host_name = value_in(one.attributes, "end");
   return n;
 }

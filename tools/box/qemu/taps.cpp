@@ -4,6 +4,7 @@
 #include "actors/host/instance_devices/host_interface.hpp"
 #include "actors/host/instance_devices/interfaces.hpp"
 #include "actors/host/instance_devices/vlans.hpp"
+#include "schemas/box/nic_text.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/sha256.hpp"
@@ -38,8 +39,6 @@ constexpr std::string_view macvtap_start = "macvtap.";
 std::string macvtap_record(const std::string& device) {
   return std::string(macvtap_start) + sha256_hex(device).substr(0, 16);
 }
-
-std::string macvlan_mode(const nic& n) { return n.mode.empty() ? "bridge" : n.mode; }
 
 /// Opens the queues through a temporary device file, because /dev/tapINDEX may belong to an
 /// interface with the same index in another network namespace.
@@ -76,7 +75,7 @@ status open_macvtap(const container& c, const nic& n, std::uint64_t count,
                     [&] {
                       return host_net::add_link({}, n.host_name,
                                                 {"link", parent_link(n), "address", n.hwaddr,
-                                                 "type", "macvtap", "mode", macvlan_mode(n)});
+                                                 "type", "macvtap", "mode", link_mode_of(n)});
                     },
                     [&] { return open_macvtap_queues(n, count, queues); }});
 }
@@ -87,8 +86,8 @@ status connect_macvtap(const nic& n) {
       host_net::sysctl({}, setting))
     MUSTER_TRY(host_net::set_sysctl({}, setting, "1"));
   host_net::arguments settings{"address", n.hwaddr, "allmulticast", "on", "up"};
-  if (!n.mtu.empty()) settings.insert(settings.end(), {"mtu", n.mtu});
-  settings.insert(settings.end(), {"type", "macvtap", "mode", macvlan_mode(n)});
+  if (n.mtu) settings.insert(settings.end(), {"mtu", std::to_string(*n.mtu)});
+  settings.insert(settings.end(), {"type", "macvtap", "mode", link_mode_of(n)});
   return host_net::set_link({}, n.host_name, settings);
 }
 
@@ -107,7 +106,7 @@ status connect_by_routes(const container& c, const nic& n) {
   if (const auto entries = proxy_entries_of(n); !entries.empty())
     MUSTER_TRY(storage::write_passing_file(
         container_directory(c.data_dir, c.id) + "/" + undo_name(n.device), entries));
-  if (n.type == wire_type) return route_to_tap(c, n);
+  if (n.type == nic_type::overlay) return route_to_tap(c, n);
   return run_steps({[&] { return mark_host_interface(c.uuid, n); }, [&] { return prepare_vlan(n); },
                     [&] { return apply_filter(c, n); }, [&] { return route_to_tap(c, n); }});
 }
@@ -116,7 +115,7 @@ status connect_by_routes(const container& c, const nic& n) {
 /// current MTU, because a new `bridge.mtu` may be applied to the bridge a moment later than to its
 /// ports.
 std::string mtu_of_port(const nic& n) {
-  if (!n.mtu.empty() || !n.bridge_mtu.empty()) return n.mtu.empty() ? n.bridge_mtu : n.mtu;
+  if (n.mtu || n.bridge_mtu) return nic_text::format(n.mtu ? n.mtu : n.bridge_mtu);
   const auto bridge = read_interface_settings(n.link);
   return bridge ? bridge->mtu : "1500";
 }
@@ -134,9 +133,10 @@ status connect_to_bridge(const container& c, const nic& n) {
 
 status open_tap(const container& c, const nic& n, std::uint64_t count,
                 std::deque<storage::descriptor>& queues) {
-  if (n.type == "macvlan") return open_macvtap(c, n, count, queues);
-  if (n.type != "veth" && !is_routed_nic(n))
-    return fail(errc::refused, "virtual machines do not support NICs of type " + n.type + " yet");
+  if (n.type == nic_type::macvlan) return open_macvtap(c, n, count, queues);
+  if (n.type != nic_type::veth && !is_routed_nic(n))
+    return fail(errc::refused, "virtual machines do not support NICs of type " +
+                                   nic_text::format(n.type) + " yet");
   MUSTER_TRY(check_name_is_free(c.uuid, n));
   MUSTER_TRY(is_routed_nic(n) ? check_routed_nic(c, n) : ok());
   // A tap belongs to the namespace in which its descriptor was opened.
@@ -156,11 +156,12 @@ status open_tap(const container& c, const nic& n, std::uint64_t count,
 }
 
 status connect_tap(const container& c, const nic& n) {
-  auto connected = n.type == "macvlan" ? connect_macvtap(n)
-                   : is_routed_nic(n)  ? connect_by_routes(c, n)
-                                       : connect_to_bridge(c, n);
-  return connected && !(n.ingress + n.egress + n.queue + n.qdisc).empty() ? apply_tap_settings(c, n)
-                                                                          : connected;
+  auto connected = n.type == nic_type::macvlan ? connect_macvtap(n)
+                   : is_routed_nic(n)          ? connect_by_routes(c, n)
+                                               : connect_to_bridge(c, n);
+  const bool has_settings =
+      n.ingress.rate != 0 || n.egress.rate != 0 || n.queue || !n.qdisc.empty();
+  return connected && has_settings ? apply_tap_settings(c, n) : connected;
 }
 
 status disconnect_tap(const container& c, const nic& n) {
@@ -168,17 +169,19 @@ status disconnect_tap(const container& c, const nic& n) {
   // The kernel removes the routes and neighbours of an interface that goes down.
   auto done = host_net::set_link(where, n.host_name, {"down", "nomaster"});
   if (done) done = host_net::run_ip(where, {"addr", "flush", "dev", n.host_name});
-  if (done && n.type != "macvlan") clean_up_taps(container_directory(c.data_dir, c.id), n.device);
+  if (done && n.type != nic_type::macvlan)
+    clean_up_taps(container_directory(c.data_dir, c.id), n.device);
   return done;
 }
 
 status move_tap(const container& c, const nic& was, const nic& n) {
-  if ((was.type == "macvlan" || n.type == "macvlan") && (was.type != n.type || was.link != n.link))
+  if ((was.type == nic_type::macvlan || n.type == nic_type::macvlan) &&
+      (was.type != n.type || was.link != n.link))
     return fail(errc::refused,
                 "a macvlan NIC of a running VM cannot change its type or parent: remove the device "
                 "and add it again");
   const auto router = [&](const nic& of) {
-    return of.type == wire_type ? router_of(c.data_dir, of.link) : std::string{};
+    return of.type == nic_type::overlay ? router_of(c.data_dir, of.link) : std::string{};
   };
   const bool is_moved = router(was) != router(n);
   const bool is_renamed = was.host_name != n.host_name;
@@ -194,11 +197,11 @@ status move_tap(const container& c, const nic& was, const nic& n) {
 }
 
 status apply_tap_settings(const container& c, const nic& n) {
-  const bool is_port = n.type == "veth";
+  const bool is_port = n.type == nic_type::veth;
   const interface_settings sizes{
-      {}, is_port ? mtu_of_port(n) : "", n.queue.empty() ? "1000" : n.queue};
+      {}, is_port ? mtu_of_port(n) : "", std::to_string(n.queue.value_or(1000))};
   return run_steps(
-      {[&] { return n.type != wire_type ? apply_filter(c, n) : ok(); },
+      {[&] { return n.type != nic_type::overlay ? apply_filter(c, n) : ok(); },
        [&] { return apply_interface_settings(host_side_of(c, n), n.host_name, sizes); },
        [&] { return hold_to_rates(c, n); }});
 }

@@ -25,14 +25,18 @@ struct Nic { device @0 :Text; name @1 :Text; type @2 :UInt8; link @3 :Text; hwad
   unprobed @25 :FamilySet; taggedVlans @26 :List(NumberRange); priority @27 :OptionalNumber; qdisc @28 :Text; qdiscAttachment @29 :Text;
   own6 @30 :AutomaticOr(Prefix); gateway6 @31 :AutomaticOr(Address); ipvlanAddresses @32 :List(Prefix); hasGvrp @33 :Bool;
   isConnected @34 :Bool; invalidValue @35 :Text; }
+struct DeviceNode { isBlock @0 :Bool; majorNumber @1 :OptionalNumber; minorNumber @2 :OptionalNumber; mode @3 :UInt32; uid @4 :UInt32;
+  gid @5 :UInt32; }
+struct MountPropagation { kind @0 :UInt8; isRecursive @1 :Bool; }
 struct Disk { device @0 :Text; directory @1 :Text; path @2 :Text; hostPath @3 :Text; below @4 :Text; isReadOnly @5 :Bool;
-  isRecursive @6 :Bool; isShifted @7 :Bool; isRequired @8 :Bool; node @9 :Text; owners @10 :Text; propagation @11 :Text; options @12 :Text;
-  }
-struct Proxy { device @0 :Text; listen @1 :Text; connect @2 :Text; bind @3 :Text; uid @4 :Text; gid @5 :Text; mode @6 :Text;
-  asUid @7 :Text; asGid @8 :Text; tells @9 :Text; nat @10 :Text; }
+  isRecursive @6 :Bool; isShifted @7 :Bool; isRequired @8 :Bool; node @9 :Optional(DeviceNode); owners @10 :Text;
+  propagation @11 :MountPropagation; options @12 :Text; }
+struct Proxy { device @0 :Text; listen @1 :Text; connect @2 :Text; listensInside @3 :Bool; uid @4 :OptionalNumber; gid @5 :OptionalNumber;
+  mode @6 :OptionalNumber; asUid @7 :OptionalNumber; asGid @8 :OptionalNumber; sendsProxyHeader @9 :Bool; isNat @10 :Bool; }
 struct Reservation { network @0 :Text; device @1 :Text; hwaddr @2 :Text; address @3 :Text; name @4 :Text; address6 @5 :Text;
   domain @6 :Text; }
-struct DiskBound { path @0 :Text; read @1 :Text; write @2 :Text; }
+struct DiskRate { bytes @0 :UInt64; operations @1 :UInt64; }
+struct DiskBound { path @0 :Text; read @1 :DiskRate; write @2 :DiskRate; }
 struct Instance { dataDir @0 :Text; id @1 :UInt64; cluster @2 :Text; uuid @3 :Text; generation @4 :UInt64; hostName @5 :Text;
   shownName @6 :Text; image @7 :Text; tree @8 :Text; config @9 :List(Records.Pair); pool @10 :Text; nics @11 :List(Nic);
   disks @12 :List(Disk); proxies @13 :List(Proxy); reservations @14 :List(Reservation); bounds @15 :List(DiskBound);

@@ -38,7 +38,7 @@ void leave_out_host_resources(const device_map& devices, instances::container& c
   copy.reservations.clear();
   copy.bounds.clear();
   copy.config["security.guestapi"] = "false";
-  std::erase_if(copy.disks, [](const instances::disk& d) { return !d.node.empty(); });
+  std::erase_if(copy.disks, [](const instances::disk& d) { return d.node.has_value(); });
   for (const auto& [name, device] : devices) {
     if (!reaches_host(device)) continue;
     remarks.push_back("without the device " + in_quotes(name));

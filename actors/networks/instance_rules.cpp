@@ -101,7 +101,7 @@ std::optional<result<device_rules>> rules_from_records(const acting_member& me,
     if (old.of == device_rules::kind::filter && n.device == old.device && !n.filter.empty())
       return instances::filter_of(c, n);
   for (const auto& p : c.proxies)
-    if (old.of == device_rules::kind::forward && p.device == old.device && !p.nat.empty())
+    if (old.of == device_rules::kind::forward && p.device == old.device && p.is_nat)
       return instances::forward_of(c, p);
   return std::nullopt;
 }

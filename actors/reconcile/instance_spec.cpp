@@ -10,6 +10,7 @@
 #include "schemas/applications.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/box/device_text.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/disk_sources.hpp"
 #include "schemas/expanded.hpp"
@@ -43,14 +44,18 @@ disk node_of(const std::string& name, const string_map& device) {
   disk d{name, {}, path, set("source", path.c_str())};
   d.is_required = units::flag(set("required", "true")).value_or(true);
   const bool is_block = value_in(device, "type") == "unix-block";
-  auto major = set("major", "-1");
-  auto minor = set("minor", "-1");
+  const auto number = [&](const char* key) {
+    return net::parse_number(value_in(device, key), INT32_MAX, net::number_syntax::lenient);
+  };
+  device_node node{is_block, number("major"), number("minor")};
   if (const auto is = device_at(d.host_path, is_block ? S_IFBLK : S_IFCHR)) {
-    if (major == "-1") major = std::to_string(::major(*is));
-    if (minor == "-1") minor = std::to_string(::minor(*is));
+    if (!node.major_number) node.major_number = ::major(*is);
+    if (!node.minor_number) node.minor_number = ::minor(*is);
   }
-  d.node = (is_block ? "b " : "c ") + major + " " + minor + " " + set("mode", "0660") + " " +
-           set("uid", "0") + " " + set("gid", "0");
+  node.mode = device_text::parse_mode(value_in(device, "mode")).value_or(0660);
+  node.uid = device_text::parse_id(value_in(device, "uid")).value_or(0);
+  node.gid = device_text::parse_id(value_in(device, "gid")).value_or(0);
+  d.node = node;
   return d;
 }
 
@@ -87,7 +92,7 @@ std::vector<disk> disks_of(const state_view& state, const device_map& devices, c
     const bool is_bound = in && state::is_restricted(*in);
     d.is_shifted = !pool.empty() || (is_set("shift") && below && !is_bound);
     d.is_required = units::flag(value_in(device, "required")).value_or(true);
-    d.propagation = value_in(device, "propagation");
+    d.propagation = device_text::parse_propagation(value_in(device, "propagation"));
     d.options = value_in(device, "raw.mount.options");
     if (pool.empty() && below) {
       d.host_path = source;
@@ -167,10 +172,11 @@ std::vector<proxy> proxies_of(const device_map& devices) {
   for (const auto& [name, device] : devices) {
     if (value_in(device, "type") != "proxy") continue;
     const auto set = [&device = device](const char* key) { return value_in(device, key); };
-    all.push_back({name, set("listen"), set("connect"), set("bind"), set("uid"), set("gid"),
-                   set("mode"), set("security.uid"), set("security.gid"),
-                   units::is_true(set("proxy_protocol")) ? "true" : "",
-                   units::is_true(set("nat")) ? "true" : ""});
+    const auto id = [&](const char* key) { return device_text::parse_id(set(key)); };
+    all.push_back({name, set("listen"), set("connect"), device_text::binds_inside(set("bind")),
+                   id("uid"), id("gid"), device_text::parse_mode(set("mode")), id("security.uid"),
+                   id("security.gid"), units::is_true(set("proxy_protocol")),
+                   units::is_true(set("nat"))});
   }
   return all;
 }
@@ -183,12 +189,13 @@ std::vector<disk_bound> bounds_of(const device_map& devices, const container& c)
       const auto major = value_in(device, "major");
       all.push_back({major.empty() ? node_of(name, device).host_path
                                    : "/sys/dev/block/" + major + ":" + value_in(device, "minor"),
-                     value_in(device, "limits.read"), value_in(device, "limits.write")});
+                     disk_rate_of(value_in(device, "limits.read")).value_or(disk_rate{}),
+                     disk_rate_of(value_in(device, "limits.write")).value_or(disk_rate{})});
     }
     if (value_in(device, "type") != "disk") continue;
     const auto rate = [&device = device](const char* key) {
       const auto own = value_in(device, key);
-      return own.empty() ? value_in(device, "limits.max") : own;
+      return disk_rate_of(own.empty() ? value_in(device, "limits.max") : own).value_or(disk_rate{});
     };
 
     // In a pool of block volumes, the root disk is a mount below the container's directory.
@@ -330,7 +337,7 @@ container container_of(const state_view& state, const instance& row, const std::
   add_nics(state, row, all.devices, c);
   c.disks = disks_of(state, devices, row, data_dir);
   for (auto& d : c.disks)
-    if (!d.host_path.empty() && !d.is_shifted && d.node.empty())
+    if (!d.host_path.empty() && !d.is_shifted && !d.node)
       d.owners = value_in(c.config, "raw.idmap");
   if (!is_machine(row)) add_credentials_disk(c);
   c.proxies = proxies_of(devices);

@@ -4,11 +4,41 @@
 #include "schemas/records.hpp"
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 /// An instance as one member runs it: its devices and limits are resolved for that member.
 namespace muster::instances {
+
+/// A device file that is created for a container.
+struct device_node {
+  bool is_block = false;
+  /// Unless both numbers are set, those of the disk's `host_path` apply.
+  std::optional<unsigned> major_number{};
+  std::optional<unsigned> minor_number{};
+  unsigned mode = 0;
+  unsigned uid = 0;
+  unsigned gid = 0;
+  bool operator==(const device_node&) const = default;
+  [[nodiscard]] bool has_numbers() const { return major_number && minor_number; }
+};
+
+enum class propagation_kind : unsigned char {
+  unset,
+  private_mount,
+  shared,
+  slave,
+  unbindable,
+  last = unbindable
+};
+
+/// How later mounts propagate between the host and a container: see mount(8).
+struct mount_propagation {
+  propagation_kind kind = propagation_kind::unset;
+  bool is_recursive = false;
+  bool operator==(const mount_propagation&) const = default;
+};
 
 /// A custom volume, a file or folder of this server, or a device of it, in a container.
 struct disk {
@@ -18,14 +48,12 @@ struct disk {
   std::string host_path;  ///< instead of a volume
   std::string below{};    ///< folder that links in it may not lead out of; empty: they may
   bool is_read_only = false;
-  bool is_recursive = false;  ///< with what is mounted below it
-  bool is_shifted = false;    ///< owners are those that a privileged container would see
-  bool is_required = true;    ///< else it is left out when it is not there
-  /// Of a device: c or b, its two numbers (-1: those of host_path), mode, owner, group. A file of
-  /// its own is made for it.
-  std::string node{};
-  std::string owners{};       ///< of it that are others inside: lines of raw.idmap
-  std::string propagation{};  ///< of later mounts there, as mount(8) calls it; empty: as it is
+  bool is_recursive = false;          ///< with what is mounted below it
+  bool is_shifted = false;            ///< owners are those that a privileged container would see
+  bool is_required = true;            ///< else it is left out when it is not there
+  std::optional<device_node> node{};  ///< set for a unix-char or unix-block device
+  std::string owners{};               ///< of it that are others inside: lines of raw.idmap
+  mount_propagation propagation{};
   /// Of the file system on a block device, as mount(8) takes them. Of a part of a volume: owner,
   /// group and mode of folders that are made for it.
   std::string options{};
@@ -37,22 +65,31 @@ struct proxy {
   std::string device;
   std::string listen;
   std::string connect;
-  std::string bind;  ///< instance: it listens inside; else on the server
-  std::string uid;   ///< of a socket file, as the side has them
-  std::string gid;
-  std::string mode;
-  std::string as_uid;  ///< who connects
-  std::string as_gid;
-  std::string tells;  ///< true: the other end is told who the client is, by the PROXY protocol
-  std::string nat{};  ///< true: the firewall passes connections on
+  bool listens_inside = false;
+  /// The owner and mode of a listening Unix socket. The IDs are those of the side that listens.
+  std::optional<unsigned> uid{};
+  std::optional<unsigned> gid{};
+  std::optional<unsigned> mode{};
+  /// The user and group that connect.
+  std::optional<unsigned> as_uid{};
+  std::optional<unsigned> as_gid{};
+  bool sends_proxy_header = false;  ///< uses the PROXY protocol
+  bool is_nat = false;              ///< the firewall forwards the connections
   bool operator==(const proxy&) const = default;
 };
 
-/// Bounds for what is read and written below a path of this server, as the configuration has them.
+/// The I/O rate of a disk, per second. 0 means no limit.
+struct disk_rate {
+  std::uint64_t bytes = 0;
+  std::uint64_t operations = 0;
+  bool operator==(const disk_rate&) const = default;
+};
+
+/// Limits the I/O on the block devices that hold a path of the host.
 struct disk_bound {
   std::string path;
-  std::string read;
-  std::string write;
+  disk_rate read;
+  disk_rate write;
 };
 
 /// What an interface gets from the DHCP server of its bridge.

@@ -70,13 +70,18 @@ MUSTER_STRUCT(instances::nic, (device, Device), (name, Name), (type, Type), (lin
               (qdisc_attachment, QdiscAttachment), (own6, Own6), (gateway6, Gateway6),
               (ipvlan_addresses, IpvlanAddresses), (has_gvrp, HasGvrp), (is_connected, IsConnected),
               (invalid_value, InvalidValue))
+MUSTER_STRUCT(instances::device_node, (is_block, IsBlock), (major_number, MajorNumber),
+              (minor_number, MinorNumber), (mode, Mode), (uid, Uid), (gid, Gid))
+MUSTER_STRUCT(instances::mount_propagation, (kind, Kind), (is_recursive, IsRecursive))
+MUSTER_STRUCT(instances::disk_rate, (bytes, Bytes), (operations, Operations))
 MUSTER_STRUCT(instances::disk, (device, Device), (directory, Directory), (path, Path),
               (host_path, HostPath), (below, Below), (is_read_only, IsReadOnly),
               (is_recursive, IsRecursive), (is_shifted, IsShifted), (is_required, IsRequired),
               (node, Node), (owners, Owners), (propagation, Propagation), (options, Options))
 MUSTER_STRUCT(instances::proxy, (device, Device), (listen, Listen), (connect, Connect),
-              (bind, Bind), (uid, Uid), (gid, Gid), (mode, Mode), (as_uid, AsUid), (as_gid, AsGid),
-              (tells, Tells), (nat, Nat))
+              (listens_inside, ListensInside), (uid, Uid), (gid, Gid), (mode, Mode),
+              (as_uid, AsUid), (as_gid, AsGid), (sends_proxy_header, SendsProxyHeader),
+              (is_nat, IsNat))
 MUSTER_STRUCT(instances::reservation, (network, Network), (device, Device), (hwaddr, Hwaddr),
               (address, Address), (name, Name), (address6, Address6), (domain, Domain))
 MUSTER_STRUCT(instances::disk_bound, (path, Path), (read, Read), (write, Write))

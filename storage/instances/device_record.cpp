@@ -1,6 +1,7 @@
 #include "storage/instances/device_record.hpp"
 
 #include "schemas/basic/units.hpp"
+#include "schemas/box/device_text.hpp"
 #include "schemas/box/nic_text.hpp"
 #include "storage/identity.hpp"
 
@@ -55,18 +56,26 @@ struct stored_nic {
   bool is_connected = true;
 };
 
-constexpr std::string disk::* disk_texts[]{&disk::device,    &disk::directory, &disk::path,
-                                           &disk::host_path, &disk::below,     &disk::node};
+constexpr std::string disk::* disk_texts[]{&disk::device, &disk::directory, &disk::path,
+                                           &disk::host_path, &disk::below};
 constexpr bool disk::* disk_flags[]{&disk::is_read_only, &disk::is_recursive, &disk::is_shifted,
                                     &disk::is_required};
 
-constexpr std::string proxy::* proxy_texts[]{
-    &proxy::device, &proxy::listen, &proxy::connect, &proxy::bind,  &proxy::uid, &proxy::gid,
-    &proxy::mode,   &proxy::as_uid, &proxy::as_gid,  &proxy::tells, &proxy::nat};
+void put_proxy(word_writer& to, const proxy& p) {
+  using device_text::format_id;
+  to.put({"proxy", p.device, p.listen, p.connect, p.listens_inside ? "instance" : "",
+          format_id(p.uid), format_id(p.gid), device_text::format_mode(p.mode), format_id(p.as_uid),
+          format_id(p.as_gid), p.sends_proxy_header ? "true" : "", p.is_nat ? "true" : ""});
+}
 
 proxy next_proxy(word_reader& from) {
   proxy p;
-  for (const auto text : proxy_texts) p.*text = from.next();
+  for (auto* text : {&p.device, &p.listen, &p.connect}) *text = from.next();
+  p.listens_inside = device_text::binds_inside(from.next());
+  for (auto* id : {&p.uid, &p.gid}) *id = device_text::parse_id(from.next());
+  p.mode = device_text::parse_mode(from.next());
+  for (auto* id : {&p.as_uid, &p.as_gid}) *id = device_text::parse_id(from.next());
+  for (auto* flag : {&p.sends_proxy_header, &p.is_nat}) *flag = !from.next().empty();
   return p;
 }
 
@@ -86,6 +95,7 @@ nic parse_stored_nic(const stored_nic& stored) {
 disk next_disk(word_reader& from) {
   disk d;
   for (const auto text : disk_texts) d.*text = from.next();
+  d.node = device_text::parse_node(from.next());
   for (const auto flag : disk_flags) d.*flag = !from.next().empty();
   return d;
 }
@@ -111,15 +121,14 @@ status store_device_record(const std::string& path, const device_record& record)
   for (const auto& d : c.disks) {
     to.put({"disk"});
     for (const auto text : disk_texts) to.put({d.*text});
+    to.put({device_text::format_node(d.node)});
     for (const auto flag : disk_flags) to.put({d.*flag ? "yes" : ""});
     if (!d.owners.empty()) to.put({"owners", "", d.owners});
-    if (!d.propagation.empty()) to.put({"propagation", "", d.propagation});
+    if (d.propagation.kind != propagation_kind::unset)
+      to.put({"propagation", "", device_text::format_propagation(d.propagation)});
     if (!d.options.empty()) to.put({"mount", "", d.options});
   }
-  for (const auto& p : c.proxies) {
-    to.put({"proxy"});
-    for (const auto text : proxy_texts) to.put({p.*text});
-  }
+  for (const auto& p : c.proxies) put_proxy(to, p);
   for (const auto& [key, value] : c.config) to.put({"config", key, value});
   for (const auto& [key, value] : record.notes) to.put({"option", key, value});
   return storage::write_passing_file(path, to.take());
@@ -144,7 +153,8 @@ result<device_record> load_device_record(const std::string& path) {
     if (kind == "field" && key == "uuid") c.uuid = value;
     if (kind == "field" && key == "id") c.id = {units::number(value).value_or(0)};
     if (kind == "owners" && !c.disks.empty()) c.disks.back().owners = value;
-    if (kind == "propagation" && !c.disks.empty()) c.disks.back().propagation = value;
+    if (kind == "propagation" && !c.disks.empty())
+      c.disks.back().propagation = device_text::parse_propagation(value);
     if (kind == "mount" && !c.disks.empty()) c.disks.back().options = value;
     if (const auto i = units::number(key, later_nic_texts - 1);
         kind == "of nic" && i && !nics.empty())

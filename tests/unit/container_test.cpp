@@ -198,8 +198,8 @@ BOOST_AUTO_TEST_CASE(request_to_the_helper_preserves_any_bytes) {
   w.target.config = {{"user.a = b", "x\0y\n"s}, {"environment.LARGE", std::string(3u << 20, 'x')}};
   w.target.nics = {{"a nic", "eth 0", nic_type::veth, "", "00:16:3e:00:00:01", "host", 9000, {}, {1}, {2}}};
   w.target.disks = {
-      {"data", "/a volume", "srv", "/a host", "/a", true, false, true, false, "c 1 3 0600 0 0"}};
-  w.target.bounds = {{"/a", "1MB", ""}};
+      {"data", "/a volume", "srv", "/a host", "/a", true, false, true, false, device_node{false, 1, 3, 0600}}};
+  w.target.bounds = {{"/a", {1000000}, {}}};
   w.uid = 1000;
   w.environment = {{"A", "b=c d"}};
   w.command = {"sh", "-c", "", "--"};
@@ -241,8 +241,8 @@ BOOST_AUTO_TEST_CASE(device_record_of_an_earlier_release_is_read) {
     nic eth0{"eth0", "eth0", nic_type::veth, "br0", "00:16:3e:00:00:01", "veth1", 1400, {}, {}, {8000}};
     eth0.vlan = nic_vlan{"br0", 7};
     BOOST_TEST((record->has.nics == std::vector{eth0}));
-    BOOST_TEST((record->has.disks == std::vector{disk{"data", "/volume", "/srv", "", "", true, false, true, true, "", "", "shared"}}));
-    BOOST_TEST((record->has.proxies == std::vector{proxy{"web", "tcp:0.0.0.0:80", "tcp:10.0.0.2:80", "", "", "", "", "", "", "", "true"}}));
+    BOOST_TEST((record->has.disks == std::vector{disk{"data", "/volume", "/srv", "", "", true, false, true, true, {}, "", {propagation_kind::shared}}}));
+    BOOST_TEST((record->has.proxies == std::vector{proxy{"web", "tcp:0.0.0.0:80", "tcp:10.0.0.2:80", false, {}, {}, {}, {}, {}, false, true}}));
     BOOST_TEST((record->notes == string_map{{"init", "4711"}}));
     BOOST_REQUIRE(store_device_record(path, *record).ok());
   }
@@ -320,7 +320,7 @@ BOOST_AUTO_TEST_CASE(rates_of_devices) {
   BOOST_TEST(disk_rate_of("30MB")->bytes == 30'000'000u);
   BOOST_TEST(disk_rate_of("500iops")->operations == 500u);
   for (const char* bad : {"", "0", "iops", "much"}) BOOST_TEST(!disk_rate_of(bad), bad);
-  const auto all = disk_limits("254:0", "30MB", "");
+  const auto all = disk_limits("254:0", *disk_rate_of("30MB"), {});
   BOOST_TEST(all.size() == 4u);
   BOOST_TEST(all[0].v1.value == "254:0 30000000");
   BOOST_TEST(all[0].v2.value == "254:0 rbps=30000000");

@@ -309,7 +309,7 @@ BOOST_AUTO_TEST_CASE(every_api_extension_has_an_existing_test_or_a_reason) {
 }
 
 BOOST_AUTO_TEST_CASE(a_disk_limit_may_have_bytes_and_operations) {
-  const auto limits = instances::disk_limits("8:0", "500iops,2MiB", "");
+  const auto limits = instances::disk_limits("8:0", *instances::disk_rate_of("500iops,2MiB"), {});
   BOOST_TEST(limits.at(0).v2.value == "8:0 rbps=2097152");
   BOOST_TEST(limits.at(1).v2.value == "8:0 riops=500");
   for (const char* text : {"1MB,2MB", "1MB,0iops", "1MB,x", ","})

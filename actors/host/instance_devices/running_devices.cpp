@@ -40,7 +40,7 @@ process_mark load_proxy_mark(const container& c, const proxy& p) {
 }
 
 bool is_served(const container& c, const proxy& p) {
-  if (!p.nat.empty()) return has_forward(c, p.device);
+  if (p.is_nat) return has_forward(c, p.device);
   const auto mark = load_proxy_mark(c, p);
   return mark.pid != 0 && is_alive(mark);
 }

@@ -207,7 +207,7 @@ std::vector<group_limit> all_limits(const container& c) {
     for (auto& limit : disk_limits(disk, b.read, b.write)) all.push_back(std::move(limit));
   };
   for (const auto& b : c.bounds)
-    if (!(b.read + b.write).empty())
+    if (b.read != disk_rate{} || b.write != disk_rate{})
       for (const auto& disk : block_devices_of(b.path)) add(disk, b);
   // Reset the limits that the configuration no longer has.
   for (const auto& disk : throttled_disks(c))

@@ -35,20 +35,17 @@ std::optional<disk_rate> disk_rate_of(std::string_view text) {
   return r.bytes + r.operations != 0 ? std::optional(r) : std::nullopt;
 }
 
-std::vector<group_limit> disk_limits(const std::string& device, std::string_view read,
-                                     std::string_view write) {
-  const auto in = disk_rate_of(read).value_or(disk_rate{});
-  const auto out = disk_rate_of(write).value_or(disk_rate{});
+std::vector<group_limit> disk_limits(const std::string& device, disk_rate read, disk_rate write) {
   std::vector<group_limit> all;
   const auto add = [&](const char* v1, const char* v2, std::uint64_t most) {
     all.push_back({{std::string("blkio.throttle.") + v1, device + " " + std::to_string(most)},
                    {"io.max", device + " " + v2 + "=" + (most ? std::to_string(most) : "max")},
                    most != 0});
   };
-  add("read_bps_device", "rbps", in.bytes);
-  add("read_iops_device", "riops", in.operations);
-  add("write_bps_device", "wbps", out.bytes);
-  add("write_iops_device", "wiops", out.operations);
+  add("read_bps_device", "rbps", read.bytes);
+  add("read_iops_device", "riops", read.operations);
+  add("write_bps_device", "wbps", write.bytes);
+  add("write_iops_device", "wiops", write.operations);
   return all;
 }
 

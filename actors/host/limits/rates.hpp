@@ -1,5 +1,6 @@
 #pragma once
 #include "actors/host/limits/limits_core.hpp"
+#include "schemas/box/container.hpp"
 #include "schemas/records.hpp"
 
 #include <cstdint>
@@ -15,17 +16,11 @@ std::optional<std::uint64_t> bit_rate(std::string_view text);
 /// none: it is damaged
 std::optional<std::uint64_t> copy_rate(std::string_view text);
 
-/// Of a disk, in a second; 0: no bound.
-struct disk_rate {
-  std::uint64_t bytes = 0;
-  std::uint64_t operations = 0;
-};
 /// "30MB", "500iops" or "30MB,500iops"; none: it is damaged, or 0.
 std::optional<disk_rate> disk_rate_of(std::string_view text);
 
-/// Holds a container to such rates on a block device, "254:0". Damaged ones count as none.
-std::vector<group_limit> disk_limits(const std::string& device, std::string_view read,
-                                     std::string_view write);
+/// Holds a container to such rates on a block device, "254:0".
+std::vector<group_limit> disk_limits(const std::string& device, disk_rate read, disk_rate write);
 
 /// Returns a NIC's limits.DIRECTION, or else limits.max, in bits.
 /// @param suffix of the key: empty, ".burst" or ".bucket"

@@ -52,7 +52,7 @@ int bind_error(const instances::proxy_address& at, std::uint16_t port) {
 
 std::string proxy_obstacle(const instances::proxy& device) {
   constexpr std::size_t probed_ports_max = 1024;  // bounds the work that one device causes
-  if (device.bind == "instance" || device.bind == "container" || device.nat == "true") return {};
+  if (device.listens_inside || device.is_nat) return {};
   const auto at = instances::parse_proxy_address(device.listen);
   if (!at)
     return "the proxy device " + in_quotes(device.device) + " is invalid: " + at.error().detail;
@@ -88,7 +88,7 @@ std::string ceph_obstacle(const instances::disk& device) {
 
 std::string disk_obstacle(const instances::disk& device) {
   if (device.is_required && is_ceph_source(device.host_path)) return ceph_obstacle(device);
-  const bool has_numbers = !device.node.empty() && device.node.find(" -1 ") == std::string::npos;
+  const bool has_numbers = device.node && device.node->has_numbers();
   if (!device.is_required || has_numbers || !device.directory.empty() ||
       !device.host_path.starts_with('/') || ::access(device.host_path.c_str(), F_OK) == 0)
     return {};

@@ -4,6 +4,7 @@
 #include "actors/host/limits/credentials.hpp"
 #include "actors/host/process/process.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/box/device_text.hpp"
 #include "schemas/disk_sources.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
@@ -177,8 +178,9 @@ result<int> copy_covered_directory(const container& c, const disk& d, const id_r
                                    " in the container: " + std::strerror(errno));
   const auto owners = is_copy && ids.count != 0 ? user_namespace_of(ids) : result<int>(-1);
   if (!owners) return owners.error();
-  return copy_mount("/proc/self/fd/" + std::to_string(covered.fd),
-                    {false, true, storage::descriptor(*owners).fd, "private"});
+  return copy_mount(
+      "/proc/self/fd/" + std::to_string(covered.fd),
+      {false, true, storage::descriptor(*owners).fd, propagation_kind::private_mount});
 }
 
 /// Mounts an overlay on top of the tmpfs that holds its changes.
@@ -232,6 +234,13 @@ result<std::string> mount_credentials(const container& c, const disk& d, const i
   return place;
 }
 
+/// Returns the propagation with which a disk is attached. The kernel does not attach an unbindable
+/// mount below a shared mount.
+propagation_kind attachable_propagation(const disk& d) {
+  return d.propagation.kind == propagation_kind::unbindable ? propagation_kind::private_mount
+                                                            : d.propagation.kind;
+}
+
 struct node_wish {
   mode_t kind = S_IFCHR;
   dev_t number = 0;
@@ -242,19 +251,15 @@ struct node_wish {
 
 /// @errors errc::refused: there is no such device
 result<node_wish> read_node(const disk& d) {
-  std::istringstream fields(d.node);
-  char kind = 'c';
-  int major = -1;
-  int minor = -1;
-  node_wish w;
-  fields >> kind >> major >> minor >> std::oct >> w.mode >> std::dec >> w.uid >> w.gid;
-  if (kind == 'b') w.kind = S_IFBLK;
-  w.number = makedev(static_cast<unsigned>(major), static_cast<unsigned>(minor));
-  if (major >= 0 && minor >= 0) return w;
+  const auto node = d.node.value_or(device_node{});
+  node_wish w{static_cast<mode_t>(node.is_block ? S_IFBLK : S_IFCHR),
+              makedev(node.major_number.value_or(0), node.minor_number.value_or(0)), node.mode,
+              node.uid, node.gid};
+  if (node.has_numbers()) return w;
   struct stat about{};
   if (::stat(d.host_path.c_str(), &about) != 0 || (about.st_mode & S_IFMT) != w.kind)
     return fail(errc::refused, "Failed to start device \"" + d.device + "\": " + d.host_path +
-                                   " is not a " + (kind == 'b' ? "block" : "character") +
+                                   " is not a " + (node.is_block ? "block" : "character") +
                                    " device on this server");
   w.number = about.st_rdev;
   return w;
@@ -323,9 +328,7 @@ result<std::string> share_owners(const container& c, const disk& d, const std::s
 result<std::string> leave_out_mounts(const container& c, const disk& d, const std::string& source) {
   const auto place = mounted_in(c) + "/" + d.device;
   make_place(place, true);
-  const auto tree = copy_mount(
-      source,
-      {false, false, -1, d.propagation.ends_with("unbindable") ? "private" : d.propagation});
+  const auto tree = copy_mount(source, {false, false, -1, attachable_propagation(d)});
   if (!tree) return tree.error();
   const storage::descriptor held(*tree);
   auto placed = place_mount(held.fd, place);
@@ -339,7 +342,7 @@ result<std::string> find_source(const container& c, const disk& d, const id_rang
   if (d.host_path == "tmpfs:") return mount_memory(c, d, ids);
   if (d.host_path == "tmpfs-overlay:") return mount_memory_overlay(c, d, ids);
   if (!d.below.empty()) return hold_beneath(c, d);
-  if (!d.node.empty()) return make_node(c, d, ids);
+  if (d.node) return make_node(c, d, ids);
   if (is_ceph_source(d.host_path)) {
     auto place = mounted_in(c) + "/" + d.device;
     make_place(place, true);
@@ -375,9 +378,7 @@ result<std::string> apply_mount_flags(const container& c, const disk& d,
   auto place = mounted_in(c) + "/" + d.device;
   if (source != place) {
     make_place(place, is_folder(source));
-    const auto tree =
-        copy_mount(source, {d.is_recursive, false, -1,
-                            d.propagation.ends_with("unbindable") ? "private" : d.propagation});
+    const auto tree = copy_mount(source, {d.is_recursive, false, -1, attachable_propagation(d)});
     const auto placed = tree ? place_mount(storage::descriptor(*tree).fd, place) : tree.error();
     if (!placed) return placed.error();
   }
@@ -425,15 +426,18 @@ result<lxc_lines> disk_lines(const container& c, const id_range& ids) {
     if (auto can = is_shifted ? check_shiftable(*source, d.is_recursive, ids) : ok(); !can)
       return fail(errc::refused,
                   "Failed to start device \"" + d.device + "\": " + can.error().detail);
-    if (!d.node.empty() && ids.count == 0)
+    if (d.node && ids.count == 0)
       for (const char* key : {"lxc.cgroup.devices.allow", "lxc.cgroup2.devices.allow"})
         all.emplace_back(key, rule_of(d));
-    all.emplace_back("lxc.mount.entry", escaped(*source) + " " + escaped(d.path.substr(1)) +
-                                            " none " + (d.is_recursive ? "rbind" : "bind") +
-                                            (is_folder(*source) ? ",create=dir" : ",create=file") +
-                                            (d.is_read_only ? ",ro" : "") +
-                                            (d.propagation.empty() ? "" : "," + d.propagation) +
-                                            (is_shifted ? ",idmap=container" : "") + " 0 0");
+    all.emplace_back("lxc.mount.entry",
+                     escaped(*source) + " " + escaped(d.path.substr(1)) + " none " +
+                         (d.is_recursive ? "rbind" : "bind") +
+                         (is_folder(*source) ? ",create=dir" : ",create=file") +
+                         (d.is_read_only ? ",ro" : "") +
+                         (d.propagation.kind == propagation_kind::unset
+                              ? ""
+                              : "," + device_text::format_propagation(d.propagation)) +
+                         (is_shifted ? ",idmap=container" : "") + " 0 0");
   }
   return all;
 }
@@ -460,7 +464,7 @@ void let_go(const container& c) {
 }
 
 void hide_node(const container& c, const disk& d) {
-  if (!d.node.empty() && !c.shown_name.empty()) ::unlink(shown_node(c, d).c_str());
+  if (d.node && !c.shown_name.empty()) ::unlink(shown_node(c, d).c_str());
 }
 
 void let_go(const container& c, const disk& d, bool began_with_it) {
@@ -479,9 +483,9 @@ void let_go(const container& c, const disk& d, bool began_with_it) {
 }
 
 bool is_covered(const disk& d, const std::vector<disk>& others) {
-  return !d.node.empty() && std::any_of(others.begin(), others.end(), [&](const disk& o) {
-    return !o.node.empty() && o.path == d.path && o.device < d.device;
-  });
+  return d.node && std::any_of(others.begin(), others.end(), [&](const disk& o) {
+           return o.node && o.path == d.path && o.device < d.device;
+         });
 }
 
 status plug(const container& c, const disk& d, pid_t init, const id_range& ids, bool covered) {
@@ -496,16 +500,15 @@ status plug(const container& c, const disk& d, pid_t init, const id_range& ids, 
       d.is_shifted && ids.count != 0
           ? ::open(("/proc/" + std::to_string(init) + "/ns/user").c_str(), O_RDONLY | O_CLOEXEC)
           : -1);
-  if (!d.node.empty() && ids.count == 0) {
+  if (d.node && ids.count == 0) {
     const auto lxc = open_container(c);
     if (!lxc || !lxc->set_cgroup_item(lxc.get(), "devices.allow", rule_of(d).c_str()))
       return fail(errc::refused,
                   "the container cannot be given access to " + d.path + " until it is restarted");
   }
-  // The kernel does not attach an unbindable mount below a shared mount.
-  const bool is_unbindable = d.propagation.ends_with("unbindable");
-  const auto tree = copy_mount(*source, {d.is_recursive, d.is_read_only, owners.fd,
-                                         is_unbindable ? "private" : d.propagation});
+  const bool is_unbindable = d.propagation.kind == propagation_kind::unbindable;
+  const auto tree =
+      copy_mount(*source, {d.is_recursive, d.is_read_only, owners.fd, attachable_propagation(d)});
   if (!tree) return tree.error();
   const storage::descriptor held(*tree);
   const bool as_folder = is_folder(*source);
@@ -529,7 +532,7 @@ void take_right(const container& c, const disk& gone) {
   for (const auto& [key, value] : lines_of(c.config))
     if (key.ends_with(allowing)) wanted.insert(value);
   for (const auto& d : c.disks)
-    if (!d.node.empty()) wanted.insert(rule_of(d));
+    if (d.node) wanted.insert(rule_of(d));
   // Only the older version of cgroups tells, also of a device that has gone from the server.
   std::set<std::string> had{rule_of(gone)};
   std::istringstream list(container_cgroups(c.data_dir, c.id).text("devices.list"));
@@ -547,7 +550,7 @@ void take_right(const container& c, const disk& gone) {
 status unplug(const disk& d, pid_t init, const id_range& ids) {
   return run_inside(init, ids.count == 0, [&]() -> status {
     if (::umount2(d.path.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW) == 0) {
-      if (!d.node.empty()) ::unlink(d.path.c_str());  // where it was
+      if (d.node) ::unlink(d.path.c_str());  // where it was
       return ok();
     }
     if (errno == EINVAL || errno == ENOENT) return ok();  // somebody inside has done it

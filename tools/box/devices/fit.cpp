@@ -94,7 +94,7 @@ status fit(const container& c, pid_t init, const id_range& ids) {
     auto off = is_covered(d, has->disks) ? ok() : unplug(d, init, ids);
     if (off) let_go(c, d, began_with(d));
     if (off) hide_node(c, d);
-    if (off && ids.count == 0 && !d.node.empty()) take_right(c, d);
+    if (off && ids.count == 0 && d.node) take_right(c, d);
     return off;
   });
   by.take_off(change.nics_off, has->nics, [&](const nic& n) { return unplug(c, n, init); });

@@ -3,7 +3,6 @@
 #include "actors/host/instance_devices/device_rules.hpp"
 #include "actors/host/instance_devices/proxy_address.hpp"
 #include "actors/host/instance_devices/running_devices.hpp"
-#include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
@@ -116,20 +115,17 @@ void remove_left(const proxy_address& a, const socket_name& n) {
 }
 
 /// As the server has them. @param base of those that the side has
-uid_t id_of(const std::string& text, unsigned base) {
-  return base + static_cast<uid_t>(units::number(text, UINT32_MAX).value_or(0));
-}
+uid_t id_of(std::optional<unsigned> id, unsigned base) { return base + id.value_or(0); }
 
 /// The file that binding makes will have this mode: set by path, it could be another file's by
 /// then.
 void set_mode(const proxy& p, int fd) {
-  const auto mode = p.mode.empty() ? "0644" : p.mode;
   ::umask(0);
-  ::fchmod(fd, static_cast<mode_t>(std::strtoul(mode.c_str(), nullptr, 8)));
+  ::fchmod(fd, p.mode.value_or(0644));
 }
 
 void give(const proxy& p, const std::string& path, unsigned base) {
-  if (p.uid.empty() && p.gid.empty() && base == 0) return;
+  if (!p.uid && !p.gid && base == 0) return;
   const storage::descriptor file(::open(path.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
   struct stat about{};
   if (::fstat(file.fd, &about) == 0 && S_ISSOCK(about.st_mode))
@@ -223,7 +219,7 @@ std::string introduction(int client) {
 class server {
 public:
   server(const proxy& p, pid_t init, const id_range& ids)
-      : what_(p), init_(init), base_(ids.base), listens_inside_(is_inside(p.bind)) {}
+      : what_(p), init_(init), base_(ids.base), listens_inside_(p.listens_inside) {}
 
   /// @errors errc::refused
   status listen() {
@@ -255,7 +251,7 @@ public:
     loop_.connects_to_datagrams = to_.how == kind::udp;
     loop_.connect = [this](std::size_t nth) { return connect(nth); };
     loop_.header_for = [this](int client) -> std::string {
-      if (what_.tells.empty()) return {};
+      if (!what_.sends_proxy_header) return {};
       if (from_.how == kind::tcp) return introduction(client);
       return to_.how == kind::tcp ? "PROXY UNKNOWN\r\n" : "";
     };
@@ -263,9 +259,6 @@ public:
   }
 
 private:
-  static bool is_inside(const std::string& bind) {
-    return bind == "instance" || bind == "guest" || bind == "container";
-  }
   [[nodiscard]] std::unique_ptr<inside> enter(bool into) const {
     auto side = into ? std::make_unique<inside>(init_) : nullptr;
     if (side && !side->is_there()) ::_exit(1);
@@ -278,7 +271,7 @@ private:
     const auto n = name_of(to_, nth);
     storage::descriptor service(make_socket(to_, n));
     const auto base = listens_inside_ ? 0 : base_;
-    const bool is_other = !what_.as_uid.empty() || !what_.as_gid.empty();
+    const bool is_other = what_.as_uid || what_.as_gid;
     const bool has_connected =
         service.fd >= 0 &&
         (!is_other || (::setegid(id_of(what_.as_gid, base)) == 0 &&
@@ -328,16 +321,14 @@ void end_group(int) {
 }  // namespace
 
 status plug(const container& c, const proxy& p, pid_t init, const id_range& ids) {
-  if (!p.nat.empty()) return apply_forward(c, p);
-  const bool binds_inside = !p.bind.empty() && p.bind != "host";
-  for (const auto& [id, is_inner] : {std::pair{p.uid, binds_inside},
-                                     {p.gid, binds_inside},
-                                     {p.as_uid, !binds_inside},
-                                     {p.as_gid, !binds_inside}})
-    if (!id.empty() &&
-        !units::number(id, (is_inner && ids.count != 0 ? ids.count : UINT32_MAX) - 1))
-      return fail(errc::refused,
-                  "the user or group ID " + id + " is out of range: choose a lower ID");
+  if (p.is_nat) return apply_forward(c, p);
+  for (const auto& [id, is_inner] : {std::pair{p.uid, p.listens_inside},
+                                     {p.gid, p.listens_inside},
+                                     {p.as_uid, !p.listens_inside},
+                                     {p.as_gid, !p.listens_inside}})
+    if (id && *id >= (is_inner && ids.count != 0 ? ids.count : UINT32_MAX))
+      return fail(errc::refused, "the user or group ID " + std::to_string(*id) +
+                                     " is out of range: choose a lower ID");
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0)
     return fail(errc::unavailable, "failed to create a pipe for the proxy");
@@ -357,7 +348,7 @@ status plug(const container& c, const proxy& p, pid_t init, const id_range& ids)
 }
 
 status unplug(const container& c, const proxy& p) {
-  if (!p.nat.empty())
+  if (p.is_nat)
     return remove_device_rules(container_directory(c.data_dir, c.id), device_rules::kind::forward,
                                p.device);
   const auto mark = load_proxy_mark(c, p);

@@ -27,10 +27,11 @@ namespace muster::instances {
 
 namespace {
 
-constexpr std::pair<std::string_view, std::uint64_t> propagations[]{{"private", MS_PRIVATE},
-                                                                    {"shared", MS_SHARED},
-                                                                    {"slave", MS_SLAVE},
-                                                                    {"unbindable", MS_UNBINDABLE}};
+constexpr std::pair<propagation_kind, std::uint64_t> propagations[]{
+    {propagation_kind::private_mount, MS_PRIVATE},
+    {propagation_kind::shared, MS_SHARED},
+    {propagation_kind::slave, MS_SLAVE},
+    {propagation_kind::unbindable, MS_UNBINDABLE}};
 
 failure system_failure(const std::string& what) {
   return fail(errc::refused, what + ": " + std::strerror(errno));
@@ -166,9 +167,8 @@ result<int> copy_mount(const std::string& from, const mount_wish& how) {
   // What is mounted on the copy does not come back; nor does what is mounted there later come to
   // one that leaves such things out.
   attributes.propagation = how.is_recursive ? MS_SLAVE : MS_PRIVATE;
-  for (const auto& [name, flag] : propagations)
-    if (how.propagation.ends_with(name))
-      attributes.propagation = flag;  // "r" before it: below, too
+  for (const auto& [kind, flag] : propagations)
+    if (how.propagation == kind) attributes.propagation = flag;
   if (how.is_read_only) attributes.attr_set |= MOUNT_ATTR_RDONLY;
   if (how.user_namespace >= 0) {
     attributes.attr_set |= MOUNT_ATTR_IDMAP;

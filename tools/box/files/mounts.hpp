@@ -1,6 +1,7 @@
 #pragma once
 #include "actors/host/limits/user_ids.hpp"
 #include "schemas/basic/result.hpp"
+#include "schemas/box/container.hpp"
 #include "schemas/keys/shared_ids.hpp"
 
 #include <functional>
@@ -13,8 +14,8 @@ namespace muster::instances {
 struct mount_wish {
   bool is_recursive = false;
   bool is_read_only = false;
-  int user_namespace = -1;    ///< owners are shifted by its mapping
-  std::string propagation{};  ///< as mount(8) calls it; empty: slave if it is recursive
+  int user_namespace = -1;                                 ///< owners are shifted by its mapping
+  propagation_kind propagation = propagation_kind::unset;  ///< unset: slave if it is recursive
 };
 /// A copy of what is seen at `from`, that has no place yet; gives its descriptor.
 result<int> copy_mount(const std::string& from, const mount_wish& how);

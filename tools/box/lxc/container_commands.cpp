@@ -152,7 +152,7 @@ status load_modules(const container& c) {
 /// liblxc makes all mounts shared when it starts the container.
 status restore_unbindable_disks(const container& c, pid_t init) {
   for (const auto& d : c.disks) {
-    if (!d.propagation.ends_with("unbindable")) continue;
+    if (d.propagation.kind != propagation_kind::unbindable) continue;
     auto done = run_inside(init, ids_inside(init).count == 0, [&]() -> status {
       if (::mount(nullptr, d.path.c_str(), nullptr, MS_UNBINDABLE | MS_REC, nullptr) == 0 ||
           !d.is_required)

@@ -302,8 +302,8 @@ std::map<std::string, failure> apply_forwards(const container& c) {
   remove_all_device_rules(directory, device_rules::kind::forward);
   std::map<std::string, failure> failed;
   for (const auto& p : c.proxies)
-    if (const auto set = p.nat.empty() ? fail(errc::refused, "a proxy device of a VM needs \"nat\"")
-                                       : apply_forward(c, p);
+    if (const auto set = !p.is_nat ? fail(errc::refused, "a proxy device of a VM needs \"nat\"")
+                                   : apply_forward(c, p);
         !set)
       failed.emplace(p.device, set.error());
   if (failed.empty())

@@ -21,6 +21,7 @@
 #include "storage/instances/vm_files.hpp"
 #include "storage/sizes/counted_folder.hpp"
 #include "storage/threads/resource_lock.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -368,12 +369,15 @@ saving_outcome save_locally(const context& ctx, const vault_job& job, const vaul
   if (!saved && saved.error().detail.find("No space left") != std::string::npos &&
       (has_other_ended || std::ranges::any_of(slots, is_taken))) {
     std::vector<storage::resource_lock> all;
-    for (const auto& one : slots) {
-      auto taken = job.lock(storage::lock_kind::backup_slot, {one}, deadline);
-      if (!taken) return {.error = saved.error().detail};
-      all.push_back(*std::move(taken));
-    }
-    saved = save_subject(ctx, job, v, what, after_ms);
+    const auto is_alone = [&] {  // takes all slots or none, so that the wait delays no other vault
+      for (const auto& one : slots)
+        all.push_back(storage::resource_lock::if_free(storage::lock_kind::backup_slot, one));
+      if (std::ranges::any_of(all, std::logical_not())) all.clear();
+      return !all.empty() || !job.check();
+    };
+    if (storage::wait_until(deadline, "the other backups of this member",
+                            storage::every(std::chrono::seconds(1)), is_alone))
+      saved = save_subject(ctx, job, v, what, after_ms);
   }
   return saved ? *std::move(saved) : saving_outcome{.error = saved.error().detail};
 }

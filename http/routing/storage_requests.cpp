@@ -7,30 +7,34 @@ namespace muster::http {
 
 result<std::shared_ptr<void>> storage_requests::admit(const volume& about,
                                                       const std::string& pool_name) {
-  const std::tuple source(about.pool, about.owner, about.head.project);
-  const auto now = std::chrono::steady_clock::now();
+  using clock = std::chrono::steady_clock;
+  constexpr std::size_t total_max = 1024;
+  constexpr std::size_t of_one_source_max = 256;
+  constexpr std::size_t of_stalled_source_max = 32;
+  constexpr std::chrono::seconds stalled_after{10};
+  const std::tuple key(about.pool, about.owner, about.head.project);
   {
     const std::lock_guard guard(mutex_);
-    if (const auto known = waiting_since_.find(source);
-        known != waiting_since_.end() && known->second.size() >= stalled_max &&
-        now - *std::next(known->second.begin(), stalled_max - 1) > stalled_after)
+    if (total_ >= total_max)
+      return fail(errc::busy,
+                  "Too many requests about storage volumes are running on this member: try again");
+    auto& own = sources_[key];
+    const bool is_stalled = clock::now() - own.progress_at > stalled_after;
+    if (own.waiting >= (is_stalled ? of_stalled_source_max : of_one_source_max))
       return fail(
           errc::busy,
           "Too many requests are waiting for storage pool " + in_quotes(pool_name) +
               " on the volume's member: check whether its storage is stalled, and try again");
-    if (total_ >= total_max)
-      return fail(errc::busy,
-                  "Too many requests about storage volumes are running on this member: try again");
-    waiting_since_[source].insert(now);
+    ++own.waiting;
     ++total_;
   }
   worker_pool::release_this_thread();
-  return std::shared_ptr<void>(nullptr, [this, source, now](void*) {
+  return std::shared_ptr<void>(nullptr, [this, key](void*) {
     const std::lock_guard guard(mutex_);
-    auto& all = waiting_since_[source];
-    all.erase(all.find(now));
-    if (all.empty()) waiting_since_.erase(source);
     --total_;
+    auto& own = sources_[key];
+    own.progress_at = clock::now();
+    if (--own.waiting == 0) sources_.erase(key);
   });
 }
 

@@ -5,7 +5,6 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <set>
 #include <tuple>
 
 namespace muster::http {
@@ -14,21 +13,20 @@ namespace muster::http {
 /// their own, and do not count as HTTP workers. Each call is atomic.
 class storage_requests {
 public:
-  /// Further requests for one pool, member and project are refused while this many have been
-  /// waiting for `stalled_after`.
-  static constexpr std::size_t stalled_max = 16;
-  static constexpr std::chrono::seconds stalled_after{10};
-  static constexpr std::size_t total_max = 1024;
-
   /// Admits the request that the calling HTTP worker serves, for as long as the token is held.
   /// @errors errc::busy
   result<std::shared_ptr<void>> admit(const volume& about, const std::string& pool_name);
 
 private:
+  /// The requests for one pool, member and project.
+  struct source {
+    std::size_t waiting = 0;
+    /// When the first of them began, or one last ended.
+    std::chrono::steady_clock::time_point progress_at = std::chrono::steady_clock::now();
+  };
+
   std::mutex mutex_;
-  std::map<std::tuple<object_id, member_id, project_id>,
-           std::multiset<std::chrono::steady_clock::time_point>>
-      waiting_since_;
+  std::map<std::tuple<object_id, member_id, project_id>, source> sources_;
   std::size_t total_ = 0;
 };
 

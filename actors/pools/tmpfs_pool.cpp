@@ -73,7 +73,7 @@ result<string_map> make_tmpfs_pool(const pool_request& w) {
   const auto place = pool_place(w.data_dir, w.name);
   MUSTER_TRY(is_mount_point(place) ? resize_tmpfs(w, place) : create_tmpfs(w, place));
   MUSTER_TRY(claim_tmpfs(w, place));
-  return result<string_map>(string_map{});
+  return string_map{};
 }
 
 status remove_tmpfs_pool(const pool_request& w) {

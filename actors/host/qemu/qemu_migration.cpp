@@ -56,7 +56,7 @@ status wait_for_job(qmp& to, const std::string& node, const char* wanted,
     if (!is_so || *is_so) return is_so;
     MUSTER_TRY(copied.check(job->number("current-progress")));
     MUSTER_TRY(keep_going());
-    return result<bool>(false);
+    return false;
   };
   return wait_until(is_reached, copy_time_max, "copying the VM's disk timed out after one day");
 }
@@ -91,7 +91,7 @@ status wait_for_memory(qmp& of, const char* wanted, const progress& keep_going) 
           return fail(errc::timed_out, "the VM changes its memory faster than it can be copied");
         MUSTER_TRY(sent.check(ram.number("transferred")));
         MUSTER_TRY(keep_going());
-        return result<bool>(false);
+        return false;
       },
       copy_time_max, "copying the VM's memory timed out after one day");
 }

@@ -83,7 +83,7 @@ result<int> incoming_socket(const std::string& directory, bool for_memory) {
   qmp to(directory + incoming_name);
   MUSTER_TRY(to.pass_descriptor("memory", theirs.fd));
   MUSTER_TRY(to.execute("migrate-incoming", {{"uri", "fd:memory"}}));
-  return result<int>(std::exchange(ours.fd, -1));
+  return std::exchange(ours.fd, -1);
 }
 
 status confirm_incoming(const std::string& directory) {

@@ -141,7 +141,7 @@ result<host_report> survey_host(const std::string& data_dir, const acting_member
   report.tunnel_address = tunnel_address_of(me, host, resolves_name);
   MUSTER_TRY(add_routes(report, data_dir, host));
   MUSTER_TRY(add_listeners(report, addresses));
-  return result<host_report>(std::move(report));
+  return report;
 }
 
 }  // namespace muster::networks

@@ -20,6 +20,7 @@
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"

@@ -389,7 +389,7 @@ result<instance> movable_record(const context& ctx, const instance& asked, const
   if (!is_live) in_transit.wanted = power::stopped;
   MUSTER_TRY(check_move(*s, in_transit, to, true));
   if (!is_live) MUSTER_TRY(check_volumes_movable(ctx, *now, to));
-  return result<instance>(*now);
+  return *now;
 }
 
 /// Checks that the host of `to` has the ports, interfaces and paths that the running instance

@@ -25,7 +25,7 @@ result<int> vga_console::connect() {
   MUSTER_TRY(to.pass_descriptor("viewer", theirs.fd));
   MUSTER_TRY(
       to.execute("add_client", {{"protocol", "spice"}, {"fdname", "viewer"}, {"skipauth", true}}));
-  return result<int>(std::exchange(ours.fd, -1));
+  return std::exchange(ours.fd, -1);
 }
 
 void vga_console::attach(const std::shared_ptr<websocket>& socket,

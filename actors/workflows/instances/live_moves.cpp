@@ -7,6 +7,7 @@
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/instances/vms/vm_disks.hpp"
 #include "actors/link/pump.hpp"
+#include "actors/link/tls/tls_stream.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/reconcile/vm_spec.hpp"
 #include "actors/replicas/base_images.hpp"

@@ -1,5 +1,6 @@
 #include "http/routing/storage_requests.hpp"
 
+#include "http/message/message.hpp"
 #include "http/server/worker_pool.hpp"
 #include "schemas/basic/quotes.hpp"
 
@@ -7,7 +8,6 @@ namespace muster::http {
 
 result<std::shared_ptr<void>> storage_requests::admit(const volume& about,
                                                       const std::string& pool_name) {
-  using clock = std::chrono::steady_clock;
   constexpr std::size_t total_max = 1024;
   constexpr std::size_t of_one_source_max = 256;
   constexpr std::size_t of_stalled_source_max = 32;

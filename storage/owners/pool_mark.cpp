@@ -5,6 +5,7 @@
 
 #include <filesystem>
 #include <map>
+#include <mutex>
 #include <sstream>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -34,6 +35,8 @@ std::string first_line(const std::string& text) { return text.substr(0, text.fin
 }  // namespace
 
 result<std::string> data_directory_id(const std::string& data_dir) {
+  static std::mutex creation_mutex;  // the jobs of several pools must not each create an id
+  const std::lock_guard guard(creation_mutex);
   if (const auto known = read_file(data_dir + paths::server_number, 4096); known && !known->empty())
     return first_line(*known);
   const auto fresh = read_file("/proc/sys/kernel/random/uuid");

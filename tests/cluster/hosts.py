@@ -364,8 +364,11 @@ class Container(Namespace):
 
     def delete(self):
         self.stop_services()
-        if self.cluster.api.get(self.url()).metadata["status"] != "Stopped":
-            self.change_state("stop")
+        try:
+            self.change_state("stop")  # also if it is stopped, because a failed start may be about to be repeated
+        except AssertionError as error:
+            if "already stopped" not in str(error):
+                raise
         self.cluster.api.done("DELETE", self.url())
 
 

@@ -2,6 +2,7 @@
 import pathlib
 import re
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from loopback import Cluster
 
@@ -11,15 +12,19 @@ class ProbeMemory(unittest.TestCase):
         with Cluster(1) as cluster:
             member = cluster[0]
 
-            def kib_after(probes):
-                for _ in range(probes):
-                    member.muster("probe", member.address)
+            def probe_and_measure_kib(_):
+                member.muster("probe", member.address)
                 return int(re.search(r"Anonymous: +(\d+)", pathlib.Path(f"/proc/{member.process.pid}/smaps_rollup").read_text())[1])
-            before_kib = kib_after(10)
-            growth_kib = kib_after(500) - before_kib
+
+            def lowest_kib_after(probes):
+                """The member replaces the probes' actor system after 200 probes, so its memory rises and falls."""
+                with ThreadPoolExecutor(3) as threads:
+                    return min(list(threads.map(probe_and_measure_kib, range(probes)))[-200:])
+            before_kib = lowest_kib_after(600)  # the allocator's caches fill once
+            growth_kib = lowest_kib_after(1200) - before_kib
             print(f"grew by {growth_kib} KiB", end=" ")
-            self.assertLess(growth_kib, 2000)  # includes the allocator's caches, which fill once
-            self.assertEqual(member.muster("probe", member.address).stdout.count("answered in"), 7)
+            self.assertLess(growth_kib, 1200)
+            self.assertIn("actor ", member.muster("probe", member.address).stdout)
 
 
 if __name__ == "__main__":

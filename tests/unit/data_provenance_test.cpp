@@ -3,6 +3,7 @@
 #include "storage/owners/provenance.hpp"
 #include "storage/owners/running_clock.hpp"
 #include "storage/owners/settled_clock.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -148,6 +149,11 @@ BOOST_AUTO_TEST_CASE(pool_belongs_only_to_the_server_whose_marker_it_carries) {
   BOOST_REQUIRE(number.ok());
   BOOST_TEST(*storage::data_directory_id(one) == *number);
   BOOST_TEST(*storage::data_directory_id(other) != *number);
+
+  const auto fresh = std::string(other) + "/fresh";  // as the jobs of several pools do after a restore
+  std::vector<storage::task<std::string>> callers(8);
+  for (auto& caller : callers) caller = storage::start_task("caller", [&] { return *storage::data_directory_id(fresh); });
+  for (auto& caller : callers) BOOST_TEST(caller.get() == *storage::data_directory_id(fresh));
   BOOST_TEST(storage::own_pools(one).empty());
   const storage::pool_mark mark{*number, one, "c", "n1"};
   BOOST_REQUIRE(storage::store_pool_mark(pool, mark).ok());

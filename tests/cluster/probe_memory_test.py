@@ -24,7 +24,7 @@ class ProbeMemory(unittest.TestCase):
             growth_kib = lowest_kib_after(1200) - before_kib
             print(f"grew by {growth_kib} KiB", end=" ")
             self.assertLess(growth_kib, 1200)
-            self.assertIn("actor ", member.muster("probe", member.address).stdout)
+            self.assertEqual(member.muster("probe", member.address).stdout.count("answered in"), 7)
 
 
 if __name__ == "__main__":

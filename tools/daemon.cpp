@@ -90,12 +90,12 @@ node::node_settings daemon::hooks() {
          {task::announce_address, task::reset, task::report_exclusion, task::resume_join})
       caf::anon_send(membership_, membership::check_task{which});
   };
-  n.cut_off = [this](const std::string& print) { cut_off(print); };
+  n.cut_off = [this](const std::string& print, link::cutoff when) { cut_off(print, when); };
   return n;
 }
 
-void daemon::cut_off(const std::string& client) {
-  front_->close_connections_of(client);
+void daemon::cut_off(const std::string& client, link::cutoff when) {
+  front_->close_connections_of(client, when);
   api_->cut_off(client);
 }
 

@@ -97,7 +97,7 @@ private:
   void spawn_outside_services();
   void publish_log_lines();
   codec::probe_report probe_report();
-  void cut_off(const std::string& client);
+  void cut_off(const std::string& client, link::cutoff when);
   void spawn_periodic(const char* name, std::function<std::chrono::milliseconds()> pass);
   std::optional<bool> follow_networks(const networks::reconcile_scope& scope, bool reports_host);
   status wait_for_nic_rules(const instance& row);

@@ -395,7 +395,7 @@ void node::keep_house() {
   if (!r) return;
   (*r)->keep_house();
   for (const auto& print : trust_.expired(static_cast<std::int64_t>(wall_ms() / 1000)))
-    with_.cut_off(print);
+    with_.cut_off(print, link::cutoff::at_once);
   if ((*r)->board().raft.now != raft::role::leader) return;
   const auto wall = wall_ms();
   if (storage::settled_ms(with_.data_dir) < wall)
@@ -449,7 +449,7 @@ void node::refresh_trust() {
   if (!view->row<member>({}, {(*r)->who().member.value}))
     for (const auto& p : load_peers(with_.data_dir)) first[p.fingerprint] = p.id;
   for (const auto& p : (*r)->leaving()) first[p.fingerprint] = p.id;
-  for (const auto& print : trust_.refresh(*view, first)) with_.cut_off(print);
+  for (const auto& [print, when] : trust_.refresh(*view, first)) with_.cut_off(print, when);
 }
 
 void node::when_members_changed() {

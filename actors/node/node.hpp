@@ -39,7 +39,7 @@ struct node_settings {
   std::function<void(const row_changes&)> show_changes;
   /// A member runs, or a snapshot has taken its state's place: anything may be another.
   std::function<void()> show_replaced;
-  std::function<void(const std::string& fingerprint)> cut_off;
+  std::function<void(const std::string& fingerprint, link::cutoff when)> cut_off;
   /// Called when this server's address has changed, or the server was removed or excluded.
   std::function<void()> on_standing_changed;
 };

@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/link/cutoff.hpp"
 #include "actors/link/tls/tls_identity.hpp"
 #include "actors/state/restrictions/grants.hpp"
 #include "schemas/basic/limits.hpp"
@@ -22,14 +23,16 @@ struct trusted {
   std::int64_t good_from_s = 0;
   std::int64_t good_until_s = 0;
   std::shared_ptr<const state::role_set> roles{};  ///< null if the client has no grant
+  /// The client's fingerprints before its latest renewals, under which requests may still run.
+  std::vector<std::string> earlier_fingerprints{};
 };
 
 /// Certificates by fingerprint, kept beside the state so that a handshake costs no look-up on disk.
 class trust {
 public:
   /// Reads all anew; gives the fingerprints that are trusted no more, or otherwise.
-  std::vector<std::string> refresh(const state_view& state,
-                                   const std::map<std::string, member_id>& first_peers) {
+  std::map<std::string, link::cutoff> refresh(const state_view& state,
+                                              const std::map<std::string, member_id>& first_peers) {
     std::map<std::string, trusted> next;
     for (const auto& [print, id] : first_peers) next[print] = {id, nullptr, 0, 0};
     for (auto& c : state.all<certificate>()) {
@@ -44,12 +47,30 @@ public:
                        roles ? std::make_shared<const state::role_set>(*roles) : nullptr};
     }
     for (const auto& m : state.all<member>()) next[m.fingerprint] = {m.id(), nullptr, 0, 0};
-    const auto now = std::make_shared<const by_fingerprint>(std::move(next));
-    const auto before = all_.exchange(now);
-    std::vector<std::string> gone;
-    for (const auto& [print, who] : *before)
-      if (const auto at = now->find(print); at == now->end() || has_less(who, at->second))
-        gone.push_back(print);
+    std::map<std::string, link::cutoff> gone;
+    const auto before = all_.load();
+    for (const auto& [print, who] : *before) {
+      auto at = next.find(print);
+      const bool is_renewed = at == next.end() && who.client;
+      if (is_renewed)
+        at = std::ranges::find_if(next, [&id = who.client->head.id](const auto& other) {
+          return other.second.client && other.second.client->head.id == id;
+        });
+      if (at == next.end() || has_less(who, at->second)) {
+        gone[print] = link::cutoff::at_once;
+        for (const auto& earlier : who.earlier_fingerprints) gone[earlier] = link::cutoff::at_once;
+        continue;
+      }
+      auto& earlier = at->second.earlier_fingerprints = who.earlier_fingerprints;
+      if (!is_renewed) continue;
+      gone[print] = link::cutoff::after_request;
+      std::erase(earlier, at->first);
+      earlier.push_back(print);
+      if (earlier.size() <= renewals_remembered) continue;
+      gone[earlier.front()] = link::cutoff::at_once;
+      earlier.erase(earlier.begin());
+    }
+    all_.exchange(std::make_shared<const by_fingerprint>(std::move(next)));
     return gone;
   }
   [[nodiscard]] std::optional<trusted> find(const std::string& fingerprint) const {
@@ -69,6 +90,8 @@ public:
   }
 
 private:
+  static constexpr std::size_t renewals_remembered = 4;
+
   /// Other rights than before: what was opened with the old ones ends.
   static bool has_less(const trusted& before, const trusted& now) {
     if (!before.client || !now.client) return false;

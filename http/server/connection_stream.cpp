@@ -27,7 +27,7 @@ bool connection_stream::wait_for_client(tls::io what, clock::time_point since) {
   worker_pool::release_this_thread();
   pollfd ready{c_.stream->fd(), static_cast<short>(what == tls::io::wants_write ? POLLOUT : POLLIN),
                0};
-  while (!c_.is_cut && !has_paused_too_long_) {
+  while (!c_.has_lost_rights && !has_paused_too_long_) {
     if (::poll(&ready, 1, check_interval_ms) > 0) return true;
     has_paused_too_long_ = clock::now() > since + bounds::pause_time_max;
   }

@@ -267,11 +267,12 @@ std::optional<response> front_state::recognize(const connection_ptr& c, const re
   return std::nullopt;
 }
 
-void front_state::close_connections_of(const std::string& fingerprint) {
+void front_state::close_connections_of(const std::string& fingerprint, link::cutoff when) {
   if (!workers_stop_since_) take_delivered();  // handshakes and upgrades that have just ended
   for (const auto& [fd, c] : connections_)
     if (c->is_shaken && (c->peer.fingerprint == fingerprint || c->acts_for == fingerprint)) {
       c->is_cut = true;
+      if (when == link::cutoff::at_once) c->has_lost_rights = true;
       if (!c->is_busy || !c->acts_for.empty()) c->stream->shutdown();
     }
 }

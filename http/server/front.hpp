@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/link/cutoff.hpp"
 #include "actors/link/websocket/websocket.hpp"
 #include "http/message/message.hpp"
 #include "schemas/stop_member.hpp"
@@ -86,7 +87,7 @@ public:
   /// Of the address it was opened with. Connections go on. Blocks until the socket is closed.
   void stop_listening(const std::string& host_port);
   /// A certificate or member is gone: whoever showed it is cut off, and who was passed on for it.
-  void close_connections_of(const std::string& fingerprint);
+  void close_connections_of(const std::string& fingerprint, link::cutoff when);
   void inspect(link::inspect question) const;
   /// Waits for nobody longer than bounds::stop_time_max and a little.
   void stop();

@@ -52,7 +52,7 @@ protected:
           state_->stop_listening(m.address);
           return listener_closed{};
         },
-        [this](const cut_off_client& m) { state_->close_connections_of(m.name); },
+        [this](const cut_off_client& m) { state_->close_connections_of(m.name, m.when); },
         [this](stop_front) { state_->begin_stop(); },
         [this](serve_sockets) { serve(); },
         [this](const link::inspect& m) { m.answer(state_->facts()); },
@@ -124,8 +124,8 @@ void front::stop_listening(const std::string& host_port) {
                  ": the HTTP front did not answer, because it is stuck or has stopped");
 }
 
-void front::close_connections_of(const std::string& fingerprint) {
-  caf::anon_send(parts_->actor, cut_off_client{fingerprint});
+void front::close_connections_of(const std::string& fingerprint, link::cutoff when) {
+  caf::anon_send(parts_->actor, cut_off_client{fingerprint, when});
 }
 
 void front::inspect(link::inspect question) const {

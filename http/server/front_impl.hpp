@@ -58,7 +58,7 @@ public:
   void turn();
   void add(listener added);
   void stop_listening(const std::string& host_port);
-  void close_connections_of(const std::string& fingerprint);
+  void close_connections_of(const std::string& fingerprint, link::cutoff when);
   [[nodiscard]] string_map facts() const;
   void begin_stop();
   /// Returns whether a stop has begun, and no client waits for an answer that may still come.

@@ -21,6 +21,7 @@ struct listener_closed {};
 /// Closes the connections of a certificate, a member or a session that is no longer trusted.
 struct cut_off_client {
   std::string name;
+  link::cutoff when = link::cutoff::at_once;
 };
 /// Answers the requests that are under way, closes all connections, and ends the actor.
 struct stop_front {};

@@ -1,4 +1,5 @@
 """Tests restricted clients: their rights when a change is committed, what they can see, and their resource limits on a member."""
+import contextlib
 import glob
 import hashlib
 import json
@@ -8,6 +9,7 @@ import ssl
 import subprocess
 import sys
 import tarfile
+import time
 import unittest
 
 from clients import der_of, encoded, make_certificate, raw_tls, raw_unix, trust, web_socket
@@ -16,6 +18,7 @@ from loopback import Cluster, upload_image, wait_for
 ROOT_DISK = {"root": {"type": "disk", "path": "/", "pool": "default"}}
 NO_FILES = {"type": "none"}
 BINARY = {"Content-Type": "application/octet-stream"}
+PAUSE_S = 1.5  # longer than the interval at which a server checks the rights of a client that has paused
 
 # This script opens more connections than the guest API allows, and leaves the responses unread.
 GUEST_API_HOG = """
@@ -78,7 +81,9 @@ class Tenants(unittest.TestCase):
         return self.admin.get(f"/1.0/instances/{name}/backups/b/export").body + padding
 
     def import_around(self, pair, project, name, backup, meanwhile):
-        """Uploads a backup and calls `meanwhile` halfway through. Returns whether the instance was created."""
+        """Uploads a backup and calls `meanwhile` halfway through. Returns whether the instance was created.
+
+        Raises OSError if the server closes the connection."""
         uploads = os.path.join(self.node.dir, "images/.upload.*")
         before = set(glob.glob(uploads))
 
@@ -102,7 +107,11 @@ class Tenants(unittest.TestCase):
     def renew(self, pair, name):
         renewed = make_certificate(self.cluster.folder, name)
         self.node.tls(*pair).done("PATCH", "/1.0/certificates/" + fingerprint_of(pair), {"certificate": der_of(renewed)})
+        time.sleep(PAUSE_S)
         return renewed
+
+    def remove(self, pair):
+        self.admin.done("DELETE", "/1.0/certificates/" + fingerprint_of(pair))
 
     def test_a_client_stays_restricted_when_it_renews_its_certificate_during_an_upload(self):
         pair = self.tenant("renewing", {"restricted.containers.lowlevel": "allow"})
@@ -114,8 +123,22 @@ class Tenants(unittest.TestCase):
 
     def test_an_upload_is_denied_when_its_certificate_is_removed_meanwhile(self):
         pair = self.tenant("leaving")
-        self.assertFalse(self.import_around(pair, "leaving", "late", self.backup_with("late", {}),
-                                            lambda: self.admin.done("DELETE", "/1.0/certificates/" + fingerprint_of(pair))))
+        backup = self.backup_with("late", {})
+        with contextlib.suppress(ssl.SSLEOFError, ConnectionError):  # the server aborts the upload if it has to wait for the client
+            self.import_around(pair, "leaving", "late", backup, lambda: self.remove(pair))
+        self.assertEqual(self.admin.get("/1.0/instances/late?project=leaving").status, 404)
+
+    def test_an_upload_is_aborted_when_its_certificate_is_renewed_and_then_removed(self):
+        pair = self.tenant("twice")
+        backup = self.backup_with("twice", {})
+
+        def renew_and_remove():
+            uploads = glob.glob(os.path.join(self.node.dir, "images/.upload.*"))
+            self.remove(self.renew(pair, "twice-renewed"))
+            wait_for(lambda: not all(map(os.path.exists, uploads)))  # although the client is still paused
+        with contextlib.suppress(ssl.SSLEOFError, ConnectionError):
+            self.import_around(pair, "twice", "twice", backup, renew_and_remove)
+        self.assertEqual(self.admin.get("/1.0/instances/twice?project=twice").status, 404)
 
     def test_a_tenant_may_use_replicas_and_may_disable_the_guest_api(self):
         client = self.node.tls(*self.tenant("keys"))

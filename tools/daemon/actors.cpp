@@ -77,7 +77,8 @@ void daemon::subscribe_all() {
   health_changes_ = workflows::subscribe_health_checks(subscriptions_);
   subscriptions_.add({}, [this] { rows_.notify(); });
   subscriptions_.add({table::access_grant, table::project, table::server_config}, [this] {
-    for (const auto& session : api_->take_revoked_sessions()) cut_off(session);
+    for (const auto& session : api_->take_revoked_sessions())
+      cut_off(session, link::cutoff::at_once);
   });
   subscriptions_.add({table::access_grant, table::certificate},
                      [this] { api_->cancel_revoked_migrations(); });

@@ -1,5 +1,6 @@
 #include "http/server/front_impl.hpp"
 #include "schemas/basic/text_rules.hpp"
+#include "storage/threads/thread_cache.hpp"
 
 namespace muster::http {
 
@@ -15,7 +16,11 @@ front_state::handshake_step front_state::shake(const connection& c) const {
 }
 
 void front_state::advance(const connection_ptr& c) {
-  if (!c->is_shaken) return give(c, shake(*c));
+  if (!c->is_shaken) {
+    give(c, shake(*c));
+    // The steps of a handshake run on different threads, whose caches would collect its buffers.
+    return storage::release_thread_cache();
+  }
   if (request_server::asks_for_upgrade({c->in.data(), c->head_bytes})) return serve_upgrade(c);
   c->must_close = !server_.serve(*c) || stopping_;
   c->head_bytes = 0;

@@ -60,7 +60,13 @@ class VmCluster(Hosts):
         return self[0].unix(60).get(f"/1.0/instances/{name}{below}").metadata
 
     def inside(self, name: str, script: str, given: str = "") -> str:
-        return self.incus("exec", name, "--", "sh", "-c", script, given=given).strip()
+        try:
+            return self.incus("exec", name, "--", "sh", "-c", script, given=given).strip()
+        except AssertionError as error:
+            if self.shown(name)["status"] == "Stopped":
+                error.add_note("QEMU's log: " + self.incus.run("info", name, "--show-log").stdout[-800:])
+                error.add_note("The console's log: " + self.incus.run("console", name, "--show-log").stdout[-800:])
+            raise
 
     def wait_agent(self, name: str, within_s: int = BOOT_S) -> None:
         try:

@@ -20,10 +20,10 @@ class ProbeMemory(unittest.TestCase):
                 """The member replaces the probes' actor system after 200 probes, so its memory rises and falls."""
                 with ThreadPoolExecutor(3) as threads:
                     return min(list(threads.map(probe_and_measure_kib, range(probes)))[-200:])
-            before_kib = lowest_kib_after(600)  # the allocator's caches fill once
+            before_kib = lowest_kib_after(500)  # the allocator's caches fill once
             growth_kib = lowest_kib_after(1200) - before_kib
             print(f"grew by {growth_kib} KiB", end=" ")
-            self.assertLess(growth_kib, 1200)
+            self.assertLess(growth_kib, 840)
             self.assertEqual(member.muster("probe", member.address).stdout.count("answered in"), 7)
 
 

@@ -4,6 +4,7 @@ import ctypes
 import os
 import signal
 import socket
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -18,13 +19,15 @@ MNT_DETACH = 2
 
 @contextlib.contextmanager
 def stalled(directory):
-    """Covers the directory with a FUSE file system that never answers, so that every access hangs."""
+    """Covers the directory with a FUSE file system that never answers, so that every access hangs.
+
+    Yields the FUSE device. Once that is closed, every access fails."""
     libc = ctypes.CDLL(None, use_errno=True)
     with open("/dev/fuse", "r+b", buffering=0) as device:
         options = f"fd={device.fileno()},rootmode=40000,user_id=0,group_id=0,allow_other"
         assert libc.mount(b"stalled", directory.encode(), b"fuse", 0, options.encode()) == 0, os.strerror(ctypes.get_errno())
         try:
-            yield
+            yield device
         finally:
             libc.umount2(directory.encode(), MNT_DETACH)
 
@@ -73,6 +76,17 @@ class StalledPool(Holding):
             self.client().done("DELETE", "/1.0/instances/new")
         wait_for(lambda: "observation of pool slow" not in tasks_of(self.member))
         self.assertEqual(state(self.client(), "stalled")["pid"], stalled_pid)
+
+    def test_instance_keeps_running_while_its_pool_answers_with_errors(self):
+        self.assertEqual(self.create_pool("failing").status, 201)
+        pid = self.launch("running", devices=self.in_pool("failing"))
+        self.assertEqual(state(self.client(), "running")["pid"], pid)
+        with stalled(os.path.join(self.member.dir, "storage-pools", "failing")) as device:
+            device.close()
+            time.sleep(3)  # the pool is observed every second
+            self.assertEqual(self.client().get("/1.0/instances/running").metadata["status"], "Running")
+            self.assertTrue(is_meant_to_run(self.client(), "running"))
+        self.assertEqual(state(self.client(), "running")["pid"], pid)
 
     def test_requests_for_the_instances_of_a_stalled_pool_fail_at_once_and_others_are_served(self):
         self.assertEqual(self.create_pool("slow").status, 201)

@@ -103,6 +103,7 @@ struct container_watch::known {
   struct stat folder{};
   std::shared_ptr<const running> runs;
   bool is_restarting = false;  ///< from inside: between two inits
+  bool is_unreadable = false;  ///< its directory cannot be read, although it may exist
   bool has_remains = false;
   bool has_failed_again = false;
   bool can_stay = false;  ///< until its folder or its processes change
@@ -115,15 +116,17 @@ struct container_watch::known {
   }
 };
 
-std::shared_ptr<const container_watch::known> container_watch::read(
-    object_id id, const std::string& directory) const {
+std::shared_ptr<container_watch::known> container_watch::read(object_id id,
+                                                              const std::string& directory) const {
   auto k = std::make_shared<known>();
   timespec now{};
   ::clock_gettime(CLOCK_REALTIME, &now);
   // A call that was waiting when a stalled pool came back may fail, and must not count as an exit.
   if (::stat(directory.c_str(), &k->folder) != 0 &&
-      (errno == ENOENT || ::stat(directory.c_str(), &k->folder) != 0))
+      (errno == ENOENT || ::stat(directory.c_str(), &k->folder) != 0)) {
+    k->is_unreadable = errno != ENOENT;
     return k;
+  }
   if (auto who = load_container_identity(directory)) k->who = *std::move(who);
   auto run = load_run_mark(directory);
   k->can_stay = ns_of(now) - ns_of(k->folder.st_mtim) > tick_max_ns;
@@ -157,9 +160,14 @@ std::shared_ptr<const container_watch::known> container_watch::look(object_id id
   const auto directory = container_directory(data_dir_, id);
   const auto changes = changes_.load();
   auto last = known_.get(id);
-  if (last && last->is_as_it_was(directory)) return last;
+  if (last && last->can_stay && last->is_as_it_was(directory)) return last;
   auto k = read(id, directory);
-  known_.update(id, [&](auto& kept) { kept = k->can_stay && changes == changes_ ? k : nullptr; });
+  // A pool that answers with errors has not ended the processes that ran from it.
+  if (k->is_unreadable && last && last->runs && last->runs->go_on()) return last;
+  known_.update(id, [&](auto& kept) {
+    k->can_stay = k->can_stay && changes == changes_;
+    kept = k;
+  });
   return k;
 }
 

@@ -31,7 +31,7 @@ private:
   struct known;
   std::optional<process_mark> init_of(object_id id);
   std::shared_ptr<const known> look(object_id id);
-  [[nodiscard]] std::shared_ptr<const known> read(object_id id, const std::string& directory) const;
+  [[nodiscard]] std::shared_ptr<known> read(object_id id, const std::string& directory) const;
 
   const std::string data_dir_;
   std::atomic<std::uint64_t> changes_ = 0;  ///< that this process has made

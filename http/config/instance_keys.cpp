@@ -72,6 +72,11 @@ status check_lxc_key(const std::string& key, const std::string& value) {
 
 }  // namespace
 
+bool may_set_raw_lxc(std::string_view json) {
+  return json.find("raw.lxc") != std::string_view::npos ||
+         json.find("\\u") != std::string_view::npos;
+}
+
 status check_instance_config(const string_map& config) {
   if (auto good = text_rules::check_config(config); !good) return good;
   if (const auto files = configured_files_of(config); !files) return files.error();

@@ -7,6 +7,7 @@
 #include "actors/rpc/forwarding.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/workflows/sessions/exec_session.hpp"
+#include "http/config/instance_keys.hpp"
 #include "http/identity/client_authority.hpp"
 #include "http/identity/oidc_logins.hpp"
 #include "http/identity/oidc_sessions.hpp"
@@ -299,7 +300,7 @@ bool api::is_quick(request& r) const {
   const auto token = logins_->identify(r);
   r.must_not_block =
       !r.query.contains("target") && r.way && r.way->how == pace::quick &&
-      !(token && token->needs_provider) &&
+      !may_set_raw_lxc(r.body) && !(token && token->needs_provider) &&
       (is_local_administrator(r) || !has_scriptlet_route(server_config_now()) || is_of_member(r));
   return r.must_not_block;
 }

@@ -43,7 +43,7 @@ struct connection_share {
 struct front_settings {
   /// Runs on a worker and may wait, within its own deadlines; quick requests run in the loop.
   std::function<response(request&)> handle;
-  /// Whether `handle` never blocks for it.
+  /// Whether `handle` never blocks for it. Asked after the head, and again after the body.
   std::function<bool(request&)> is_quick;
   std::function<upgrade_answer(const std::string& protocol, request&)> on_upgrade;
   /// Requests whose body is not kept but given in parts.

@@ -83,6 +83,14 @@ std::optional<response> refusal_of(const framing& frame, const admission& let_in
 take_result refused(response answer) { return {taken::refused, nullptr, std::move(answer)}; }
 
 /// What becomes of a request whose head is whole.
+/// Rewrites the request's head in the connection's buffer, from which a worker reads it again.
+void prepare_for_worker(connection& c, const request& r, const framing& frame) {
+  c.range = r.header("range");
+  const auto clean = fenced({c.in.data(), c.head_bytes}, r, frame);
+  c.in.replace(0, c.head_bytes, clean);
+  c.head_bytes = clean.size();
+}
+
 take_result begin(connection& c, const quick_test& is_quick, const admit_test& admit) {
   const std::string_view head(c.in.data(), c.head_bytes);
   auto parsed = parse_head(head, c.peer);
@@ -102,10 +110,7 @@ take_result begin(connection& c, const quick_test& is_quick, const admit_test& a
   if (auto no = refusal_of(frame, let_in)) return refused(*std::move(no));
   c.must_close = c.must_close || !frame.may_keep;
   if (!quick) {
-    c.range = r.header("range");
-    const auto clean = fenced(head, r, frame);
-    c.in.replace(0, c.head_bytes, clean);
-    c.head_bytes = clean.size();
+    prepare_for_worker(c, r, frame);
     if (!is_gathered(r, frame, let_in)) return {taken::other, nullptr, std::nullopt};
   }
   c.begun = *std::move(parsed);
@@ -138,6 +143,11 @@ take_result take_quick(connection& c, const quick_test& is_quick, const admit_te
     return {taken::other, nullptr, std::nullopt};
   }
   c.begun->body = c.in.substr(c.head_bytes, c.begun_bytes - c.head_bytes);
+  if (!c.begun->body.empty() && !is_quick(*c.begun)) {  // the body may need a worker
+    const auto r = std::exchange(c.begun, nullptr);
+    prepare_for_worker(c, *r, look_at_head({c.in.data(), c.head_bytes}, *r).frame);
+    return {taken::other, nullptr, std::nullopt};
+  }
   c.in.erase(0, c.begun_bytes);
   c.head_bytes = 0;
   return {taken::quick, std::exchange(c.begun, nullptr), std::nullopt};

@@ -184,6 +184,14 @@ class ContainerKeys(unittest.TestCase):
         for bad in ("lxc.cgroupx.a = 1", "lxc.signal.halt = nonsense"):
             self.assertEqual(self.set("r1", raw_lxc=bad).status, 400, bad)
 
+    def test_raw_lxc_of_a_profile_is_checked_outside_the_http_front(self):
+        """The run fails if a server logs that its front has waited for liblxc."""
+        client = self.cluster[0].unix()
+        client.done("POST", "/1.0/profiles", {"name": "raw", "config": {"raw.lxc": "lxc.signal.halt = SIGTERM"}})
+        self.assertEqual(client.get("/1.0/profiles/raw").metadata["config"], {"raw.lxc": "lxc.signal.halt = SIGTERM"})
+        self.assertEqual(client.ask("PATCH", "/1.0/profiles/raw", {"config": {"raw.lxc": "lxc.signal.halt = nonsense"}}).status, 400)
+        self.assertEqual(client.ask("PATCH", "/1.0/profiles/raw", b'{"config": {"raw\\u002elxc": "lxc.signal.halt = nonsense"}}').status, 400)
+
     def test_image_overlay_uses_fixed_mount_options_and_allows_directory_renames(self):
         self.launch("o1")
         with open(f"/proc/{self.init('o1')}/mountinfo") as f:

@@ -116,9 +116,8 @@ void add_application_routes(router& routes, api& a) {
                const auto p = requested_application(s, r);
                return p ? sync(application_json(s, *p)) : error(p.error());
              }));
-  routes.add(
-      "POST", "/1.0/applications/{name}",
-      [&a](const request& r, const captures&) { return change_application(a, r); }, pace::quick);
+  routes.add("POST", "/1.0/applications/{name}",
+             [&a](const request& r, const captures&) { return change_application(a, r); });
   routes.add("GET", "/1.0/instances/{name}/output",
              [&a](const request& r, const captures&) { return show_output(a, r); });
 }

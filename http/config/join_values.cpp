@@ -73,12 +73,11 @@ status check_joiner_config(object row, const string_map& own) {
   const auto& noun = noun_of_table(table_of(row));
   const std::string kind(kind_of(row));
   const bool is_pool = table_of(row) == table::storage_pool;
-  auto good = text_rules::check_config(own);
-  if (good)
-    good = check_together(noun, kind, is_pool ? string_map{} : config_of(row),
-                          with_cluster_keys(row, own));
-  if (good) good = check_shared_source(row, value_in(own, "source"));
-  if (!good || !is_pool) return good;
+  MUSTER_TRY(text_rules::check_config(own));
+  MUSTER_TRY(check_together(noun, kind, is_pool ? string_map{} : config_of(row),
+                            with_cluster_keys(row, own)));
+  MUSTER_TRY(check_shared_source(row, value_in(own, "source")));
+  if (!is_pool) return ok();
   spread_of(row)->parts.clear();
   spread_of(row)->parts[{}].config = own;
   return check_pool_keys_apply(row, nullptr);

@@ -44,24 +44,26 @@ public:
     const auto me = of_.with.acting();
     if (!me)
       return fail(errc::unavailable, "this server is not currently an active cluster member");
-    auto done = of_.with.drivers.store->check_pool(of_.box.pool);
-    for (const auto& v : volumes_in_use(*me->view, of_))
-      if (done) done = add_volume(*me->view, v);
-    if (done) done = copy_all();
-    const auto copy = load_copy_outcome(container_directory(of_.box.data_dir, of_.box.id));
-    if (copy && supports(*me->view, feature::frozen_snapshots))
-      made_.was.config[snapshot_frozen_key] = copy->is_frozen ? "true" : "false";
-    if (done) done = share_tree(of_, snapshot_tree(made_));
-    if (done) done = volumes::attach_new(*me->view, places_);
-    fault_point("snapshot.before_record");
-    for (const auto& one : rows_)
-      if (done) done = write(one);
-    if (done) done = write(made_);
+    auto done = copy_and_record(*me->view);
     if (!done && done.error().code != errc::unknown_outcome) undo();
     return done;
   }
 
 private:
+  status copy_and_record(const state_view& s) {
+    MUSTER_TRY(of_.with.drivers.store->check_pool(of_.box.pool));
+    for (const auto& v : volumes_in_use(s, of_)) MUSTER_TRY(add_volume(s, v));
+    MUSTER_TRY(copy_all());
+    const auto copy = load_copy_outcome(container_directory(of_.box.data_dir, of_.box.id));
+    if (copy && supports(s, feature::frozen_snapshots))
+      made_.was.config[snapshot_frozen_key] = copy->is_frozen ? "true" : "false";
+    MUSTER_TRY(share_tree(of_, snapshot_tree(made_)));
+    MUSTER_TRY(volumes::attach_new(s, places_));
+    fault_point("snapshot.before_record");
+    for (const auto& one : rows_) MUSTER_TRY(write(one));
+    return write(made_);
+  }
+
   status add_volume(const state_view& s, const attached_volume& v) {
     const volumes::place from{of_.box.data_dir, v.pool, v.row.uuid};
     const auto owner = instance_owning(s, v.row);

@@ -95,10 +95,13 @@ result<std::string> backup_config_of(const state_view& s, const instance& i, boo
       with_snapshots ? s.all<instance_snapshot>(within(i)) : std::vector<instance_snapshot>{};
   json_writer w;
   w.begin_object().key("container");
-  auto written = write_backup_record(w, instance_json::whole(s, i, true, std::nullopt));
-  w.key("snapshots").begin_array();
-  for (const auto& one : snapshots)
-    if (written) written = write_backup_record(w, snapshots_json::snapshot(s, one));
+  const auto written = [&]() -> status {
+    MUSTER_TRY(write_backup_record(w, instance_json::whole(s, i, true, std::nullopt)));
+    w.key("snapshots").begin_array();
+    for (const auto& one : snapshots)
+      MUSTER_TRY(write_backup_record(w, snapshots_json::snapshot(s, one)));
+    return ok();
+  }();
   if (!written)
     return fail(errc::corrupt,
                 "Failed to describe instance \"" + i.name + "\": " + written.error().detail);

@@ -135,8 +135,9 @@ response change_uefi_variable(const request& r, const nvram& store) {
   const auto found = requested_variables(r, store);
   if (!found) return error(found.error());
   if (found->empty() && r.method == "DELETE") return error(404, "Variable not found");
-  auto done = check_etag(r, [&] { return etag_text_of(*found); });
-  if (done) done = write_uefi_variable(r, store);
+  if (auto match = check_etag(r, [&] { return etag_text_of(*found); }); !match)
+    return error(match.error());
+  const auto done = write_uefi_variable(r, store);
   return done && found->empty() ? created(nvram_url(r, r.found.at("guid"), r.found.at("variable")))
                                 : answer_of(done);
 }

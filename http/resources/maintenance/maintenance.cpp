@@ -73,8 +73,9 @@ response change_failover(api& a, const request& r) {
   if (!body->has("suspended") || !body->good())
     return error(400, "The field \"suspended\" must be true or false");
   if (!suspends) return a.submitted(r, set_config{{{fence::suspended_key, ""}}, {}});
-  auto done = require_current_level(*a.server().local_view(), "suspend failover");
-  if (done) done = maintenance::suspend_failover(a.work(), a.calls(), a.for_whom(r));
+  if (auto may = require_current_level(*a.server().local_view(), "suspend failover"); !may)
+    return error(may.error());
+  const auto done = maintenance::suspend_failover(a.work(), a.calls(), a.for_whom(r));
   return done ? empty_sync() : error(done.error());
 }
 

@@ -133,18 +133,18 @@ void new_dependent_volumes::redirect(device_map& devices) const {
 status new_dependent_volumes::create(
     const workflows::context& ctx, const workflows::caller& by, instance i,
     const std::function<status(const instance&)>& create_instance) const {
-  auto done = ok();
-  for (const auto& [device, existing] : dependent_volumes_of(*ctx.server().local_view(), i))
-    if (done)
-      done = fail(errc::bad_request,
-                  "Cannot attach the existing volume of the disk " + in_quotes(device) +
-                      " as dependent: add the disk after the instance is created");
-  for (const auto& one : all_)
-    if (done) done = workflows::create_volume_from_files(ctx, by, one.row, one.snapshots, one.fill);
-  const auto validated = i;
-  i.devices.insert(disks_.begin(), disks_.end());
-  if (done && !all_.empty()) done = check_instance(*ctx.server().local_view(), &validated, i);
-  if (done) done = create_instance(i);
+  if (const auto existing = dependent_volumes_of(*ctx.server().local_view(), i); !existing.empty())
+    return fail(errc::bad_request, "Cannot attach the existing volume of the disk " +
+                                       in_quotes(existing.begin()->first) +
+                                       " as dependent: add the disk after the instance is created");
+  auto done = [&]() -> status {
+    for (const auto& one : all_)
+      MUSTER_TRY(workflows::create_volume_from_files(ctx, by, one.row, one.snapshots, one.fill));
+    const auto validated = i;
+    i.devices.insert(disks_.begin(), disks_.end());
+    if (!all_.empty()) MUSTER_TRY(check_instance(*ctx.server().local_view(), &validated, i));
+    return create_instance(i);
+  }();
   if (done || done.error().code == errc::unknown_outcome) return done;
   const auto s = ctx.server().local_view();
   for (const auto& one : all_)

@@ -5,6 +5,8 @@
 #include "actors/node/runtime.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/lifecycle.hpp"
+#include "actors/workflows/failover/start_planner.hpp"
+#include "actors/workflows/instances/log_handover.hpp"
 #include "actors/workflows/migration/connections.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/projects.hpp"
@@ -14,7 +16,9 @@ namespace muster::workflows {
 context::context(services with)
     : replicas::context(with.member),
       with_(std::move(with)),
-      pending_connections_(std::make_unique<pending_connections_map>()) {}
+      pending_connections_(std::make_unique<pending_connections_map>()),
+      logs_in_transit_(std::make_unique<fetched_logs>()),
+      failover_targets_(std::make_unique<failover::prepared_targets>()) {}
 
 context::~context() = default;
 

@@ -6,6 +6,10 @@
 #include "actors/workflows/job_registry.hpp"
 #include "storage/threads/waits.hpp"
 
+namespace muster::failover {
+struct prepared_targets;
+}
+
 namespace muster::images {
 class fetcher;
 }
@@ -15,6 +19,7 @@ namespace muster::workflows {
 using rpc::caller;
 using rpc::clock;
 using rpc::internal_caller;
+struct fetched_logs;
 struct placement_request;
 class pending_connections_map;
 
@@ -100,6 +105,8 @@ public:
   /// Returns the migration operations that other servers may connect to.
   [[nodiscard]] pending_connections_map& open_migrations() const { return *pending_connections_; }
   [[nodiscard]] job_registry& vault_jobs() const { return vault_jobs_; }
+  [[nodiscard]] fetched_logs& logs_in_transit() const { return *logs_in_transit_; }
+  [[nodiscard]] failover::prepared_targets& failover_targets() const { return *failover_targets_; }
 
   // --- other members
   [[nodiscard]] std::vector<member> others_online(const state_view& s) const;
@@ -133,6 +140,8 @@ public:
 private:
   const services with_;
   std::unique_ptr<pending_connections_map> pending_connections_;
+  std::unique_ptr<fetched_logs> logs_in_transit_;
+  std::unique_ptr<failover::prepared_targets> failover_targets_;
   mutable job_registry vault_jobs_;
 };
 

@@ -274,7 +274,7 @@ caller api::rights_of(const request& r) const {
   const auto known =
       r.peer.fingerprint.empty() ? std::nullopt : node_.find_trusted(r.peer.fingerprint);
   if (known && known->member) return forwarded_rights(r);
-  if (auto pushed = known ? std::nullopt : rights_by_push_secret(r)) {
+  if (auto pushed = known ? std::nullopt : image_pushes_->rights_of(r)) {
     pushed->is_scripted = false;  // the scriptlet has allowed the push when the secret was issued
     return *std::move(pushed);
   }
@@ -355,7 +355,7 @@ std::vector<connection_share> api::shares_of(const peer_info& peer) const {
 }
 
 std::optional<std::vector<connection_share>> api::shares_by_token(const request& r) const {
-  if (const auto pushed = rights_by_push_secret(r))
+  if (const auto pushed = image_pushes_->rights_of(r))
     return pushed->may == access::restricted ? shares_in(pushed->projects)
                                              : std::vector<connection_share>{};
   auto peer = r.peer;

@@ -20,6 +20,7 @@
 #include "http/routing/incoming_parcels.hpp"
 #include "http/routing/member_events.hpp"
 #include "http/routing/operation_waits.hpp"
+#include "http/routing/push_secrets.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -37,6 +38,7 @@ api::api(services with)
     : with_(std::move(with)),
       node_(with_.server),
       execs_(std::make_unique<workflows::exec_sessions>()),
+      image_pushes_(std::make_unique<push_secrets>()),
       files_(std::make_unique<file_sessions>()),
       parcels_(std::make_unique<incoming_parcels>()),
       logins_(std::make_unique<oidc_logins>(node_, [this] { return node_.shown_pair().key; })),

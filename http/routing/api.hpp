@@ -9,6 +9,7 @@
 #include "http/routing/router.hpp"
 #include "http/routing/services.hpp"
 #include "http/routing/storage_requests.hpp"
+#include "http/routing/stream_sessions.hpp"
 #include "http/server/front.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
@@ -37,6 +38,7 @@ class oidc_logins;
 class oidc_sessions;
 class operation_waits;
 class placement_scripts;
+class push_secrets;
 class scripted_authorization;
 
 /// What a caller may do.
@@ -196,6 +198,8 @@ public:
   [[nodiscard]] bool is_ready() const { return with_.is_ready(); }
   const instances::instance_drivers& drivers() { return work().drivers(); }
   workflows::exec_sessions& execs() { return *execs_; }
+  stream_sessions& streams() { return streams_; }
+  push_secrets& image_pushes() { return *image_pushes_; }
   storage_requests& pool_requests() { return storage_requests_; }
   file_sessions& files() { return *files_; }
   incoming_parcels& parcels() { return *parcels_; }
@@ -275,6 +279,8 @@ private:
   services with_;
   node::node& node_;
   std::unique_ptr<workflows::exec_sessions> execs_;
+  stream_sessions streams_;
+  std::unique_ptr<push_secrets> image_pushes_;
   std::unique_ptr<file_sessions> files_;
   std::unique_ptr<incoming_parcels> parcels_;
   std::unique_ptr<oidc_logins> logins_;

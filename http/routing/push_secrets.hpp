@@ -14,11 +14,18 @@ struct push_permit {
   workflows::image_request image;
 };
 
-/// Returns the secret, which is valid for ten minutes.
-result<std::string> issue_push_secret(push_permit permit);
-/// Returns the permit of the request's secret, and invalidates the secret.
-std::optional<push_permit> redeem_push_secret(const request& r);
-/// Returns the rights that the request has by its secret, if it has a valid one.
-std::optional<caller> rights_by_push_secret(const request& r);
+class push_secrets {
+public:
+  /// Returns the secret, which is valid for ten minutes.
+  result<std::string> issue(push_permit permit);
+  /// Returns the permit of the request's secret, and invalidates the secret.
+  std::optional<push_permit> redeem(const request& r);
+  /// Returns the rights that the request has by its secret, if it has a valid one.
+  [[nodiscard]] std::optional<caller> rights_of(const request& r) const;
+
+private:
+  /// The key is the secret's hash, so the time of a lookup reveals nothing.
+  storage::shared_map<std::string, push_permit> permits_{std::chrono::minutes(10)};
+};
 
 }  // namespace muster::http

@@ -67,7 +67,9 @@ status daemon::serve_guests() {
   std::filesystem::create_directories(directory, failed);
   ::chmod(directory.c_str(), 0755);
   http::front_settings f;
-  f.handle = [this](http::request& r) { return http::answer_guest(*work_, r); };
+  f.handle = [this, changes = std::make_shared<http::guest_state_changes>()](http::request& r) {
+    return http::answer_guest(*work_, *changes, r);
+  };
   f.is_quick = [](http::request& r) { return r.method != "PATCH" && !http::is_guest_download(r); };
   f.is_upload = [](const http::request&) { return false; };
   f.admit = http::admit_guest;

@@ -2,6 +2,7 @@
 #include "actors/workflows/failover/start_obstacles.hpp"
 #include "actors/workflows/failover/verdict.hpp"
 #include "actors/workflows/placement/placement.hpp"
+#include "storage/threads/shared_map.hpp"
 
 namespace muster::failover {
 
@@ -10,6 +11,13 @@ struct planned_start {
   std::string reason{};  ///< why the target was chosen; stored in `volatile.placement`
   bool is_set_by_scriptlet = false;
   std::string scriptlet_error{};  ///< why a failover goes on without the scriptlet's choice
+};
+
+/// The targets that the preparation of a failover has chosen.
+struct prepared_targets {
+  /// By the uuid of the instance and the version of its record.
+  storage::shared_map<std::pair<std::string, log_index>, planned_start> by_version{
+      std::chrono::seconds(90)};
 };
 
 /// The time that one failover may spend on waiting for the scriptlet and for the scheduler. The sum

@@ -5,25 +5,8 @@
 #include "schemas/features.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/output_log.hpp"
-#include "storage/threads/shared_map.hpp"
 
 namespace muster::workflows {
-
-namespace {
-
-struct fetched_log {
-  /// The instance's generation after the move. The generation rises with each change of owner.
-  std::uint64_t generation = 0;
-  std::string text;
-  clock::time_point fetched_at;
-};
-
-storage::shared_map<object_id, fetched_log>& logs_in_transit() {
-  static storage::shared_map<object_id, fetched_log> all;
-  return all;
-}
-
-}  // namespace
 
 void offer_log(const context& ctx, const caller& by, const instance& i, const member& to) {
   if (!is_application(i.config) ||
@@ -41,15 +24,16 @@ status fetch_log(const context& ctx, const caller& by, const instance& i) {
                                {std::chrono::seconds(30)});
   MUSTER_TRY(text);
   std::map<clock::time_point, object_id> by_age;
-  logs_in_transit().for_each(
+  ctx.logs_in_transit().by_instance.for_each(
       [&](object_id id, const fetched_log& log) { by_age[log.fetched_at] = id; });
-  if (by_age.size() >= logs_max) logs_in_transit().erase(by_age.begin()->second);
-  logs_in_transit().put(i.head.id, {i.generation + 1, std::move(text->data), clock::now()});
+  if (by_age.size() >= logs_max) ctx.logs_in_transit().by_instance.erase(by_age.begin()->second);
+  ctx.logs_in_transit().by_instance.put(i.head.id,
+                                        {i.generation + 1, std::move(text->data), clock::now()});
   return ok();
 }
 
 void store_fetched_log(const context& ctx, const instance& i) {
-  const auto fetched = logs_in_transit().erase(i.head.id);
+  const auto fetched = ctx.logs_in_transit().by_instance.erase(i.head.id);
   if (!fetched || fetched->generation != i.generation ||
       ctx.drivers().processes->pid_of(i.head.id) != 0)
     return;

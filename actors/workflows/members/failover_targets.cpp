@@ -4,7 +4,6 @@
 #include "actors/workflows/instances/moves.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/shared_pools.hpp"
-#include "storage/threads/shared_map.hpp"
 
 #include <span>
 
@@ -14,18 +13,11 @@ namespace {
 
 constexpr const char* scriptlet_warning = "Placement scriptlet failed in a failover";
 
-/// Returns the prepared targets, by the uuid of the instance and the version of its record.
-auto& prepared_targets() {
-  static storage::shared_map<std::pair<std::string, log_index>, planned_start> all(
-      std::chrono::seconds(90));
-  return all;
-}
-
 result<planned_start> choose_start(const state_view& s, const assessed& one, start_planner& planner,
-                                   bool uses_prepared) {
+                                   prepared_targets* prepared) {
   const auto& i = one.row;
   const auto earlier =
-      uses_prepared ? prepared_targets().erase({i.uuid, i.head.modified}) : std::nullopt;
+      prepared != nullptr ? prepared->by_version.erase({i.uuid, i.head.modified}) : std::nullopt;
   if (!needs_placement(s, one)) return planner.choose_replica(i, one.outcome, earlier);
   const auto obstacle = [&](const member& m) {
     if (!is_recreated(s, i)) return shared_target_obstacle(s, i, m);
@@ -38,10 +30,10 @@ result<planned_start> choose_start(const state_view& s, const assessed& one, sta
 /// Chooses the start of each possible failover. Returns the first instance that has got no target
 /// after the scriptlet has set the target of an earlier instance.
 const assessed* choose_starts(const state_view& s, std::span<assessed> all, start_planner& planner,
-                              bool uses_prepared) {
+                              prepared_targets* prepared) {
   for (auto& one : all) {
     if (!one.outcome.is_possible()) continue;
-    one.start = choose_start(s, one, planner, uses_prepared);
+    one.start = choose_start(s, one, planner, prepared);
     if (!one.start && planner.has_followed_scriptlet()) return &one;
   }
   return nullptr;
@@ -50,11 +42,13 @@ const assessed* choose_starts(const state_view& s, std::span<assessed> all, star
 void choose_targets(const workflows::context& ctx, const state_view& s, std::span<assessed> all,
                     const facts& known, failover_budget& budget, stage at) {
   start_planner planner(ctx, s, known, &budget);
-  if (const auto* displaced = choose_starts(s, all, planner, at == stage::failover)) {
+  auto& prepared = ctx.failover_targets();
+  if (const auto* displaced =
+          choose_starts(s, all, planner, at == stage::failover ? &prepared : nullptr)) {
     start_planner without_scriptlet(ctx, s, known, &budget);
     without_scriptlet.ignore_scriptlet("the scriptlet's choices leave no target for " +
                                        displaced->row.name);
-    choose_starts(s, all, without_scriptlet, false);
+    choose_starts(s, all, without_scriptlet, nullptr);
   }
   for (auto& [row, outcome, start] : all) {
     if (!outcome.is_possible() || !start) continue;
@@ -63,7 +57,7 @@ void choose_targets(const workflows::context& ctx, const state_view& s, std::spa
     else
       prefer_replica(s, row, start->target.id(), outcome);
     if (at == stage::preparation && start->scriptlet_error.empty())
-      prepared_targets().put({row.uuid, row.head.modified}, *start);
+      prepared.by_version.put({row.uuid, row.head.modified}, *start);
   }
 }
 

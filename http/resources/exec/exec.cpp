@@ -22,16 +22,10 @@ namespace muster::http {
 
 namespace {
 
-/// By operation id. The 7.0 client connects all channels in parallel, so a short command may end
-/// before the control channel arrives.
-storage::shared_map<std::string, std::string>& unused_control_secrets() {
-  static storage::shared_map<std::string, std::string> all(std::chrono::minutes(1));
-  return all;
-}
-
 /// Returns whether this is the first use of the operation's control secret.
-bool take_control_secret(const std::string& uuid, const std::string& secret) {
-  return unused_control_secrets().find(uuid) == secret && unused_control_secrets().erase(uuid);
+bool take_control_secret(api& a, const std::string& uuid, const std::string& secret) {
+  auto& unused = a.streams().unused_control_secrets;
+  return unused.find(uuid) == secret && unused.erase(uuid);
 }
 
 constexpr unsigned id_max = 0xfffffffe;  // -1 means "as it is"
@@ -159,12 +153,12 @@ response begin_session(api& a, node::operation o, const instances::container& c,
   o.private_json = channels_json(session.get(), e, std::nullopt);
   const auto uuid = o.uuid;
   a.execs().put(uuid, session);
-  unused_control_secrets().put(uuid, session->secrets().at("control"));
+  a.streams().unused_control_secrets.put(uuid, session->secrets().at("control"));
   auto answer =
       a.start_operation(std::move(o), [&a, session, c, e](node::operations::handle& h) -> status {
         auto code = session->run(a.drivers(), c, e.what, e.columns, e.rows);
         a.execs().erase(h.uuid());
-        if (!code) unused_control_secrets().erase(h.uuid());
+        if (!code) a.streams().unused_control_secrets.erase(h.uuid());
         if (!code) return code.error();
         h.set_metadata(channels_json(nullptr, e, *code));
         return session->check_streams(*code);
@@ -257,7 +251,7 @@ upgrade_answer api::open_operation(const request& r) {
       answer.refusal = error(403, "not authorized");
       return answer;
     }
-    take_control_secret(uuid, r.parameter("secret"));
+    take_control_secret(*this, uuid, r.parameter("secret"));
     auto channel_name = session->claim(r.parameter("secret"));
     if (channel_name)
       answer.take_websocket = [session, name = *channel_name,
@@ -270,7 +264,7 @@ upgrade_answer api::open_operation(const request& r) {
       answer.refusal = error(channel_name.error());
     return answer;
   }
-  if (take_control_secret(uuid, r.parameter("secret"))) {
+  if (take_control_secret(*this, uuid, r.parameter("secret"))) {
     answer.take_websocket = [](const std::shared_ptr<websocket>& socket) { socket->close(); };
     return answer;
   }

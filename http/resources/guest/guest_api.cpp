@@ -77,7 +77,8 @@ response show_guest_instance(const workflows::context& ctx, const state_view& s,
       "application/json");
 }
 
-response set_guest_state(const workflows::context& ctx, const request& r, const instance& i) {
+response set_guest_state(const workflows::context& ctx, guest_state_changes& changes,
+                         const request& r, const instance& i) {
   const auto body = json_object::parse(r.body);
   const auto state = body ? body->text("state") : "";
   if (state != "Ready" && state != "Started")
@@ -89,8 +90,7 @@ response set_guest_state(const workflows::context& ctx, const request& r, const 
   if (done && is_ready != instances::has_reported_ready(i)) {
     // Each change is an entry in the Raft log, which all tenants share.
     constexpr int changes_max = 20;
-    static storage::shared_map<object_id, int> changes(std::chrono::minutes(1));
-    if (changes.update(i.head.id, [](int& count) { return ++count; }) > changes_max)
+    if (changes.in_last_minute.update(i.head.id, [](int& count) { return ++count; }) > changes_max)
       return refused(429, "the state has changed too often: try again in a minute");
     done = workflows::edit_config(ctx, workflows::internal_caller(r.trace), key_of(i),
                                   {{instances::ready_key, is_ready ? "true" : "false"}});
@@ -178,12 +178,13 @@ admission admit_guest(const request& r) {
   return let_in;
 }
 
-response answer_guest(const workflows::context& ctx, const request& r) {
+response answer_guest(const workflows::context& ctx, guest_state_changes& changes,
+                      const request& r) {
   const auto s = ctx.server().local_view();
   const auto i = instance_of(ctx, *s, r.peer.pid);
   if (!i) return refused(403, no_guest);
   if (auto refusal = guest_refusal(ctx, *s, r, *i)) return *std::move(refusal);
-  if (is_state_change(r)) return set_guest_state(ctx, r, *i);
+  if (is_state_change(r)) return set_guest_state(ctx, changes, r, *i);
   const auto all = expand(*s, *i);
   if (r.method != "GET") return refused(501, "not implemented");
   if (is_guest_download(r)) return send_guest_image(ctx, *s, r, *i);

@@ -110,8 +110,8 @@ result<workflows::image_request> read_image_wish(const json_object& body) {
 namespace {
 
 /// Gives an operation a secret, which only the response to this request shows.
-status attach_push_secret(node::operation& o, const request& r, push_permit permit) {
-  const auto secret = issue_push_secret(std::move(permit));
+status attach_push_secret(api& a, node::operation& o, const request& r, push_permit permit) {
+  const auto secret = a.image_pushes().issue(std::move(permit));
   if (!secret) return secret.error();
   json_writer w;
   o.private_json = w.begin_object().field("secret", *secret).end_object().take();
@@ -131,8 +131,8 @@ response expect_pushed_image(api& a, const request& r, const json_object& body) 
   auto o = a.new_operation("Image upload token", api::project_asked(r));
   o.kind = node::op_class::token;
   o.resources["images"] = {"/1.0/images/" + wanted->fingerprint};
-  if (auto issued =
-          attach_push_secret(o, r, {r.path, o.project, api::caller_of(r), a.for_whom(r), *wanted});
+  if (auto issued = attach_push_secret(
+          a, o, r, {r.path, o.project, api::caller_of(r), a.for_whom(r), *wanted});
       !issued)
     return error(issued.error());
   return a.start_operation(std::move(o), [](node::operations::handle&) { return ok(); });
@@ -163,7 +163,7 @@ response upload_image(api& a, const request& r, std::optional<push_permit> permi
   auto o = a.new_operation("Downloading image", api::project_asked(r));
   if (permit) {
     permit->path = "/1.0/operations/" + o.uuid + "/wait";
-    if (auto issued = attach_push_secret(o, r, *permit); !issued) return error(issued.error());
+    if (auto issued = attach_push_secret(a, o, r, *permit); !issued) return error(issued.error());
   }
   return a.start_operation(std::move(o), [&a, by = permit ? permit->by : a.for_whom(r), file,
                                           w = *std::move(wanted)](node::operations::handle& h) {
@@ -333,7 +333,7 @@ response create_image(api& a, const request& asked) {
   if (!asked.read_body) return error(400, "an image is expected in the body");
   // Such a request may have its rights from the secret, so it must not reach the other branches.
   if (!asked.header("x-incus-secret").empty()) {
-    auto permit = redeem_push_secret(asked);
+    auto permit = a.image_pushes().redeem(asked);
     return permit
                ? upload_image(a, asked, std::move(permit))
                : error(

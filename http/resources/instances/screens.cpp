@@ -7,17 +7,10 @@
 #include "schemas/projects.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/vm_files.hpp"
-#include "storage/threads/shared_map.hpp"
 
 namespace muster::http {
 
 namespace {
-
-/// Returns the open VGA consoles, by the id of their operation.
-storage::shared_map<std::string, std::shared_ptr<workflows::vga_console>>& screens() {
-  static storage::shared_map<std::string, std::shared_ptr<workflows::vga_console>> all;
-  return all;
-}
 
 }  // namespace
 
@@ -49,7 +42,7 @@ response show_screen(api& a, const request& r, const state_view& s, const instan
                          string_map{{"0", one->data_secret}, {"control", one->control_secret}});
   o.private_json = w.end_object().take();
   const auto uuid = o.uuid;
-  screens().put(uuid, one);
+  a.streams().vga_consoles.put(uuid, one);
   auto answer = a.start_operation(
       std::move(o), [&a, one, directory, id = i.head.id](node::operations::handle& h) {
         // End the session when the VM is halted. Otherwise a viewer that does not read would make
@@ -58,15 +51,15 @@ response show_screen(api& a, const request& r, const state_view& s, const instan
           return !h.is_cancelled() && a.drivers().processes->pid_of(id) != 0 &&
                  !instances::vms::is_halted(directory);
         });
-        screens().erase(h.uuid());
+        a.streams().vga_consoles.erase(h.uuid());
         return ok();
       });
-  if (answer.status != 202) screens().erase(uuid);
+  if (answer.status != 202) a.streams().vga_consoles.erase(uuid);
   return answer;
 }
 
 std::optional<upgrade_answer> open_screen(api& a, const request& r) {
-  const auto one = screens().get(r.segments[2]);
+  const auto one = a.streams().vga_consoles.get(r.segments[2]);
   if (!one) return std::nullopt;
   upgrade_answer answer;
   const auto o = a.server().ops().get(r.segments[2]);

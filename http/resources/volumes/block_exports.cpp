@@ -152,18 +152,12 @@ response serve_bitmaps(api& a, const request& r) {
 }
 
 using nbd_session = std::shared_ptr<vms::nbd_server>;
-using project_nbd_sessions = std::map<object_id, std::weak_ptr<vms::nbd_server>>;
-
-storage::shared_map<project_id, project_nbd_sessions>& nbd_sessions() {
-  static storage::shared_map<project_id, project_nbd_sessions> all;
-  return all;
-}
 
 /// Waits briefly for a session whose client has just disconnected.
-status register_nbd_session(const row_key& key, const nbd_session& added) {
+status register_nbd_session(api& a, const row_key& key, const nbd_session& added) {
   constexpr std::size_t per_project_max = 8;
   const auto is_registered = [&]() -> result<bool> {
-    return nbd_sessions().update(key.project, [&](project_nbd_sessions& all) {
+    return a.streams().nbd.update(key.project, [&](stream_sessions::nbd_of_project& all) {
       std::erase_if(all, [](const auto& one) { return one.second.expired(); });
       return all.size() < per_project_max && all.try_emplace(key.id, added).second;
     });
@@ -194,19 +188,19 @@ result<nbd_session> start_nbd_session(api& a, const state_view& s, const request
     return fail(errc::bad_request,
                 "Writable NBD requires the instance be stopped, without saved memory");
   auto session = std::make_shared<vms::nbd_server>();
-  auto done = register_nbd_session(source.key, session);
-  if (done && is_writable) done = register_nbd_writer(a, source, session);
-  if (done && vm) {
+  MUSTER_TRY(register_nbd_session(a, source.key, session));
+  if (is_writable) MUSTER_TRY(register_nbd_writer(a, source, session));
+  if (vm) {
     const auto copy = [disks = found->disks,
                        directory = instances::container_directory(a.server().data_dir(), vm->id)] {
       return vms::copy_for_export(directory, *disks);
     };
-    done = a.order(r, *vm, instances::orders::run_frozen{copy, {}, false});
-  } else if (done) {
-    done = vms::open_idle_disk(found->disks->front(), is_writable);
+    MUSTER_TRY(a.order(r, *vm, instances::orders::run_frozen{copy, {}, false}));
+  } else {
+    MUSTER_TRY(vms::open_idle_disk(found->disks->front(), is_writable));
   }
-  if (done) done = session->start(found->disks, is_writable, vms::user_of(source.key.id));
-  return done ? result<nbd_session>(session) : done.error();
+  MUSTER_TRY(session->start(found->disks, is_writable, vms::user_of(source.key.id)));
+  return session;
 }
 
 struct nbd_connection {
@@ -228,7 +222,7 @@ result<std::shared_ptr<tls::stream>> open_nbd_stream(api& a, const state_view& s
   MUSTER_TRY(source);
   const auto session =
       r.asks("reuse")
-          ? result<nbd_session>(nbd_sessions().get(source->key.project)[source->key.id].lock())
+          ? result<nbd_session>(a.streams().nbd.get(source->key.project)[source->key.id].lock())
           : start_nbd_session(a, s, r, *source);
   MUSTER_TRY(session);
   const auto socket = *session ? (*session)->connect()

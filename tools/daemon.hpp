@@ -114,7 +114,7 @@ private:
   status move_to(const std::string& address);
 
   daemon_settings with_;
-  link::caf_config config_;
+  link::daemon_caf_config config_;
   caf::actor_system system_;
   events::hub_access events_;
   reconcile::subscriptions subscriptions_;

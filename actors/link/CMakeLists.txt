@@ -10,7 +10,7 @@ muster_library(muster_websocket SOURCES websocket/websocket.cpp websocket/blocki
 muster_core(muster_link_core SOURCES session_core.cpp topology_core.cpp dials/dials.cpp)
 
 muster_library(muster_link
-  SOURCES pump.cpp basp/basp_inject.cpp basp/basp_stream.cpp inspector.cpp link_actor.cpp links.cpp probe.cpp caf_system.cpp
+  SOURCES pump.cpp basp/basp_inject.cpp basp/basp_stream.cpp inspector.cpp link_actor.cpp links.cpp message_clock.cpp probe.cpp caf_system.cpp
   LINKS muster_link_core muster_codec muster_tls CAF::core CAF::io)
 
 muster_library(muster_web SOURCES web/web_client.cpp LINKS muster_records PkgConfig::CURL)

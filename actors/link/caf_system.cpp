@@ -1,6 +1,7 @@
 #include "actors/link/caf_system.hpp"
 
 #include "actors/link/flat.hpp"
+#include "actors/link/message_clock.hpp"
 #include "storage/threads/activity.hpp"
 
 #include <caf/init_global_meta_objects.hpp>
@@ -42,6 +43,10 @@ caf_config::caf_config(std::size_t threads) {
   // The next one would find the socket empty: `has_pending` tells of what is left.
   set("middleman.max-consecutive-reads", std::size_t{1});
   set("logger.verbosity", caf::atom("quiet"));
+}
+
+daemon_caf_config::daemon_caf_config(std::size_t threads) : caf_config(threads) {
+  load_scheduler_with_message_clock(*this);
 }
 
 }  // namespace muster::link

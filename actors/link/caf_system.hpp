@@ -10,4 +10,10 @@ public:
   explicit caf_config(std::size_t threads);
 };
 
+/// The configuration of a daemon's own actor system, whose actors have timers.
+class daemon_caf_config : public caf_config {
+public:
+  explicit daemon_caf_config(std::size_t threads);
+};
+
 }  // namespace muster::link

@@ -169,6 +169,8 @@ private:
   std::map<std::string, std::vector<std::weak_ptr<const void>>> share_tickets_;
   storage::channel<delivered> delivered_;
   std::size_t asked_ = 0;           ///< answers that come later; for the loop
+  bool has_new_events_ = false;     ///< since the last sweep
+  bool is_deadline_near_ = false;   ///< as of the last sweep
   bool has_begun_read_ = false;     ///< in this turn
   clock::time_point sleeps_until_;  ///< until then it stays awake for no read
   int epoll_;

@@ -14,20 +14,26 @@ namespace {
 constexpr std::chrono::seconds handshake_rest_max{30};
 constexpr std::chrono::microseconds awake_max{800};
 constexpr std::chrono::milliseconds awake_again_after{20};
+constexpr std::chrono::duration<int, std::milli> sweep_period{100};
+constexpr std::chrono::duration<int, std::milli> calm_turn{1000};
 
 }  // namespace
 
 void front_state::turn() {
   epoll_event events[128];
   counts().front_turns.fetch_add(1, std::memory_order_relaxed);
-  const int usual_ms = connections_.empty() ? 1000 : 100;  // only they have deadlines
+  // An event may have set a deadline that the last sweep has not seen.
+  const bool is_calm = connections_.empty() || (!has_new_events_ && !is_deadline_near_);
+  const int usual_ms = is_calm ? calm_turn.count() : sweep_period.count();
   int n = std::exchange(has_begun_read_, false) && asked_ == 1 ? stay_awake(events, 128) : 0;
   if (n <= 0) n = ::epoll_wait(epoll_, events, 128, stopping_ ? 20 : usual_ms);
   for (int i = 0; i < n; ++i) on_event(events[i].data.fd, events[i].events);
   take_delivered();
   end_pauses();
-  if (clock::now() - swept_ < std::chrono::milliseconds(100)) return;
+  has_new_events_ = has_new_events_ || n > 0;
+  if (clock::now() - swept_ < sweep_period) return;
   swept_ = clock::now();
+  has_new_events_ = false;
   sweep();
 }
 
@@ -127,6 +133,13 @@ void front_state::sweep() {
   for (const auto& [fd, c] : connections_)
     if (!c->is_busy && (c->socket || c->deadline < now || c->is_cut)) due.push_back(c);
   for (const auto& c : due) guarded(c, [&] { sweep_one(c, now); });
+  is_deadline_near_ =
+      std::ranges::any_of(listeners_,
+                          [](const auto& l) { return l.second.pauses_until.has_value(); }) ||
+      std::ranges::any_of(connections_, [&](const auto& one) {
+        const auto& c = *one.second;
+        return !c.is_busy && !c.socket && c.deadline < now + calm_turn;
+      });
 }
 
 void front_state::sweep_one(const connection_ptr& c, clock::time_point now) {

@@ -1,6 +1,7 @@
 muster_test(link_test SOURCES link_test.cpp LINKS muster_link)
 muster_test(kept_streams_test SOURCES kept_streams_test.cpp record_batch_test.cpp LINKS muster_tls)
 muster_test(probe_test SOURCES probe_test.cpp LINKS muster_link)
+muster_test(message_clock_test SOURCES message_clock_test.cpp LINKS muster_link)
 muster_test(role_balancer_test SOURCES role_balancer_test.cpp LINKS muster_roles)
 muster_test(log_writer_test SOURCES log_writer_test.cpp LINKS muster_raft muster_sector_disk)
 muster_test(healer_test SOURCES healer_test.cpp LINKS muster_fence muster_map_view)

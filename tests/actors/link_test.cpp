@@ -21,7 +21,7 @@ struct side {
   member_id id;
   member_id said;  ///< what its hello claims
   tls::pem_pair own;
-  link::caf_config config{2};
+  link::daemon_caf_config config{2};
   caf::actor_system system{config};
   std::mutex lock;
   std::condition_variable changed;

@@ -10,14 +10,6 @@ namespace muster {
 /// The instance key that holds the name of the member from which the instance was evacuated
 /// (`instance::origin`).
 constexpr const char* origin_key = "volatile.evacuate.origin";
-/// Instance key that is set while a move or an evacuation has stopped a running instance.
-constexpr const char* was_running_key = "volatile.evacuate.power";
-/// The values of `was_running_key`. With RUNNING or FROZEN, the instance is started again by the
-/// evacuation or by `incus cluster restore`. With MOVING, the instance's owner starts it if the
-/// move was interrupted.
-constexpr const char* stopped_running = "RUNNING";
-constexpr const char* stopped_paused = "FROZEN";
-constexpr const char* stopped_to_move = "MOVING";
 /// A hidden member key that is set when the member is lost, and holds the member's previous state.
 /// If that state was "created" (in service), the key remains set even after the member has returned
 /// to service, until an operator restores or evacuates the member.

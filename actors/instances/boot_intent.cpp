@@ -4,6 +4,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/move_state.hpp"
 #include "storage/threads/tasks.hpp"
 
 namespace muster::instances {
@@ -87,20 +88,21 @@ std::optional<boot_order> begin_boot(const instances_settings& with, const actin
 }
 
 bool was_interrupted(const acting_member& me, const situation& now, const instance& row) {
-  if (row.owner != me.self || row.resume == power::stopped || now.busy.contains(row.head.id) ||
+  if (row.owner != me.self || now.busy.contains(row.head.id) ||
       now.held_back.contains(row.head.id) || row.status != instance_status::stopped)
     return false;
-  const auto stopped_by = value_in(row.config, was_running_key);
-  return stopped_by.empty() ||
-         (stopped_by != stopped_to_move && !is_maintenance_in_progress(*me.view));
+  const auto state = move_state_of(row);
+  return next_move_step(state, move_event::found_stopped_in_maintenance) ||
+         (next_move_step(state, move_event::found_stopped) &&
+          !is_maintenance_in_progress(*me.view));
 }
 
 void resume_interrupted(const instances_settings& with, const instance& row) {
+  const auto step = next_move_step(row, move_event::found_stopped);
   auto unmarked = row;
-  // Without this key, the next reconciliation starts the instance.
-  unmarked.config.erase(was_running_key);
-  const auto done = value_in(row.config, was_running_key).empty()
-                        ? with.write(want_instance{key_of(row), row.resume, {}}, {}, "reconcile")
+  apply_move_step(unmarked, step);
+  const auto done = step.wanted
+                        ? with.write(want_instance{key_of(row), *step.wanted, {}}, {}, "reconcile")
                         : with.write(replace_object{unmarked, row.head.modified}, {}, "reconcile");
   if (!done)
     with.log("Failed to start instance " + row.name +

@@ -1,6 +1,6 @@
 #include "actors/instances/order_scheduling.hpp"
 
-#include "schemas/intent.hpp"
+#include "schemas/move_state.hpp"
 
 #include <algorithm>
 
@@ -37,8 +37,9 @@ status force_stop_during_reads(const instances_settings& with, const order& what
   const bool is_running = with.drivers.processes->pid_of(what.key.id) != 0;
   // An instance whose monitor was killed counts as stopped, although its init may still exist.
   if (!is_running) MUSTER_TRY(with.drivers.processes->kill_and_wait(what.key.id));
+  const bool starts_after_move = move_state_of(*row).is_marked();
   auto unmarked = *row;
-  const bool starts_after_move = unmarked.config.erase(was_running_key) != 0;
+  apply_move_event(unmarked, move_event::cancelled);
   if (!is_running && row->wanted == power::stopped &&
       !(starts_after_move && row->resume != power::stopped))
     return fail(errc::bad_request, "The instance is already stopped");

@@ -23,6 +23,7 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/move_state.hpp"
 #include "schemas/projects.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/exit_causes.hpp"
@@ -75,8 +76,7 @@ public:
     return report(wake_arrived() ? instance_status::running : instance_status::stopped, "");
   }
   status operator()(const orders::start& how) {
-    const bool was_stopped_by_user =
-        !row_.config.contains(was_running_key) && intent_of(row_) == power::stopped;
+    const bool was_stopped_by_user = !move_state_of(row_).is_meant_to_run();
     if (how.is_resumption && was_stopped_by_user) return ok();
     return start("started");
   }
@@ -87,7 +87,7 @@ public:
       if (auto made = (*this)(orders::create{}); !made) return made;
     if (what_.is_own) return start_again(action);
     if (is_member_evacuated()) return fail(errc::forbidden, "Cluster member is evacuated");
-    if (intent_of(row_) == power::stopped && !row_.config.contains(was_running_key) &&
+    if (!move_state_of(row_).is_meant_to_run() &&
         !std::holds_alternative<orders::restart>(what_.what) &&
         units::is_true(value_in(box_.config, "security.protection.start")))
       return fail(errc::bad_request,
@@ -122,8 +122,7 @@ public:
     const bool ends_intent = !how.is_temporary && !what_.is_own;
     const bool is_stopped = !is_running && has_files && row_.wanted == power::stopped &&
                             (row_.resume == power::stopped || !ends_intent);
-    const bool cancels_start =
-        ends_intent && !how.keeps_record && row_.config.contains(was_running_key);
+    const bool cancels_start = ends_intent && !how.keeps_record && move_state_of(row_).is_marked();
     if (is_stopped && !what_.may_be_done && !cancels_start)
       return fail(errc::bad_request, "The instance is already stopped");
     if (cancels_start)
@@ -529,7 +528,7 @@ private:
   /// Removes the key that makes a move or an evacuation start the instance again.
   [[nodiscard]] status cancel_start_after_move() const {
     auto unmarked = row_;
-    unmarked.config.erase(was_running_key);
+    apply_move_event(unmarked, move_event::cancelled);
     const auto done =
         with_.write(replace_object{unmarked, row_.head.modified}, what_.who, what_.trace);
     return done ? ok() : status(done.error());

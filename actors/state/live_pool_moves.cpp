@@ -5,7 +5,7 @@
 namespace muster::state {
 
 instance with_pool_after_move(const state_view& s, instance i) {
-  const auto pool = value_in(i.config, move_pool_key);
+  const auto pool = move_state_of(i).new_pool.value_or("");
   i.config.erase(move_pool_key);
   if (pool.empty() || i.wanted == power::stopped) return i;
   auto all = expand(s, i);

@@ -4,6 +4,7 @@
 #include "actors/state/undelivered.hpp"
 #include "schemas/features.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/move_state.hpp"
 
 namespace muster::state {
 
@@ -40,9 +41,7 @@ void change_owner(transaction& tx, instance& row, member_id owner) {
 
 void resume_intent(transaction& tx, instance& row) {
   if (!supports(tx.level(), feature::power_intent)) return;
-  row.wanted = intent_of(row);
-  row.resume = power::stopped;
-  row.config.erase(was_running_key);
+  apply_move_event(row, move_event::failed_over);
 }
 
 }  // namespace muster::state

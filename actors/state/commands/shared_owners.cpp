@@ -2,7 +2,7 @@
 
 #include "actors/state/commands/ownership.hpp"
 #include "schemas/expanded.hpp"
-#include "schemas/intent.hpp"
+#include "schemas/move_state.hpp"
 #include "schemas/shared_pools.hpp"
 #include "schemas/witnesses.hpp"
 
@@ -49,8 +49,7 @@ void reassign_shared_objects(transaction& tx, member_id gone, member_id successo
       if (i.carried == 0) i.carried = i.generation;
       change_owner(tx, i, to);
       i.status = instance_status::creating;
-      i.wanted = i.resume = power::stopped;
-      i.config.erase(was_running_key);
+      apply_move_event(i, move_event::abandoned);
       tx.put(i);
     }
   }

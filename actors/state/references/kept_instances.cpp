@@ -4,6 +4,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/features.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/move_state.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -44,8 +45,7 @@ void keep_for_promotion(transaction& tx, instance i, const member& gone, member_
   i.owner = stand_in;
   i.claims.clear();
   i.status = instance_status::error;
-  i.wanted = i.resume = power::stopped;
-  i.config.erase(was_running_key);
+  apply_move_event(i, move_event::abandoned);
   tx.put(i);
 }
 

@@ -9,6 +9,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/disk_sources.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/move_state.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
 
@@ -39,10 +40,6 @@ std::string network_obstacle(const state_view& s, const instance& i, const devic
   return {};
 }
 
-bool is_meant_to_run(const instance& i) {
-  return intent_of(i) != power::stopped || i.config.contains(was_running_key);
-}
-
 /// Returns why the member lacks the instance's hardware, even if no other instance used any.
 std::string hardware_obstacle(const state_view& s, const instance& i, member_id on) {
   const auto request = device_request_of(s, i);
@@ -61,11 +58,11 @@ std::string hardware_obstacle(const state_view& s, const instance& i, member_id 
 std::string busy_hardware_obstacle(const state_view& s, const instance& i, member_id on,
                                    const facts& known) {
   const auto request = device_request_of(s, i);
-  if (request.devices.empty() || !is_meant_to_run(i)) return {};
+  if (request.devices.empty() || !move_state_of(i).is_meant_to_run()) return {};
   state::device_pool pool(s, on, state::device_usage::starting, i.head.id);
   for (const auto& [key, target] : known.reserved)
     if (const auto other = s.row<instance>(key.project, key.id);
-        other && target == on && is_meant_to_run(*other))
+        other && target == on && move_state_of(*other).is_meant_to_run())
       pool.reserve(device_request_of(s, *other));
   const auto taken = pool.take(request);
   return taken ? "" : taken.error().detail;

@@ -10,7 +10,7 @@
 #include "actors/workflows/projects/emptying.hpp"
 #include "actors/workflows/rollouts/replica_steps.hpp"
 #include "schemas/basic/fault_point.hpp"
-#include "schemas/intent.hpp"
+#include "schemas/move_state.hpp"
 #include "storage/instances/output_log.hpp"
 
 namespace muster::workflows {
@@ -57,8 +57,8 @@ status serve(const context& ctx, const rpc::incoming&, const calls::check_arriva
 status serve(const context& ctx, const rpc::incoming& from, const calls::complete_arrival& r) {
   const auto i = replicas::find_instance(ctx, r.of);
   MUSTER_TRY(i);
-  // A user who stops the instance removes `was_running_key`.
-  const bool is_cancelled = r.is_resumption && !i->config.contains(was_running_key);
+  // A user who stops the instance removes its stop mark.
+  const bool is_cancelled = r.is_resumption && !move_state_of(*i).is_marked();
   return complete_arrival(ctx, from.by, *i, r.start && !is_cancelled);
 }
 

@@ -7,7 +7,6 @@
 #include "actors/instances/shared/root_disks.hpp"
 #include "actors/instances/vms/vm_disks.hpp"
 #include "actors/replicas/replica_tracker.hpp"
-#include "actors/state/undelivered.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/instances/moves.hpp"
@@ -21,6 +20,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "schemas/move_state.hpp"
 #include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/shared_pools.hpp"
@@ -82,9 +82,9 @@ status create_with_files(const context& ctx, const caller& by, instance i,
                          bool start, const member_chooser& choose_again) {
   const row_key fresh{table::instance, i.head.project, {}};
   const bool has_to_move = to.id() != i.owner;
-  i.config.erase(state::destination_key);
+  i.config.erase(destination_key);
   if (has_to_move && supports(*ctx.server().local_view(), feature::copy_destinations))
-    i.config[state::destination_key] = to.name;
+    i.config[destination_key] = to.name;
   auto made = ctx.submit(by, kept.empty() ? command_body{create_object{i}}
                                           : command_body{remake_object{fresh, {}, i, true, kept}});
   MUSTER_TRY(made);

@@ -2,12 +2,12 @@
 
 #include "actors/reconcile/instance_spec.hpp"
 #include "actors/replicas/replica_tracker.hpp"
-#include "actors/state/undelivered.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/move_state.hpp"
 #include "schemas/shared_pools.hpp"
 #include "schemas/witnesses.hpp"
 #include "storage/disk/disk_room.hpp"
@@ -65,8 +65,7 @@ result<bool> deliver_instance(const context& ctx, const caller& by, const instan
                   moved.error().detail + ". No other member was chosen: " + next.error().detail);
     to = *next;
     string_map notes{{choice_key, value_in(now->config, choice_key)}};
-    if (now->config.contains(state::destination_key))
-      notes[state::destination_key] = to.id() == i.owner ? "" : to.name;
+    if (move_state_of(*now).destination) notes[destination_key] = to.id() == i.owner ? "" : to.name;
     MUSTER_TRY(edit_config(ctx, by, key_of(i), notes));
     if (to.id() == i.owner) return false;
   }
@@ -76,7 +75,8 @@ void delete_undelivered_instances(const context& ctx) {
   const auto me = ctx.server().acting();
   if (!me) return;
   const auto is_undelivered = [&](const instance& i) {
-    return i.owner == me->self && i.config.contains(state::destination_key) &&
+    return i.owner == me->self &&
+           next_move_step(i, move_event::delivery_interrupted).action == move_action::remove &&
            i.status != instance_status::creating;
   };
   for (const auto& listed : me->view->referring<instance>(by_id(table::member, me->self))) {
@@ -88,7 +88,7 @@ void delete_undelivered_instances(const context& ctx) {
     const auto deleted = delete_instance(ctx, internal_caller("move"), *i);
     ctx.log("warning", "The creation of the instance " + in_quotes(i->name) +
                            " was interrupted before it had reached " +
-                           in_quotes(i->config.at(state::destination_key)) +
+                           in_quotes(move_state_of(*i).destination.value_or("")) +
                            (deleted ? ", so it was deleted. Repeat the copy or the import"
                                     : ". Failed to delete it: " + deleted.error().detail));
   }

@@ -11,7 +11,6 @@
 #include "actors/node/secrets.hpp"
 #include "actors/reconcile/vm_spec.hpp"
 #include "actors/replicas/base_images.hpp"
-#include "actors/state/live_pool_moves.hpp"
 #include "actors/workflows/calls.hpp"
 #include "actors/workflows/failover/host_checks.hpp"
 #include "actors/workflows/instances/live_volumes.hpp"
@@ -23,6 +22,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/move_state.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/identity.hpp"
@@ -197,7 +197,7 @@ private:
     const auto last = current_record().value_or(instance{});
     if (done &&
         (expand(*ctx_.server().local_view(), last).devices != devices_ ||
-         value_in(last.config, state::move_pool_key) != pool_ || last.wanted != power::running))
+         move_state_of(last).new_pool.value_or("") != pool_ || last.wanted != power::running))
       done = fail(errc::refused, "the instance was changed during the live migration: try again");
     if (done) done = storage::write_passing_file(halted, machines::halted_to_hand_over);
     if (done) {
@@ -246,7 +246,7 @@ private:
   clock::time_point next_heartbeat_ = clock::now() + heartbeat_interval;
   clock::time_point next_keep_ = clock::now();
   const device_map devices_ = expand(*ctx_.server().local_view(), row_).devices;
-  const std::string pool_ = value_in(current_record().value_or(row_).config, state::move_pool_key);
+  const std::string pool_ = move_state_of(current_record().value_or(row_)).new_pool.value_or("");
   live_volumes volumes_{ctx_, by_, to_};
   std::vector<std::string> nodes_;  ///< QEMU's block nodes for the disks that are mirrored
   bool is_handed_over_ = false;
@@ -302,7 +302,7 @@ status receive_live_move(const context& ctx, const caller& by, const instance& i
   if (const auto why = failover::host_obstacle(ctx, *ctx.server().local_view(), i); !why.empty())
     return fail(errc::refused,
                 "The instance cannot run on \"" + ctx.server().name() + "\": " + why);
-  if (const auto pool = value_in(i.config, state::move_pool_key);
+  if (const auto pool = move_state_of(i).new_pool.value_or("");
       !pool.empty() && pool != instances::pool_of(box.data_dir, box.id))
     return fail(errc::refused, "\"" + ctx.server().name() +
                                    "\" still has files of the instance in another pool: choose "

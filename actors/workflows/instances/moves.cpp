@@ -7,7 +7,6 @@
 #include "actors/replicas/replica_tracker.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/state/device_pool.hpp"
-#include "actors/state/live_pool_moves.hpp"
 #include "actors/state/networks/host_reports.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/workflows/calls.hpp"
@@ -28,6 +27,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
+#include "schemas/move_state.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
 #include "schemas/witnesses.hpp"
@@ -128,20 +128,20 @@ void warn_of_failed_resume(const context& ctx, const instance& i, const failure&
 }  // namespace
 
 status ensure_running(const context& ctx, const caller& by, const instance& i) {
-  const auto before =
-      ctx.server().local_view()->row<instance>(i.head.project, i.head.id).value_or(i);
-  const bool was_paused =
-      before.resume == power::frozen || value_in(before.config, was_running_key) == stopped_paused;
-  auto started =
-      ctx.order(by, key_of(i), instances::orders::start{i.config.contains(was_running_key)});
+  const auto before = move_state_of(
+      ctx.server().local_view()->row<instance>(i.head.project, i.head.id).value_or(i));
+  const auto step = next_move_step(before, move_event::start_requested);
+  auto started = ctx.order(by, key_of(i), instances::orders::start{move_state_of(i).is_marked()});
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   const bool is_so = now && now->owner == ctx.server().self() && now->wanted != power::stopped &&
                      ctx.drivers().processes->pid_of(i.head.id) != 0;
   if (!started && now && now->owner == ctx.server().self() && now->wanted == power::stopped &&
-      before.config.contains(was_running_key))
+      before.is_marked())
     warn_of_failed_resume(ctx, *now, started.error());
   if (!is_so) return started;
-  return was_paused ? ctx.order(by, key_of(i), instances::orders::freeze{}) : ok();
+  return step.action == move_action::start_frozen
+             ? ctx.order(by, key_of(i), instances::orders::freeze{})
+             : ok();
 }
 
 status check_arrived_files(const context& ctx, const instance& i) {
@@ -168,7 +168,7 @@ namespace {
 /// the move by itself.
 status complete_arrival_on(const context& ctx, const caller& by, const instance& i,
                            const member& to, bool start) {
-  const bool is_resumption = i.config.contains(was_running_key);
+  const bool is_resumption = move_state_of(i).is_marked();
   return ctx.peers().call(by, to, calls::complete_arrival{rpc::ref_of(i), start, is_resumption});
 }
 
@@ -302,10 +302,10 @@ status move_stopped_instance(const context& ctx, const caller& by, const instanc
                                           : send_files(ctx, by, *now, to);
     if (!sent && sent.error().code == errc::changed && attempt < attempts_max) continue;
     MUSTER_TRY(sent);
-    // If a user stops the instance during the transfer, that stop removes `was_running_key`.
+    // If a user stops the instance during the transfer, that stop removes the stop mark.
     const auto moved = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
     const bool is_cancelled =
-        i.config.contains(was_running_key) && moved && !moved->config.contains(was_running_key);
+        move_state_of(i).is_marked() && moved && !move_state_of(*moved).is_marked();
     const bool starts = start && !is_cancelled;
     MUSTER_TRY(complete_arrival_on(ctx, by, *now, to, starts));
     remove_moved_files(ctx, by, *now);
@@ -339,10 +339,6 @@ status edit_config(const context& ctx, const caller& by, const row_key& key,
 
 namespace {
 
-const char* stopped_from(const instance& i) {
-  return intent_of(i) == power::frozen ? stopped_paused : stopped_running;
-}
-
 /// Shuts the instance down within `boot.host_shutdown_timeout`, or else stops it by force.
 status shut_down_or_kill(const context& ctx, const caller& by, const instance& i, bool force,
                          bool is_temporary) {
@@ -359,17 +355,18 @@ status shut_down_or_kill(const context& ctx, const caller& by, const instance& i
 }  // namespace
 
 status stop_with_memory(const context& ctx, const caller& by, const instance& i) {
-  const auto noted = edit_config(ctx, by, key_of(i), {{was_running_key, stopped_from(i)}});
-  return noted ? ctx.order(by, key_of(i),
-                           instances::orders::stop{.keeps_record = true, .is_stateful = true})
-               : noted;
+  const auto step = next_move_step(i, move_event::evacuated_with_memory);
+  MUSTER_TRY(edit_config(ctx, by, key_of(i), config_changes(step)));
+  return ctx.order(by, key_of(i),
+                   instances::orders::stop{.keeps_record = true, .is_stateful = true});
 }
 
 status stop_for_move(const context& ctx, const caller& by, const instance& i, bool force) {
+  const auto step = next_move_step(i, move_event::evacuated_in_place);
   // An instance that is not meant to run may still be running, if an earlier stop was interrupted.
-  const bool is_wanted = intent_of(i) != power::stopped;
-  if (!is_wanted && ctx.drivers().processes->pid_of(i.head.id) == 0) return ok();
-  if (is_wanted) MUSTER_TRY(edit_config(ctx, by, key_of(i), {{was_running_key, stopped_from(i)}}));
+  if (step.action != move_action::stop && ctx.drivers().processes->pid_of(i.head.id) == 0)
+    return ok();
+  if (step.mark) MUSTER_TRY(edit_config(ctx, by, key_of(i), config_changes(step)));
   return shut_down_or_kill(ctx, by, i, force, false);
 }
 
@@ -440,8 +437,8 @@ status move_running_vm(const context& ctx, const caller& by, const instance& i, 
   const bool has_volumes = !volumes_of(*ctx.server().local_view(), i).empty();
   auto moved = edit_config(ctx, by, key_of(i), before);
   if (moved) moved = move_live(ctx, by, i, to);
-  if (!moved && !value_in(before, state::move_pool_key).empty())
-    ignore_error(edit_config(ctx, by.for_rollback(), key_of(i), {{state::move_pool_key, ""}}),
+  if (!moved && !value_in(before, move_pool_key).empty())
+    ignore_error(edit_config(ctx, by.for_rollback(), key_of(i), {{move_pool_key, ""}}),
                  "the next live move replaces the key");
   MUSTER_TRY(moved);
   remove_moved_files(ctx, by, i);
@@ -451,22 +448,38 @@ status move_running_vm(const context& ctx, const caller& by, const instance& i, 
   return edit_config(ctx, by, key_of(i), after);
 }
 
-/// Returns whether an instance that a move has stopped temporarily is no longer meant to run.
-bool was_stopped_by_user(const context& ctx, const instance& i) {
+/// Returns the first event of a move that is part of an evacuation or a restore.
+move_event maintenance_move_event(const instance& i) {
+  return intent_of(i) == power::frozen ? move_event::frozen_maintenance_move_begun
+                                       : move_event::maintenance_move_begun;
+}
+
+/// Writes the configuration keys `changes` and the stop mark, and then stops the instance.
+status mark_and_stop(const context& ctx, const caller& by, const instance& i, move_event begun,
+                     const string_map& changes) {
+  const auto step = next_move_step(i, begun);
+  MUSTER_TRY(edit_config(ctx, by, key_of(i), config_changes(step, changes)));
+  const bool needs_stop =
+      step.action == move_action::stop || ctx.drivers().processes->pid_of(i.head.id) != 0;
+  auto down = needs_stop ? shut_down_or_kill(ctx, by, i, false, true) : ok();
   const auto s = ctx.server().local_view();
   const auto now = s->row<instance>(i.head.project, i.head.id);
-  const bool records_intent = supports(*s, feature::power_intent);
-  return records_intent && now && intent_of(*now) == power::stopped;
+  if (!step.mark || !now || !supports(*s, feature::power_intent)) return down;
+  // If a user has stopped the instance meanwhile, the move's own stop may have failed with "already
+  // stopped", which is no reason to give up.
+  const auto next = next_move_step(*now, move_event::source_stopped);
+  return next ? edit_config(ctx, by, key_of(i), config_changes(next)) : down;
 }
 
 /// Moves the instance: live if possible, and otherwise after stopping it.
-/// @param ran the value to store in `was_running_key` while the instance is stopped for the move
+/// @param begun the event that decides which mark the instance has while it is stopped
 status stop_and_move(const context& ctx, const caller& by, const instance& asked, const member& to,
-                     const string_map& notes, const char* ran, start_after_move start,
+                     const string_map& notes, move_event begun, start_after_move start,
                      const move_policy& policy) {
   string_map before;
   string_map after;
-  if (start == start_after_move::at_once) after[was_running_key] = "";
+  if (start == start_after_move::at_once)
+    after = config_changes(next_move_step(asked, move_event::completed));
   for (const auto& [key, value] : notes) {
     auto& when = value.empty() ? after : before;
     when[key] = value;
@@ -479,7 +492,7 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
       ctx.drivers().processes->pid_of(i->head.id) != 0) {
     const auto may = check_live_move(ctx, *i);
     if (may) {
-      before[state::move_pool_key] = policy.new_pool;
+      before[move_pool_key] = policy.new_pool;
       i = change_project(ctx, by, *i, policy.new_project);
       return i ? move_running_vm(ctx, by, *i, to, before, after) : i.error();
     }
@@ -498,21 +511,12 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
     i = movable_record(ctx, asked, to, false);
   }
   MUSTER_TRY(i);
-  const bool is_wanted = i->wanted != power::stopped;
-  if (is_wanted) before[was_running_key] = ran;
-  MUSTER_TRY(edit_config(ctx, by, key_of(*i), before));
-  const bool needs_stop = is_wanted || ctx.drivers().processes->pid_of(i->head.id) != 0;
-  auto down = needs_stop ? shut_down_or_kill(ctx, by, *i, false, true) : ok();
-  // A user's stop that began just before `was_running_key` was set could not remove that key. The
-  // move's own stop may then have failed with "already stopped", which is no reason to give up.
-  if (is_wanted && was_stopped_by_user(ctx, *i))
-    down = edit_config(ctx, by, key_of(*i), {{was_running_key, ""}});
-  MUSTER_TRY(down);
+  MUSTER_TRY(mark_and_stop(ctx, by, *i, begun, before));
   i = replicas::find_instance(
       ctx, {i->head.project, i->head.id});  // the current record, after both stops
   if (i) i = change_project(ctx, by, *i, policy.new_project);
   MUSTER_TRY(i);
-  const bool starts = start == start_after_move::at_once && i->config.contains(was_running_key);
+  const bool starts = start == start_after_move::at_once && move_state_of(*i).is_marked();
   MUSTER_TRY(move_stopped_instance(ctx, by, *i, to, starts));
   if (!reason.empty()) record_restart(ctx, by, *i, to, reason);
   return edit_config(ctx, by, key_of(*i), after);
@@ -525,17 +529,20 @@ status relocate_or_stay(const context& ctx, const caller& by, const instance& i,
   const auto alone = ctx.replicas().begin_move(i.head.id);
   if (!alone)
     return fail(errc::busy, "The instance is being moved already: wait for that move to finish");
-  auto moved = stop_and_move(ctx, by, i, to, {{origin_key, ""}, {"volatile.placement", ""}},
-                             start == start_after_move::at_once ? stopped_to_move : stopped_from(i),
+  const auto begun =
+      start == start_after_move::at_once ? move_event::move_begun : maintenance_move_event(i);
+  auto moved = stop_and_move(ctx, by, i, to, {{origin_key, ""}, {"volatile.placement", ""}}, begun,
                              start, policy);
   if (moved) return moved;
   // The project may have changed before the failure.
   for (const auto& now :
-       ctx.server().local_view()->referring<instance>(by_id(table::instance, i.head.id)))
-    if (now.owner == ctx.server().self() && !value_in(now.config, was_running_key).empty() &&
+       ctx.server().local_view()->referring<instance>(by_id(table::instance, i.head.id))) {
+    const auto step = next_move_step(now, move_event::move_failed);
+    if (now.owner == ctx.server().self() && step.action == move_action::start &&
         ensure_running(ctx, by.for_rollback(), now))
-      ignore_error(edit_config(ctx, by.for_rollback(), key_of(now), {{was_running_key, ""}}),
+      ignore_error(edit_config(ctx, by.for_rollback(), key_of(now), config_changes(step)),
                    "the instance runs again, and a user's stop removes the key");
+  }
   return moved;
 }
 
@@ -552,14 +559,15 @@ status request_relocation(const context& ctx, const caller& by, const instance& 
 
 status relocate(const context& ctx, const caller& by, const instance& i, const member& to,
                 const string_map& notes, start_after_move start, const move_policy& policy) {
-  return stop_and_move(ctx, by, i, to, notes, stopped_from(i), start, policy);
+  return stop_and_move(ctx, by, i, to, notes, maintenance_move_event(i), start, policy);
 }
 
 status start_on_new_owner(const context& ctx, const caller& by, const instance& i) {
   const auto on = ctx.server().local_view()->row<member>({}, {i.owner.value});
   if (!on) return fail(errc::not_found, "Cluster member not found");
-  if (i.wanted == power::stopped) MUSTER_TRY(complete_arrival_on(ctx, by, i, *on, true));
-  return edit_config(ctx, by, key_of(i), {{was_running_key, ""}});
+  const auto step = next_move_step(i, move_event::start_turn_reached);
+  if (step.action == move_action::start) MUSTER_TRY(complete_arrival_on(ctx, by, i, *on, true));
+  return edit_config(ctx, by, key_of(i), config_changes(step));
 }
 
 status request_arrival_completion(const context& ctx, const caller& by, const instance& i,

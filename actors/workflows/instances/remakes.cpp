@@ -9,7 +9,7 @@
 #include "actors/workflows/instances/refresh_changes.hpp"
 #include "actors/workflows/older_snapshots.hpp"
 #include "schemas/expanded.hpp"
-#include "schemas/intent.hpp"
+#include "schemas/move_state.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 #include "storage/data_layout.hpp"
@@ -123,9 +123,8 @@ status remake_and_move(const context& ctx, const caller& by, const instance& i,
                                  moved.error().detail))
                : moved;
   // An instance that an evacuation has stopped in place stays stopped after a user's move.
-  auto changes = notes;
-  if (now->config.contains(was_running_key)) changes[was_running_key] = "";
-  return edit_config(ctx, by, key_of(*now), changes);
+  return edit_config(ctx, by, key_of(*now),
+                     config_changes(next_move_step(*now, move_event::cancelled), notes));
 }
 
 instance with_image(instance i, const std::string& fingerprint, const std::string& architecture,

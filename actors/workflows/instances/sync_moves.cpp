@@ -7,6 +7,7 @@
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/features.hpp"
+#include "schemas/move_state.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
@@ -56,7 +57,7 @@ void mark_volumes_moving(const context& ctx, const std::vector<volume>& all,
 void finish_interrupted_moves(const context& ctx) {
   const auto self = ctx.server().self();
   const auto waits = [&](const instance& i) {
-    return i.owner == self && value_in(i.config, was_running_key) == stopped_to_move &&
+    return i.owner == self && next_move_step(i, move_event::move_interrupted) &&
            i.status != instance_status::creating;
   };
   const auto by = internal_caller("move");
@@ -67,10 +68,11 @@ void finish_interrupted_moves(const context& ctx) {
     if (!alone) continue;
     const auto i = replicas::find_instance(ctx, {listed.head.project, listed.head.id});
     if (!i || !waits(*i)) continue;
+    const auto step = next_move_step(*i, move_event::move_interrupted);
     if (const auto runs = ensure_running(ctx, by, *i); !runs)
       ctx.log("warning", i->name + " was stopped for a move, and failed to start again: " +
                              runs.error().detail);
-    ignore_error(edit_config(ctx, by, key_of(*i), {{was_running_key, ""}}),
+    ignore_error(edit_config(ctx, by, key_of(*i), config_changes(step)),
                  "the next call finds the key again");
   }
 }

@@ -6,6 +6,7 @@
 #include "actors/workflows/revisions/exclusive_resources.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/move_state.hpp"
 #include "schemas/passthrough.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
@@ -83,7 +84,7 @@ evacuation_step plan_step(const state_view& s, const instance& i, const std::str
   evacuation_step step;
   step.instance = key_of(i);
   step.force = mode == "force-stop";
-  step.was_running = intent_of(i) != power::stopped || i.config.contains(was_running_key);
+  step.was_running = move_state_of(i).is_meant_to_run();
   if (awaits_promotion(i) || std::ranges::count(stopping_modes, mode) != 0) return step;
   const auto device = mode == "auto" ? local_device(s, i) : "";
   if (!device.empty()) step.reason = "its device \"" + device + "\" is on this server";
@@ -130,7 +131,7 @@ result<failover::planned_start> plan_again(const context& ctx, const state_view&
                                            const instance& i,
                                            const std::map<member_id, std::string>& failed) {
   auto to_run = i;
-  if (i.config.contains(was_running_key))
+  if (move_state_of(i).is_marked())
     // The planner checks the candidate hosts only for instances that are meant to run.
     to_run.wanted = power::running;
   auto planner = failover::start_planner::gather(ctx, s, {to_run});

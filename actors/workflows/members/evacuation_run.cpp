@@ -6,6 +6,7 @@
 #include "actors/workflows/members/maintenance.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "actors/workflows/rollouts/replica_steps.hpp"
+#include "schemas/move_state.hpp"
 #include "storage/threads/channel.hpp"
 #include "storage/threads/shared_map.hpp"
 
@@ -30,7 +31,7 @@ public:
                   [&](const instance& i) { stop_or_move(i); });
     auto waiting = planned_instances();
     std::erase_if(waiting, [&](const instance& i) {
-      return i.owner == self_ || !i.config.contains(was_running_key) || !error_of(i).empty();
+      return i.owner == self_ || !move_state_of(i).is_marked() || !error_of(i).empty();
     });
     const auto started =
         in_start_order(*s, waiting, operation_, [&](const instance& i) { start_moved(i); });
@@ -169,14 +170,13 @@ private:
   /// starts it on its original member.
   void start_on_another(const evacuation_step& step, std::map<member_id, std::string> failed) {
     for (auto i = current(step.instance); i && step.was_running; i = current(step.instance)) {
-      // The instance has started, and only the response was lost.
-      if (i->wanted != power::stopped) return set_error(*i, "");
-      const string_map marks{{was_running_key, stopped_running},
-                             {origin_key, value_in(i->config, origin_key)}};
+      const auto next = next_move_step(*i, move_event::start_failed);
+      if (next.action != move_action::try_other_member) return set_error(*i, "");
+      const auto marks = config_changes(next, {{origin_key, value_in(i->config, origin_key)}});
       if (const auto noted = edit_config(ctx_, by_, step.instance, marks); !noted)
         return set_error(*i, error_of(*i) + "; " + noted.error().detail);
       if (failed.size() >= targets_tried_max) return;
-      i->config[was_running_key] = stopped_running;
+      apply_move_step(*i, next);
       const auto s = ctx_.server().local_view();
       const auto to = plan_again(ctx_, *s, *i, failed);
       const auto on = s->row<member>({}, {i->owner.value});

@@ -5,6 +5,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "schemas/move_state.hpp"
 #include "schemas/projects.hpp"
 #include "storage/threads/waits.hpp"
 
@@ -121,7 +122,7 @@ status in_start_order(const state_view& s, const std::vector<instance>& all,
 std::set<object_id> ordered_starts(const state_view& s, const std::vector<instance>& all) {
   std::set<object_id> ordered;
   for (const auto& i : all) {
-    const bool is_to_run = intent_of(i) != power::stopped || i.config.contains(was_running_key);
+    const bool is_to_run = move_state_of(i).is_meant_to_run();
     if (is_to_run && instances::boot_position(s, i).priority != instances::boot_order::before_all)
       ordered.insert(i.head.id);
   }

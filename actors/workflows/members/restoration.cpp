@@ -8,6 +8,7 @@
 #include "actors/workflows/members/evacuation_run.hpp"
 #include "actors/workflows/members/maintenance.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/move_state.hpp"
 #include "storage/threads/waits.hpp"
 
 namespace muster::workflows {
@@ -19,9 +20,7 @@ std::vector<instance> instances_to_restore(const state_view& s, member_id home) 
   std::vector<instance> all;
   s.each(table::instance, std::nullopt, [&](const object& row) {
     const auto& i = std::get<instance>(row);
-    const auto stopped_by = value_in(i.config, was_running_key);
-    if (origin_of(s, i) == home ||
-        (i.owner == home && !stopped_by.empty() && stopped_by != stopped_to_move))
+    if (origin_of(s, i) == home || (i.owner == home && move_state_of(i).awaits_restore()))
       all.push_back(i);
     return true;
   });
@@ -54,8 +53,9 @@ status move_instance_back(const context& ctx, const caller& by, const instance& 
 }
 
 status start_here(const context& ctx, const caller& by, const instance& i) {
-  if (i.wanted == power::stopped) MUSTER_TRY(ensure_running(ctx, by, i));
-  return edit_config(ctx, by, key_of(i), {{was_running_key, ""}});
+  const auto step = next_move_step(i, move_event::start_turn_reached);
+  if (step.action == move_action::start) MUSTER_TRY(ensure_running(ctx, by, i));
+  return edit_config(ctx, by, key_of(i), config_changes(step));
 }
 
 status resolve_evacuation_warnings(const context& ctx, const caller& by) {
@@ -85,7 +85,7 @@ status restore_instances(const context& ctx, const caller& by, node::operations:
     std::vector<instance> waiting;
     for (const auto& listed : all) {
       auto i = now->row<instance>(listed.head.project, listed.head.id);
-      if (i && i->owner == self && i->config.contains(was_running_key) &&
+      if (i && i->owner == self && move_state_of(*i).is_marked() &&
           ordered.contains(i->head.id) == is_last_step)
         waiting.push_back(*std::move(i));
     }

@@ -4,13 +4,13 @@
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/released_volumes.hpp"
-#include "actors/state/undelivered.hpp"
 #include "actors/workflows/revisions/revisions.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/move_state.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 #include "storage/data_layout.hpp"
@@ -171,9 +171,8 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   // Detach the instance from its application, which would otherwise delete it as surplus.
   release_replica(i.config);
   // Remove an evacuation's marker, so that restoring a member does not start the instance.
-  i.config.erase(was_running_key);
-  i.config.erase(state::destination_key);
-  i.wanted = i.resume = power::stopped;
+  apply_move_event(i, move_event::abandoned);
+  i.config.erase(destination_key);
   i.status = instance_status::creating;
   if (i.tree.empty() && !instances::has_no_files_yet(lost)) i.tree = "tree-" + i.uuid;
   auto undisturbed = instances::lock_for_recovery(i.uuid);

@@ -4,7 +4,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
-#include "schemas/intent.hpp"
+#include "schemas/move_state.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/vault_plan.hpp"
 #include "schemas/witnesses.hpp"
@@ -89,10 +89,6 @@ application_revision with_restored_volumes(const state_view& s, application_revi
   return revision;
 }
 
-bool may_run_again(const instance& i) {
-  return intent_of(i) != power::stopped || i.config.contains(was_running_key);
-}
-
 /// A candidate member for a new replica, with the state of the application's data on that member.
 struct data_site {
   member_id on;
@@ -169,7 +165,7 @@ private:
     const auto uses = exclusive_resources_of(s_, application_, other);
     return (needs_.holds_data() && uses.holds_data()) ||
            (!needs_.port.empty() && !uses.port.empty() &&
-            (may_run_again(other) || other.last_used_ms == 0));
+            (move_state_of(other).is_meant_to_run() || other.last_used_ms == 0));
   }
 
   [[nodiscard]] bool uses_same_data(project_id of, const device_map& devices) const {
@@ -213,7 +209,8 @@ private:
     const auto all = expand(s_, i);
     if (!uses_same_data(i.head.project, all.devices)) return;
     if (is_former) site.rank = std::max({site.rank, lost_rank_, std::size_t{1}});
-    if (may_run_again(i) || units::is_true(value_in(all.config, "boot.autostart")))
+    if (move_state_of(i).is_meant_to_run() ||
+        units::is_true(value_in(all.config, "boot.autostart")))
       site.rival = named("instance", i);
   }
 

@@ -10,6 +10,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/move_state.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -43,8 +44,8 @@ bool is_on_evacuated_member(const state_view& s, const instance& i) {
 /// Returns whether a user has stopped the replica. Always false with `boot.autorestart=false`,
 /// because the program may then have exited by itself, and a replacement would exit as well.
 bool was_stopped(const state_view& s, const instance& i) {
-  return intent_of(i) == power::stopped && i.status == instance_status::stopped &&
-         !has_never_run(i) && !i.config.contains(was_running_key) &&
+  return !move_state_of(i).is_meant_to_run() && i.status == instance_status::stopped &&
+         !has_never_run(i) &&
          units::flag(value_in(expand(s, i).config, "boot.autorestart")).value_or(true);
 }
 

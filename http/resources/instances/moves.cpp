@@ -16,7 +16,7 @@
 #include "http/resources/validation/instance_validation.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/expanded.hpp"
-#include "schemas/intent.hpp"
+#include "schemas/move_state.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
@@ -130,7 +130,7 @@ status check_running_change(const state_view& s, const instance& i, const instan
                             bool has_target, bool drops_snapshots) {
   const bool is_live = workflows::wants_live_move(s, i);
   auto expected = i;
-  expected.config[state::move_pool_key] = is_live ? changed_root_pool(s, i, next) : "";
+  expected.config[move_pool_key] = is_live ? changed_root_pool(s, i, next) : "";
   expected = state::with_pool_after_move(s, expected);
   if ((next.head.project == i.head.project && expected.devices == i.devices) || drops_snapshots ||
       std::tie(next.name, next.config, next.profiles) != std::tie(i.name, i.config, i.profiles))
@@ -227,8 +227,7 @@ response move_from_offline_member(api& a, const request& r, const state_view& s,
   const auto to = workflows::choose_member(a.work(), by, s, *next, asked);
   if (!to) return error(to.error());
   if (!a.online().contains(to->id())) return error(400, "Target cluster member is offline");
-  auto notes = choice_in(*next);
-  notes[was_running_key] = "";
+  const auto notes = config_changes(next_move_step(i, move_event::completed), choice_in(*next));
   return begin_instance_operation(
       a, s, i, "Migrating instance", "", "", [&a, by, i, to = *to, notes] {
         const auto moved = workflows::take_from_offline_member(a.work(), by, i, to);

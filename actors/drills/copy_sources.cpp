@@ -211,14 +211,15 @@ status copy_from_image(rehearsal& drill) {
   drill.report.remarks.emplace_back("recreated from its image");
   drill.copy.tree.clear();
   const auto how = layout_in_sandbox(drill.copy);
-  auto done = how ? replicas::ensure_local_image(drill.ctx, drill.row) : how.error();
-  if (done) done = link_base_image(drill);
-  if (done) done = complete_copy(drill, *how);
-  MUSTER_TRY(done);
+  MUSTER_TRY(how);
+  MUSTER_TRY(replicas::ensure_local_image(drill.ctx, drill.row));
+  MUSTER_TRY(link_base_image(drill));
+  MUSTER_TRY(complete_copy(drill, *how));
   if (*how == instances::layout::overlay) return check_disk_space(drill, 0);
-  done = check_disk_space(drill, storage::allocated_bytes(instances::unpacked_directory(
-                                     drill.real.data_dir, drill.real.pool, drill.real.image)));
-  return done ? box::run_into(box::create_root{drill.copy}, copy_idle_timeout) : done;
+  const auto image =
+      instances::unpacked_directory(drill.real.data_dir, drill.real.pool, drill.real.image);
+  MUSTER_TRY(check_disk_space(drill, storage::allocated_bytes(image)));
+  return box::run_into(box::create_root{drill.copy}, copy_idle_timeout);
 }
 
 status copy_from_vault(rehearsal& drill, const vault& from) {

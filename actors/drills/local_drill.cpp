@@ -74,12 +74,12 @@ std::function<status()> watch_for_interruption(const workflows::context& ctx, co
 
 status prepare_sandbox(rehearsal& drill, const calls::run_drill& request) {
   const auto s = drill.ctx.server().local_view();
-  auto done = reserve_memory(drill.ctx, drill.real);
-  if (done) done = drill.keep_going();
-  if (done && !request.obstacle.empty()) done = fail(errc::refused, request.obstacle);
-  if (done) done = drill.ctx.drivers().store->check_pool(drill.real.pool);
-  if (done) done = remove_sandboxes(drill.real.data_dir);
-  auto copy = done ? create_sandbox(*s, drill.row, drill.real, drill.report.remarks) : done.error();
+  MUSTER_TRY(reserve_memory(drill.ctx, drill.real));
+  MUSTER_TRY(drill.keep_going());
+  if (!request.obstacle.empty()) return fail(errc::refused, request.obstacle);
+  MUSTER_TRY(drill.ctx.drivers().store->check_pool(drill.real.pool));
+  MUSTER_TRY(remove_sandboxes(drill.real.data_dir));
+  auto copy = create_sandbox(*s, drill.row, drill.real, drill.report.remarks);
   MUSTER_TRY(copy);
   drill.copy = *std::move(copy);
   return seal_network(*s, drill.row, drill.copy, drill.report.remarks);
@@ -91,6 +91,13 @@ status copy_files(rehearsal& drill, object_id vault_id) {
     return from ? copy_from_vault(drill, *from) : fail(errc::busy, "the vault was deleted");
   const bool is_recreated = failover::is_recreated(*drill.ctx.server().local_view(), drill.row);
   return is_recreated ? copy_from_image(drill) : copy_from_replica(drill);
+}
+
+status copy_and_boot(rehearsal& drill, const calls::run_drill& request) {
+  MUSTER_TRY(prepare_sandbox(drill, request));
+  MUSTER_TRY(copy_files(drill, request.vault));
+  fault_point("drill.after_copy");
+  return boot_and_check(drill, request.check);
 }
 
 status rehearse(const workflows::context& ctx, const rpc::caller& by, const instance& row,
@@ -108,10 +115,7 @@ status rehearse(const workflows::context& ctx, const rpc::caller& by, const inst
       report,
       watch_for_interruption(ctx, by, row,
                              sandbox_parent(*ctx.server().local_view(), data_dir, real.pool))};
-  auto done = prepare_sandbox(drill, request);
-  if (done) done = copy_files(drill, request.vault);
-  fault_point("drill.after_copy");
-  if (done) done = boot_and_check(drill, request.check);
+  auto done = copy_and_boot(drill, request);
   if (const auto wanted = done ? ok() : drill.keep_going(); !wanted) done = wanted;
   if (const auto removed = remove_sandboxes(data_dir); !removed)
     report.remarks.push_back("the removal of the copy has failed, and is retried: " +

@@ -73,10 +73,10 @@ status remove_sandbox(const std::string& data_dir, const std::string& parent) {
     if (instances::load_container_identity(entry.path()))
       MUSTER_TRY(stop_copy(sandbox, instances::container_of_name(entry.path().filename())));
   instances::remove_parent_cgroup(sandbox);
-  auto done = remove_sealed_networks(sandbox);
-  if (done) done = instances::unmount_below(sandbox);
-  if (done) fs::remove_all("/run/lxc/lock" + sandbox, missing);
-  return done ? instances::remove_at_once(data_dir, parent + paths::trash, sandbox) : done;
+  MUSTER_TRY(remove_sealed_networks(sandbox));
+  MUSTER_TRY(instances::unmount_below(sandbox));
+  fs::remove_all("/run/lxc/lock" + sandbox, missing);
+  return instances::remove_at_once(data_dir, parent + paths::trash, sandbox);
 }
 
 }  // namespace

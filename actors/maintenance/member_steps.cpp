@@ -36,9 +36,9 @@ failure command_failure(const host::detached_command& command,
 
 status member_steps::check(const state_view& s, const member& me, maintenance_turn& turn) const {
   if (is_lost(me)) return fail(errc::busy, "the member is returning to service");
-  auto ready = check_healthy(ctx_, s, me);
-  if (ready) ready = check_can_spare(ctx_, s, me);
-  auto fresh = ready ? freshly_replicated(ctx_, s) : ready.error();
+  MUSTER_TRY(check_healthy(ctx_, s, me));
+  MUSTER_TRY(check_can_spare(ctx_, s, me));
+  auto fresh = freshly_replicated(ctx_, s);
   MUSTER_TRY(fresh);
   turn.replicated = *std::move(fresh);
   turn.evacuates = !me.is_witness && me.state == member_state::created;

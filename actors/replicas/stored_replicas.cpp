@@ -70,12 +70,12 @@ result<std::string> store_for(const context& ctx, const instance& i, const std::
   const auto& data_dir = ctx.server().data_dir();
   if (!storage::is_own_pool(data_dir, pool))
     return fail(errc::unavailable, "the storage pool \"" + pool + "\" is not on this member");
-  auto may = ctx.drivers().store->check_pool(pool);
-  if (may) may = storage::check_room(paths::pool(data_dir, pool), 0);
+  MUSTER_TRY(ctx.drivers().store->check_pool(pool));
+  MUSTER_TRY(storage::check_room(paths::pool(data_dir, pool), 0));
   const auto store = instances::replica_store(data_dir, pool, i.head.id);
   const auto info = ctx.server().local_view()->only<cluster>().value_or(cluster{});
-  if (may) may = instances::claim_store(data_dir, store, info.uuid, i.uuid);
-  return may ? result<std::string>(store) : may.error();
+  MUSTER_TRY(instances::claim_store(data_dir, store, info.uuid, i.uuid));
+  return store;
 }
 
 bool is_replica_member(const instance& i, member_id self) {

@@ -58,8 +58,11 @@ void recorder::finish_step(const counter_reading& host, std::uint64_t end_s, cur
       now.instances[key_of(i)] = points.back();
   }
   now.storage = read_local_storage(*s, server_.data_dir());
-  auto stored = storage::check_room(server_.data_dir(), points.size() * sizeof(point));
-  if (stored) stored = history_.append(points);
+  const auto store = [&]() -> status {
+    MUSTER_TRY(storage::check_room(server_.data_dir(), points.size() * sizeof(point)));
+    return history_.append(points);
+  };
+  const auto stored = store();
   const auto problem =
       stored ? std::string() : "Usage is not being recorded: " + stored.error().detail;
   if (!stored && now.problem.empty()) log_line(log_part::server, log_level::warning, problem);

@@ -61,26 +61,27 @@ public:
   }
 
   result<restore_plan> plan() {
-    auto done = plan_project();
-    if (done && saved_.it) done = plan_identity();
-    if (done && request_.is_one_of_many && !plan_.is_complete)
+    MUSTER_TRY(plan_project());
+    if (saved_.it) MUSTER_TRY(plan_identity());
+    if (request_.is_one_of_many && !plan_.is_complete)
       plan_.replaced_by = active_application().value_or(profile{}).name;
-    if (done && (plan_.is_complete || !plan_.replaced_by.empty())) return std::move(plan_);
-    if (done && saved_.it) done = plan_profiles();
-    if (done && saved_.it) plan_devices();
-    if (done) done = check_mappings_apply();
-    if (done) done = check_pools();
-    if (done && !is_copy_)
-      done = check_no_surviving_files(ctx_, *state_, vault_, saved_, request_.copies_volumes);
+    if (plan_.is_complete || !plan_.replaced_by.empty()) return std::move(plan_);
+    if (saved_.it) {
+      MUSTER_TRY(plan_profiles());
+      plan_devices();
+    }
+    MUSTER_TRY(check_mappings_apply());
+    MUSTER_TRY(check_pools());
+    if (!is_copy_)
+      MUSTER_TRY(check_no_surviving_files(ctx_, *state_, vault_, saved_, request_.copies_volumes));
     for (const auto& v : saved_.volumes)
-      if (done) done = saved_.it ? plan_attached_volume(v) : plan_single_volume(v);
-    if (done && saved_.it) done = plan_instance();
+      MUSTER_TRY(saved_.it ? plan_attached_volume(v) : plan_single_volume(v));
+    if (saved_.it) MUSTER_TRY(plan_instance());
     for (const auto& pattern : saved_.excluded)
       plan_.remarks.push_back(pattern + " was excluded from the backup");
-    if (done)
-      done = plan_space(ctx_, needed_, request_.ignores_space || !saved_.excluded.empty(),
-                        plan_.actions);
-    return done ? result<restore_plan>(std::move(plan_)) : done.error();
+    MUSTER_TRY(plan_space(ctx_, needed_, request_.ignores_space || !saved_.excluded.empty(),
+                          plan_.actions));
+    return std::move(plan_);
   }
 
 private:

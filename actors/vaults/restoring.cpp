@@ -128,13 +128,7 @@ public:
   status commit() {
     const auto held = lock_restore_journal();
     MUSTER_TRY(held);
-    auto done = finish_restore_journal(ctx_, by_.for_rollback());
-    if (done) done = make_project();
-    if (done && plan_.next) done = write_journal();
-    if (done) done = make_volumes();
-    fault_point("vault.after_volumes");
-    if (done && plan_.next) done = make_instance();
-    fault_point("vault.after_instance");
+    const auto done = create_objects();
     release_volumes();
     if (done) return delete_restore_journal(ctx_);
     ignore_error(finish_restore_journal(ctx_, by_.for_rollback()),
@@ -143,6 +137,18 @@ public:
   }
 
 private:
+  /// The caller holds the lock of the restore journal, and rolls back after a failure.
+  status create_objects() {
+    MUSTER_TRY(finish_restore_journal(ctx_, by_.for_rollback()));
+    MUSTER_TRY(make_project());
+    if (plan_.next) MUSTER_TRY(write_journal());
+    MUSTER_TRY(make_volumes());
+    fault_point("vault.after_volumes");
+    if (plan_.next) MUSTER_TRY(make_instance());
+    fault_point("vault.after_instance");
+    return ok();
+  }
+
   struct staged_volume {
     volume row;
     volumes::place place;
@@ -278,12 +284,14 @@ result<std::string> restore_locally(const context& ctx, const vault_job& job, co
            ctx.server().name() + " from backup " + request.id.substr(0, 8) + as_of +
            indented_lines(plan->actions) + indented_lines(plan->remarks);
   if (!plan->is_complete) {
-    auto done = store_restore_step(ctx, job.by(), v, request, ctx.server().name());
     restoration work(ctx, job.by(), *plan);
-    if (done) done = work.fetch_files(repo, request.id);
-    if (done) done = job.check();
-    if (done) done = work.commit();
-    if (!done) {
+    const auto restore = [&]() -> status {
+      MUSTER_TRY(store_restore_step(ctx, job.by(), v, request, ctx.server().name()));
+      MUSTER_TRY(work.fetch_files(repo, request.id));
+      MUSTER_TRY(job.check());
+      return work.commit();
+    };
+    if (const auto done = restore(); !done) {
       record_restore_failure(ctx, job.by().for_rollback(), v, request, ctx.server().name(),
                              done.error().detail);
       return done.error();

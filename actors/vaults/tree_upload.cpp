@@ -38,15 +38,7 @@ public:
       : to_(to), keep_going_(keep_going) {}
 
   status upload(const fs::path& from, const fs::path& path) {
-    std::vector<std::pair<fs::path, fs::path>> parents;
-    for (auto source = from.parent_path(), at = path.parent_path();
-         at.has_relative_path() && !to_.look(at, true);
-         source = source.parent_path(), at = at.parent_path())
-      parents.emplace(parents.begin(), source, at);
-    auto sent = ok();
-    for (const auto& [source, at] : parents)
-      if (sent) sent = send_entry(source, at);
-    if (sent) sent = send_entry(from, path);
+    auto sent = send_with_parents(from, path);
     std::error_code failed;
     if (fs::is_directory(fs::symlink_status(from, failed)))
       for (fs::recursive_directory_iterator at(from, failed), end; sent && !failed && at != end;
@@ -72,6 +64,17 @@ public:
   }
 
 private:
+  /// Sends the entry `from`, after those of its parent directories that the target lacks.
+  status send_with_parents(const fs::path& from, const fs::path& path) {
+    std::vector<std::pair<fs::path, fs::path>> parents;
+    for (auto source = from.parent_path(), at = path.parent_path();
+         at.has_relative_path() && !to_.look(at, true);
+         source = source.parent_path(), at = at.parent_path())
+      parents.emplace(parents.begin(), source, at);
+    for (const auto& [source, at] : parents) MUSTER_TRY(send_entry(source, at));
+    return send_entry(from, path);
+  }
+
   struct sent_directory {
     fs::path from;
     std::string path;

@@ -296,11 +296,11 @@ status adopt_proxmox_vm(const adopt_context& with) {
     files.push_back(in->disks[number].to = held.emplace_back(*file).fd);
   }
   std::cout << "reading its disks" << std::endl;
-  auto read = read_vma_disks(from->get(), *in);
+  const auto read = read_vma_disks(from->get(), *in);
   one.files.clear();
-  for (const auto& [number, keep] : state_disks)
-    if (read) read = keep(in->disks[number].to, one);
-  return read ? import_vm(with, one, drives, files) : read;
+  MUSTER_TRY(read);
+  for (const auto& [number, keep] : state_disks) MUSTER_TRY(keep(in->disks[number].to, one));
+  return import_vm(with, one, drives, files);
 }
 
 }  // namespace muster::adopt

@@ -450,8 +450,11 @@ private:
     auto one = read_import_plan(shown, shown.text("type", "container"));
     const auto place = is_cluster_ ? shown.text("location") : "";
     override_profile_volumes(shown, one, place);
-    auto followed = map_volume_devices(one, place);
-    if (followed) followed = check_networks_of(shown);
+    const auto follow_devices = [&]() -> status {
+      MUSTER_TRY(map_volume_devices(one, place));
+      return check_networks_of(shown);
+    };
+    auto followed = follow_devices();
     for (auto& name : one.profiles) {
       if (failed_profiles_.contains(home_ + " " + name))
         followed = fail(errc::refused, "its profile " + name + " was not adopted");

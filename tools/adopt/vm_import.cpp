@@ -35,13 +35,14 @@ status check_hardware(const import_plan& of) {
 
 status upload_disk(const adopt_context& with, const std::string& target, const std::string& index,
                    const char* name, int disk, const string_map& files = {}) {
-  return with.local_server.upload(target + in_project(with.project), [&](int to) {
+  return with.local_server.upload(target + in_project(with.project), [&](int to) -> status {
     auto out = storage::image_writer::begin(to, "lz4");
-    auto written = out ? out->add_file("backup/index.yaml", index) : out.error();
+    MUSTER_TRY(out);
+    MUSTER_TRY(out->add_file("backup/index.yaml", index));
     for (const auto& [file, content] : files)
-      if (written) written = out->add_file("backup/virtual-machine/" + file, content);
-    if (written) written = out->add_disk(name, disk);
-    return written ? out->finish() : written;
+      MUSTER_TRY(out->add_file("backup/virtual-machine/" + file, content));
+    MUSTER_TRY(out->add_disk(name, disk));
+    return out->finish();
   });
 }
 

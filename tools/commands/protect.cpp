@@ -132,9 +132,12 @@ status protect(const protect_options& with) {
   }
   if (with.is_dry_run) std::cout << "Nothing was changed.\n";
   if (!with.is_dry_run && !labels.empty()) {
-    auto done = patch_config(with, "/1.0", *plan);
-    if (done) done = await_verdicts(with, labels);
-    if (!done) failures += (failures.empty() ? "" : "; ") + done.error().detail;
+    const auto apply = [&]() -> status {
+      MUSTER_TRY(patch_config(with, "/1.0", *plan));
+      return await_verdicts(with, labels);
+    };
+    if (const auto done = apply(); !done)
+      failures += (failures.empty() ? "" : "; ") + done.error().detail;
   }
   return failures.empty() ? ok() : fail(errc::refused, failures);
 }

@@ -52,28 +52,30 @@ public:
          {"cluster.replicas", "0"}},
         {{"root", {{"type", "disk"}, {"path", "/"}, {"pool", pool}, {"size", "16MiB"}}},
          {"eth0", {{"type", "nic"}, {"nictype", "p2p"}}}}};
-    return api_.upload("/1.0/instances" + target(member), [&](int to) {
+    return api_.upload("/1.0/instances" + target(member), [&](int to) -> status {
       auto out = storage::image_writer::begin(to, "lz4");
-      auto written = out ? out->add_file("backup/index.yaml", adopt::index_of(plan)) : out.error();
-      if (written) written = out->add_file("backup/virtual-machine.img", disk);
-      return written ? out->finish() : written;
+      MUSTER_TRY(out);
+      MUSTER_TRY(out->add_file("backup/index.yaml", adopt::index_of(plan)));
+      MUSTER_TRY(out->add_file("backup/virtual-machine.img", disk));
+      return out->finish();
     });
   }
 
   /// Uses the defaults of a VM: secure boot and the host's CPU.
   [[nodiscard]] status boot_uefi() const {
-    auto done = change_state("start");
-    const auto seen = done ? await_console("BdsDxe") : done.error();
-    if (done) done = change_state("stop");
-    return seen ? done : seen.error();
+    MUSTER_TRY(change_state("start"));
+    const auto seen = await_console("BdsDxe");
+    const auto stopped = change_state("stop");
+    MUSTER_TRY(seen);
+    return stopped;
   }
 
   [[nodiscard]] status boot_guest() const {
-    auto done = api_.request_and_wait(
-        "PATCH", url_, R"({"config":{"security.csm":"true","migration.stateful":"true"}})");
-    if (done) done = change_state("start");
-    const auto seen = done ? await_console("S##") : done.error();
-    return seen ? ok() : status(seen.error());
+    MUSTER_TRY(api_.request_and_wait(
+        "PATCH", url_, R"({"config":{"security.csm":"true","migration.stateful":"true"}})"));
+    MUSTER_TRY(change_state("start"));
+    MUSTER_TRY(await_console("S##"));
+    return ok();
   }
 
   [[nodiscard]] status move_live(const std::string& member) const {

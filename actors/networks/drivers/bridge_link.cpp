@@ -66,6 +66,18 @@ status check_not_cluster_link(const network_task& task, const host_net::link& po
   return ok();
 }
 
+status join_bridge(const instances::nic& nic, const std::string& bridge) {
+  MUSTER_TRY(instances::prepare_vlan(nic));
+  MUSTER_TRY(host_net::set_link({}, nic.host_name, {"master", bridge}));
+  return instances::configure_bridge_port(nic);
+}
+
+/// Leaves the interface down, because the kernel renames only interfaces that are down.
+status take_down_and_rename(const std::string& name, const std::string& new_name) {
+  MUSTER_TRY(host_net::set_link({}, name, {"down"}));
+  return host_net::set_link({}, name, {"name", new_name});
+}
+
 }  // namespace
 
 bridge_link::bridge_link(std::string data_dir, std::string name)
@@ -220,10 +232,7 @@ status bridge_link::reconnect_instances() const {
       if (nic.link != name_ || ::if_nametoindex(nic.host_name.c_str()) == 0 ||
           !instances::owns_host_interface(identity->instance, nic))
         continue;
-      auto joined = instances::prepare_vlan(nic);
-      if (joined) joined = host_net::set_link({}, nic.host_name, {"master", name_});
-      if (joined) joined = instances::configure_bridge_port(nic);
-      if (!joined) all = joined;
+      if (const auto joined = join_bridge(nic, name_); !joined) all = joined;
     }
   }
   return all;
@@ -259,8 +268,7 @@ status bridge_link::reconcile(const network_task& task, std::string& missing) co
 status bridge_link::rename_to(const bridge_link& next) const {
   const auto bridge = find();
   if (!bridge || !*bridge) return ok();  // this member has no bridge to rename
-  auto renamed = host_net::set_link({}, name_, {"down"});
-  if (renamed) renamed = host_net::set_link({}, name_, {"name", next.name_});
+  const auto renamed = take_down_and_rename(name_, next.name_);
   if (renamed) return next.record(recorded());
   MUSTER_TRY(host_net::set_link({}, name_, {"up"}));
   return fail(errc::refused, "failed to rename the bridge " + name_ + " (" +

@@ -63,11 +63,14 @@ bool is_defined_vlan(const host_net::link& link, const host_net::arguments& defi
 status create_marked_link(const std::string& name, const std::string& alias,
                           const host_net::arguments& definition) {
   const auto unmarked = "mu" + sha256_hex(alias + name).substr(0, 10);
-  auto done =
-      ::if_nametoindex(unmarked.c_str()) != 0 ? ok() : host_net::add_link({}, unmarked, definition);
-  if (done) done = host_net::set_link({}, unmarked, {"alias", alias, "name", name});
-  if (done && definition.front() == "link") done = host_net::set_link({}, definition[1], {"up"});
-  if (done) return done;
+  const auto create = [&]() -> status {
+    if (::if_nametoindex(unmarked.c_str()) == 0)
+      MUSTER_TRY(host_net::add_link({}, unmarked, definition));
+    MUSTER_TRY(host_net::set_link({}, unmarked, {"alias", alias, "name", name}));
+    return definition.front() == "link" ? host_net::set_link({}, definition[1], {"up"}) : ok();
+  };
+  const auto done = create();
+  if (done) return ok();
   return fail(errc::refused,
               "Failed to create the bridge port " + in_quotes(name) + ": " + done.error().detail);
 }

@@ -46,10 +46,13 @@ status create_nested_port(const overlay_router& router, const network_port& port
   };
   if (!is_parent_up()) return ok();
   const auto vlan = std::to_string(port.nested->vlan);
-  auto done = host_net::add_link(
-      outer, port.interfaces.front().text(),
-      {"link", port.nested->interface, "netns", router.space.file(), "type", "vlan", "id", vlan});
-  if (done) done = configure_nested_port(router, port);
+  const auto create = [&]() -> status {
+    MUSTER_TRY(host_net::add_link(outer, port.interfaces.front().text(),
+                                  {"link", port.nested->interface, "netns", router.space.file(),
+                                   "type", "vlan", "id", vlan}));
+    return configure_nested_port(router, port);
+  };
+  const auto done = create();
   if (done || !is_parent_up()) return ok();  // the instance may have stopped meanwhile
   return fail(errc::refused,
               "Failed to create VLAN " + vlan +

@@ -130,8 +130,11 @@ private:
   status connect_members(const network_task& task, const overlay_router& router) {
     if (!task.model.config.is_encrypted || tunnel_peers(task.model).empty())
       return reconcile_tunnel(router, {});
-    auto done = remove_plain_tunnel(router);
-    if (done) done = encryption_.open(task.cluster, task.model);
+    const auto open_encryption = [&]() -> status {
+      MUSTER_TRY(remove_plain_tunnel(router));
+      return encryption_.open(task.cluster, task.model);
+    };
+    auto done = open_encryption();
     if (encryption_.space().exists())
       keep_first_failure(done, reconcile_tunnel(router, encryption_.space()));
     return done;

@@ -134,8 +134,11 @@ status reconcile_routes(const overlay_router& router, std::set<host_net::route>&
     for (const auto& one : changes.to_delete)
       commands.add(
           host_net::route_command("del", one, one.link_index == indexes.uplink ? "out0" : "tun0"));
-    done = commands.run(router.space);
-    if (done) done = restore_nic_routes(router, *actual);
+    const auto apply = [&]() -> status {
+      MUSTER_TRY(commands.run(router.space));
+      return restore_nic_routes(router, *actual);
+    };
+    done = apply();
     if (done) break;
   }
   if (done) applied = {wanted.begin(), wanted.end()};

@@ -96,10 +96,10 @@ status reconcile_uplink(const overlay_router& router) {
     outside.push_back(link.host6);
     inside.push_back(link.router6);
   }
-  auto done = set_uplink_end({}, link.host_name, outside, uplink_mark(router));
-  if (done) done = set_uplink_end(router.space, "out0", inside, {});
-  if (done) done = enable_ipv4_forwarding();
-  return done && router.model.config.ipv6.gateway ? enable_ipv6_forwarding() : done;
+  MUSTER_TRY(set_uplink_end({}, link.host_name, outside, uplink_mark(router)));
+  MUSTER_TRY(set_uplink_end(router.space, "out0", inside, {}));
+  MUSTER_TRY(enable_ipv4_forwarding());
+  return router.model.config.ipv6.gateway ? enable_ipv6_forwarding() : ok();
 }
 
 status reconcile_host_routes(const overlay_router& router) {

@@ -72,10 +72,14 @@ private:
     return host_net::netns(instances::router_of(access_.data_dir, local_network_name(row)));
   }
 
+  status release_networks() {
+    MUSTER_TRY(overlays_.remove());
+    return encryption_.close([] { return false; });
+  }
+
   job_result tear_down() {
     ignore_error(log_.listen_in({}), "an empty list only closes sockets");
-    auto done = overlays_.remove();
-    if (done) done = encryption_.close([] { return false; });
+    const auto done = release_networks();
     if (!done) access_.log("Failed to release the networks of the cluster: " + done.error().detail);
     return {.has_run = true, .has_failed = !done};
   }

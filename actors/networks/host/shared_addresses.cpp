@@ -148,15 +148,13 @@ status shared_addresses::apply(const std::string& config) {
   MUSTER_TRY(storage::write_passing_file(file, config));
   configured_.insert(wanted.begin(), wanted.end());
   if (!is_running) ::unlink((directory_ + vrrp_pid_name).c_str());
-  auto done = ok();
   if (is_running)
     keepalived_.reload();
   else
-    done =
+    MUSTER_TRY(
         keepalived_.start({}, {"keepalived", "--vrrp", "--use-file=" + file, "--pid=" + pid_file_,
-                               "--vrrp_pid=" + directory_ + vrrp_pid_name});
-  if (done) done = delete_leftovers(wanted, is_running);
-  MUSTER_TRY(done);
+                               "--vrrp_pid=" + directory_ + vrrp_pid_name}));
+  MUSTER_TRY(delete_leftovers(wanted, is_running));
   configured_ = wanted;
   loaded_ = config;
   return ok();

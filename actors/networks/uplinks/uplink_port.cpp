@@ -141,9 +141,12 @@ status uplink_port::connect(const net::uplink_config& config) {
   }
   for (const auto& one : unwanted)
     if (!one.host.is_v4()) commands.add({"neigh", "del", "proxy", one.host.text(), "dev", "port"});
-  auto done = host_net::load_ruleset(edge_, arp_rules(ranges, source));
-  if (done && !answered_) done = bring_up(config);
-  if (done) done = commands.run(edge_);
+  const auto apply = [&]() -> status {
+    MUSTER_TRY(host_net::load_ruleset(edge_, arp_rules(ranges, source)));
+    if (!answered_) MUSTER_TRY(bring_up(config));
+    return commands.run(edge_);
+  };
+  const auto done = apply();
   answered_ = done ? std::optional(std::move(wanted)) : std::nullopt;
   return done ? announce() : done;
 }

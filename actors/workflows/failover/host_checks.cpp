@@ -109,9 +109,11 @@ std::string host_obstacle(const workflows::context& ctx, const state_view& s, in
   if (auto valid = instances::check_key_combinations(box.config, box.is_machine); !valid)
     return "the instance cannot start: " + valid.error().detail;
   if (is_machine(i) && !instances::vms::qemu_of(box)) {
-    auto provided = instances::vms::check_host_provides(box);
-    if (provided) provided = instances::vms::choose_cpu(s, i, box);
-    if (!provided) return provided.error().detail;
+    const auto check = [&]() -> status {
+      MUSTER_TRY(instances::vms::check_host_provides(box));
+      return instances::vms::choose_cpu(s, i, box);
+    };
+    if (const auto provided = check(); !provided) return provided.error().detail;
   }
   for (const auto& device : box.nics)
     if (auto why = nic_obstacle(s, i, device); !why.empty()) return why;

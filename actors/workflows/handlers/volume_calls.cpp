@@ -32,9 +32,12 @@ status serve(const context& ctx, const rpc::incoming& from, const calls::receive
   auto all = directories_of(ctx, r.what);
   MUSTER_TRY(all);
   for (auto& one : *all) one.config = storage::keys_in_lines(r.driver_keys);
+  const auto take_and_attach = [&](const part_source& read) -> status {
+    MUSTER_TRY(volumes::take(*all, cluster_of(*ctx.server().local_view()), read));
+    return volumes::attach_new(*ctx.server().local_view(), *all);
+  };
   const auto unpack = [&](const part_source& read) {
-    auto taken = volumes::take(*all, cluster_of(*ctx.server().local_view()), read);
-    if (taken) taken = volumes::attach_new(*ctx.server().local_view(), *all);
+    auto taken = take_and_attach(read);
     if (!taken) remove(*all);
     return taken;
   };

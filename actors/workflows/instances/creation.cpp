@@ -34,10 +34,13 @@ namespace orders = instances::orders;
 
 status create_instance(const context& ctx, const caller& by, instance i, bool start,
                        const image_source& bring_image, node::operations::handle& h) {
-  auto here = bring_image ? bring_image(h) : ok();
-  for (const auto& [device, v] : dependent_volumes_of(*ctx.server().local_view(), i))
-    if (here) here = state::check_can_become_dependent(*ctx.server().local_view(), i, v.row);
-  const auto made = here ? ctx.submit(by, create_object{i}) : result<outcome>(here.error());
+  const auto create_record = [&]() -> result<outcome> {
+    if (bring_image) MUSTER_TRY(bring_image(h));
+    for (const auto& [device, v] : dependent_volumes_of(*ctx.server().local_view(), i))
+      MUSTER_TRY(state::check_can_become_dependent(*ctx.server().local_view(), i, v.row));
+    return ctx.submit(by, create_object{i});
+  };
+  const auto made = create_record();
   if (!made) {
     release_reservation(ctx, i);
     return made.error();
@@ -91,16 +94,19 @@ status create_with_files(const context& ctx, const caller& by, instance i,
   fault_point("copy.after_record");
   i.head.id = made->id;
   const auto claim = has_to_move ? ctx.replicas().begin_move(i.head.id) : nullptr;
-  auto done = has_to_move && !claim
-                  ? fail(errc::busy, "The instance was moved during its creation: try again")
-                  : ctx.order(by, key_of(i), std::move(how));
-  if (done) done = warn_of_left_out_files(ctx, i);
   bool has_moved = false;
-  if (done && has_to_move) {
+  const auto create_and_deliver = [&]() -> status {
+    if (has_to_move && !claim)
+      return fail(errc::busy, "The instance was moved during its creation: try again");
+    MUSTER_TRY(ctx.order(by, key_of(i), std::move(how)));
+    MUSTER_TRY(warn_of_left_out_files(ctx, i));
+    if (!has_to_move) return ok();
     const auto delivered = deliver_instance(ctx, by, i, to, start, choose_again);
-    done = delivered ? ok() : status(delivered.error());
-    has_moved = delivered && *delivered;
-  }
+    MUSTER_TRY(delivered);
+    has_moved = *delivered;
+    return ok();
+  };
+  auto done = create_and_deliver();
   if (done && start && !has_moved) return ctx.order(by, key_of(i), orders::start{});
   if (done || done.error().code == errc::unknown_outcome) return done;
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);

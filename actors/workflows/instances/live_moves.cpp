@@ -60,12 +60,7 @@ public:
     MUSTER_TRY(has);
     MUSTER_TRY(check_cpu(has->base));
     nodes_ = machines::writable_nodes(*has);
-    auto done = volumes_.plan(row_, *has);
-    if (done) done = volumes_.send();
-    if (done) done = send_ahead();
-    fault_point("live.after_files");
-    if (done) done = request_step(live_step::begin);
-    if (done) done = copy_and_hand_over();
+    auto done = migrate(*has);
     // After a failure, end the incoming migration.
     if (!done && !is_handed_over_ && done.error().code != errc::unknown_outcome && is_online())
       ignore_error(request_step(live_step::abort),
@@ -79,6 +74,16 @@ public:
   }
 
 private:
+  /// Runs the steps after whose failure `run` has to clean up.
+  status migrate(const machines::hardware& has) {
+    MUSTER_TRY(volumes_.plan(row_, has));
+    MUSTER_TRY(volumes_.send());
+    MUSTER_TRY(send_ahead());
+    fault_point("live.after_files");
+    MUSTER_TRY(request_step(live_step::begin));
+    return copy_and_hand_over();
+  }
+
   [[nodiscard]] status request_step(live_step next, log_index expected = {}) const {
     return ctx_.peers().call(by_, to_, calls::advance_live_move{rpc::ref_of(row_), next, expected},
                              {std::chrono::seconds(next == live_step::begin ? 90 : 30)});
@@ -120,14 +125,17 @@ private:
     const auto post = ctx_.peers().begin_upload(
         by_, to_, calls::receive_instance{rpc::ref_of(row_), {}, instances::layout::copy},
         {instances::pool_of(box_.data_dir, box_.id)});
-    auto sent = box::run(box::prepare_live_move{box_, ahead, volumes_.uuid_lines()},
-                         std::chrono::minutes(1));
     const auto take = [&](std::string_view part) {
       const auto kept = keep_volumes();
       return kept ? post->write(part) : kept;
     };
-    if (sent) sent = ctx_.drivers().store->send(box_, trees, take);
-    if (sent) sent = post->write({});
+    const auto prepare_and_send = [&]() -> status {
+      MUSTER_TRY(box::run(box::prepare_live_move{box_, ahead, volumes_.uuid_lines()},
+                          std::chrono::minutes(1)));
+      MUSTER_TRY(ctx_.drivers().store->send(box_, trees, take));
+      return post->write({});
+    };
+    auto sent = prepare_and_send();
     ignore_error(ctx_.drivers().store->drop(box_, {ahead}),
                  "the instance's upkeep removes a tree that has no record");
     return sent;
@@ -173,17 +181,29 @@ private:
   status copy(link::pump& carrier) {
     machines::qmp to(directory_ + machines::run_name);
     machines::cancel_copies(to);
-    auto done = ok();
-    for (const auto& node : nodes_)
-      if (done) done = connect_disk(to, node, carrier);
-    if (done) done = machines::begin_mirrors(to, nodes_, [this] { return check_target(); });
-    if (done) volumes_.mark_moved();
+    for (const auto& node : nodes_) MUSTER_TRY(connect_disk(to, node, carrier));
+    MUSTER_TRY(machines::begin_mirrors(to, nodes_, [this] { return check_target(); }));
+    volumes_.mark_moved();
     fault_point("live.after_disk");
-    const auto memory = done ? connect_to_target(true, carrier) : done.error();
+    const auto memory = connect_to_target(true, carrier);
     MUSTER_TRY(memory);
     const storage::descriptor line(*memory);
     next_heartbeat_ = clock::now() + heartbeat_interval;
     return machines::send_memory(to, line.fd, nodes_, [this] { return check_target(); });
+  }
+
+  /// Copies the disks and the memory, and returns the record on which the handover is conditional.
+  /// @param halted the file that says why the VM is paused
+  result<instance> copy_until_halted(const std::string& halted, link::pump& carrier) {
+    MUSTER_TRY(storage::write_passing_file(halted, machines::halted_to_send));
+    MUSTER_TRY(copy(carrier));
+    fault_point("live.after_memory");
+    auto last = current_record().value_or(instance{});
+    if (expand(*ctx_.server().local_view(), last).devices != devices_ ||
+        move_state_of(last).new_pool.value_or("") != pool_ || last.wanted != power::running)
+      return fail(errc::refused, "the instance was changed during the live migration: try again");
+    MUSTER_TRY(storage::write_passing_file(halted, machines::halted_to_hand_over));
+    return last;
   }
 
   status copy_and_hand_over() {
@@ -191,18 +211,11 @@ private:
     MUSTER_TRY(alone);
     const auto halted = directory_ + machines::halted_name;
     auto carrier = std::make_unique<link::pump>();
-    auto done = storage::write_passing_file(halted, machines::halted_to_send);
-    if (done) done = copy(*carrier);
-    fault_point("live.after_memory");
-    const auto last = current_record().value_or(instance{});
-    if (done &&
-        (expand(*ctx_.server().local_view(), last).devices != devices_ ||
-         move_state_of(last).new_pool.value_or("") != pool_ || last.wanted != power::running))
-      done = fail(errc::refused, "the instance was changed during the live migration: try again");
-    if (done) done = storage::write_passing_file(halted, machines::halted_to_hand_over);
+    const auto last = copy_until_halted(halted, *carrier);
+    auto done = last ? ok() : status(last.error());
     if (done) {
       fault_point("live.before_wake");
-      done = request_step(live_step::resume, last.head.modified);
+      done = request_step(live_step::resume, last->head.modified);
       fault_point("live.after_wake");
       is_handed_over_ = done.ok();
       if (!done) MUSTER_TRY(resolve_unknown_outcome());
@@ -379,21 +392,22 @@ std::string live_volumes::uuid_lines() const {
 
 status live_volumes::send_one(const moving_volume& v) const {
   auto from = v.from;
-  auto sent = ok();
   // Keeps cleanup from deleting the empty placeholder volume while it is sent.
   std::optional<volumes::volume_lock> held;
-  if (v.mirrored_bytes != 0) {
-    from[0].uuid = node::make_uuid({0});
-    sent = volumes::make(from[0], cluster_of(*ctx_.server().local_view()));
-    if (auto lock = volumes::volume_lock::take(from[0].directory())) held.emplace(*std::move(lock));
-    if (sent) sent = volumes::grow_disk(from[0], v.mirrored_bytes);
-  }
-  if (sent) {
+  const auto make_and_send = [&]() -> status {
+    if (v.mirrored_bytes != 0) {
+      from[0].uuid = node::make_uuid({0});
+      MUSTER_TRY(volumes::make(from[0], cluster_of(*ctx_.server().local_view())));
+      if (auto lock = volumes::volume_lock::take(from[0].directory()))
+        held.emplace(*std::move(lock));
+      MUSTER_TRY(volumes::grow_disk(from[0], v.mirrored_bytes));
+    }
     const auto post = ctx_.peers().begin_upload(
         by_, to_, calls::receive_volumes{v.there.directories}, {v.there.directories.pool});
-    sent = volumes::send(from, [&](std::string_view part) { return post->write(part); });
-    if (sent) sent = post->write({});
-  }
+    MUSTER_TRY(volumes::send(from, [&](std::string_view part) { return post->write(part); }));
+    return post->write({});
+  };
+  auto sent = make_and_send();
   held.reset();
   if (v.mirrored_bytes != 0) remove({from[0]});
   return sent;

@@ -435,8 +435,11 @@ result<instance> change_project(const context& ctx, const caller& by, const inst
 status move_running_vm(const context& ctx, const caller& by, const instance& i, const member& to,
                        const string_map& before, const string_map& after) {
   const bool has_volumes = !volumes_of(*ctx.server().local_view(), i).empty();
-  auto moved = edit_config(ctx, by, key_of(i), before);
-  if (moved) moved = move_live(ctx, by, i, to);
+  const auto migrate = [&]() -> status {
+    MUSTER_TRY(edit_config(ctx, by, key_of(i), before));
+    return move_live(ctx, by, i, to);
+  };
+  const auto moved = migrate();
   if (!moved && !value_in(before, move_pool_key).empty())
     ignore_error(edit_config(ctx, by.for_rollback(), key_of(i), {{move_pool_key, ""}}),
                  "the next live move replaces the key");
@@ -485,10 +488,10 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
     when[key] = value;
   }
   auto i = movable_record(ctx, asked, to, true);
-  if (i && !policy.is_aimed_by_user)
-    MUSTER_TRY(check_keeps_disks(*ctx.server().local_view(), *i, to));
+  MUSTER_TRY(i);
+  if (!policy.is_aimed_by_user) MUSTER_TRY(check_keeps_disks(*ctx.server().local_view(), *i, to));
   auto reason = policy.restart_reason;
-  if (i && reason.empty() && wants_live_move(*ctx.server().local_view(), *i) &&
+  if (reason.empty() && wants_live_move(*ctx.server().local_view(), *i) &&
       ctx.drivers().processes->pid_of(i->head.id) != 0) {
     const auto may = check_live_move(ctx, *i);
     if (may) {
@@ -500,21 +503,23 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
     if (policy.is_live_only)
       return fail(errc::bad_request, "The instance cannot be moved while it runs, as " + reason);
   }
-  if (i && !policy.new_pool.empty())
+  if (!policy.new_pool.empty())
     return fail(errc::changed, "The instance can no longer be moved live: try again");
   // Check first, so that the instance is not stopped needlessly.
-  if (i) i = movable_record(ctx, asked, to, false);
-  if (i && ctx.drivers().processes->pid_of(i->head.id) != 0) {
+  i = movable_record(ctx, asked, to, false);
+  MUSTER_TRY(i);
+  if (ctx.drivers().processes->pid_of(i->head.id) != 0) {
     // The plans of evacuations and restores have checked the target's host already.
     if (policy.is_aimed_by_user) MUSTER_TRY(check_target_host(ctx, *i, to));
     presync_to_target(ctx, by, *i, to);
     i = movable_record(ctx, asked, to, false);
+    MUSTER_TRY(i);
   }
-  MUSTER_TRY(i);
   MUSTER_TRY(mark_and_stop(ctx, by, *i, begun, before));
   i = replicas::find_instance(
       ctx, {i->head.project, i->head.id});  // the current record, after both stops
-  if (i) i = change_project(ctx, by, *i, policy.new_project);
+  MUSTER_TRY(i);
+  i = change_project(ctx, by, *i, policy.new_project);
   MUSTER_TRY(i);
   const bool starts = start == start_after_move::at_once && move_state_of(*i).is_marked();
   MUSTER_TRY(move_stopped_instance(ctx, by, *i, to, starts));

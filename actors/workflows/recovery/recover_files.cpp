@@ -194,20 +194,22 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   instances::container old;
   old.data_dir = next.data_dir;
   old.id = before;
-  auto taken = runs ? ctx.drivers().runtime_of(old).stop(old, true, 0) : ok();
-  if (taken) taken = instances::take_up(lost, next);
-  if (!taken) {
+  const auto stop_and_take_up = [&]() -> status {
+    if (runs) MUSTER_TRY(ctx.drivers().runtime_of(old).stop(old, true, 0));
+    return instances::take_up(lost, next);
+  };
+  if (auto taken = stop_and_take_up(); !taken) {
     warn_on_error(
         ctx.submit(by.for_rollback(), erase_object{key_of(i), {}}),
         "Failed to delete the record of instance " + i.name + " after its recovery failed");
     return taken;
   }
   undisturbed->unlock();
-  auto done = ctx.order(by, key_of(i), instances::orders::create{});
+  MUSTER_TRY(ctx.order(by, key_of(i), instances::orders::create{}));
   // The record is committed, so mark the files as created by this server. From now on, the cleanup
   // may delete them once they have no record.
-  if (done) done = instances::own(next);
-  return done && runs ? ctx.order(by, key_of(i), instances::orders::start{}) : done;
+  MUSTER_TRY(instances::own(next));
+  return runs ? ctx.order(by, key_of(i), instances::orders::start{}) : ok();
 }
 
 }  // namespace

@@ -33,7 +33,8 @@ std::set<object_id> departed_volumes(const std::string& data_dir, const acting_m
   return ids;
 }
 
-status send_backup_file(const context& ctx, const state_view& s, const volume& v, const member& to,
+/// Sends the backup file to the member `to`, and then discards the local file.
+status hand_over_backup(const context& ctx, const state_view& s, const volume& v, const member& to,
                         const std::string& path, const volume_backup& as) {
   constexpr std::size_t part_bytes = 1U << 20;
   const auto post = ctx.peers().begin_upload(
@@ -45,7 +46,8 @@ status send_backup_file(const context& ctx, const state_view& s, const volume& v
   while (file.read(part.data(), part_bytes) || file.gcount() > 0)
     MUSTER_TRY(post->write({part.data(), static_cast<std::size_t>(file.gcount())}));
   if (!file.eof()) return fail(errc::refused, "Cannot read " + path);
-  return post->write({});
+  MUSTER_TRY(post->write({}));
+  return instances::move_backup_to_trash(ctx.server().data_dir(), path);
 }
 
 }  // namespace
@@ -69,8 +71,7 @@ status hand_over_volume_backups(const context& ctx) {
       const auto path = directory + "/" + one.name;
       // Skip a backup that is still being written.
       if (!inspect_backup(directory, one.name)) continue;
-      auto done = send_backup_file(ctx, *me->view, v, *to, path, one);
-      if (done) done = instances::move_backup_to_trash(data_dir, path);
+      const auto done = hand_over_backup(ctx, *me->view, v, *to, path, one);
       if (!done && first_error)
         first_error =
             fail(done.error().code, "Failed to send the backup \"" + one.name + "\" of volume \"" +

@@ -242,22 +242,22 @@ status create_volume_from_files(const context& ctx, const caller& by, const volu
     made.kept.emplace_back(one);
   }
   for (auto& one : to) one.config = v.config;
-  auto filled = ctx.drivers().store->check_pool(to[0].pool);
-  if (filled) filled = fill(to, cluster_of(*now));
   std::set<std::string> left_out;
-  for (const auto& one : to)
-    if (filled) filled = storage::take_left_out(one.directory(), left_out);
-  if (filled && !v.content.empty()) filled = accept_disks(std::get<volume>(made.value), to);
-  if (filled) filled = volumes::attach_new(*now, to);
-  fault_point("volume.before_filled");
   std::optional<volumes::volume_lock> held;
-  if (filled && old) {
-    auto rests = lock_for_replacement(ctx, *old);
-    if (rests)
-      held.emplace(*std::move(rests));
-    else
-      filled = rests.error();
-  }
+  const auto fill_and_lock = [&]() -> status {
+    MUSTER_TRY(ctx.drivers().store->check_pool(to[0].pool));
+    MUSTER_TRY(fill(to, cluster_of(*now)));
+    for (const auto& one : to) MUSTER_TRY(storage::take_left_out(one.directory(), left_out));
+    if (!v.content.empty()) MUSTER_TRY(accept_disks(std::get<volume>(made.value), to));
+    MUSTER_TRY(volumes::attach_new(*now, to));
+    fault_point("volume.before_filled");
+    if (!old) return ok();
+    auto lock = lock_for_replacement(ctx, *old);
+    MUSTER_TRY(lock);
+    held.emplace(*std::move(lock));
+    return ok();
+  };
+  const auto filled = fill_and_lock();
   const auto replaced = old ? files_of(ctx, *now, *old) : volumes::places{};
   const auto done = filled ? ctx.submit(by, made) : result<outcome>(filled.error());
   const auto settled = handle_commit_result(ctx, done, new_key(v, done), to);
@@ -278,14 +278,14 @@ status snapshot_volume(const context& ctx, const caller& by, const volume& v,
   MUSTER_TRY(ctx.drivers().store->check_pool(from.pool));
   std::optional<volumes::volume_lock>
       held;  // kept until the commit, so that a waiting move follows it
-  auto copied = copy_consistently(ctx, by, v, to, &held);
-  if (copied) copied = volumes::attach_new(*now, {to});
-  fault_point("volume.before_snapshot");
-  return handle_commit_result(
-      ctx,
-      // NOLINTNEXTLINE(performance-move-const-arg): the parameter is a value, and cannot be copied
-      copied ? record_snapshot(ctx, by, v, made, std::move(held)) : result<outcome>(copied.error()),
-      key_of(v), {to});
+  const auto copy_and_record = [&]() -> result<outcome> {
+    MUSTER_TRY(copy_consistently(ctx, by, v, to, &held));
+    MUSTER_TRY(volumes::attach_new(*now, {to}));
+    fault_point("volume.before_snapshot");
+    // NOLINTNEXTLINE(performance-move-const-arg): the parameter is a value, and cannot be copied
+    return record_snapshot(ctx, by, v, made, std::move(held));
+  };
+  return handle_commit_result(ctx, copy_and_record(), key_of(v), {to});
 }
 
 /// Copies the snapshot's files to a new directory, commits one log entry, then discards the old
@@ -300,13 +300,13 @@ status restore_volume(const context& ctx, const caller& by, const volume& v,
   MUSTER_TRY(ctx.drivers().store->check_pool(old.pool));
   const auto rests = lock_for_replacement(ctx, v);
   MUSTER_TRY(rests);
-  auto copied = volumes::copy({old.data_dir, old.pool, from.uuid}, place, cluster_of(*now));
-  if (copied) copied = volumes::attach_new(*now, {place});
-  fault_point("volume.before_restore");
-  auto done = handle_commit_result(ctx,
-                                   copied ? ctx.submit(by, replace_object{next, v.head.modified})
-                                          : result<outcome>(copied.error()),
-                                   key_of(v), {place});
+  const auto copy_and_record = [&]() -> result<outcome> {
+    MUSTER_TRY(volumes::copy({old.data_dir, old.pool, from.uuid}, place, cluster_of(*now)));
+    MUSTER_TRY(volumes::attach_new(*now, {place}));
+    fault_point("volume.before_restore");
+    return ctx.submit(by, replace_object{next, v.head.modified});
+  };
+  auto done = handle_commit_result(ctx, copy_and_record(), key_of(v), {place});
   if (done)
     ignore_error(volumes::throw_replaced(old),
                  "a later cleanup removes directories that have no record");
@@ -361,12 +361,12 @@ status rebuild_volume(const context& ctx, const caller& by, const volume& v) {
   next.uuid = node::make_uuid({0});
   auto place = place_of(ctx, *now, next);
   place.config = v.config;
-  auto done = volumes::make(place, cluster_of(*now));
-  if (done) done = initialize_files(*now, next, place);
-  done = handle_commit_result(
-      ctx, done ? ctx.submit(by, replace_object{next, v.head.modified}) : done.error(), key_of(v),
-      {place});
-  MUSTER_TRY(done);
+  const auto make_and_record = [&]() -> result<outcome> {
+    MUSTER_TRY(volumes::make(place, cluster_of(*now)));
+    MUSTER_TRY(initialize_files(*now, next, place));
+    return ctx.submit(by, replace_object{next, v.head.modified});
+  };
+  MUSTER_TRY(handle_commit_result(ctx, make_and_record(), key_of(v), {place}));
   enforce_size(ctx, key_of(v));
   ignore_error(volumes::throw_replaced(old),
                "a later cleanup removes directories that have no record");

@@ -36,20 +36,22 @@ bool is_saved_volume(const saved_volume& v, const instances::lost_one& lost) {
 status wait_for_pool(const context& ctx, const std::string& pool) {
   const auto self = ctx.server().self();
   const auto what = "Storage pool " + in_quotes(pool);
-  for (const auto end = clock::now() + std::chrono::minutes(2); clock::now() < end;
-       storage::pause(std::chrono::milliseconds(100), "the storage pool " + pool)) {
-    const auto row = ctx.server().local_view()->by_name<storage_pool>({}, pool);
-    if (!row || row->across.is_pending)
-      return fail(errc::refused, what + " is missing: create it, or choose another with --pool");
-    if (is_due(row->across, self)) continue;
-    const auto own = row->across.parts.find(self);
-    if (own != row->across.parts.end() && own->second.state == part_state::errored)
-      return fail(errc::unavailable,
-                  what + " is unavailable on " + ctx.server().name() + ": " + own->second.reason);
-    return ctx.drivers().store->check_pool(pool);
-  }
-  return fail(errc::timed_out, what + " is still being set up on " + ctx.server().name() +
-                                   ": repeat the command later");
+  std::optional<storage_pool> row;
+  const auto is_settled = [&] {
+    row = ctx.server().local_view()->by_name<storage_pool>({}, pool);
+    return !row || row->across.is_pending || !is_due(row->across, self);
+  };
+  if (!ctx.wait_until(clock::now() + std::chrono::minutes(2), "the storage pool " + pool,
+                      is_settled))
+    return fail(errc::timed_out, what + " is still being set up on " + ctx.server().name() +
+                                     ": repeat the command later");
+  if (!row || row->across.is_pending)
+    return fail(errc::refused, what + " is missing: create it, or choose another with --pool");
+  const auto own = row->across.parts.find(self);
+  if (own != row->across.parts.end() && own->second.state == part_state::errored)
+    return fail(errc::unavailable,
+                what + " is unavailable on " + ctx.server().name() + ": " + own->second.reason);
+  return ctx.drivers().store->check_pool(pool);
 }
 
 status check_no_surviving_files(const context& ctx, const state_view& s, const vault& from,

@@ -1,11 +1,12 @@
 """Tests that a container changes only its own host interfaces, even if an unrelated interface has taken one of their names."""
 import json
+import os
 import secrets
 import subprocess
 import unittest
 from typing import Any
 
-from holding import Holding
+from holding import Holding, directory_of
 from loopback import wait_for
 
 
@@ -98,6 +99,21 @@ class LinkNames(Holding):
         self.client().done("PUT", "/1.0/instances/a1", {"devices": {}, "profiles": ["default"]})
         self.assertEqual(json.loads(output("ip", "-j", "link", "show", "dev", parent))[0]["link"], other)
         self.assertIn("own0", self.run_in("a1", "ls", "/sys/class/net").split())
+
+    def test_physical_nic_stays_on_the_host_if_its_settings_cannot_be_recorded(self) -> None:
+        parent, other = self.name(), self.name()
+        subprocess.run(["ip", "link", "add", parent, "type", "veth", "peer", "name", other], check=True)
+        devices = {"devices": {"a": {"type": "nic", "nictype": "physical", "parent": parent, "name": "lan"}}}
+        error = f"Failed to record the settings of the host's interface {parent}"
+        self.launch("a1")
+        # A directory in place of the temporary file makes the write fail.
+        os.mkdir(os.path.join(directory_of(self.cluster.members[0]), "lent.a.new"))
+        self.assertIn(error, self.client().ask("PATCH", "/1.0/instances/a1", devices).json["error"])
+        self.assertEqual(kind_of(parent), "veth")
+        self.stop("a1")
+        self.client().done("PATCH", "/1.0/instances/a1", devices)
+        self.assertIn(error, self.change("a1", "start"))
+        self.assertEqual(kind_of(parent), "veth")
 
     def test_hot_plugged_physical_nic_returns_to_the_host_on_stop(self) -> None:
         parent, other = self.name(), self.name()

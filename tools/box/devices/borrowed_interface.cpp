@@ -132,17 +132,17 @@ status apply_interface_settings(const netns& where, const std::string& name,
   return all.empty() ? ok() : host_net::set_link(where, name, all);
 }
 
-void record_borrowed_interface(const container& c, const nic& n) {
+status record_borrowed_interface(const container& c, const nic& n) {
   const auto now = n.type == nic_type::physical ? read_interface_settings(n.link) : std::nullopt;
-  if (!now) return;
+  const auto file = borrowed_interface_file(c, n.device);
+  if (!now || ::access(file.c_str(), F_OK) == 0) return ok();
   const auto link = read_interface({}, n.link);
   const bool is_hardware = link && link->kind.empty();
-  if (const auto file = borrowed_interface_file(c, n.device); ::access(file.c_str(), F_OK) != 0)
-    ignore_error(storage::write_passing_file(
-                     file, n.link + " " + now->hwaddr + " " + now->mtu + " " + now->queue + " " +
-                               std::to_string(::if_nametoindex(n.link.c_str())) +
-                               (is_hardware ? " hardware" : " made") + "\n"),
-                 "a full disk must not prevent the use of the interface");
+  return storage::write_passing_file(file, n.link + " " + now->hwaddr + " " + now->mtu + " " +
+                                               now->queue + " " +
+                                               std::to_string(::if_nametoindex(n.link.c_str())) +
+                                               (is_hardware ? " hardware" : " made") + "\n")
+      .context("Failed to record the settings of the host's interface " + n.link);
 }
 
 interface_settings original_settings(const container& c, const nic& n) {

@@ -23,7 +23,9 @@ status apply_interface_settings(const netns& where, const std::string& name,
 
 /// Records the interface's original settings in the container's directory. An existing record is
 /// kept, because the container may have changed the settings since.
-void record_borrowed_interface(const container& c, const nic& n);
+/// @errors the record cannot be written. The interface must then stay on the host, because nothing
+/// could restore its name and settings
+status record_borrowed_interface(const container& c, const nic& n);
 interface_settings original_settings(const container& c, const nic& n);
 /// Moves the interface from a running container back to the host, even if it was renamed.
 /// @errors errc::refused: the interface is no longer in the container

@@ -114,7 +114,7 @@ status make(const container& c, nic n, pid_t init) {
   if (n.type == nic_type::physical) return_interface_after_reboot(c, n);
   n.link = parent_link(n);
   if (n.type != nic_type::physical) return make_on_parent(n, init);
-  record_borrowed_interface(c, n);
+  MUSTER_TRY(record_borrowed_interface(c, n));
   return run_steps(
       {[&] { return host_net::set_link({}, n.link, {"down"}); },
        [&] {
@@ -199,7 +199,7 @@ result<lxc_lines> nic_lines(const container& c) {
     if (n.own)  // liblxc 5.0 miscounts the broadcast address
       add("ipv4.address", n.own->text() + " " + n.own->addresses().last.text());
     if (n.own) add("ipv4.gateway", nic_text::format(n.gateway));
-    record_borrowed_interface(c, n);
+    MUSTER_TRY(record_borrowed_interface(c, n));
     ++i;
   }
   return all;

@@ -37,13 +37,30 @@ struct Reservation { network @0 :Text; device @1 :Text; hwaddr @2 :Text; address
   domain @6 :Text; }
 struct DiskRate { bytes @0 :UInt64; operations @1 :UInt64; }
 struct DiskBound { path @0 :Text; read @1 :DiskRate; write @2 :DiskRate; }
+struct OptionalSize { isSet @0 :Bool; value @1 :UInt64; }
+struct OptionalInteger { isSet @0 :Bool; value @1 :Int64; }
+# The defaults let a request without limits, such as one that a test writes, leave the processes unlimited.
+struct CpuAllowance { percent @0 :UInt64 = 100; quotaUs @1 :UInt64; periodUs @2 :UInt64 = 100000; }
+struct CpuLimits { count @0 :OptionalSize; pinned @1 :List(UInt64); nodes @2 :List(UInt64); isNodeBalanced @3 :Bool;
+  allowance @4 :CpuAllowance; priority @5 :UInt64 = 10; }
+struct ProcessLimits { cpu @0 :CpuLimits; diskPriority @1 :UInt64 = 5; oomPriority @2 :OptionalInteger; }
+struct MemorySize { amount @0 :UInt64; isPercentage @1 :Bool; }
+struct HugePageLimit { pageSize @0 :Text; bytes @1 :UInt64; }
+struct ContainerLimits { memory @0 :MemorySize; isMemorySoft @1 :Bool; maySwap @2 :Bool = true; swapBytes @3 :OptionalSize;
+  swapPriority @4 :OptionalSize; processes @5 :OptionalSize; hugePages @6 :List(HugePageLimit); hasCpuTopology @7 :Bool; }
+struct VmLimits { cpus @0 :UInt64; topology @1 :Text; memory @2 :MemorySize; allowsMemoryHotplug @3 :Bool;
+  memoryHotplugBytes @4 :OptionalSize; hasHugePages @5 :Bool; }
+struct DriveThrottle { rate @0 :DiskRate; burst @1 :DiskRate; burstSeconds @2 :UInt64; }
+struct DriveLimits { device @0 :Text; read @1 :DriveThrottle; write @2 :DriveThrottle; }
+struct ContainerPart { limits @0 :ContainerLimits; bounds @1 :List(DiskBound); diskSize @2 :UInt64; }
+struct VmPart { limits @0 :VmLimits; drives @1 :List(Records.Device); driveRates @2 :List(DriveLimits);
+  bootPriorities @3 :List(Records.Pair); hostDevices @4 :List(Records.Device); nicModels @5 :List(Records.Pair); tpm @6 :Text;
+  generationId @7 :Text; cpuModel @8 :Text; isCpuModelConfigured @9 :Bool; hasOldMembers @10 :Bool; }
+struct InstancePart { union { container @0 :ContainerPart; vm @1 :VmPart; } }
 struct Instance { dataDir @0 :Text; id @1 :UInt64; cluster @2 :Text; uuid @3 :Text; generation @4 :UInt64; hostName @5 :Text;
   shownName @6 :Text; image @7 :Text; tree @8 :Text; config @9 :List(Records.Pair); pool @10 :Text; nics @11 :List(Nic);
-  disks @12 :List(Disk); proxies @13 :List(Proxy); reservations @14 :List(Reservation); bounds @15 :List(DiskBound);
-  imageRootAt @16 :UInt64; relatedImages @17 :List(Text); architecture @18 :Text; isEphemeral @19 :Bool; diskSize @20 :UInt64;
-  isMachine @21 :Bool; drives @22 :List(Records.Device); bootPriorities @23 :List(Records.Pair); hostDevices @24 :List(Records.Device);
-  nicModels @25 :List(Records.Pair); tpm @26 :Text; generationId @27 :Text; cpuModel @28 :Text; isCpuModelConfigured @29 :Bool;
-  hasOldMembers @30 :Bool; }
+  disks @12 :List(Disk); proxies @13 :List(Proxy); reservations @14 :List(Reservation); limits @15 :ProcessLimits;
+  imageRootAt @16 :UInt64; relatedImages @17 :List(Text); architecture @18 :Text; isEphemeral @19 :Bool; part @20 :InstancePart; }
 struct RsyncOptions { firstId @0 :UInt32; withAttributes @1 :Bool; withDeletions @2 :Bool; isCompressed @3 :Bool; isSeeded @4 :Bool;
   withHardLinks @5 :Bool; }
 

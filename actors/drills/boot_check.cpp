@@ -54,7 +54,7 @@ status run_check(const instances::instance_drivers& drivers, const instances::co
   const storage::descriptor output(::open(log_of_copy(copy, "check").c_str(),
                                           O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC,
                                           0600));
-  if (!copy.is_machine || check.by == health_check::method::command)
+  if (!copy.is_machine() || check.by == health_check::method::command)
     return instances::probe_health(drivers, copy, check, output.fd);
   if (copy.nics.empty())
     return fail(errc::refused, "the VM has no NIC on which a port could be checked");
@@ -96,9 +96,9 @@ status boot_and_check(rehearsal& drill, const std::string& requested) {
     const auto left_s =
         static_cast<std::uint64_t>(std::max<std::int64_t>(1, (deadline - rpc::clock::now()) / 1s));
     if (check && check->by == health_check::method::command) check->timeout_s = left_s;
-    const auto passed = check             ? await_check(drill, drivers, *check)
-                        : copy.is_machine ? check_guest_is_up(copy)
-                                          : ok();
+    const auto passed = check               ? await_check(drill, drivers, *check)
+                        : copy.is_machine() ? check_guest_is_up(copy)
+                                            : ok();
     MUSTER_TRY(drill.keep_going());
     if (!drivers.processes->observe({copy.id})[copy.id].is_running)
       return fail_with_logs(drill, "the copy stopped by itself after its start");

@@ -77,7 +77,8 @@ status attach_volumes(rehearsal& drill) {
           std::filesystem::create_directories(d.directory + "/files", failed)) {
         drill.report.remarks.push_back("without the data of the volume " + in_quotes(v->name));
         std::filesystem::permissions(d.directory + "/files", std::filesystem::perms::all, failed);
-        if (drill.copy.drives.erase(d.device) != 0) continue;
+        if (auto* vm = drill.copy.if_vm(); vm != nullptr && vm->drives.erase(d.device) != 0)
+          continue;
       }
     }
     drill.copy.disks.push_back(std::move(d));
@@ -107,7 +108,7 @@ status complete_copy(rehearsal& drill, instances::layout how) {
 }
 
 result<instances::layout> layout_in_sandbox(const instances::container& copy) {
-  if (copy.is_machine) return instances::layout::copy;
+  if (copy.is_machine()) return instances::layout::copy;
   int exit_code = 0;
   const auto probed =
       box::run(box::probe_overlay{directory_of(copy)}, std::chrono::seconds(30), -1, &exit_code);
@@ -118,7 +119,7 @@ result<instances::layout> layout_in_sandbox(const instances::container& copy) {
 /// Links this member's unpacked image into the sandbox. The copy only reads the image.
 status link_base_image(const rehearsal& drill) {
   auto real = drill.real;
-  real.is_machine = false;  // the store unpacks nothing for an existing VM
+  real.part = instances::container_part{};  // the store unpacks nothing for an existing VM
   if (const auto unpacked = drill.ctx.drivers().store->provide_unpacked_image(real, real.id);
       !unpacked)
     return fail(errc::refused, "the base image is missing: " + unpacked.error().detail);
@@ -240,7 +241,7 @@ status copy_from_vault(rehearsal& drill, const vault& from) {
   drill.copy.image = instances::no_image;  // a backup contains the files of the image
   box::restic into{.target = drill.copy, .new_root = volumes_in(drill) + "/own"};
   std::vector<std::string> restored{"/rootfs"};
-  if (drill.copy.is_machine) into.disks.push_back(into.new_root + "/rootfs/root.img");
+  if (drill.copy.is_machine()) into.disks.push_back(into.new_root + "/rootfs/root.img");
   auto bytes = saved->root_bytes;
   for (const auto& attached : volumes_of(*drill.ctx.server().local_view(), drill.row))
     for (const auto& v : saved->volumes) {

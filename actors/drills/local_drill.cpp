@@ -38,11 +38,12 @@ status reserve_memory(const workflows::context& ctx, instances::container& c) {
   const auto free = memory.total - std::min(memory.total, memory.used + spare_bytes);
   const auto limit =
       units::bytes_or_percent(value_in(c.config, "limits.memory"), memory.total).value_or(0);
-  const auto needed = limit != 0 ? limit : c.is_machine ? default_vm_bytes : spare_bytes;
+  const auto needed = limit != 0 ? limit : c.is_machine() ? default_vm_bytes : spare_bytes;
   if (needed > free)
     return fail(errc::busy, "too little memory: the copy needs " + std::to_string(needed >> 20) +
                                 " MiB, and " + std::to_string(free >> 20) + " MiB are free");
-  if (limit == 0 && !c.is_machine) c.config["limits.memory"] = std::to_string(free >> 20) + "MiB";
+  if (auto* own = c.if_container(); own != nullptr && limit == 0)
+    own->limits.memory = {free >> 20 << 20};
   return ok();
 }
 

@@ -34,15 +34,19 @@ bool reaches_host(const string_map& device) {
 void leave_out_host_resources(const device_map& devices, instances::container& copy,
                               std::vector<std::string>& remarks) {
   copy.proxies.clear();
-  copy.host_devices.clear();
+  auto* vm = copy.if_vm();
+  if (vm != nullptr) {
+    vm->host_devices.clear();
+    vm->limits.has_huge_pages = false;
+  }
   copy.reservations.clear();
-  copy.bounds.clear();
+  if (auto* own = copy.if_container()) own->bounds.clear();
   copy.config["security.guestapi"] = "false";
   std::erase_if(copy.disks, [](const instances::disk& d) { return d.node.has_value(); });
   for (const auto& [name, device] : devices) {
     if (!reaches_host(device)) continue;
     remarks.push_back("without the device " + in_quotes(name));
-    copy.drives.erase(name);
+    if (vm != nullptr) vm->drives.erase(name);
     std::erase_if(copy.disks,
                   [&name = name](const instances::disk& d) { return d.device == name; });
   }

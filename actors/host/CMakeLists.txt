@@ -18,6 +18,7 @@ muster_library(muster_volume_drivers SOURCES ${sources} LINKS muster_process mus
 # The code for instances that both musterd and muster-box use.
 muster_core(muster_host_instances_core
   SOURCES limits/limits_core.cpp limits/cpu_assignment.cpp limits/lxc_lines.cpp limits/rates.cpp limits/id_ranges.cpp
+          limits/limit_text.cpp limits/disk_bursts.cpp
           instance_devices/proxy_address.cpp instance_devices/nic_filter.cpp qemu/hardware.cpp qemu/changes.cpp
           qemu/command_line.cpp qemu/cpu_baseline.cpp)
 muster_sources(sources instance_devices limits qemu)

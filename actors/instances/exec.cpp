@@ -174,13 +174,13 @@ result<exec_process> begin_exec(const instance_drivers& drivers, const container
   exec_process p;
   child_descriptors child;
   if (what.with_terminal) {
-    const pid_t init = what.is_console || c.is_machine ? 0 : drivers.processes->pid_of(c.id);
+    const pid_t init = what.is_console || c.is_machine() ? 0 : drivers.processes->pid_of(c.id);
     if (!make_terminal(p, child, init, columns, rows))
       return fail(errc::unavailable, "failed to create a terminal for the command");
   } else if (auto made = make_pipes(p, child); !made) {
     return made.error();
   }
-  if (termios how{}; c.is_machine && what.with_terminal && ::tcgetattr(child.in, &how) == 0) {
+  if (termios how{}; c.is_machine() && what.with_terminal && ::tcgetattr(child.in, &how) == 0) {
     ::cfmakeraw(&how);  // line editing is done by the terminal inside the instance
     ::tcsetattr(child.in, TCSANOW, &how);
   }

@@ -1,5 +1,6 @@
 #include "actors/instances/size_warning.hpp"
 
+#include "actors/host/limits/disk_size.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "storage/data_layout.hpp"
 
@@ -18,7 +19,7 @@ bool has_disk_with_size(const instances_settings& with, const acting_member& me,
   };
   const auto has_sized_root = [&](const instance& i) {
     return pool_of(with.data_dir, i.head.id) == pool.name &&
-           container_of(view, i, with.data_dir).disk_size != 0;
+           root_quota_of(container_of(view, i, with.data_dir)) != 0;
   };
   return std::ranges::any_of(view.referring<volume>(self), is_sized_volume) ||
          std::ranges::any_of(view.referring<instance>(self), has_sized_root);

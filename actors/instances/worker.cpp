@@ -55,7 +55,7 @@ public:
     if (row_.carried != 0 && row_.status == instance_status::running &&
         drivers().processes->pid_of(row_.head.id) != 0)
       return ok();
-    if (box_.is_machine &&
+    if (box_.is_machine() &&
         drivers().processes->pid_of(row_.head.id) != 0)  // it has come alive, and goes on
       return report(instance_status::running, "");
     if (const auto me = row_.carried != 0 ? with_.acting() : std::nullopt)
@@ -163,7 +163,7 @@ public:
     if (what_.is_own && row_.wanted != (on ? power::frozen : power::running)) return ok();
     if (drivers().processes->pid_of(row_.head.id) == 0)
       return fail(errc::bad_request, "The instance isn't running");
-    if (box_.is_machine && !on)
+    if (box_.is_machine() && !on)
       if (auto stays = call_off_move(); !stays) return stays;
     if (auto done = drivers().runtime_of(box_).freeze(box_, on); !done) return done;
     if (auto wanted = want(on ? power::frozen : power::running); !wanted) return wanted;
@@ -271,7 +271,7 @@ public:
     auto done = attach_before(with_, *me, what_, row_);
     if (done) done = std::visit(*this, what_.what);
     if (done) done = attach_after(with_, what_);
-    if (box_.is_machine) vms::update_vm_warnings(with_, row_, box_);
+    if (box_.is_machine()) vms::update_vm_warnings(with_, row_, box_);
     return done;
   }
 
@@ -373,7 +373,7 @@ private:
 
   /// A copy has what its source has of it.
   status bring_image(const orders::create& how) {
-    if (box_.is_machine && (row_.carried != 0 || !row_.tree.empty())) return ok();  // it has all
+    if (box_.is_machine() && (row_.carried != 0 || !row_.tree.empty())) return ok();  // it has all
     if (how.source) return drivers().store->provide_unpacked_image(box_, how.source->head.id);
     const auto unpacked = unpacked_directory(with_.data_dir, box_.pool, box_.image);
     const bool needs_no_file = row_.carried != 0 && ::access(unpacked.c_str(), F_OK) == 0;
@@ -395,10 +395,10 @@ private:
     set_restart_pending(false);
     if (auto cleared = clear_ready_for_start(with_, key_of(row_)); !cleared) return cleared;
     const auto* asked = std::get_if<orders::start>(&what_.what);
-    auto started = box_.is_machine
+    auto started = box_.is_machine()
                        ? vms::start_or_resume(subject_, asked ? asked->is_stateful : false)
                        : drivers().containers->start(box_);
-    if (started && box_.is_machine) vms::report_emulation(with_, *me, box_);
+    if (started && box_.is_machine()) vms::report_emulation(with_, *me, box_);
     if (started) record_initial_copies(with_, box_);
     return started;
   }

@@ -95,7 +95,7 @@ std::optional<result<device_rules>> rules_from_records(const acting_member& me,
   const auto run = instances::load_run_mark(one.directory);
   if (!row || !run) return std::nullopt;
   auto c = instances::container_of(*me.view, *row, data_dir);
-  if (const auto present = c.is_machine ? std::nullopt : instances::devices_of(c, run->init.pid))
+  if (const auto present = c.is_machine() ? std::nullopt : instances::devices_of(c, run->init.pid))
     instances::name_nics(c.nics, present->nics);
   for (const auto& n : c.nics)
     if (old.of == device_rules::kind::filter && n.device == old.device && !n.filter.empty())

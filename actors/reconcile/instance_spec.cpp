@@ -1,5 +1,6 @@
 #include "actors/reconcile/instance_spec.hpp"
 
+#include "actors/host/limits/limit_text.hpp"
 #include "actors/host/limits/rates.hpp"
 #include "actors/host/qemu/running_vm.hpp"
 #include "actors/host/qemu/startup_commands.hpp"
@@ -152,12 +153,12 @@ bool has_initial_copy(const volume& v, const instance& row) {
 
 /// Adds the pool's defaults for the root volume, and the state of each `initial.copy`.
 void add_volume_keys(const state_view& state, const instance& row, const device_map& devices,
-                     container& c) {
+                     std::uint64_t disk_size, container& c) {
   auto root = storage::root_volume_keys(c.config);
   if (const auto pool = state.by_name<storage_pool>({}, c.pool))
     storage::add_driver_defaults(*pool, root);
   if (root.contains("zfs.reserve_space"))
-    root["size"] = c.disk_size == 0 && is_machine(row) ? "10GiB" : std::to_string(c.disk_size);
+    root["size"] = disk_size == 0 && is_machine(row) ? "10GiB" : std::to_string(disk_size);
   for (const auto& [key, value] : root) c.config[std::string(volume_notes) + key] = value;
   for (const auto& [name, device] : devices)
     if (units::is_true(value_in(device, "initial.copy")))
@@ -230,21 +231,19 @@ std::string scriptlet_argument(const state_view& state, const instance& row) {
 /// A machine's root disk is a file of that size, and no folder that is held to one.
 void make_machine(const state_view& state, const instance& row, const device_map& devices,
                   container& c) {
-  c.is_machine = true;
+  auto& vm = c.part.emplace<vm_part>();
   if (c.config.contains("raw.qemu.scriptlet"))
     c.config[vms::scriptlet_instance_key] = scriptlet_argument(state, row);
-  c.generation_id = vms::generation_id_of(row);
-  c.has_old_members = state.only<cluster>().value_or(cluster{}).level < levels::sixth;
-  c.host_devices = claimed_host_devices(state, row);
-  c.disk_size = 0;
-  c.bounds.clear();
+  vm.generation_id = vms::generation_id_of(row);
+  vm.has_old_members = state.only<cluster>().value_or(cluster{}).level < levels::sixth;
+  vm.host_devices = claimed_host_devices(state, row);
   const auto home = home_of(state, row.head.project, "storage.volumes");
   for (const auto& [name, device] : devices) {
-    c.boot_priorities[name] = value_in(device, "boot.priority");
-    if (value_in(device, "type") == "tpm") c.tpm = name;
-    if (value_in(device, "type") == "nic") c.nic_models[name] = value_in(device, "io.bus");
+    vm.boot_priorities[name] = value_in(device, "boot.priority");
+    if (value_in(device, "type") == "tpm") vm.tpm = name;
+    if (value_in(device, "type") == "nic") vm.nic_models[name] = value_in(device, "io.bus");
     if (value_in(device, "type") != "disk") continue;
-    auto& drive = c.drives[name] = device;
+    auto& drive = vm.drives[name] = device;
     if (const auto v = state::find_volume(state, home, value_in(device, "pool"), row.owner,
                                           value_in(device, "source"))) {
       drive["content"] = v->content;
@@ -330,10 +329,11 @@ container container_of(const state_view& state, const instance& row, const std::
   if (has_own_ids(state, row)) c.config["security.idmap.isolated"] = "true";
   if (const auto pool = root_pool_of(devices); !pool.empty()) c.pool = pool;
   if (is_shared_pool(state, c.pool)) c.config.try_emplace("cluster.healing", shared_healing);
+  std::uint64_t disk_size = 0;
   for (const auto& [name, device] : devices)
     if (value_in(device, "type") == "disk" && value_in(device, "path") == "/")
-      c.disk_size = units::bytes(value_in(device, "size")).value_or(0);
-  add_volume_keys(state, row, devices, c);
+      disk_size = units::bytes(value_in(device, "size")).value_or(0);
+  add_volume_keys(state, row, devices, disk_size, c);
   add_nics(state, row, all.devices, c);
   c.disks = disks_of(state, devices, row, data_dir);
   for (auto& d : c.disks)
@@ -341,8 +341,11 @@ container container_of(const state_view& state, const instance& row, const std::
       d.owners = value_in(c.config, "raw.idmap");
   if (!is_machine(row)) add_credentials_disk(c);
   c.proxies = proxies_of(devices);
-  c.bounds = bounds_of(devices, c);
-  if (is_machine(row)) make_machine(state, row, devices, c);
+  if (is_machine(row))
+    make_machine(state, row, devices, c);
+  else
+    c.part = container_part{.bounds = bounds_of(devices, c), .disk_size = disk_size};
+  limit_text::assign_limits(c);
   return c;
 }
 

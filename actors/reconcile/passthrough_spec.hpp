@@ -9,7 +9,7 @@ namespace muster::instances {
 device_map selected_device_files(const state_view& s, const instance& row,
                                  const device_map& devices, const std::string& data_dir);
 
-/// Returns the value of `container::host_devices` for a VM.
+/// Returns the value of `vm_part::host_devices` for a VM.
 device_map claimed_host_devices(const state_view& s, const instance& row);
 
 }  // namespace muster::instances

@@ -30,7 +30,8 @@ host_cpu cpu_of_member(const state_view& s, member_id id) {
 }
 
 status choose_cpu(const state_view& s, const instance& row, container& c) {
-  if (!c.is_machine || !units::is_true(value_in(c.config, "migration.stateful"))) return ok();
+  auto* vm = c.if_vm();
+  if (vm == nullptr || !units::is_true(value_in(c.config, "migration.stateful"))) return ok();
   // A VM that was not placed in a group may move to any member, and takes the keys of the default
   // group.
   const auto placed_in = value_in(row.config, "volatile.cluster.group");
@@ -43,14 +44,14 @@ status choose_cpu(const state_view& s, const instance& row, container& c) {
   const auto own = cpu_of_member(s, row.owner);
   const auto model = value_in(group.config, cpu_model_key);
   const auto flags = value_in(group.config, cpu_flags_key);
-  c.is_cpu_model_configured = !model.empty() || !flags.empty();
-  c.cpu_model = model.empty() ? baseline_cpu(own, members) : model;
-  if (c.cpu_model.empty() && flags.empty()) return ok();
-  if (c.cpu_model.empty()) c.cpu_model = fallback_cpu_model;
-  c.cpu_model = configured_cpu(c.cpu_model, flags, own, members);
+  vm->is_cpu_model_configured = !model.empty() || !flags.empty();
+  vm->cpu_model = model.empty() ? baseline_cpu(own, members) : model;
+  if (vm->cpu_model.empty() && flags.empty()) return ok();
+  if (vm->cpu_model.empty()) vm->cpu_model = fallback_cpu_model;
+  vm->cpu_model = configured_cpu(vm->cpu_model, flags, own, members);
   const bool is_valid = (model.empty() || is_cpu_name(model)) && is_cpu_flag_list(flags);
   const auto why =
-      is_valid ? cpu_obstacle(c.cpu_model, {}, own) : "the CPU model or a flag is invalid";
+      is_valid ? cpu_obstacle(vm->cpu_model, {}, own) : "the CPU model or a flag is invalid";
   if (why.empty()) return ok();
   return fail(errc::refused, "Cannot start " + in_quotes(row.name) + ": " + why +
                                  ". Change instances.vm.cpu.x86_64.* of the cluster group " +

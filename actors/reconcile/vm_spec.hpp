@@ -22,7 +22,7 @@ inline bool has_saved_state(const instance& row) {
 std::string generation_id_of(const instance& row);
 /// Returns the processor that a member has reported.
 host_cpu cpu_of_member(const state_view& s, member_id id);
-/// Sets `c.cpu_model` for a start on the VM's owner.
+/// Sets `vm_part::cpu_model` for a start on the VM's owner.
 /// @errors errc::refused: the owner cannot provide the CPU that is configured for the VM's cluster
 /// group
 status choose_cpu(const state_view& s, const instance& row, container& c);

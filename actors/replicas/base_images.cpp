@@ -25,7 +25,7 @@ status ensure_local_image(const context& ctx, const instance& i) {
 status prepare_base_image(const context& ctx, const instance& i) {
   const auto box = arriving_container(ctx, i);
   const bool keeps_its_disk =
-      box.is_machine && replica_policy_of(*ctx.server().local_view(), i).healing != "recreate";
+      box.is_machine() && replica_policy_of(*ctx.server().local_view(), i).healing != "recreate";
   if (i.image_fingerprint.empty() || keeps_its_disk) return ok();
   const auto fetched = ensure_local_image(ctx, i);
   return fetched ? ctx.drivers().store->provide_unpacked_image(box, i.head.id) : fetched;

@@ -266,8 +266,9 @@ void describe_files(stable_copies& files, const vault_plan& plan) {
 /// enough for the files of a shared directory.
 bool is_saved_in_parts(const context& ctx, const state_view& s, const saved_record& of) {
   if (!of.it || !is_machine(*of.it) || of.it->owner != ctx.server().self()) return false;
-  const auto c = instances::container_of(s, *of.it, ctx.server().data_dir());
-  return !c.has_old_members && units::flag(value_in(c.config, "backups.incremental")) != false &&
+  const instances::virtual_machine c(instances::container_of(s, *of.it, ctx.server().data_dir()));
+  return !c.vm().has_old_members &&
+         units::flag(value_in(c.config, "backups.incremental")) != false &&
          instances::vms::qemu_of(c) &&
          std::ranges::none_of(of.volumes, [](const auto& v) { return v.row.content.empty(); });
 }

@@ -1,6 +1,7 @@
 #include "http/config/instance_keys.hpp"
 
 #include "actors/host/limits/credentials.hpp"
+#include "actors/host/limits/limit_text.hpp"
 #include "actors/host/limits/limits_core.hpp"
 #include "actors/host/limits/lxc_lines.hpp"
 #include "actors/host/limits/syscall_policy.hpp"
@@ -126,7 +127,8 @@ status check_known_to_earlier_releases(const string_map& config) {
   for (const auto& [key, value] : config) {
     const bool is_filter = key.starts_with("security.syscalls.") &&
                            !key.ends_with(".deny_default") && units::flag(value) != false;
-    const bool is_topology = key == "limits.cpu" && !instances::vms::topology_of(config).empty();
+    const bool is_topology =
+        key == "limits.cpu" && !instances::limit_text::parse_vm_limits(config).topology.empty();
     if (!value.empty() &&
         (is_filter || is_topology || (key == "boot.stop.priority" && value.starts_with('-')) ||
          std::ranges::any_of(

@@ -1,11 +1,13 @@
 #pragma once
 #include "schemas/basic/result.hpp"
+#include "schemas/box/limits.hpp"
 #include "schemas/box/nic.hpp"
 #include "schemas/records.hpp"
 
 #include <map>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 /// An instance as one member runs it: its devices and limits are resolved for that member.
@@ -78,20 +80,6 @@ struct proxy {
   bool operator==(const proxy&) const = default;
 };
 
-/// The I/O rate of a disk, per second. 0 means no limit.
-struct disk_rate {
-  std::uint64_t bytes = 0;
-  std::uint64_t operations = 0;
-  bool operator==(const disk_rate&) const = default;
-};
-
-/// Limits the I/O on the block devices that hold a path of the host.
-struct disk_bound {
-  std::string path;
-  disk_rate read;
-  disk_rate write;
-};
-
 /// What an interface gets from the DHCP server of its bridge.
 struct reservation {
   std::string network;
@@ -106,6 +94,36 @@ struct reservation {
 /// In place of a fingerprint: it began empty.
 constexpr const char* no_image = "none";
 
+/// The settings that only a container has.
+struct container_part {
+  container_limits limits{};
+  std::vector<disk_bound> bounds{};
+  std::uint64_t disk_size = 0;  ///< the quota of the root disk in bytes; 0 means no limit
+  bool operator==(const container_part&) const = default;
+};
+
+/// The settings that only a VM has.
+struct vm_part {
+  vm_limits limits{};
+  device_map drives{};  ///< the disk devices, with the `content` of their volumes
+  std::vector<drive_limits> drive_rates{};
+  string_map boot_priorities{};  ///< by device
+  /// The host devices that the VM has claimed. Each has a "kind" and an "address", and a USB device
+  /// also has a "number": see `host_device`.
+  device_map host_devices{};
+  string_map nic_models{};  ///< `io.bus` of the NICs, by device
+  std::string tpm{};        ///< the name of the TPM device
+  /// The UUID that tells a guest that its disks have gone back in time.
+  std::string generation_id{};
+  /// The CPU of a VM that can be live-migrated, as MODEL,+FLAG,-FLAG. Set only for a start.
+  std::string cpu_model{};
+  /// The model was chosen by an operator, and also applies under emulation.
+  bool is_cpu_model_configured = false;
+  bool has_old_members = false;  ///< the VM may move to a member that runs an earlier release
+  bool operator==(const vm_part&) const = default;
+};
+
+/// An instance of either kind: the common settings, and the part of exactly one kind.
 struct container {
   std::string data_dir;
   object_id id;
@@ -122,27 +140,38 @@ struct container {
   std::vector<disk> disks;
   std::vector<proxy> proxies{};
   std::vector<reservation> reservations{};
-  std::vector<disk_bound> bounds{};
+  process_limits limits{};
   std::uint64_t image_root_at = 0;  ///< where its root begins, if the image is of two files
   std::vector<std::string> related_images{};  ///< that have its first layer
   std::string architecture{};
   bool is_ephemeral = false;
-  std::uint64_t disk_size = 0;   ///< most bytes that its own files take; 0: no bound
-  bool is_machine = false;       ///< a VM
-  device_map drives{};           ///< of a machine: its disk devices, with `content` of volumes
-  string_map boot_priorities{};  ///< of a machine, by device
-  /// The host devices that a VM has claimed. Each has a "kind" and an "address", and a USB device
-  /// also has a "number": see `host_device`.
-  device_map host_devices{};
-  string_map nic_models{};  ///< `io.bus` of a VM's NICs, by device
-  std::string tpm{};        ///< the name of a VM's TPM device
-  std::string
-      generation_id{};  ///< the UUID that tells a guest that its disks have gone back in time
-  /// The CPU of a VM that can be live-migrated, as MODEL,+FLAG,-FLAG. Set only for a start.
-  std::string cpu_model{};
-  bool is_cpu_model_configured =
-      false;  ///< the model was chosen by an operator, and also applies under emulation
-  bool has_old_members = false;  ///< the VM may move to a member that runs an earlier release
+  std::variant<container_part, vm_part> part{};
+
+  [[nodiscard]] bool is_machine() const { return std::holds_alternative<vm_part>(part); }
+  // These functions return null for an instance of the other kind.
+  [[nodiscard]] const container_part* if_container() const {
+    return std::get_if<container_part>(&part);
+  }
+  [[nodiscard]] container_part* if_container() { return std::get_if<container_part>(&part); }
+  [[nodiscard]] const vm_part* if_vm() const { return std::get_if<vm_part>(&part); }
+  [[nodiscard]] vm_part* if_vm() { return std::get_if<vm_part>(&part); }
+};
+
+/// An instance that is known to be a VM. It gives no access to the part of a container.
+class virtual_machine : public container {
+public:
+  virtual_machine() { part = vm_part{}; }
+  /// An instance whose record is gone has no VM part although its files are those of a VM. It gets
+  /// the default part.
+  explicit virtual_machine(container instance) : container(std::move(instance)) {
+    if (!is_machine()) part = vm_part{};
+  }
+  [[nodiscard]] const vm_part& vm() const { return std::get<vm_part>(part); }
+  [[nodiscard]] vm_part& vm() { return std::get<vm_part>(part); }
+
+private:
+  using container::if_container;
+  using container::part;
 };
 
 /// How a container's root file system is stored: as an overlay on its image, or as a full copy. The

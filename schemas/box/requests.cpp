@@ -85,16 +85,37 @@ MUSTER_STRUCT(instances::proxy, (device, Device), (listen, Listen), (connect, Co
 MUSTER_STRUCT(instances::reservation, (network, Network), (device, Device), (hwaddr, Hwaddr),
               (address, Address), (name, Name), (address6, Address6), (domain, Domain))
 MUSTER_STRUCT(instances::disk_bound, (path, Path), (read, Read), (write, Write))
+MUSTER_STRUCT(instances::cpu_allowance, (percent, Percent), (quota_us, QuotaUs),
+              (period_us, PeriodUs))
+MUSTER_STRUCT(instances::cpu_limits, (count, Count), (pinned, Pinned), (nodes, Nodes),
+              (is_node_balanced, IsNodeBalanced), (allowance, Allowance), (priority, Priority))
+MUSTER_STRUCT(instances::process_limits, (cpu, Cpu), (disk_priority, DiskPriority),
+              (oom_priority, OomPriority))
+MUSTER_STRUCT(instances::memory_size, (amount, Amount), (is_percentage, IsPercentage))
+MUSTER_STRUCT(instances::huge_page_limit, (page_size, PageSize), (bytes, Bytes))
+MUSTER_STRUCT(instances::container_limits, (memory, Memory), (is_memory_soft, IsMemorySoft),
+              (may_swap, MaySwap), (swap_bytes, SwapBytes), (swap_priority, SwapPriority),
+              (processes, Processes), (huge_pages, HugePages), (has_cpu_topology, HasCpuTopology))
+MUSTER_STRUCT(instances::vm_limits, (cpus, Cpus), (topology, Topology), (memory, Memory),
+              (allows_memory_hotplug, AllowsMemoryHotplug),
+              (memory_hotplug_bytes, MemoryHotplugBytes), (has_huge_pages, HasHugePages))
+MUSTER_STRUCT(instances::drive_throttle, (rate, Rate), (burst, Burst),
+              (burst_seconds, BurstSeconds))
+MUSTER_STRUCT(instances::drive_limits, (device, Device), (read, Read), (write, Write))
+MUSTER_ALTERNATIVE(instances::container_part, Container, (limits, Limits), (bounds, Bounds),
+                   (disk_size, DiskSize))
+MUSTER_ALTERNATIVE(instances::vm_part, Vm, (limits, Limits), (drives, Drives),
+                   (drive_rates, DriveRates), (boot_priorities, BootPriorities),
+                   (host_devices, HostDevices), (nic_models, NicModels), (tpm, Tpm),
+                   (generation_id, GenerationId), (cpu_model, CpuModel),
+                   (is_cpu_model_configured, IsCpuModelConfigured),
+                   (has_old_members, HasOldMembers))
 MUSTER_STRUCT(instances::container, (data_dir, DataDir), (id, Id), (cluster, Cluster), (uuid, Uuid),
               (generation, Generation), (host_name, HostName), (shown_name, ShownName),
               (image, Image), (tree, Tree), (config, Config), (pool, Pool), (nics, Nics),
-              (disks, Disks), (proxies, Proxies), (reservations, Reservations), (bounds, Bounds),
+              (disks, Disks), (proxies, Proxies), (reservations, Reservations), (limits, Limits),
               (image_root_at, ImageRootAt), (related_images, RelatedImages),
-              (architecture, Architecture), (is_ephemeral, IsEphemeral), (disk_size, DiskSize),
-              (is_machine, IsMachine), (drives, Drives), (boot_priorities, BootPriorities),
-              (host_devices, HostDevices), (nic_models, NicModels), (tpm, Tpm),
-              (generation_id, GenerationId), (cpu_model, CpuModel),
-              (is_cpu_model_configured, IsCpuModelConfigured), (has_old_members, HasOldMembers))
+              (architecture, Architecture), (is_ephemeral, IsEphemeral), (part, Part))
 MUSTER_STRUCT(box::rsync_options, (first_id, FirstId), (with_attributes, WithAttributes),
               (with_deletions, WithDeletions), (is_compressed, IsCompressed), (is_seeded, IsSeeded),
               (with_hard_links, WithHardLinks))

@@ -18,7 +18,7 @@ namespace muster::instances {
 namespace {
 
 std::string image_of(const container& c) {
-  if (c.is_machine) return vms::files_of(c);
+  if (c.is_machine()) return vms::files_of(c);
   return unpacked_directory(c.data_dir, pool_of(c.data_dir, c.id), c.image);
 }
 

@@ -1,1 +1,1 @@
-muster_test(container_test SOURCES ${CMAKE_CURRENT_LIST_DIR}/container_test.cpp ${CMAKE_CURRENT_LIST_DIR}/device_values_test.cpp ${CMAKE_CURRENT_LIST_DIR}/template_test.cpp LINKS muster_host_instances muster_templates_core muster_instances_core)
+muster_test(container_test SOURCES ${CMAKE_CURRENT_LIST_DIR}/container_test.cpp ${CMAKE_CURRENT_LIST_DIR}/device_values_test.cpp ${CMAKE_CURRENT_LIST_DIR}/limit_values_test.cpp ${CMAKE_CURRENT_LIST_DIR}/template_test.cpp LINKS muster_host_instances muster_templates_core muster_instances_core)

@@ -1,28 +1,29 @@
 #include "schemas/box/container.hpp"
 
-#include "actors/instances/boot_order.hpp"
 #include "actors/host/instance_devices/device_changes.hpp"
-#include "actors/host/limits/id_ranges.hpp"
-#include "schemas/keys/shared_ids.hpp"
 #include "actors/host/limits/cgroups.hpp"
 #include "actors/host/limits/cpu_assignment.hpp"
+#include "actors/host/limits/id_ranges.hpp"
+#include "actors/host/limits/limit_text.hpp"
 #include "actors/host/limits/lxc_lines.hpp"
 #include "actors/host/limits/rates.hpp"
 #include "actors/host/limits/running.hpp"
+#include "actors/host/limits/user_ids.hpp"
+#include "actors/instances/boot_order.hpp"
+#include "schemas/box/requests.hpp"
+#include "schemas/keys/shared_ids.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/instances/device_record.hpp"
 #include "storage/instances/schedule.hpp"
 
 #include <boost/test/unit_test.hpp>
 
 #include <csignal>
+#include <filesystem>
+#include <fstream>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include "storage/data_layout.hpp"
-#include "storage/instances/device_record.hpp"
-#include "schemas/box/requests.hpp"
-#include <fstream>
-#include "actors/host/limits/user_ids.hpp"
-#include <filesystem>
 
 using namespace muster;
 using namespace muster::instances;
@@ -48,7 +49,10 @@ BOOST_AUTO_TEST_CASE(groups_are_looked_for_where_those_of_process_1_are) {
 
 /// What is written to a file of either version; empty: nothing, so that it is as without a limit.
 std::string limit_in(const string_map& config, const std::string& file) {
-  for (const auto& l : limits_of(config, 1'000'000'000))
+  container c;
+  c.config = config;
+  limit_text::assign_limits(c);
+  for (const auto& l : limits_of(c.limits, c.if_container()->limits, 1'000'000'000))
     for (const auto* at : {&l.v1, &l.v2})
       if (at->file == file && l.is_set) return at->value;
   return {};
@@ -138,8 +142,8 @@ BOOST_AUTO_TEST_CASE(limits_as_the_kernel_takes_them) {
       {{{"limits.memory", "much"}, {"limits.cpu", "-1"}}, "memory.max", ""},
   };
   for (const auto& one : all) BOOST_TEST(limit_in(one.config, one.file) == one.value, one.file);
-  for (const auto& l : limits_of({}, 1000)) BOOST_TEST(!l.is_set, l.v1.file);
-  const auto free = limits_of({}, 1000, "33");  // what was set before does not stay
+  for (const auto& l : limits_of({}, {}, 1000)) BOOST_TEST(!l.is_set, l.v1.file);
+  const auto free = limits_of({}, {}, 1000, "33");  // what was set before does not stay
   BOOST_TEST(std::count(free.begin(), free.end(),
                         group_limit{{"memory.swappiness", "33"}, {}, false, false}) == 1);
 }
@@ -147,8 +151,9 @@ BOOST_AUTO_TEST_CASE(limits_as_the_kernel_takes_them) {
 BOOST_AUTO_TEST_CASE(processors_that_a_container_gets) {
   processors server{{0, 1, 2, 3, 8}, {{0, {0, 1, 2}}, {1, {3, 7, 8}}}, {{0, 2}, {1, 1}, {3, 1}}};
   const auto chosen = [&](const char* cpus, const char* nodes, const char* now = "") {
-    return cpu_text(choose_cpus({{"limits.cpu", cpus}, {"limits.cpu.nodes", nodes}}, server,
-                                parse_cpu_list(now)));
+    return cpu_text(choose_cpus(
+        limit_text::parse_cpu_limits({{"limits.cpu", cpus}, {"limits.cpu.nodes", nodes}}), server,
+        parse_cpu_list(now)));
   };
   BOOST_TEST(chosen("", "") == "0-3,8");
   BOOST_TEST(chosen("2-11", "") == "2-3,8");  // those that are there
@@ -199,7 +204,7 @@ BOOST_AUTO_TEST_CASE(request_to_the_helper_preserves_any_bytes) {
   w.target.nics = {{"a nic", "eth 0", nic_type::veth, "", "00:16:3e:00:00:01", "host", 9000, {}, {1}, {2}}};
   w.target.disks = {
       {"data", "/a volume", "srv", "/a host", "/a", true, false, true, false, device_node{false, 1, 3, 0600}}};
-  w.target.bounds = {{"/a", {1000000}, {}}};
+  w.target.if_container()->bounds = {{"/a", {1000000}, {}}};
   w.uid = 1000;
   w.environment = {{"A", "b=c d"}};
   w.command = {"sh", "-c", "", "--"};
@@ -214,7 +219,7 @@ BOOST_AUTO_TEST_CASE(request_to_the_helper_preserves_any_bytes) {
   BOOST_TEST((again->target.config == w.target.config));
   BOOST_TEST((again->target.nics == w.target.nics));
   BOOST_TEST((again->target.disks == w.target.disks));
-  BOOST_TEST(again->target.bounds.size() == 1u);
+  BOOST_TEST(again->target.if_container()->bounds.size() == 1u);
   BOOST_TEST(again->target.tree == "tree");
   BOOST_TEST((again->uid == w.uid));
   BOOST_TEST((again->environment == w.environment));

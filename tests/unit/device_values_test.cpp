@@ -75,15 +75,15 @@ BOOST_AUTO_TEST_CASE(typed_devices_survive_the_request_to_muster_box) {
   box::start request{full_container()};
   auto& sent = request.target;
   sent.nics.emplace_back().invalid_value = "x";
-  sent.bounds = {{"/a", {1, 2}, {3, 4}}};
+  sent.if_container()->bounds = {{"/a", {1, 2}, {3, 4}}};
   const auto decoded = box::decode(box::encode(request));
   BOOST_REQUIRE(decoded.ok());
   const auto& got = std::get<box::start>(*decoded).target;
   BOOST_TEST((got.nics == sent.nics));
   BOOST_TEST((got.disks == sent.disks));
   BOOST_TEST((got.proxies == sent.proxies));
-  BOOST_TEST(
-      (got.bounds.at(0).read == disk_rate{1, 2} && got.bounds.at(0).write == disk_rate{3, 4}));
+  const auto& bound = got.if_container()->bounds.at(0);
+  BOOST_TEST((bound.read == disk_rate{1, 2} && bound.write == disk_rate{3, 4}));
 }
 
 BOOST_AUTO_TEST_CASE(a_nic_is_stored_in_the_text_forms_of_earlier_releases) {

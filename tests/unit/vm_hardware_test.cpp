@@ -1,28 +1,30 @@
+#include "actors/host/limits/limit_text.hpp"
 #include "actors/host/qemu/agent_channels.hpp"
 #include "actors/host/qemu/changes.hpp"
-#include "tools/box/qemu/hotplug.hpp"
-#include "tools/box/qemu/kvm_probe.hpp"
-#include "actors/scheduler/scheduler_core.hpp"
 #include "actors/host/qemu/command_line.hpp"
 #include "actors/host/qemu/cpu_pinning.hpp"
+#include "actors/scheduler/scheduler_core.hpp"
+#include "tools/box/qemu/hotplug.hpp"
+#include "tools/box/qemu/kvm_probe.hpp"
 
 #include <boost/test/unit_test.hpp>
 
-#include <sys/socket.h>
-#include <unistd.h>
 #include <future>
 #include <sys/prctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 using namespace muster;
 using namespace muster::instances::vms;
 
 namespace {
 
-instances::container a_machine(string_map config = {}) {
-  instances::container c;
+instances::virtual_machine a_machine(string_map config = {}) {
+  instances::virtual_machine c;
   c.config = std::move(config);
-  c.drives["root"] = {{"path", "/"}, {"pool", "default"}};
+  c.vm().drives["root"] = {{"path", "/"}, {"pool", "default"}};
   c.nics.push_back({"eth0", "", instances::nic_type::veth, "br0", "00:16:3e:00:00:01", "veth0"});
+  instances::limit_text::assign_limits(c);
   return c;
 }
 
@@ -91,9 +93,9 @@ BOOST_AUTO_TEST_CASE(vm_firmware_and_cpu_model_are_derived_from_the_configuratio
 
 BOOST_AUTO_TEST_CASE(first_nic_gets_a_fixed_pci_slot_and_boot_priorities_set_the_boot_order) {
   auto c = a_machine();
-  c.drives["a"] = {{"pool", "default"}, {"source", "a"}, {"io.bus", "nvme"}};
-  c.drives["cd"] = {{"source", "/x.iso"}};
-  c.boot_priorities["cd"] = "10";
+  c.vm().drives["a"] = {{"pool", "default"}, {"source", "a"}, {"io.bus", "nvme"}};
+  c.vm().drives["cd"] = {{"source", "/x.iso"}};
+  c.vm().boot_priorities["cd"] = "10";
   auto all = plan_hardware(c, with_kvm, true).value();
   BOOST_TEST(all.devices["eth0"].slot == 5U);
   BOOST_TEST(all.devices["root"].slot == 0U);
@@ -101,14 +103,14 @@ BOOST_AUTO_TEST_CASE(first_nic_gets_a_fixed_pci_slot_and_boot_priorities_set_the
        {std::pair{"cd", 1U}, {"root", 2U}, {"a", 3U}, {"eth0", 0U}, {agent_part, 0U}})
     BOOST_TEST(all.devices[name].boot == boot, name);
   BOOST_TEST(matches_configuration(all, c, 0));
-  c.drives["root"]["size"] = "11GiB";
+  c.vm().drives["root"]["size"] = "11GiB";
   BOOST_TEST(!matches_configuration(all, c, 0));
 }
 
 BOOST_AUTO_TEST_CASE(guest_visible_device_changes_wait_for_a_restart_and_others_apply_live) {
   auto c = a_machine();
   const auto running = plan_hardware(c, with_kvm, true).value();
-  c.drives["root"]["io.cache"] = "none";
+  c.vm().drives["root"]["io.cache"] = "none";
   c.nics[0].mtu = 1400;
   BOOST_TEST(matches_configuration(running, c, 0));
   BOOST_TEST(
@@ -127,7 +129,7 @@ BOOST_AUTO_TEST_CASE(guest_visible_device_changes_wait_for_a_restart_and_others_
 
 BOOST_AUTO_TEST_CASE(a_vm_started_by_an_earlier_release_has_no_pending_changes) {
   auto c = a_machine();
-  c.boot_priorities["root"] = "3";
+  c.vm().boot_priorities["root"] = "3";
   auto running = plan_hardware(c, with_kvm, true).value();
   for (auto& [name, one] : running.devices) one.attributes.erase("priority");
   BOOST_TEST(matches_configuration(running, c, 0));
@@ -142,7 +144,7 @@ BOOST_AUTO_TEST_CASE(live_migration_is_refused_for_writable_host_files_and_nvme_
       {{{"source", "/x.img"}, {"io.bus", "nvme"}}, "NVMe"}};
   for (const auto& [device, why] : all) {
     auto c = a_machine({{"migration.stateful", "true"}});
-    c.drives["more"] = device;
+    c.vm().drives["more"] = device;
     const auto obstacle = live_move_obstacle(plan_hardware(c, with_kvm, true).value(), c);
     BOOST_TEST((*why == 0 ? obstacle.empty() : obstacle.find(why) != std::string::npos), obstacle);
   }
@@ -185,8 +187,8 @@ BOOST_AUTO_TEST_CASE(windows_gets_emulated_devices_hyper_v_and_local_time) {
 
 BOOST_AUTO_TEST_CASE(a_cluster_with_old_members_builds_only_devices_that_they_know) {
   auto c = a_machine({{"image.os", "Windows"}});
-  c.has_old_members = true;
-  c.generation_id = "an id";
+  c.vm().has_old_members = true;
+  c.vm().generation_id = "an id";
   for (const auto& word : arguments_for(plan_hardware(c, with_kvm, true).value().base, c))
     for (const char* part : {"xhci", "9p", "vmgenid", "qga", "memfd", "hv-"})
       BOOST_TEST(word.find(part) == word.npos, word);
@@ -247,7 +249,7 @@ BOOST_AUTO_TEST_CASE(agent_ignores_data_from_an_earlier_session) {
 }
 
 BOOST_AUTO_TEST_CASE(image_can_require_the_cloud_init_disk) {
-  muster::instances::container vm;
+  muster::instances::virtual_machine vm;
   vm.config["image.requirements.cdrom_cloud_init"] = "false";
   BOOST_TEST(!muster::instances::vms::wants_cloud_init(vm));
   vm.config["image.requirements.cdrom_cloud_init"] = "true";

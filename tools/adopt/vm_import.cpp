@@ -1,3 +1,4 @@
+#include "actors/host/limits/limit_text.hpp"
 #include "actors/host/process/process.hpp"
 #include "actors/host/qemu/hardware.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -23,10 +24,11 @@ std::string volume_path(const adopt_context& with, const string_map& device) {
 
 /// Checks that the planned VM has the slots and the firmware for its disks.
 status check_hardware(const import_plan& of) {
-  instances::container c;
+  instances::virtual_machine c;
   c.config = of.config;
   for (const auto& [name, device] : of.devices)
-    if (value_in(device, "type") == "disk") c.drives[name] = device;
+    if (value_in(device, "type") == "disk") c.vm().drives[name] = device;
+  instances::limit_text::assign_limits(c);
   const auto planned = instances::vms::plan_hardware(c, {}, false);
   return planned ? ok()
                  : fail(errc::bad_request,

@@ -59,7 +59,7 @@ std::string directory_of(const container& c) { return container_directory(c.data
 
 /// For an instance that is no longer in the cluster state, the files tell whether it is a VM.
 bool is_vm(const container& c) {
-  return c.uuid.empty() ? vms::has_run_here(directory_of(c)) : c.is_machine;
+  return c.uuid.empty() ? vms::has_run_here(directory_of(c)) : c.is_machine();
 }
 
 using instance_work = std::function<status(const container&)>;
@@ -67,6 +67,16 @@ using instance_work = std::function<status(const container&)>;
 status locked(const container& c, const instance_work& work) {
   const auto lock = container_lock::take(directory_of(c));
   return lock ? work(c) : lock.error();
+}
+
+using vm_work = std::function<status(const virtual_machine&)>;
+
+status locked_vm(const container& c, const vm_work& work) {
+  return locked(c, [&](const container&) { return work(virtual_machine(c)); });
+}
+
+status locked_by_kind(const container& c, const vm_work& on_vm, const instance_work& on_container) {
+  return is_vm(c) ? locked_vm(c, on_vm) : locked(c, on_container);
 }
 
 /// Runs `work` under the instance's lock, provided that the directory holds this instance's files.
@@ -80,7 +90,7 @@ status owning(const container& c, const std::function<status(layout)>& work) {
 
 status after_vm_clean_up(const container& c, const instance_work& work) {
   return locked(c, [&](const container&) {
-    const auto cleaned = is_vm(c) ? vms::clean_up_before_removal(c) : ok();
+    const auto cleaned = is_vm(c) ? vms::clean_up_before_removal(virtual_machine(c)) : ok();
     return cleaned ? work(c) : cleaned;
   });
 }
@@ -127,23 +137,23 @@ status unpack(const box::unpack_image& r) {
 // --- The dispatch table. A command without an entry does not compile.
 
 status handle(const box::start& r) {
-  return locked(r.target, is_vm(r.target) ? vms::start_vm : start_container);
+  return locked_by_kind(r.target, vms::start_vm, start_container);
 }
 status handle(const box::stop& r) {
   return locked(r.target,
                 [&](const container& c) { return is_vm(c) ? vms::stop_vm(r) : stop_container(r); });
 }
 status handle(const box::freeze& r) {
-  return locked(r.target, is_vm(r.target) ? vms::pause_vm : freeze_container);
+  return locked_by_kind(r.target, vms::pause_vm, freeze_container);
 }
 status handle(const box::unfreeze& r) {
-  return locked(r.target, is_vm(r.target) ? vms::resume_vm : unfreeze_container);
+  return locked_by_kind(r.target, vms::resume_vm, unfreeze_container);
 }
 status handle(const box::apply_devices& r) {
-  return locked(r.target, is_vm(r.target) ? vms::reconfigure_vm : apply_container_devices);
+  return locked_by_kind(r.target, vms::reconfigure_vm, apply_container_devices);
 }
 status handle(const box::clean_up& r) {
-  return locked(r.target, is_vm(r.target) ? vms::clean_up_vm : clean_up_container);
+  return locked_by_kind(r.target, vms::clean_up_vm, clean_up_container);
 }
 int handle(const box::exec& r) { return is_vm(r.target) ? vms::run_in_vm(r) : run_in_container(r); }
 int handle(const box::console& r) {
@@ -154,12 +164,14 @@ status handle(const box::remove& r) { return remove_files(r.target); }
 status handle(const box::discard_outdated& r) { return discard_files(r.target); }
 status handle(const box::create_root& r) {
   return is_vm(r.target)
-             ? owning(r.target, [&](layout) { return vms::make_first_tree(r.target); })
+             ? owning(r.target,
+                      [&](layout) { return vms::make_first_tree(virtual_machine(r.target)); })
              : locked(r.target, [](const container& c) { return copy_files(c, report_progress); });
 }
 status handle(const box::renew_root& r) {
   return owning(r.target, [&](layout) {
-    return is_vm(r.target) ? vms::make_first_tree(r.target) : renew_container_root(r);
+    return is_vm(r.target) ? vms::make_first_tree(virtual_machine(r.target))
+                           : renew_container_root(r);
   });
 }
 status handle(const box::copy_root& r) {
@@ -213,11 +225,11 @@ status handle(const box::rsync_keep& r) {
 status handle(const box::prepare_live_move& r) {
   return owning(r.target, [&](layout) { return vms::prepare_live_move_files(r); });
 }
-status handle(const box::begin_incoming& r) { return locked(r.target, vms::begin_incoming); }
-status handle(const box::stop_stateful& r) { return locked(r.target, vms::stop_vm_stateful); }
-status handle(const box::start_stateful& r) { return locked(r.target, vms::start_vm_stateful); }
+status handle(const box::begin_incoming& r) { return locked_vm(r.target, vms::begin_incoming); }
+status handle(const box::stop_stateful& r) { return locked_vm(r.target, vms::stop_vm_stateful); }
+status handle(const box::start_stateful& r) { return locked_vm(r.target, vms::start_vm_stateful); }
 status handle(const box::check_saved_state& r) {
-  const auto saved = vms::checked_saved_hardware(r.target);
+  const auto saved = vms::checked_saved_hardware(virtual_machine(r.target));
   return saved ? ok() : status(saved.error());
 }
 status handle(const box::stage_disk_parts& r) { return vms::stage_disk_parts(r); }

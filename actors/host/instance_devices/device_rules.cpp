@@ -238,7 +238,7 @@ result<device_rules> filter_of(const container& c, const nic& n, const std::stri
   std::vector<net::interface_name> interfaces;
   // When a container reboots itself, liblxc recreates the interface under its `initial_name`, so
   // the filter covers that name too.
-  const auto first = c.is_machine ? std::string{} : initial_name(c.uuid, n);
+  const auto first = c.is_machine() ? std::string{} : initial_name(c.uuid, n);
   for (const auto& text : {n.host_name, first, former_name}) {
     if (text.empty()) continue;
     const auto name = net::interface_name::parse(text);

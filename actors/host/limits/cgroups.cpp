@@ -1,6 +1,7 @@
 #include "actors/host/limits/cgroups.hpp"
 
 #include "actors/host/limits/cpu_assignment.hpp"
+#include "actors/host/limits/limit_text.hpp"
 #include "actors/host/limits/rates.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
@@ -138,11 +139,11 @@ group_limit cpuset_limit(const cpu_list& cpus, const processors& server) {
 
 group_limit cpu_limit(const container& c) {
   auto server = host_processors();
-  auto held =
-      has_automatic_cpus(c.config) ? current_cpusets(c.data_dir) : std::map<object_id, cpu_list>{};
+  auto held = has_automatic_cpus(c.limits.cpu) ? current_cpusets(c.data_dir)
+                                               : std::map<object_id, cpu_list>{};
   const auto now = std::exchange(held[c.id], {});
   for (const auto& [id, cpus] : held) count(server, cpus, 1);
-  return cpuset_limit(choose_cpus(c.config, server, now), server);
+  return cpuset_limit(choose_cpus(c.limits.cpu, server, now), server);
 }
 
 /// Returns the device number of a disk, such as "254:0"; empty if the path has no block device.
@@ -198,7 +199,11 @@ std::set<std::string> throttled_disks(const container& c) {
 }  // namespace
 
 std::vector<group_limit> all_limits(const container& c) {
-  auto all = limits_of(c.config, memory_total_bytes(), first_word_in("/proc/sys/vm/swappiness"));
+  // The memory, processes and disks of a VM are virtual hardware, which no cgroup limits.
+  const container_part unlimited;
+  const auto& own = c.is_machine() ? unlimited : *c.if_container();
+  auto all = limits_of(c.limits, own.limits, memory_total_bytes(),
+                       first_word_in("/proc/sys/vm/swappiness"));
   if (const auto cpus = cpu_limit(c); !cpus.v1.value.empty()) all.push_back(cpus);
   // Disks that already have a limit; only the first limit for a disk is used.
   std::set<std::string> bound;
@@ -206,28 +211,31 @@ std::vector<group_limit> all_limits(const container& c) {
     if (!bound.insert(disk).second) return;
     for (auto& limit : disk_limits(disk, b.read, b.write)) all.push_back(std::move(limit));
   };
-  for (const auto& b : c.bounds)
+  for (const auto& b : own.bounds)
     if (b.read != disk_rate{} || b.write != disk_rate{})
       for (const auto& disk : block_devices_of(b.path)) add(disk, b);
   // Reset the limits that the configuration no longer has.
   for (const auto& disk : throttled_disks(c))
-    if (value_in(c.config, "raw.lxc").find(disk + " ") == std::string::npos) add(disk, {});
+    if (c.is_machine() || value_in(c.config, "raw.lxc").find(disk + " ") == std::string::npos)
+      add(disk, {});
   return all;
 }
 
 void spread_over_cpus(const std::string& data_dir, const std::map<object_id, string_map>& all) {
-  if (std::none_of(all.begin(), all.end(),
-                   [](const auto& c) { return has_automatic_cpus(c.second); }))
-    return;
+  std::map<object_id, cpu_limits> automatic;
+  for (const auto& [id, config] : all)
+    if (auto limits = limit_text::parse_cpu_limits(config); has_automatic_cpus(limits))
+      automatic[id] = std::move(limits);
+  if (automatic.empty()) return;
   auto server = host_processors();
   auto held = current_cpusets(data_dir);
   for (const auto& [id, cpus] : held) count(server, cpus, 1);
-  for (const auto& [id, config] : all) {
+  for (const auto& [id, limits] : automatic) {
     const auto at = held.find(id);
-    if (at == held.end() || !has_automatic_cpus(config)) continue;
+    if (at == held.end()) continue;
     auto& now = at->second;
     count(server, now, -1);
-    const auto next = choose_cpus(config, server, now);
+    const auto next = choose_cpus(limits, server, now);
     if (next != now && apply_cgroup_limits(data_dir, id, {cpuset_limit(next, server)})) now = next;
     count(server, now, 1);
   }

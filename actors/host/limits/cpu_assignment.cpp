@@ -11,9 +11,6 @@ namespace muster::instances {
 
 namespace {
 
-constexpr const char* of_nodes = "limits.cpu.nodes";
-constexpr const char* least_busy = "balanced";
-
 cpu_list cpu_intersection(const cpu_list& a, const cpu_list& b) {
   cpu_list both;
   std::set_intersection(a.begin(), a.end(), b.begin(), b.end(), std::inserter(both, both.end()));
@@ -42,11 +39,10 @@ cpu_list least_busy_node(const processors& server, const cpu_list& now) {
   return best;
 }
 
-cpu_list cpus_of_nodes(const string_map& config, const processors& server, const cpu_list& now) {
-  const auto wanted = value_in(config, of_nodes);
+cpu_list cpus_of_nodes(const cpu_limits& limits, const processors& server, const cpu_list& now) {
   cpu_list all;
-  if (wanted == least_busy) all = least_busy_node(server, now);
-  for (const auto node : parse_cpu_list(wanted))
+  if (limits.is_node_balanced) all = least_busy_node(server, now);
+  for (const auto node : limits.nodes)
     if (const auto at = server.nodes.find(node); at != server.nodes.end())
       all.merge(cpu_intersection(at->second, server.online));
   return all.empty() ? server.online : all;
@@ -72,18 +68,18 @@ std::string cpu_text(const cpu_list& cpus) {
   return text;
 }
 
-bool has_automatic_cpus(const string_map& config) {
-  return units::number(value_in(config, "limits.cpu")) || value_in(config, of_nodes) == least_busy;
+bool has_automatic_cpus(const cpu_limits& limits) {
+  return limits.count || limits.is_node_balanced;
 }
 
-cpu_list choose_cpus(const string_map& config, const processors& server, const cpu_list& now) {
-  const auto wanted = value_in(config, "limits.cpu");
-  if (const auto named = units::cpu_set(wanted)) {
-    const auto there = cpu_intersection(*named, server.online);
+cpu_list choose_cpus(const cpu_limits& limits, const processors& server, const cpu_list& now) {
+  if (!limits.pinned.empty()) {
+    const auto there =
+        cpu_intersection(cpu_list(limits.pinned.begin(), limits.pinned.end()), server.online);
     return there.empty() ? server.online : there;
   }
-  const auto among = cpus_of_nodes(config, server, now);
-  const auto count = units::number(wanted).value_or(0);
+  const auto among = cpus_of_nodes(limits, server, now);
+  const auto count = limits.count.value_or(0);
   if (count == 0 || count >= among.size()) return among;
   // Sorting puts the least used CPUs first, and among those the container's current CPUs.
   std::vector<std::tuple<int, bool, std::uint64_t>> all;

@@ -1,5 +1,5 @@
 #pragma once
-#include "schemas/records.hpp"
+#include "schemas/box/limits.hpp"
 
 #include <cstdint>
 #include <map>
@@ -22,10 +22,10 @@ std::string cpu_text(const cpu_list& cpus);
 
 /// Returns whether the container's CPUs are chosen automatically, based on those of other
 /// containers.
-bool has_automatic_cpus(const string_map& config);
+bool has_automatic_cpus(const cpu_limits& limits);
 /// Returns the CPUs for `limits.cpu` and `limits.cpu.nodes`. Skips CPUs that do not exist, and
 /// prefers the least used ones where there is a choice.
 /// @param now the container's current CPUs, which it keeps unless others are better
-cpu_list choose_cpus(const string_map& config, const processors& server, const cpu_list& now = {});
+cpu_list choose_cpus(const cpu_limits& limits, const processors& server, const cpu_list& now = {});
 
 }  // namespace muster::instances

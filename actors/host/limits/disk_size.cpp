@@ -35,24 +35,29 @@ bool reports_root_usage(const container& c) {
 
 }  // namespace
 
+std::uint64_t root_quota_of(const container& c) {
+  const auto* part = c.if_container();
+  return part != nullptr ? part->disk_size : 0;
+}
+
 status hold_to_disk_size(const container& c) {
   (void)configure_root(c).ok();  // `check_disk_size` reports the error
 
   const auto tree = counted_tree(c);
-  if (!tree.empty()) return storage::hold_to_size(tree, c.disk_size);
-  if (c.disk_size == 0) return ok();
+  if (!tree.empty()) return storage::hold_to_size(tree, root_quota_of(c));
+  if (root_quota_of(c) == 0) return ok();
   return fail(errc::refused, storage::not_counted);
 }
 
 status check_disk_size(const container& c) {
   if (auto configured = configure_root(c); !configured) return configured;
-  const auto tree = c.disk_size == 0 ? std::string{} : counted_tree(c);
-  if (c.disk_size == 0 || (!tree.empty() && storage::bytes_in(tree))) return ok();
+  const auto tree = root_quota_of(c) == 0 ? std::string{} : counted_tree(c);
+  if (root_quota_of(c) == 0 || (!tree.empty() && storage::bytes_in(tree))) return ok();
   return fail(errc::refused, storage::not_counted);
 }
 
 void lift_disk_size(const container& c) {
-  const auto tree = c.disk_size == 0 ? std::string{} : counted_tree(c);
+  const auto tree = root_quota_of(c) == 0 ? std::string{} : counted_tree(c);
   if (!tree.empty()) (void)storage::hold_to_size(tree, 0).ok();
 }
 

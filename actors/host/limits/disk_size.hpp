@@ -5,6 +5,8 @@
 /// The size of a root disk: what its own files may take, beside its image and snapshots.
 namespace muster::instances {
 
+/// Returns the quota of a container's root disk. Returns 0 if it has none, and for a VM.
+std::uint64_t root_quota_of(const container& c);
 /// Running or not. @errors errc::refused: nothing on this member can hold it to its size
 status hold_to_disk_size(const container& c);
 /// Whether something here can hold it to its size. @errors errc::refused

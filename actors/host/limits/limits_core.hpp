@@ -1,7 +1,9 @@
 #pragma once
+#include "schemas/box/limits.hpp"
 #include "schemas/keys/instance_key_table.hpp"
 #include "schemas/records.hpp"
 
+#include <array>
 #include <optional>
 
 /// What the limits of an instance are to the kernel. Pure.
@@ -25,13 +27,16 @@ struct group_limit {
 /// With less not even the smallest container starts.
 constexpr std::uint64_t memory_bytes_min = instance_memory_bytes_min;
 
-/// Time of processors that it can have in a second. @param cpus of this server
-std::int64_t cpu_ns_a_second(const string_map& config, std::int64_t cpus);
+constexpr std::array huge_page_sizes{"64KB", "1MB", "2MB", "1GB"};
 
-/// All limits that can change while it runs, but its processors. Values that are no values count as
-/// not set. @param memory_bytes of this server: what a limit in % is of. @param swappiness of this
-/// server: how readily the kernel swaps out what has no priority of its own
-std::vector<group_limit> limits_of(const string_map& config, std::uint64_t memory_bytes,
+/// Time of processors that it can have in a second. @param cpus of this server
+std::int64_t cpu_ns_a_second(const cpu_limits& limits, std::int64_t cpus);
+
+/// All limits that can change while it runs, but its processors. @param memory_bytes of this
+/// server: what a limit in % is of. @param swappiness of this server: how readily the kernel swaps
+/// out what has no priority of its own
+std::vector<group_limit> limits_of(const process_limits& common, const container_limits& own,
+                                   std::uint64_t memory_bytes,
                                    const std::string& swappiness = "60");
 
 }  // namespace muster::instances

@@ -14,14 +14,10 @@ std::string oom_file_of(pid_t process) {
   return "/proc/" + std::to_string(process) + "/oom_score_adj";
 }
 
-}  // namespace
-
-status apply_oom_priority(pid_t first, const string_map& config) {
+/// @param priority if unset, the score is reset, and a failure to do so is ignored
+status set_oom_scores(pid_t first, std::optional<std::int64_t> priority) {
   constexpr std::size_t processes_max = 4096;
-  const auto text = value_in(config, "limits.memory.oom_priority");
-  if (text.empty() && value_in(config, "raw.lxc").find("oom_score_adj") != std::string::npos)
-    return ok();
-  const auto wanted = std::to_string(std::strtol(text.c_str(), nullptr, 10));
+  const auto wanted = std::to_string(priority.value_or(0));
   const auto before = host::text_in(oom_file_of(first));
   if (before.empty() || before == wanted) return ok();
   std::vector<pid_t> found{first};
@@ -30,9 +26,9 @@ status apply_oom_priority(pid_t first, const string_map& config) {
     if (host::text_in(oom_file_of(process)) != before) continue;
     // A descendant may have exited.
     if (!(std::ofstream(oom_file_of(process)) << wanted << std::flush) && n == 0)
-      return text.empty() ? ok()
-                          : fail(errc::refused, "Failed to set limits.memory.oom_priority to " +
-                                                    wanted + ": " + std::strerror(errno));
+      return !priority ? ok()
+                       : fail(errc::refused, "Failed to set limits.memory.oom_priority to " +
+                                                 wanted + ": " + std::strerror(errno));
     const auto pid = std::to_string(process);
     std::ifstream children("/proc/" + pid + "/task/" + pid + "/children");
     for (pid_t child = 0; children >> child;) found.push_back(child);
@@ -40,9 +36,19 @@ status apply_oom_priority(pid_t first, const string_map& config) {
   return ok();
 }
 
+}  // namespace
+
+status apply_oom_priority(pid_t first, const container& c) {
+  const bool has_raw_score =
+      value_in(c.config, "raw.lxc").find("oom_score_adj") != std::string::npos;
+  if (!c.limits.oom_priority && has_raw_score) return ok();
+  return set_oom_scores(first, c.limits.oom_priority);
+}
+
 status inherit_oom_priority(pid_t first) {
-  return apply_oom_priority(::getpid(),
-                            {{"limits.memory.oom_priority", host::text_in(oom_file_of(first))}});
+  const auto score = host::text_in(oom_file_of(first));
+  if (score.empty()) return set_oom_scores(::getpid(), std::nullopt);
+  return set_oom_scores(::getpid(), std::strtol(score.c_str(), nullptr, 10));
 }
 
 }  // namespace muster::instances

@@ -1,6 +1,6 @@
 #pragma once
 #include "schemas/basic/result.hpp"
-#include "schemas/tables.hpp"
+#include "schemas/box/container.hpp"
 
 #include <sys/types.h>
 
@@ -10,7 +10,7 @@ namespace muster::instances {
 /// Sets the OOM score adjustment of an instance's first process, and of the descendants that have
 /// inherited it.
 /// @errors errc::refused
-status apply_oom_priority(pid_t first, const string_map& config);
+status apply_oom_priority(pid_t first, const container& c);
 
 /// Gives this process the OOM score adjustment of an instance's first process.
 status inherit_oom_priority(pid_t first);

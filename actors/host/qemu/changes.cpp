@@ -23,7 +23,7 @@ bool has_same_type(const vm_device& a, const vm_device& b) {
 }
 
 /// Returns the device keys whose new values wait for the next start.
-std::vector<std::string> next_start_keys(const container& c, const std::string& name,
+std::vector<std::string> next_start_keys(const virtual_machine& c, const std::string& name,
                                          const vm_device& running, const vm_device& wanted) {
   if (!has_same_type(running, wanted)) return {"type"};
   std::vector<std::string> keys;
@@ -41,7 +41,7 @@ std::vector<std::string> next_start_keys(const container& c, const std::string& 
 
 /// Returns the devices ("devices.NAME") and limit keys that differ from the configuration and can
 /// be changed while the VM runs.
-std::vector<std::string> outstanding_subjects(const hardware& has, const container& c,
+std::vector<std::string> outstanding_subjects(const hardware& has, const virtual_machine& c,
                                               std::uint64_t server_bytes) {
   std::vector<std::string> all;
   auto wanted = vm_devices_of(c);
@@ -57,13 +57,15 @@ std::vector<std::string> outstanding_subjects(const hardware& has, const contain
     if (!is_done) all.push_back(device_subject(name));
   }
   for (const auto& [name, one] : wanted) all.push_back(device_subject(name));
-  if (has.base.cpus != cpus_of(c.config) || has.base.topology != topology_of(c.config))
+  const auto& limits = c.vm().limits;
+  if (has.base.cpus != limits.cpus || has.base.topology != limits.topology)
     all.emplace_back("limits.cpu");
-  if (has.base.mib != mib_of(c.config, server_bytes)) all.emplace_back("limits.memory");
+  if (has.base.mib != mib_of(limits, server_bytes)) all.emplace_back("limits.memory");
   return all;
 }
 
-void add_base_hardware_changes(const base_hardware& running, const container& c, string_map& to) {
+void add_base_hardware_changes(const base_hardware& running, const virtual_machine& c,
+                               string_map& to) {
   const auto planned = plan_hardware(c, {running.has_kvm, running.has_screen, 1, 0}, false);
   if (!planned) {
     to["start"] = "the next start will fail: " + planned.error().detail;
@@ -74,7 +76,7 @@ void add_base_hardware_changes(const base_hardware& running, const container& c,
   if ((next.processor == "host") != (running.processor == "host"))
     to["migration.stateful"] = at_next_start;
   if (next.has_tpm != running.has_tpm)
-    to[c.tpm.empty() ? "tpm" : device_subject(c.tpm)] = at_next_start;
+    to[c.vm().tpm.empty() ? "tpm" : device_subject(c.vm().tpm)] = at_next_start;
   if (next.has_iommu != running.has_iommu) to["security.iommu"] = at_next_start;
   if (next.memory_hotplug != running.memory_hotplug) to["limits.memory.hotplug"] = at_next_start;
   if (next.has_startup_commands != running.has_startup_commands) to["raw.qemu.*"] = at_next_start;
@@ -101,7 +103,7 @@ attribute_class class_of_attribute(std::string_view name) {
 vm_device with_live_attributes(const vm_device& running, const vm_device& wanted) {
   auto next = running;
   if (!has_same_type(running, wanted)) return next;
-  next.limits = wanted.limits;
+  next.copy_limits_from(wanted);
   for (const auto& [name, value] : wanted.attributes)
     if (class_of_attribute(name) != attribute_class::next_start) next.attributes[name] = value;
   // Routes follow a new MTU at once. A bridge port keeps the MTU that its guest uses.
@@ -123,13 +125,15 @@ void follow_root_rename(vm_device_map& running, const vm_device_map& wanted) {
   running.insert(std::move(moved));
 }
 
-bool matches_configuration(const hardware& has, const container& c, std::uint64_t server_bytes) {
+bool matches_configuration(const hardware& has, const virtual_machine& c,
+                           std::uint64_t server_bytes) {
   return has.failed.empty() && outstanding_subjects(has, c, server_bytes).empty();
 }
 
 std::string device_subject(const std::string& device) { return "devices." + device; }
 
-string_map pending_changes(const hardware& has, const container& c, std::uint64_t server_bytes) {
+string_map pending_changes(const hardware& has, const virtual_machine& c,
+                           std::uint64_t server_bytes) {
   auto all = has.failed;
   for (const auto& subject : outstanding_subjects(has, c, server_bytes))
     all.try_emplace(subject, "is being applied");
@@ -144,7 +148,7 @@ string_map pending_changes(const hardware& has, const container& c, std::uint64_
   return all;
 }
 
-std::string live_move_obstacle(const hardware& has, const container& c) {
+std::string live_move_obstacle(const hardware& has, const virtual_machine& c) {
   const auto wanted = vm_devices_of(c);
   for (const auto& [name, one] : has.devices) {
     if (name.starts_with('/') || one.slot == absent_slot) continue;
@@ -171,7 +175,7 @@ std::string live_move_obstacle(const hardware& has, const container& c) {
   return {};
 }
 
-status adapt_saved_hardware(hardware& saved, const container& c, std::uint64_t server_bytes) {
+status adapt_saved_hardware(hardware& saved, const virtual_machine& c, std::uint64_t server_bytes) {
   for (const auto& [name, here] : vm_devices_of(c)) {
     if (!saved.devices.contains(name)) continue;
     auto& one = saved.devices.at(name);
@@ -180,7 +184,7 @@ status adapt_saved_hardware(hardware& saved, const container& c, std::uint64_t s
     if (!size.empty()) one.limits["size"] = size;
     if (here.attributes.contains("volume")) one.attributes["volume"] = here.attributes.at("volume");
   }
-  saved.base.generation_id = c.generation_id;
+  saved.base.generation_id = c.vm().generation_id;
   const auto changed = pending_changes(saved, c, server_bytes);
   return changed.empty() ? ok()
                          : fail(errc::refused,

@@ -20,19 +20,21 @@ vm_device with_live_attributes(const vm_device& running, const vm_device& wanted
 /// `wanted`.
 void follow_root_rename(vm_device_map& running, const vm_device_map& wanted);
 /// Returns whether all settings that can be changed while the VM runs have their configured values.
-bool matches_configuration(const hardware& has, const container& c, std::uint64_t server_bytes);
+bool matches_configuration(const hardware& has, const virtual_machine& c,
+                           std::uint64_t server_bytes);
 
 /// Returns the key for a device in `hardware::failed` and in `pending_changes`: "devices.NAME".
 std::string device_subject(const std::string& device);
 /// Returns the configured values that the running VM does not have, each with the reason. The names
 /// are instance keys, "devices.NAME" or "devices.NAME.KEY".
-string_map pending_changes(const hardware& has, const container& c, std::uint64_t server_bytes);
+string_map pending_changes(const hardware& has, const virtual_machine& c,
+                           std::uint64_t server_bytes);
 /// Returns what prevents a live migration of the VM, such as a device that another member could not
 /// recreate. Returns an empty string if there is no obstacle.
-std::string live_move_obstacle(const hardware& has, const container& c);
+std::string live_move_obstacle(const hardware& has, const virtual_machine& c);
 
 /// Gives the hardware of a saved memory the host-side settings of `c`.
 /// @errors errc::refused: the guest would see other hardware
-status adapt_saved_hardware(hardware& saved, const container& c, std::uint64_t server_bytes);
+status adapt_saved_hardware(hardware& saved, const virtual_machine& c, std::uint64_t server_bytes);
 
 }  // namespace muster::instances::vms

@@ -111,7 +111,7 @@ std::uint64_t scsi_queues(const base_hardware& of) {
   return std::max(of.queues, std::min<std::uint64_t>(of.cpus_max, 4));
 }
 
-std::vector<std::string> arguments_for(const base_hardware& of, const container& c) {
+std::vector<std::string> arguments_for(const base_hardware& of, const virtual_machine& c) {
   option_list all;
   all.add("-name", c.host_name);
   all.add("-name", "debug-threads=on");  // CPU pinning finds the vCPU threads by their names

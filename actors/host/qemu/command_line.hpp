@@ -11,6 +11,6 @@ constexpr const char* scsi_thread = "io-scsi";
 std::uint64_t scsi_queues(const base_hardware& of);
 /// Returns QEMU's arguments, except for the back ends that need descriptors. The VM begins paused,
 /// with one CPU and no disks or NICs.
-std::vector<std::string> arguments_for(const base_hardware& of, const container& c);
+std::vector<std::string> arguments_for(const base_hardware& of, const virtual_machine& c);
 
 }  // namespace muster::instances::vms

@@ -1,5 +1,6 @@
 #include "actors/host/qemu/hardware.hpp"
 
+#include "actors/host/limits/limit_text.hpp"
 #include "actors/host/qemu/cpu_baseline.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -26,12 +27,12 @@ bool is_windows(const string_map& config) {
   return is_windows_system(value_in(config, "image.os"));
 }
 
-bool lacks_virtio(const container& c) {
+bool lacks_virtio(const virtual_machine& c) {
   const auto chosen = value_in(c.config, "hardware.devices");
-  return chosen.empty() ? is_windows(c.config) && !c.has_old_members : chosen == "emulated";
+  return chosen.empty() ? is_windows(c.config) && !c.vm().has_old_members : chosen == "emulated";
 }
 
-vm_device make_share(const container& c, const std::string& name, const string_map& device) {
+vm_device make_share(const virtual_machine& c, const std::string& name, const string_map& device) {
   vm_device one;
   one.attributes = {{"kind", "share"},
                     {"source", value_in(device, "pool") + "/" + value_in(device, "source")}};
@@ -46,7 +47,7 @@ vm_device make_share(const container& c, const std::string& name, const string_m
   return one;
 }
 
-std::string bus_of_disk(const container& c, const string_map& device, bool is_cdrom) {
+std::string bus_of_disk(const virtual_machine& c, const string_map& device, bool is_cdrom) {
   auto bus = value_in(device, "io.bus");
   // These two buses have no CD-ROM drives.
   if (is_cdrom && (bus == "virtio-blk" || bus == "nvme")) bus.clear();
@@ -94,7 +95,8 @@ std::optional<std::vector<std::string>> split_shell_words(const std::string& lin
   return quote == 0 ? std::optional(all) : std::nullopt;
 }
 
-vm_device make_disk_device(const container& c, const std::string& name, const string_map& device) {
+vm_device make_disk_device(const virtual_machine& c, const std::string& name,
+                           const string_map& device) {
   const auto set = [&](const char* key, const std::string& otherwise) {
     const auto value = value_in(device, key);
     return value.empty() ? otherwise : value;
@@ -111,23 +113,21 @@ vm_device make_disk_device(const container& c, const std::string& name, const st
                     {"source", is_root(device) ? "" : value_in(device, "pool") + "/" + source}};
   if (is_cdrom || units::is_true(value_in(device, "readonly"))) one.attributes["readonly"] = "true";
   if (const auto wwn = value_in(device, "wwn"); !wwn.empty()) one.attributes["wwn"] = wwn;
-  one.limits = {{"read", set("limits.read", value_in(device, "limits.max"))},
-                {"write", set("limits.write", value_in(device, "limits.max"))}};
-  for (const std::string suffix : {".burst", ".burst.length"})
-    for (const auto& key : {"read" + suffix, "write" + suffix})
-      if (const auto value =
-              set(("limits." + key).c_str(), value_in(device, "limits.max" + suffix));
-          !value.empty())
-        one.limits[key] = value;
+  one.limits = limit_text::to_drive_record(device);
+  const auto& rates = c.vm().drive_rates;
+  if (const auto own = std::ranges::find(rates, name, &drive_limits::device); own != rates.end()) {
+    one.reads = own->read;
+    one.writes = own->write;
+  }
   if (device.contains("shared")) one.attributes["shared"] = "true";
-  if (is_root(device)) one.limits["size"] = std::to_string(root_bytes_of(c.drives));
+  if (is_root(device)) one.limits["size"] = std::to_string(root_bytes_of(c.vm().drives));
   const auto at =
       std::find_if(c.disks.begin(), c.disks.end(), [&](const disk& d) { return d.device == name; });
   if (at != c.disks.end()) one.attributes["volume"] = at->directory;
   return one;
 }
 
-vm_device make_nic_device(const container& c, const nic& n) {
+vm_device make_nic_device(const virtual_machine& c, const nic& n) {
   vm_device one;
   one.attributes = {{"kind", "nic"},
                     {"hwaddr", n.hwaddr},
@@ -145,25 +145,26 @@ vm_device make_nic_device(const container& c, const nic& n) {
   if (!n.qdisc.empty()) one.limits["qdisc"] = n.qdisc + " " + n.qdisc_attachment;
   if (!n.is_connected) one.limits["link"] = "down";
   if (n.bridge_mtu) one.limits["bridge_mtu"] = std::to_string(*n.bridge_mtu);
-  auto model = value_in(c.nic_models, n.device);
+  auto model = value_in(c.vm().nic_models, n.device);
   if (model.empty()) model = lacks_virtio(c) ? "e1000" : "virtio";
   if (model != "virtio") one.attributes["bus"] = model;
   return one;
 }
 
 /// @param bus applies unless a disk with this source sets `io.bus`
-vm_device make_builtin_cdrom(const container& c, std::string_view source, std::string bus) {
-  for (const auto& [name, device] : c.drives)
+vm_device make_builtin_cdrom(const virtual_machine& c, std::string_view source, std::string bus) {
+  const auto& vm = c.vm();
+  for (const auto& [name, device] : vm.drives)
     if (value_in(device, "source") == source && !value_in(device, "io.bus").empty())
       bus = bus_of_disk(c, device, true);
   return {{{"kind", "cdrom"}, {"bus", bus}, {"readonly", "true"}}, {}};
 }
 
 /// Sets the boot order by `boot.priority`. The default is the root disk, other disks, then NICs.
-void assign_boot_order(const container& c, vm_device_map& all) {
+void assign_boot_order(const virtual_machine& c, vm_device_map& all) {
   std::vector<std::tuple<std::int64_t, bool, std::string>> order;
   for (const auto& [name, one] : all) {
-    const auto set = units::number(value_in(c.boot_priorities, name), 1U << 31);
+    const auto set = units::number(value_in(c.vm().boot_priorities, name), 1U << 31);
     const auto priority = set.value_or(one.kind() == "root" ? 1 : 0);
     if (!name.starts_with('/') && !one.is_host_device() && one.kind() != "share" &&
         (set || one.kind() != "nic"))
@@ -173,7 +174,7 @@ void assign_boot_order(const container& c, vm_device_map& all) {
   for (std::size_t i = 0; i < order.size(); ++i) all[std::get<2>(order[i])].boot = i + 1;
 }
 
-result<std::string> firmware_of(const container& c, const std::vector<std::string>& raw) {
+result<std::string> firmware_of(const virtual_machine& c, const std::vector<std::string>& raw) {
   const auto secure = units::flag(value_in(c.config, "security.secureboot"));
   const bool has_bios = units::is_true(value_in(c.config, "security.csm"));
   if (has_bios && secure == true)
@@ -190,52 +191,45 @@ result<std::string> firmware_of(const container& c, const std::vector<std::strin
   return std::string("secure");
 }
 
-std::string processor_of(const container& c, bool has_kvm) {
+std::string processor_of(const virtual_machine& c, bool has_kvm) {
   const bool moves = units::is_true(value_in(c.config, "migration.stateful"));
   // An emulated VM gets Nehalem, because UEFI hangs at a reboot with the CPU model `max`.
-  if (!has_kvm) return moves && c.is_cpu_model_configured ? c.cpu_model : "Nehalem";
+  if (!has_kvm) return moves && c.vm().is_cpu_model_configured ? c.vm().cpu_model : "Nehalem";
   if (!moves) return "host";
   // Members of earlier releases do not report their processors.
-  return c.cpu_model.empty() ? unconfigured_fallback_cpu()
-                             : c.cpu_model + ",kvm-pv-unhalt=on,enforce=on";
+  return c.vm().cpu_model.empty() ? unconfigured_fallback_cpu()
+                                  : c.vm().cpu_model + ",kvm-pv-unhalt=on,enforce=on";
 }
 
 bool is_share(const string_map& device) {
   return !is_root(device) && !value_in(device, "path").empty();
 }
 
-void plan_features(const container& c, base_hardware& b) {
+void plan_features(const virtual_machine& c, base_hardware& b) {
   constexpr std::uint64_t queues_max = 8;
   const auto is_on = [&](const char* key) { return units::is_true(value_in(c.config, key)); };
-  b.has_tpm = !c.tpm.empty();
+  b.has_tpm = !c.vm().tpm.empty();
   b.has_iommu = is_on("security.iommu");
   b.hides_virtualization =
-      !c.has_old_members && units::flag(value_in(c.config, "security.nesting")) == false;
+      !c.vm().has_old_members && units::flag(value_in(c.config, "security.nesting")) == false;
   b.has_startup_commands = std::ranges::any_of(c.config, [](const auto& item) {
     return item.first.starts_with("raw.qemu.") && !item.second.empty();
   });
   b.has_watchdog = is_on("hardware.watchdog");
-  b.has_huge_pages = is_on("limits.memory.hugepages");
+  b.has_huge_pages = c.vm().limits.has_huge_pages;
   b.lacks_virtio = lacks_virtio(c);
-  b.is_basic = c.has_old_members && !b.lacks_virtio;
+  b.is_basic = c.vm().has_old_members && !b.lacks_virtio;
   if (b.is_basic) return;
   b.queues = std::clamp<std::uint64_t>(b.cpus, 2, queues_max);
-  b.generation_id = c.generation_id;
+  b.generation_id = c.vm().generation_id;
   b.is_windows = is_windows(c.config);
   // A live migration reads all memory, which would allocate the unused pages of shared memory.
   b.has_shared_memory =
       !is_on("migration.stateful") ||
-      std::ranges::any_of(c.drives, [](const auto& named) { return is_share(named.second); });
+      std::ranges::any_of(c.vm().drives, [](const auto& named) { return is_share(named.second); });
 }
 
-std::optional<std::uint64_t> hotplug_limit_mib(const string_map& config) {
-  const auto text = value_in(config, "limits.memory.hotplug");
-  const auto bytes =
-      text.empty() || units::flag(text).has_value() ? std::nullopt : units::bytes(text);
-  return bytes ? std::optional(*bytes / mebibyte) : std::nullopt;
-}
-
-result<base_hardware> plan_base_hardware(const container& c, const host_facts& on) {
+result<base_hardware> plan_base_hardware(const virtual_machine& c, const host_facts& on) {
   // The most memory that can be hot-plugged. It is limited because small processors address only
   // 512 GiB.
   constexpr std::uint64_t room_mib_max = 128U << 10;
@@ -251,17 +245,19 @@ result<base_hardware> plan_base_hardware(const container& c, const host_facts& o
   b.has_screen = on.has_screens;
   b.processor = processor_of(c, on.has_kvm);
   if (on.has_kvm) b.cpu_vendor = on.cpu_vendor;
-  b.cpus = cpus_of(c.config);
-  b.topology = topology_of(c.config);
+  const auto& limits = c.vm().limits;
+  b.cpus = limits.cpus;
+  b.topology = limits.topology;
   b.cpus_max =
       !b.topology.empty() ? b.cpus : std::max(b.cpus, std::clamp<std::uint64_t>(on.cpus, 2, 64));
-  b.mib = b.first_mib = mib_of(c.config, on.memory_bytes);
+  b.mib = b.first_mib = mib_of(limits, on.memory_bytes);
   b.most_mib = b.mib + std::clamp(on.memory_bytes / mebibyte, room_mib_min, room_mib_max);
-  MUSTER_TRY(check_memory_hotplug(c.config, on.memory_bytes));
+  MUSTER_TRY(check_memory_hotplug(limits, on.memory_bytes));
   b.memory_hotplug = value_in(c.config, "limits.memory.hotplug");
-  if (units::flag(b.memory_hotplug) == false) b.most_mib = b.mib;
-  if (const auto limit = hotplug_limit_mib(c.config)) {
-    const auto room = std::min(*limit - b.mib, std::max(on.memory_bytes / mebibyte, room_mib_min));
+  if (!limits.allows_memory_hotplug) b.most_mib = b.mib;
+  if (const auto limit = limits.memory_hotplug_bytes) {
+    const auto room =
+        std::min(*limit / mebibyte - b.mib, std::max(on.memory_bytes / mebibyte, room_mib_min));
     b.most_mib = b.mib + (room + module_mib - 1) / module_mib * module_mib;
   }
   plan_features(c, b);
@@ -271,25 +267,20 @@ result<base_hardware> plan_base_hardware(const container& c, const host_facts& o
   return b;
 }
 
+status assign_slot(const hardware& there, vm_device& one) {
+  MUSTER_TRY(check_device_model(one));
+  return find_slot(there, one);
+}
+
 }  // namespace
 
-std::uint64_t cpus_of(const string_map& config) {
-  return std::max<std::uint64_t>(1, units::cpu_count(value_in(config, "limits.cpu")).value_or(1));
+std::uint64_t mib_of(const vm_limits& limits, std::uint64_t server_bytes) {
+  return limits.memory.bytes(server_bytes) / mebibyte;
 }
 
-std::uint64_t mib_of(const string_map& config, std::uint64_t server_bytes) {
-  const auto set = units::bytes_or_percent(value_in(config, "limits.memory"), server_bytes);
-  return set.value_or(1024 * mebibyte) / mebibyte;
-}
-
-std::string topology_of(const string_map& config) {
-  const auto text = value_in(config, "limits.cpu");
-  return text.find('=') != text.npos && units::cpu_count(text) ? text : "";
-}
-
-status check_memory_hotplug(const string_map& config, std::uint64_t server_bytes) {
-  const auto mib = mib_of(config, server_bytes);
-  if (mib <= hotplug_limit_mib(config).value_or(mib)) return ok();
+status check_memory_hotplug(const vm_limits& limits, std::uint64_t server_bytes) {
+  const auto mib = mib_of(limits, server_bytes);
+  if (!limits.memory_hotplug_bytes || mib <= *limits.memory_hotplug_bytes / mebibyte) return ok();
   return fail(errc::bad_request, "limits.memory.hotplug must be at least limits.memory, which is " +
                                      std::to_string(mib) + " MiB");
 }
@@ -304,7 +295,7 @@ std::uint64_t root_bytes_of(const device_map& devices) {
   return usual;
 }
 
-bool wants_cloud_init(const container& c) {
+bool wants_cloud_init(const virtual_machine& c) {
   const auto is_for_it = [](const auto& item) {
     const std::string& key = item.first;
     return key.starts_with("cloud-init.") || key == "user.user-data" || key == "user.vendor-data" ||
@@ -312,19 +303,20 @@ bool wants_cloud_init(const container& c) {
            (key == "image.requirements.cdrom_cloud_init" && units::is_true(item.second));
   };
   return std::any_of(c.config.begin(), c.config.end(), is_for_it) ||
-         std::any_of(c.drives.begin(), c.drives.end(), [](const auto& drive) {
+         std::any_of(c.vm().drives.begin(), c.vm().drives.end(), [](const auto& drive) {
            return value_in(drive.second, "source") == "cloud-init:config";
          });
 }
 
-vm_device_map vm_devices_of(const container& c) {
+vm_device_map vm_devices_of(const virtual_machine& c) {
+  const auto& vm = c.vm();
   vm_device_map all;
-  for (const auto& [name, device] : c.drives)
+  for (const auto& [name, device] : vm.drives)
     if (!value_in(device, "pool").empty() || value_in(device, "source").starts_with('/'))
       all[name] = (is_share(device) ? make_share : make_disk_device)(c, name, device);
   for (const auto& n : c.nics) all[n.device] = make_nic_device(c, n);
-  for (const auto& [name, attributes] : c.host_devices) all[name].attributes = attributes;
-  for (auto& [name, one] : all) one.attributes["priority"] = value_in(c.boot_priorities, name);
+  for (const auto& [name, attributes] : vm.host_devices) all[name].attributes = attributes;
+  for (auto& [name, one] : all) one.attributes["priority"] = value_in(vm.boot_priorities, name);
   return all;
 }
 
@@ -357,7 +349,7 @@ status find_slot(const hardware& there, vm_device& one) {
                         " has no free slot: choose another io.bus");
 }
 
-result<hardware> plan_hardware(const container& c, const host_facts& on, bool has_agent) {
+result<hardware> plan_hardware(const virtual_machine& c, const host_facts& on, bool has_agent) {
   auto base = plan_base_hardware(c, on);
   MUSTER_TRY(base);
   hardware all{*std::move(base), {}};
@@ -373,8 +365,7 @@ result<hardware> plan_hardware(const container& c, const host_facts& on, bool ha
       }));
   all.base.ports = std::min(ports_max, first_free_port - 1 + on_ports + spare_ports);
   for (auto& [name, one] : devices) {
-    auto fits = check_device_model(one);
-    if (fits) fits = find_slot(all, one);
+    auto fits = assign_slot(all, one);
     if (!fits && one.place() == vm_place::pci)
       return fail(errc::bad_request, "the VM has too many devices");
     if (one.kind() == "root" && one.model().is_legacy && all.base.firmware != "bios")

@@ -39,7 +39,7 @@ struct base_hardware {
   bool has_watchdog = false;
   bool has_iommu = false;
   bool hides_virtualization = false;  ///< the CPU lacks the flags for nested VMs
-  std::string topology{};             ///< see `topology_of`
+  std::string topology{};             ///< see `vm_limits::topology`
   std::string memory_hotplug{};       ///< `limits.memory.hotplug` at the start
   bool has_startup_commands = false;  ///< `raw.qemu.qmp.*` may have added unknown hardware
 };
@@ -48,13 +48,21 @@ struct base_hardware {
 struct vm_device {
   /// The attributes that define the device and where it is connected: see `class_of_attribute`.
   string_map attributes;
-  string_map limits;         ///< the device's filters, rate limits and sizes
+  string_map limits;         ///< the device's filters, rate limits and sizes, as they are stored
   std::uint64_t slot = 0;    ///< the device's port, or its id on the SCSI bus
   std::uint64_t boot = 0;    ///< position in the boot order, from 1; 0: not bootable
   bool is_leaving = false;   ///< the guest was asked to release the device, and may still do so
   bool is_connected = true;  ///< false if the host side of a NIC has to be set up again
   std::string
       io_engine{};  ///< how this host serves the device: io_uring or threads, vhost-net or qemu
+  /// The parsed form of a disk's rates in `limits`.
+  drive_throttle reads{};
+  drive_throttle writes{};
+  void copy_limits_from(const vm_device& other) {
+    limits = other.limits;
+    reads = other.reads;
+    writes = other.writes;
+  }
   /// Returns the model of a disk or NIC.
   [[nodiscard]] const vm_device_model& model() const;
   [[nodiscard]] vm_place place() const {
@@ -94,20 +102,16 @@ constexpr std::uint64_t absent_slot = 999;
 constexpr const char* agent_part = "/agent";
 constexpr const char* cloud_init_part = "/cloud-init";
 
-std::uint64_t cpus_of(const string_map& config);
-std::uint64_t mib_of(const string_map& config, std::uint64_t server_bytes);
-/// Returns `limits.cpu` if it has the form sockets=2,cores=4,threads=2, and otherwise an empty
-/// string.
-std::string topology_of(const string_map& config);
+std::uint64_t mib_of(const vm_limits& limits, std::uint64_t server_bytes);
 /// Checks that `limits.memory` does not exceed `limits.memory.hotplug`.
-status check_memory_hotplug(const string_map& config, std::uint64_t server_bytes);
+status check_memory_hotplug(const vm_limits& limits, std::uint64_t server_bytes);
 /// Returns the size of the root disk among these devices.
 std::uint64_t root_bytes_of(const device_map& devices);
 /// Returns whether the VM gets a CD-ROM with cloud-init data.
-bool wants_cloud_init(const container& c);
+bool wants_cloud_init(const virtual_machine& c);
 
 /// Returns the VM's disks and NICs, without slots.
-vm_device_map vm_devices_of(const container& c);
+vm_device_map vm_devices_of(const virtual_machine& c);
 /// Checks that QEMU can build the device.
 /// @errors errc::bad_request
 status check_device_model(const vm_device& one);
@@ -117,7 +121,7 @@ status check_device_model(const vm_device& one);
 status find_slot(const hardware& there, vm_device& one);
 /// Returns the hardware with which the VM starts.
 /// @errors errc::bad_request names the invalid configuration key
-result<hardware> plan_hardware(const container& c, const host_facts& on, bool has_agent);
+result<hardware> plan_hardware(const virtual_machine& c, const host_facts& on, bool has_agent);
 /// Returns whether the slot of the device `one` is unused among the devices of `there`.
 bool is_slot_free(const hardware& there, const vm_device& one);
 /// Returns the key in `container::config` that holds a NIC's MAC address for the next start, if

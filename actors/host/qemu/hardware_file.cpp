@@ -1,5 +1,6 @@
 #include "actors/host/qemu/hardware_file.hpp"
 
+#include "actors/host/limits/limit_text.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/box/nic_text.hpp"
 #include "schemas/json/json_reader.hpp"
@@ -85,6 +86,10 @@ result<hardware> load_hardware(const std::string& directory) {
   for (auto& [name, one] : all.devices)
     if (const auto way = one.attributes.find("way"); way != one.attributes.end())
       way->second = nic_text::to_connection(nic_text::from_connection(way->second));
+  for (auto& [name, one] : all.devices) {
+    one.reads = limit_text::from_drive_record(one.limits, "read");
+    one.writes = limit_text::from_drive_record(one.limits, "write");
+  }
   all.failed = json->map("failed").value_or(string_map{});
   return all;
 }

@@ -24,7 +24,8 @@ nvram::nvram(const container& c, const base_hardware& of, const std::string& tre
 
 result<nvram> nvram::of(const container& c) {
   const auto running = running_hardware(c);
-  const auto has = running ? result<hardware>(*running) : plan_hardware(c, inspect_host(), false);
+  const auto has = running ? result<hardware>(*running)
+                           : plan_hardware(virtual_machine(c), inspect_host(), false);
   MUSTER_TRY(has);
   if (firmware_variables(has->base).empty())
     return fail(errc::bad_request, "The VM has a BIOS, and therefore no NVRAM: unset security.csm");

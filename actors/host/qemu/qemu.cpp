@@ -52,19 +52,19 @@ std::string virtiofsd_program() {
   return {};
 }
 
-status check_host_provides(const container& c) {
-  if (!c.tpm.empty() && ::access(swtpm_program, X_OK) != 0)
-    return fail(errc::refused, "the device " + in_quotes(c.tpm) +
+status check_host_provides(const virtual_machine& c) {
+  if (!c.vm().tpm.empty() && ::access(swtpm_program, X_OK) != 0)
+    return fail(errc::refused, "the device " + in_quotes(c.vm().tpm) +
                                    " needs swtpm: install the Debian package swtpm");
   for (const auto& [name, one] : vm_devices_of(c))
     if (one.kind() == "share" && virtiofsd_program().empty())
       return fail(errc::refused, "the device " + in_quotes(name) +
                                      " needs virtiofsd: install the Debian package virtiofsd");
-  if (!units::is_true(value_in(c.config, "limits.memory.hugepages"))) return ok();
+  if (!c.vm().limits.has_huge_pages) return ok();
   const std::string pool = "/sys/kernel/mm/hugepages/hugepages-2048kB/";
   const auto free = host::number_in(pool + "free_hugepages");
   const auto unreserved = free - std::min(free, host::number_in(pool + "resv_hugepages"));
-  const auto needed = mib_of(c.config, memory_total_bytes()) / 2;
+  const auto needed = mib_of(c.vm().limits, memory_total_bytes()) / 2;
   if (needed <= unreserved) return ok();
   return fail(errc::refused, "the VM needs " + std::to_string(needed) +
                                  " huge pages of 2 MiB, and " + std::to_string(unreserved) +

@@ -15,7 +15,7 @@ constexpr const char* firmware_directory = "/usr/share/OVMF/";
 status check_qemu();
 /// Checks that this host has the programs and huge pages that the VM needs for a start.
 /// @errors errc::refused says what to install or to reserve
-status check_host_provides(const container& c);
+status check_host_provides(const virtual_machine& c);
 /// Returns the path of virtiofsd; empty if it is not installed.
 std::string virtiofsd_program();
 /// Returns whether the kernel allows io_uring to unprivileged processes.

@@ -52,8 +52,8 @@ bool has_forwards(const container& c) {
 bool is_configuration_applied(const container& c) {
   const auto directory = container_directory(c.data_dir, c.id);
   const auto has = load_hardware(directory + run_name);
-  return !has || (matches_configuration(*has, c, memory_total_bytes()) && has_forwards(c) &&
-                  !has_unplugged(directory));
+  return !has || (matches_configuration(*has, virtual_machine(c), memory_total_bytes()) &&
+                  has_forwards(c) && !has_unplugged(directory));
 }
 
 std::vector<std::string> writable_nodes(const hardware& of) {
@@ -126,7 +126,7 @@ std::optional<hardware> running_hardware(const container& c) {
 
 string_map pending_changes_of(const container& c) {
   const auto has = running_hardware(c);
-  return has ? pending_changes(*has, c, memory_total_bytes()) : string_map{};
+  return has ? pending_changes(*has, virtual_machine(c), memory_total_bytes()) : string_map{};
 }
 
 bool writes_to(const container& c, const std::string& volume) {

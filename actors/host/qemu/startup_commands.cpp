@@ -19,7 +19,7 @@ constexpr const char* setup_name = "/qemu.json";
 
 /// Calls the scriptlet, and returns QEMU's configuration after the call.
 /// @param qemu null before QEMU runs
-result<std::string> call_qemu_hook(const container& c, const base_hardware& of,
+result<std::string> call_qemu_hook(const virtual_machine& c, const base_hardware& of,
                                    const std::string& stage, const std::string& setup, qmp* qemu) {
   const auto source = value_in(c.config, "raw.qemu.scriptlet");
   if (source.empty()) return setup;
@@ -52,7 +52,7 @@ result<std::vector<json_object>> startup_commands_of(const string_map& config,
               key + R"( must be a JSON list such as [{"execute": "query-status"}])");
 }
 
-status run_startup_commands(qmp& to, const container& c, const base_hardware& of,
+status run_startup_commands(qmp& to, const virtual_machine& c, const base_hardware& of,
                             const std::string& stage) {
   const auto key = "raw.qemu.qmp." + stage;
   const auto all = startup_commands_of(c.config, key);
@@ -64,7 +64,7 @@ status run_startup_commands(qmp& to, const container& c, const base_hardware& of
   return setup ? ok() : status(setup.error());
 }
 
-result<qemu_setup> customized_setup(const container& c, const base_hardware& of) {
+result<qemu_setup> customized_setup(const virtual_machine& c, const base_hardware& of) {
   const auto overrides = value_in(c.config, "raw.qemu.conf");
   auto words = arguments_for(of, c);
   if (!of.has_startup_commands || (overrides + value_in(c.config, "raw.qemu.scriptlet")).empty())

@@ -10,7 +10,7 @@ result<std::vector<json_object>> startup_commands_of(const string_map& config,
                                                      const std::string& key);
 
 /// @param stage "early", "pre-start" or "post-start"
-status run_startup_commands(qmp& to, const container& c, const base_hardware& of,
+status run_startup_commands(qmp& to, const virtual_machine& c, const base_hardware& of,
                             const std::string& stage);
 
 /// The key in `container::config` with the instance as JSON, if it has a scriptlet.
@@ -22,6 +22,6 @@ struct qemu_setup {
 };
 /// Returns `arguments_for` after `raw.qemu.conf` and the scriptlet's stage "config", which may also
 /// change the NVRAM.
-result<qemu_setup> customized_setup(const container& c, const base_hardware& of);
+result<qemu_setup> customized_setup(const virtual_machine& c, const base_hardware& of);
 
 }  // namespace muster::instances::vms

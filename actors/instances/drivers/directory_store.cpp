@@ -169,7 +169,7 @@ result<container_identity> directory_store::identify(const container& c) {
 /// @param directory of a container there
 result<layout> directory_store::layout_on(const container& c, const std::string& pool,
                                           const std::string& directory) {
-  if (c.is_machine) return layout::copy;                           // a disk is one file
+  if (c.is_machine()) return layout::copy;                         // a disk is one file
   if (storage::shared_pool_at(directory)) return layout::overlay;  // all members must agree
   const storage::resource_lock one_at_a_time(storage::lock_kind::pool_layout, pool,
                                              storage::program_lock_timeout);
@@ -218,8 +218,8 @@ status directory_store::create(const container& c) {
   const auto directory = container_directory(data_dir_, c.id);
   // A VM needs no image once it has its disk, or has received the disk from another member.
   const bool has_disk =
-      c.is_machine && (!c.tree.empty() || vms::path_exists(directory + "/rootfs") ||
-                       vms::path_exists(directory + "/" + arrived_name));
+      c.is_machine() && (!c.tree.empty() || vms::path_exists(directory + "/rootfs") ||
+                         vms::path_exists(directory + "/" + arrived_name));
   const auto who = take_place(c);
   if (!who) return who.error();
   if (has_disk) return ok();
@@ -243,7 +243,7 @@ status directory_store::publish(const container& c, const publish_request& what)
   if (auto there = check_pool(pool); !there) return there;
   const auto who = load_container_identity(container_directory(data_dir_, c.id));
   if (!who) return who.error();
-  if (who->how == layout::overlay || (!c.is_machine && storage::has_image(data_dir_, c.image)))
+  if (who->how == layout::overlay || (!c.is_machine() && storage::has_image(data_dir_, c.image)))
     if (auto unpacked = unpack(pool, c); !unpacked) return unpacked;
   auto metadata = storage::changed_metadata(metadata_of(c), what.metadata);
   if (!metadata) return metadata.error();
@@ -259,7 +259,7 @@ status directory_store::publish(const container& c, const publish_request& what)
     if (done) done = what.begin_root();
     if (!done) return done;
     std::swap(request.omits_root, request.omits_metadata);
-    if (c.is_machine) return write("none", what.take);  // a qcow2 file
+    if (c.is_machine()) return write("none", what.take);  // a qcow2 file
   }
   return storage::pack_archive(what.compression, data_dir_, write, what.take);
 }
@@ -281,7 +281,7 @@ status directory_store::copy_files(const container& c, const std::string& to,
 status directory_store::with_temporary_copy(const container& c, const std::string& tree,
                                             const std::function<status()>& read) {
   const auto directory = container_directory(data_dir_, c.id);
-  if (c.is_machine || storage::volume_pool_at(directory))
+  if (c.is_machine() || storage::volume_pool_at(directory))
     return instance_store::with_temporary_copy(c, tree, read);
   if (auto there = check_pool(pool_of(data_dir_, c.id)); !there) return there;
   const storage::write_error_watch disk(directory);
@@ -326,7 +326,7 @@ status directory_store::copy_to_pool(const container& now, const container& next
   if (auto brought = provide_unpacked_image(next, now.id); !brought) return brought;
   const auto own = tree_name(now, who->how);
   // A VM's saved memory is copied only if the source is named.
-  if (auto kept = copy_files(now, own, now.is_machine ? own : "", *place); !kept) return kept;
+  if (auto kept = copy_files(now, own, now.is_machine() ? own : "", *place); !kept) return kept;
   for (const auto& tree : snapshots)
     if (auto kept = copy_files(now, tree, tree, *place); !kept) return kept;
   who->generation = next.generation;

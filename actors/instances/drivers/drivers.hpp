@@ -14,7 +14,7 @@ struct instance_drivers {
   std::shared_ptr<instance_store> store;
 
   [[nodiscard]] instance_runtime& runtime_of(const container& c) const {
-    return c.is_machine ? *vms : *containers;
+    return c.is_machine() ? *vms : *containers;
   }
 };
 

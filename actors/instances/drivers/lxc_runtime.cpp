@@ -26,7 +26,7 @@ status lxc_runtime::limit(const container& c) {
   const auto stored = store_mount_policy(c, false);
   const auto limited = apply_cgroup_limits(c.data_dir, c.id, all_limits(c));
   MUSTER_TRY(stored);
-  return limited ? apply_oom_priority(processes().pid_of(c.id), c.config) : limited;
+  return limited ? apply_oom_priority(processes().pid_of(c.id), c) : limited;
 }
 
 bool lxc_runtime::has_devices(const container& c) const {

@@ -7,25 +7,9 @@
 #include "actors/host/qemu/cpu_pinning.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/running_vm.hpp"
-#include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
 
 namespace muster::instances {
-
-namespace {
-
-/// Returns the configuration with only the limits that cgroups enforce on QEMU. The other limits
-/// are virtual hardware.
-container cgroup_limits_only(container c) {
-  std::erase_if(c.config, [](const auto& item) {
-    const std::string& key = item.first;
-    const bool is_pinned = key == "limits.cpu" && units::cpu_set(item.second);
-    return !is_pinned && !key.starts_with("limits.cpu.") && key != "limits.disk.priority";
-  });
-  return c;
-}
-
-}  // namespace
 
 std::pair<std::string, std::string> qemu_runtime::program() const {
   return {"qemu", vms::qemu_version()};
@@ -40,12 +24,10 @@ status qemu_runtime::start(const container& c) {
 status qemu_runtime::limit(const container& c) {
   if (processes().pid_of(c.id) == 0) return ok();
   reserve(c);
-  auto limited = apply_cgroup_limits(c.data_dir, c.id, all_limits(cgroup_limits_only(c)));
-  if (limited) limited = apply_oom_priority(processes().pid_of(c.id), c.config);
-  const auto pinned = units::cpu_set(value_in(c.config, "limits.cpu"));
-  return limited
-             ? vms::pin_vcpus(processes().pid_of(c.id), pinned.value_or(std::set<std::uint64_t>{}))
-             : limited;
+  MUSTER_TRY(apply_cgroup_limits(c.data_dir, c.id, all_limits(c)));
+  MUSTER_TRY(apply_oom_priority(processes().pid_of(c.id), c));
+  const auto& pinned = c.limits.cpu.pinned;
+  return vms::pin_vcpus(processes().pid_of(c.id), std::set(pinned.begin(), pinned.end()));
 }
 
 status qemu_runtime::apply_devices(const container& c) {

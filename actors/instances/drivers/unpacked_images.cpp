@@ -98,7 +98,7 @@ status directory_store::unpack_into(const std::string& unfinished, const contain
 
 /// The image may have been deleted since: what is unpacked will do.
 status directory_store::provide_unpacked_image(const container& c, object_id from) {
-  if (auto in_place = check_pool(c.pool); !in_place || c.is_machine) return in_place;
+  if (auto in_place = check_pool(c.pool); !in_place || c.is_machine()) return in_place;
   const auto there = unpacked_directory(data_dir_, pool_of(data_dir_, from), c.image);
   if (::access(there.c_str(), F_OK) != 0) return unpack(c.pool, c);
   return make_unpacked(c.pool, c.image, [&](const std::string& into) {

@@ -22,7 +22,7 @@ failure archive_failure(const char* action, const std::string& file) {
 /// Calls `work` with the name of a temporary file, unless the instance has no base image.
 status with_archive(const storage::volume_pool& pool, const container& c,
                     const std::function<status(const std::string&)>& work) {
-  if (c.is_machine || c.image == no_image) return ok();
+  if (c.is_machine() || c.image == no_image) return ok();
   const auto file = pool.directory + "/" + storage::volume_pool_files + "/" + c.image + ".tar";
   const storage::resource_lock alone(storage::lock_kind::base_image_transfer, file,
                                      std::chrono::minutes(30));

@@ -121,14 +121,14 @@ private:
   status copy_all() {
     const auto& drivers = of_.with.drivers;
     const auto tree = snapshot_tree(made_);
-    auto done = of_.box.is_machine ? copy_disks(of_.box, tree, {}, copies_,
-                                                made_.was.config.contains(snapshot_stateful_key))
-                                   : ok();
+    auto done = of_.box.is_machine() ? copy_disks(of_.box, tree, {}, copies_,
+                                                  made_.was.config.contains(snapshot_stateful_key))
+                                     : ok();
     const auto is_running = [&] { return drivers.processes->pid_of(of_.box.id) != 0; };
     const bool pauses =
         done && !directories_.empty() && is_running() && of_.row.wanted != power::frozen;
     if (pauses) done = drivers.runtime_of(of_.box).freeze(of_.box, true);
-    if (done && !of_.box.is_machine) done = drivers.store->copy_files(of_.box, tree);
+    if (done && !of_.box.is_machine()) done = drivers.store->copy_files(of_.box, tree);
     for (const auto& [from, to] : directories_) {
       if (done) done = volumes::copy(from, to, of_.box.cluster);
       if (done) done = lock(to, made_.name);
@@ -168,7 +168,7 @@ private:
 status snapshot_disks(const subject& of, instance_snapshot made) {
   // If an earlier disk copy has left an unreported result (whether the guest was frozen), report
   // and delete that result first, so that it is not attributed to this snapshot.
-  if (of.box.is_machine) update_vm_warnings(of.with, of.row, of.box);
+  if (of.box.is_machine()) update_vm_warnings(of.with, of.row, of.box);
   return snapshot_with_volumes(of, std::move(made)).take();
 }
 

@@ -122,7 +122,7 @@ status take_snapshot(const subject& of, instance_snapshot made, bool with_memory
   made.was = of.row;
   made.was.head = {};
   if (with_memory) made.was.config[vms::snapshot_stateful_key] = "true";
-  if (of.box.is_machine || !dependent_disks_in(of.row.devices).empty())
+  if (of.box.is_machine() || !dependent_disks_in(of.row.devices).empty())
     return vms::snapshot_disks(of, std::move(made));
   const auto tree = snapshot_tree(made);
   if (auto copied = of.with.drivers.store->copy_files(of.box, tree); !copied) {
@@ -254,7 +254,7 @@ status take_copy(const subject& of, const orders::create& how) {
 status drop_kept(const subject& of, const object& gone) {
   if (const auto* s = std::get_if<instance_snapshot>(&gone)) {
     auto dropped = of.with.drivers.store->drop(of.box, {snapshot_tree(*s)});
-    return dropped && of.box.is_machine ? vms::drop_volume_snapshots(of, *s) : dropped;
+    return dropped && of.box.is_machine() ? vms::drop_volume_snapshots(of, *s) : dropped;
   }
   if (std::get<backup>(gone).stored_on) return ok();  // the member that has the file removes it
   const auto path = backup_path(of.with.data_dir, of.row, std::get<backup>(gone));

@@ -47,14 +47,15 @@ std::string suspension_mark(const container& c) {
 }
 
 std::string memory_obstacle(const container& c, bool for_snapshot) {
-  if (!c.is_machine) return "it is a container";
-  if (c.has_old_members) return "not all members are upgraded";
+  const auto* vm = c.if_vm();
+  if (vm == nullptr) return "it is a container";
+  if (vm->has_old_members) return "not all members are upgraded";
   if (!units::is_true(value_in(c.config, "migration.stateful")))
     return "migration.stateful is not set";
   if (c.is_ephemeral && !for_snapshot) return "it is ephemeral";
   const auto has = running_hardware(c);
   if (!has) return "it is not running";
-  for (const auto& [name, drive] : c.drives)
+  for (const auto& [name, drive] : vm->drives)
     if (const auto limit = units::bytes(value_in(drive, "size.state")).value_or(0);
         value_in(drive, "path") == "/" && limit != 0 && limit < has->base.mib << 20)
       return "limits.memory exceeds size.state of its root disk: raise or unset size.state";
@@ -63,7 +64,7 @@ std::string memory_obstacle(const container& c, bool for_snapshot) {
   // The configuration is what project limits count, and what a restore brings back.
   if (const auto pending = pending_changes_of(c); !pending.empty())
     return "a change of " + pending.begin()->first + " is pending: restart it first";
-  return live_move_obstacle(*has, c);
+  return live_move_obstacle(*has, virtual_machine(c));
 }
 
 }  // namespace
@@ -158,7 +159,7 @@ status suspend_for_shutdown(const instance_drivers& drivers, const container& c)
 }
 
 status prepare_cold_start(const subject& of, const container& c) {
-  if (c.tpm.empty()) return ok();
+  if (const auto* vm = c.if_vm(); vm == nullptr || vm->tpm.empty()) return ok();
   const auto me = of.with.acting();
   if (!me) return fail(errc::unavailable, "this server is not currently an active cluster member");
   const auto active = of.with.drivers.store->activate_root(c);

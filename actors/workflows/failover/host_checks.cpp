@@ -106,11 +106,11 @@ std::string host_obstacle(const workflows::context& ctx, const state_view& s, in
     return "it cannot run the architecture " + i.architecture;
   i.owner = ctx.server().self();
   auto box = instances::container_of(s, i, ctx.server().data_dir());
-  if (auto valid = instances::check_key_combinations(box.config, box.is_machine); !valid)
+  if (auto valid = instances::check_key_combinations(box.config, box.is_machine()); !valid)
     return "the instance cannot start: " + valid.error().detail;
   if (is_machine(i) && !instances::vms::qemu_of(box)) {
     const auto check = [&]() -> status {
-      MUSTER_TRY(instances::vms::check_host_provides(box));
+      MUSTER_TRY(instances::vms::check_host_provides(instances::virtual_machine(box)));
       return instances::vms::choose_cpu(s, i, box);
     };
     if (const auto provided = check(); !provided) return provided.error().detail;

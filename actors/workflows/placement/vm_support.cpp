@@ -82,14 +82,15 @@ status check_live_move(const context& ctx, const instance& i) {
   const auto no = [](const std::string& why) { return fail(errc::bad_request, why); };
   if (i.wanted != power::running || ctx.drivers().processes->pid_of(i.head.id) == 0)
     return no("it is paused, or not running");
-  const auto box = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
+  const instances::virtual_machine box(
+      instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir()));
   const auto directory = instances::container_directory(box.data_dir, box.id);
   if (instances::vms::is_halted(directory)) return no("its previous move has not finished yet");
   const auto s = ctx.server().local_view();
   if (has_shared_root(*s, i))
     return no("its root disk is in a shared pool, which only one member can mount");
-  if (!supports(*s, feature::extended_vm_devices))
-    for (const auto& [name, drive] : box.drives)
+  if (const auto& vm = box.vm(); !supports(*s, feature::extended_vm_devices))
+    for (const auto& [name, drive] : vm.drives)
       if (const auto source = value_in(drive, "source");
           !source.empty() && !source.ends_with(":config"))
         return no("its device \"" + name + "\" would stay behind until all members are upgraded");

@@ -182,10 +182,10 @@ response start_exec(api& a, const request& r, const std::string& name) {
   if (i->wanted == power::frozen) return error(400, "Instance is frozen");
   if (a.drivers().processes->pid_of(i->head.id) == 0) return error(400, "Instance is not running");
   const auto c = instances::container_of(s, *i, a.server().data_dir());
-  if (c.is_machine)
+  if (c.is_machine())
     if (auto there = instances::vms::check_agent(c); !there) return error(there.error());
-  if (!c.is_machine && !a.drivers().runtime_of(c).has_devices(
-                           c))  // the command shall see what was changed before it
+  if (!c.is_machine() && !a.drivers().runtime_of(c).has_devices(
+                             c))  // the command shall see what was changed before it
     (void)a.order(r, key_of(*i), instances::orders::apply_devices{}).ok();
   constexpr std::string_view prefix = "environment.";
   for (const auto& [key, value] : c.config)

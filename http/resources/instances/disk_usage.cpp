@@ -17,14 +17,15 @@ disk_state tracked_state(const storage::counted_bytes& use) {
 }
 
 disk_state root_disk_state(instances::container c, const device_map::value_type& root) {
-  if (c.is_machine) {
+  if (c.is_machine()) {
     const auto file = instances::vms::root_disk_size(c);
     if (file) return tracked_state({file->allocated, file->total});
     return {-1, instances::vms::root_bytes_of({root})};
   }
   c.disks.clear();
   const auto tracked = instances::disk_uses(c, {root});
-  return tracked.empty() ? disk_state{-1, c.disk_size} : tracked_state(tracked.begin()->second);
+  return tracked.empty() ? disk_state{-1, instances::root_quota_of(c)}
+                         : tracked_state(tracked.begin()->second);
 }
 
 }  // namespace

@@ -158,7 +158,9 @@ void write_vm_state(json_writer& w, const instances::container& c,
   }
   if (use && guest.memory_total == 0) {
     guest.memory_used = u.memory_bytes;
-    guest.memory_total = machines::mib_of(c.config, instances::memory_total_bytes()) << 20;
+    guest.memory_total =
+        machines::mib_of(instances::virtual_machine(c).vm().limits, instances::memory_total_bytes())
+        << 20;
   }
   w.key("memory").begin_object().field("usage", guest.memory_used);
   w.field("usage_peak", 0).field("total", guest.memory_total);
@@ -169,7 +171,8 @@ void write_vm_state(json_writer& w, const instances::container& c,
     w.null();
   w.field("pid", std::int64_t{u.pid}).field("processes", use ? guest.processes : 0);
   w.key("cpu").begin_object().field("usage", u.cpu_ns);
-  w.field("allocated_time", use ? machines::cpus_of(c.config) * second_ns : 0).end_object();
+  w.field("allocated_time", use ? instances::virtual_machine(c).vm().limits.cpus * second_ns : 0)
+      .end_object();
   write_hardware(w, c, u.pid, guest);
   w.field("pending_changes", machines::pending_changes_of(c));
   w.field("started_at", render::time_or_zero(u.started_ms)).key("os_info");

@@ -199,7 +199,7 @@ std::string state(const state_view& s, const instance& row,
   for (const auto& [name, disk] : states_of_disks(s, row, box))
     w.key(name).begin_object().field("usage", disk.used).field("total", disk.total).end_object();
   w.end_object();
-  if (box.is_machine) return write_vm_state(w, box, use), w.end_object().take();
+  if (box.is_machine()) return write_vm_state(w, box, use), w.end_object().take();
   w.key("memory")
       .begin_object()
       .field("usage", u.memory_bytes)
@@ -213,7 +213,7 @@ std::string state(const state_view& s, const instance& row,
   w.field("pid", static_cast<std::int64_t>(u.pid)).field("processes", u.processes);
   w.key("cpu").begin_object().field("usage", u.cpu_ns);
   w.field("allocated_time",
-          use ? instances::cpu_ns_a_second(box.config, ::sysconf(_SC_NPROCESSORS_ONLN))
+          use ? instances::cpu_ns_a_second(box.limits.cpu, ::sysconf(_SC_NPROCESSORS_ONLN))
               : std::int64_t{0})
       .end_object();
   w.field("started_at", render::time_or_zero(u.started_ms)).key("os_info").null();

@@ -127,8 +127,9 @@ std::vector<sample> samples_of(api& a, const state_view& s, const caller& who) {
     now.memory.try_emplace("swap",
                            units::number(swap.substr(0, swap.find('\n')), UINT64_MAX).value_or(0));
     if (is_machine(i)) {
-      now.cpus = instances::vms::cpus_of(c.config);
-      now.memory_bytes_max = instances::vms::mib_of(c.config, host_bytes) << 20;
+      now.cpus = instances::virtual_machine(c).vm().limits.cpus;
+      now.memory_bytes_max =
+          instances::vms::mib_of(instances::virtual_machine(c).vm().limits, host_bytes) << 20;
       if (i.status != instance_status::frozen &&
           units::flag(value_in(c.config, "security.agent.metrics")) != false)
         now.vm = std::move(c);

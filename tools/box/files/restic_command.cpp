@@ -55,7 +55,7 @@ status mount_new_root(const container& c, const std::string& directory) {
   const auto above = fs::path(directory).parent_path().string();
   const auto probed = above + "/layout";
   ::mkdir(probed.c_str(), 0700);
-  const auto how = c.is_machine ? layout::copy : possible_layout(probed);
+  const auto how = c.is_machine() ? layout::copy : possible_layout(probed);
   MUSTER_TRY(how);
   const auto owners = *how == layout::overlay ? file_ids_of(c) : id_range{};
   MUSTER_TRY(owners);

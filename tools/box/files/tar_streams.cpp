@@ -195,7 +195,7 @@ status take_parcel(const container& c, layout how) {
   if (!own) return own.error();
   if (auto bound = bind_unshifted(unfinished, seen, owners); !bound) return bound;
   if (auto written = take_folder(seen, *own); !written) return written;
-  if (c.is_machine)
+  if (c.is_machine())
     if (auto made = make_snapshots_subvolumes(unfinished, tree_name(c, how)); !made) return made;
   if (::rename(unfinished.c_str(), whole.c_str()) != 0) return creation_failure(whole);
   return storage::sync_directory(directory);

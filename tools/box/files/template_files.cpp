@@ -63,7 +63,7 @@ template_values values_for(const container& c, const wanted_file& f) {
   const auto is_privileged = units::is_true(value_in(c.config, "security.privileged"));
   for (const char* of : {"instance.", "container."}) {
     v.names[std::string(of) + "name"] = c.host_name;
-    v.names[std::string(of) + "type"] = c.is_machine ? machine_type : "container";
+    v.names[std::string(of) + "type"] = c.is_machine() ? machine_type : "container";
     v.names[std::string(of) + "architecture"] = c.architecture;
     v.names[std::string(of) + "privileged"] = is_privileged ? "true" : "false";
     v.names[std::string(of) + "ephemeral"] = c.is_ephemeral ? "true" : "false";

@@ -270,7 +270,7 @@ status configure(lxc_container* lxc, const container& c, layout how) {
   to.set("lxc.include", lxc_common_config);
   if (auto set = set_lxcfs(to, c); !set) return set;
 
-  if (value_in(c.config, "limits.cpu").find('=') != std::string::npos)
+  if (const auto* own = c.if_container(); own != nullptr && own->limits.has_cpu_topology)
     return fail(
         errc::bad_request,
         "Only virtual machines support a topology in limits.cpu: set a number on the container");
@@ -306,9 +306,8 @@ status configure(lxc_container* lxc, const container& c, layout how) {
   // Not in the file: whoever opens the container later would parse it again.
   for (const auto& [key, value] : c.config)
     if (key.starts_with("environment.")) to.set("lxc.environment", key.substr(12) + "=" + value);
-  // The kernel would read a leading zero as an octal number.
-  if (const auto priority = value_in(c.config, "limits.memory.oom_priority"); !priority.empty())
-    to.set("lxc.proc.oom_score_adj", std::to_string(std::strtol(priority.c_str(), nullptr, 10)));
+  if (const auto priority = c.limits.oom_priority)
+    to.set("lxc.proc.oom_score_adj", std::to_string(*priority));
   // liblxc logs how a container's init has ended only at the level INFO. Only the monitor gets this
   // level; if it were in the file, each `incus exec` would log several kilobytes.
   if (is_application(c.config) || !value_in(c.config, "cluster.healing").empty())

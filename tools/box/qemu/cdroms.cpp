@@ -46,14 +46,14 @@ status write_cdrom(const std::string& path, const char* label, const string_map&
 
 /// Cloud images have a template for cloud-init's seed, with the VM's name as instance id. That id
 /// would replace the CD-ROM's at the second boot, and cloud-init would set the guest up again.
-void use_instance_id(const container& c, rendered_file& f) {
+void use_instance_id(const virtual_machine& c, rendered_file& f) {
   if (f.path.find("var/lib/cloud/seed/") == f.path.npos || !f.path.ends_with("/meta-data")) return;
   if (const auto at = ("\n" + f.text).find("\ninstance-id:"); at != f.text.npos)
     f.text.replace(at, f.text.find('\n', at) - at,
                    "instance-id: " + value_in(c.config, "volatile.cloud-init.instance-id"));
 }
 
-status make_agent_cdrom(const container& c, const hardware& of, const std::string& path) {
+status make_agent_cdrom(const virtual_machine& c, const hardware& of, const std::string& path) {
   constexpr std::size_t program_bytes_max = 40U << 20;  // guests have 50 MB of space for the agent
   auto program = storage::read_file(agent_program(), program_bytes_max);
   MUSTER_TRY(program);
@@ -79,7 +79,7 @@ status make_agent_cdrom(const container& c, const hardware& of, const std::strin
                       {first_mounts_name, mount_request(of.devices)}});
 }
 
-status make_cloud_init_cdrom(const container& c, const std::string& path) {
+status make_cloud_init_cdrom(const virtual_machine& c, const std::string& path) {
   string_map files;
   files["meta-data"] = "instance-id: " + value_in(c.config, "volatile.cloud-init.instance-id") +
                        "\nlocal-hostname: " + c.host_name + "\n" +
@@ -106,7 +106,7 @@ std::string cdrom_path(const std::string& directory, const std::string& name) {
   return directory + name + ".iso";
 }
 
-status make_cdroms(const container& c, const hardware& of, const std::string& directory) {
+status make_cdroms(const virtual_machine& c, const hardware& of, const std::string& directory) {
   auto made = of.devices.contains(agent_part)
                   ? make_agent_cdrom(c, of, cdrom_path(directory, agent_part))
                   : ok();
@@ -114,7 +114,7 @@ status make_cdroms(const container& c, const hardware& of, const std::string& di
   return make_cloud_init_cdrom(c, cdrom_path(directory, cloud_init_part));
 }
 
-result<int> open_config_share(const container& c, const std::string& directory) {
+result<int> open_config_share(const virtual_machine& c, const std::string& directory) {
   constexpr mode_t for_qemu = 0550;
   const auto path = directory + "/config";
   ::mkdir(path.c_str(), for_qemu);

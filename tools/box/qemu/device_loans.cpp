@@ -35,7 +35,7 @@ std::optional<loan> load_loan(const std::string& address) {
 }
 
 /// Notes the loan. If a crashed VM has not returned the device yet, this VM takes over that duty.
-status store_loan(const container& c, const std::string& address, const std::string& driver) {
+status store_loan(const virtual_machine& c, const std::string& address, const std::string& driver) {
   const auto earlier = load_loan(address);
   return storage::write_passing_file(loans_directory + address,
                                      (earlier          ? earlier->driver
@@ -94,7 +94,7 @@ status wait_until_group_is_free(const std::string& group) {
                     "another process uses the IOMMU group " + group);
 }
 
-status borrow_group(const container& c, const host::device_survey& survey,
+status borrow_group(const virtual_machine& c, const host::device_survey& survey,
                     const std::vector<host_device>& group) {
   // Another device of this VM may be in the same group.
   if (const auto has = load_loan(group.front().address);
@@ -132,7 +132,8 @@ status return_usb_device(const std::string& address) {
 
 }  // namespace
 
-result<std::vector<std::string>> borrow_pci_device(const container& c, const std::string& address) {
+result<std::vector<std::string>> borrow_pci_device(const virtual_machine& c,
+                                                   const std::string& address) {
   const host::device_survey survey;
   auto group = survey.devices();
   const auto found = std::ranges::find(group, address, &host_device::address);
@@ -146,7 +147,7 @@ result<std::vector<std::string>> borrow_pci_device(const container& c, const std
     return done.error();
   std::vector functions{address};
   for (const auto& one : group) {
-    const bool has_own_device = std::ranges::any_of(c.host_devices, [&](const auto& named) {
+    const bool has_own_device = std::ranges::any_of(c.vm().host_devices, [&](const auto& named) {
       return value_in(named.second, "address") == one.address;
     });
     if (wanted.kind == "gpu" && !has_own_device &&
@@ -156,7 +157,7 @@ result<std::vector<std::string>> borrow_pci_device(const container& c, const std
   return functions;
 }
 
-result<int> borrow_usb_device(const container& c, const std::string& address,
+result<int> borrow_usb_device(const virtual_machine& c, const std::string& address,
                               const std::string& number) {
   const host::device_survey survey;
   const auto all = survey.devices();
@@ -170,7 +171,7 @@ result<int> borrow_usb_device(const container& c, const std::string& address,
   return fd >= 0 ? result<int>(fd) : errno_failure("open /dev/bus/usb/" + number);
 }
 
-status return_devices(const container& c) {
+status return_devices(const virtual_machine& c) {
   const auto is_own = [&](const std::string& address) {
     return load_loan(address).value_or(loan{}).borrower == container_directory(c.data_dir, c.id);
   };

@@ -10,14 +10,15 @@ namespace muster::instances::vms {
 /// Returns the addresses that the VM gets: the device and, for a GPU, its other functions, such as
 /// audio.
 /// @errors errc::refused: the host or another VM uses the group
-result<std::vector<std::string>> borrow_pci_device(const container& c, const std::string& address);
+result<std::vector<std::string>> borrow_pci_device(const virtual_machine& c,
+                                                   const std::string& address);
 
 /// Returns a descriptor of the USB device.
 /// @param number see `host_device::number`
-result<int> borrow_usb_device(const container& c, const std::string& address,
+result<int> borrow_usb_device(const virtual_machine& c, const std::string& address,
                               const std::string& number);
 
 /// Gives the devices of a VM whose QEMU has ended back to the host's drivers.
-status return_devices(const container& c);
+status return_devices(const virtual_machine& c);
 
 }  // namespace muster::instances::vms

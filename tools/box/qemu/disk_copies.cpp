@@ -43,7 +43,7 @@ struct disk_copy {
 
 class running_copy {
 public:
-  running_copy(const container& c, bool with_memory, const progress_callback& report)
+  running_copy(const virtual_machine& c, bool with_memory, const progress_callback& report)
       : c_(c),
         with_memory_(with_memory),
         report_(report),
@@ -145,7 +145,7 @@ private:
     return done ? resumed : done;
   }
 
-  const container& c_;
+  const virtual_machine& c_;
   const bool with_memory_;
   const progress_callback& report_;
   const std::string directory_;
@@ -178,8 +178,9 @@ status copy_idle_volumes(const box::name_pairs& volumes, const progress_callback
   return ok();
 }
 
-status copy_running_disks(const container& c, const std::string& to, const box::name_pairs& volumes,
-                          bool with_memory, const progress_callback& report) {
+status copy_running_disks(const virtual_machine& c, const std::string& to,
+                          const box::name_pairs& volumes, bool with_memory,
+                          const progress_callback& report) {
   const auto has = load_hardware(container_directory(c.data_dir, c.id) + run_name);
   MUSTER_TRY(has);
   box::name_pairs idle;
@@ -204,7 +205,7 @@ status copy_running_disks(const container& c, const std::string& to, const box::
   return storage::sync_directory(std::filesystem::path(to).parent_path());
 }
 
-status while_guest_is_frozen(const container& c, const std::function<status()>& work) {
+status while_guest_is_frozen(const virtual_machine& c, const std::function<status()>& work) {
   const auto directory = container_directory(c.data_dir, c.id);
   const auto frozen =
       is_halted(directory) ? fail(errc::busy, "the instance is paused") : freeze_guest(c);

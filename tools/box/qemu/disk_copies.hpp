@@ -15,12 +15,13 @@ result<std::string> create_vm_tree(const std::string& tree, const std::string& l
 status copy_idle_volumes(const box::name_pairs& volumes, const progress_callback& report);
 /// Copies the root disk into the new directory `to`, unless `to` is empty, and copies the volumes.
 /// Records in the file `last_copy_name` whether the guest's file systems were frozen.
-status copy_running_disks(const container& c, const std::string& to, const box::name_pairs& volumes,
-                          bool with_memory, const progress_callback& report);
+status copy_running_disks(const virtual_machine& c, const std::string& to,
+                          const box::name_pairs& volumes, bool with_memory,
+                          const progress_callback& report);
 
 /// Runs `work` while the guest's file systems are frozen, if they can be, and records in the file
 /// `last_copy_name` whether they were.
-status while_guest_is_frozen(const container& c, const std::function<status()>& work);
+status while_guest_is_frozen(const virtual_machine& c, const std::function<status()>& work);
 /// Returns the QEMU block node through which the guest writes to a volume; empty if there is none.
 std::string writing_node(const hardware& has, const std::string& volume);
 

@@ -154,7 +154,7 @@ status store_part_lists(const std::string& path, const std::map<std::string, par
 }  // namespace
 
 status stage_disk_parts(const box::stage_disk_parts& request) {
-  const auto& c = request.target;
+  const virtual_machine c(request.target);
   MUSTER_TRY(check_own_files(c));
   const auto has = running_hardware(c);
   if (!has) return fail(errc::changed, "the VM has stopped");

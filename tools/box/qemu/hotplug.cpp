@@ -1,8 +1,6 @@
 #include "tools/box/qemu/hotplug.hpp"
 
 #include "actors/host/instance_devices/device_rules.hpp"
-#include "actors/host/limits/disk_bursts.hpp"
-#include "actors/host/limits/rates.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/qemu_migration.hpp"
 #include "schemas/basic/units.hpp"
@@ -36,14 +34,10 @@ status with_device_name(const std::string& name, const status& how) {
 }
 
 status apply_disk_rate_limits(qmp& to, const std::string& name, const vm_device& one) {
-  const auto read = disk_rate_of(value_in(one.limits, "read")).value_or(disk_rate{});
-  const auto write = disk_rate_of(value_in(one.limits, "write")).value_or(disk_rate{});
-  const auto read_burst = disk_rate_of(value_in(one.limits, "read.burst")).value_or(disk_rate{});
-  const auto write_burst = disk_rate_of(value_in(one.limits, "write.burst")).value_or(disk_rate{});
-  const auto length = [&](const std::string& direction, std::uint64_t burst) -> std::uint64_t {
-    return burst == 0
-               ? 1
-               : burst_seconds(value_in(one.limits, direction + ".burst.length")).value_or(1);
+  const auto& [read, read_burst, read_seconds] = one.reads;
+  const auto& [write, write_burst, write_seconds] = one.writes;
+  const auto length = [](std::uint64_t seconds, std::uint64_t burst) -> std::uint64_t {
+    return burst == 0 ? 1 : seconds;
   };
   const std::uint64_t none = 0;
   const bool is_virtio = value_in(one.attributes, "bus") == "virtio-blk";
@@ -56,13 +50,13 @@ status apply_disk_rate_limits(qmp& to, const std::string& name, const vm_device&
                      {"iops_rd", read.operations},
                      {"iops_wr", write.operations},
                      {"bps_rd_max", read_burst.bytes},
-                     {"bps_rd_max_length", length("read", read_burst.bytes)},
+                     {"bps_rd_max_length", length(read_seconds, read_burst.bytes)},
                      {"bps_wr_max", write_burst.bytes},
-                     {"bps_wr_max_length", length("write", write_burst.bytes)},
+                     {"bps_wr_max_length", length(write_seconds, write_burst.bytes)},
                      {"iops_rd_max", read_burst.operations},
-                     {"iops_rd_max_length", length("read", read_burst.operations)},
+                     {"iops_rd_max_length", length(read_seconds, read_burst.operations)},
                      {"iops_wr_max", write_burst.operations},
-                     {"iops_wr_max_length", length("write", write_burst.operations)}});
+                     {"iops_wr_max_length", length(write_seconds, write_burst.operations)}});
 }
 
 status drop_backing(qmp& to, const std::string& name, const vm_device& one) {
@@ -154,7 +148,7 @@ status plug_disk(const hotplug_context& w, const std::string& name, vm_device& o
 }
 
 status apply_initial_rates(qmp& to, const std::string& name, const vm_device& one) {
-  const bool has_rates = !(value_in(one.limits, "read") + value_in(one.limits, "write")).empty();
+  const bool has_rates = one.reads.rate != disk_rate{} || one.writes.rate != disk_rate{};
   return has_rates && one.slot != absent_slot ? apply_disk_rate_limits(to, name, one) : ok();
 }
 
@@ -203,7 +197,7 @@ int open_host_disk(const disk& d, int flags) {
   return static_cast<int>(::syscall(SYS_openat2, above.fd, rest.c_str(), &how, sizeof how));
 }
 
-bool may_be_absent(const container& c, const std::string& name, const failure& why) {
+bool may_be_absent(const virtual_machine& c, const std::string& name, const failure& why) {
   const auto* d = find_device(c.disks, name);
   return why.code == errc::not_found && d && !d->is_required;
 }
@@ -215,7 +209,7 @@ nic with_running_mtu(nic n, const vm_device& running) {
   return n;
 }
 
-result<int> open_disk(const container& c, const std::string& name, const vm_device& one,
+result<int> open_disk(const virtual_machine& c, const std::string& name, const vm_device& one,
                       const std::string& own_file) {
   const int flags = (one.attributes.contains("readonly") ? O_RDONLY : O_RDWR) | O_CLOEXEC |
                     O_NONBLOCK | (value_in(one.attributes, "cache") == "none" ? O_DIRECT : 0);
@@ -295,7 +289,7 @@ status set_memory(qmp& to, base_hardware& has, std::uint64_t mib) {
   return set;
 }
 
-std::map<std::string, failure> apply_forwards(const container& c) {
+std::map<std::string, failure> apply_forwards(const virtual_machine& c) {
   const auto directory = container_directory(c.data_dir, c.id);
   const auto applied = directory + run_name + forwards_name;
   ::unlink(applied.c_str());
@@ -347,7 +341,7 @@ status release_backing(const hotplug_context& w, const std::string& name, const 
 status apply_disk_settings(const hotplug_context& w, const std::string& name,
                            const vm_device& one) {
   struct stat about{};
-  if (const auto size = root_bytes_of(w.c.drives);
+  if (const auto size = root_bytes_of(w.c.vm().drives);
       one.kind() == "root" && ::stat((w.tree + root_name).c_str(), &about) == 0 &&
       static_cast<std::uint64_t>(about.st_size) < size)
     MUSTER_TRY(w.to.execute("block_resize", {{"node-name", root_node}, {"size", size}}));
@@ -377,7 +371,7 @@ status assemble(const hotplug_context& w, hardware& all) {
   return ok();
 }
 
-status connect_all(const container& c) {
+status connect_all(const virtual_machine& c) {
   for (const auto& n : c.nics)
     if (auto connected = connect_tap(c, n); !connected)
       return with_device_name(n.device, connected);

@@ -12,7 +12,7 @@
 namespace muster::instances::vms {
 
 struct hotplug_context {
-  const container& c;
+  const virtual_machine& c;
   std::string directory;  ///< the VM's run directory
   std::string tree;       ///< the directory with the VM's files
   qmp& to;
@@ -24,7 +24,7 @@ struct hotplug_context {
 /// @errors errc::refused names the device
 status assemble(const hotplug_context& w, hardware& all);
 /// Connects the VM's NICs to their networks, and applies the NAT rules of its proxy devices.
-status connect_all(const container& c);
+status connect_all(const virtual_machine& c);
 
 template <class Device>
 const Device* find_device(const std::vector<Device>& all, const std::string& name) {
@@ -34,12 +34,12 @@ const Device* find_device(const std::vector<Device>& all, const std::string& nam
 /// Opens the file or block device of a disk.
 /// @errors errc::not_found, errc::refused
 /// @param own_file the path of the root disk or of a generated CD-ROM
-result<int> open_disk(const container& c, const std::string& name, const vm_device& one,
+result<int> open_disk(const virtual_machine& c, const std::string& name, const vm_device& one,
                       const std::string& own_file);
 /// Opens a disk's host path. Symbolic links cannot leave the directory that the project may access.
 int open_host_disk(const disk& d, int flags);
 /// Returns whether the error means that the source of a disk with `required=false` is missing.
-bool may_be_absent(const container& c, const std::string& name, const failure& why);
+bool may_be_absent(const virtual_machine& c, const std::string& name, const failure& why);
 /// Returns the value of QEMU's option `aio` for this host.
 std::string disk_io_engine();
 /// Returns `n`. For a bridged NIC, the MTU is replaced by the MTU that the running guest uses.
@@ -67,7 +67,7 @@ status set_cpus(qmp& to, std::uint64_t& has, std::uint64_t wanted, std::chrono::
 /// to shrink it.
 status set_memory(qmp& to, base_hardware& has, std::uint64_t mib);
 /// Applies the NAT rules of each proxy device independently, and returns the failures by device.
-std::map<std::string, failure> apply_forwards(const container& c);
+std::map<std::string, failure> apply_forwards(const virtual_machine& c);
 
 /// Sets the carrier that the guest sees on a NIC.
 status set_link(qmp& to, const std::string& name, const vm_device& one, bool is_up);

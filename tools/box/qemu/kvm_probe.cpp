@@ -109,7 +109,7 @@ base_hardware default_base_hardware() {
 }
 
 std::vector<std::string> probe_arguments(const base_hardware& like) {
-  container trial;
+  virtual_machine trial;
   trial.host_name = "kvm-trial";
   trial.uuid = "00000000-0000-0000-0000-000000000000";
   const auto b = probe_hardware(like);

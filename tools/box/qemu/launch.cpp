@@ -73,7 +73,7 @@ status add_sockets(launch_resources& to, const std::string& directory) {
 }
 
 /// Adds the UEFI firmware. The VM's variables start as a copy of Debian's.
-status add_firmware(launch_resources& to, const container& c, const base_hardware& of,
+status add_firmware(launch_resources& to, const virtual_machine& c, const base_hardware& of,
                     const std::string& tree) {
   if (firmware_code(of).empty()) return ok();
   const auto own = tree + "/" + firmware_variables(of);
@@ -87,7 +87,7 @@ status add_firmware(launch_resources& to, const container& c, const base_hardwar
   return ok();
 }
 
-status add_tpm(launch_resources& to, const container& c, const std::string& tree) {
+status add_tpm(launch_resources& to, const virtual_machine& c, const std::string& tree) {
   const std::filesystem::path state = tree + "/" + tpm_state_name;
   const auto directory = state.parent_path();
   ::mkdir(directory.c_str(), 0700);
@@ -110,7 +110,8 @@ status add_tpm(launch_resources& to, const container& c, const std::string& tree
   return ok();
 }
 
-status add_config_share(launch_resources& to, const container& c, const std::string& directory) {
+status add_config_share(launch_resources& to, const virtual_machine& c,
+                        const std::string& directory) {
   const auto share = open_config_share(c, directory);
   MUSTER_TRY(share);
   to.add("-fsdev", "local,id=config,security_model=none,readonly=on,path=/proc/self/fd/" +
@@ -119,7 +120,7 @@ status add_config_share(launch_resources& to, const container& c, const std::str
 }
 
 /// Passes the strings in a file, because every user of the host can read a command line.
-status add_oem_strings(launch_resources& to, const container& c) {
+status add_oem_strings(launch_resources& to, const virtual_machine& c) {
   const auto structure = oem_strings_of(c.config);
   if (!structure || structure->empty()) return structure ? ok() : status(structure.error());
   const int file = ::memfd_create("smbios", MFD_CLOEXEC);
@@ -141,7 +142,7 @@ status add_setup(launch_resources& to, const qemu_setup& setup) {
 }
 
 /// QEMU takes the directories of 9p devices only on its command line.
-status add_9p_directories(launch_resources& to, const container& c, hardware& of) {
+status add_9p_directories(launch_resources& to, const virtual_machine& c, hardware& of) {
   for (auto& [name, one] : of.devices) {
     if (!uses_9p(one)) continue;
     const auto mount = open_9p_directory(c, name);
@@ -158,7 +159,7 @@ status add_9p_directories(launch_resources& to, const container& c, hardware& of
 }
 
 /// SATA disks must be on the command line, because QEMU cannot add them later.
-status add_sata_disks(launch_resources& to, const container& c, hardware& of,
+status add_sata_disks(launch_resources& to, const virtual_machine& c, hardware& of,
                       const std::string& directory, const std::string& tree) {
   for (auto& [name, one] : of.devices) {
     if (one.place() != vm_place::sata || one.slot == absent_slot) continue;
@@ -190,7 +191,7 @@ void inherit_cpus(const std::filesystem::path& group) {
   }
 }
 
-[[noreturn]] void become_monitor(const container& c, const launch_resources& all, int log,
+[[noreturn]] void become_monitor(const virtual_machine& c, const launch_resources& all, int log,
                                  int reported, bool is_incoming) {
   ::setsid();
   const int nothing = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
@@ -199,7 +200,7 @@ void inherit_cpus(const std::filesystem::path& group) {
   const pid_t qemu = child_process::start_unowned([&] {
     join_cgroups(c, "container");
     // VFIO locks all memory of the guest. If the limit stays, QEMU reports that it cannot.
-    if (const rlimit unlimited{RLIM_INFINITY, RLIM_INFINITY}; !c.host_devices.empty())
+    if (const rlimit unlimited{RLIM_INFINITY, RLIM_INFINITY}; !c.vm().host_devices.empty())
       ::setrlimit(RLIMIT_MEMLOCK, &unlimited);
     exec_unprivileged(all.words, user_of(c.id), all.qemu);
   });
@@ -221,7 +222,7 @@ void inherit_cpus(const std::filesystem::path& group) {
 
 }  // namespace
 
-void join_cgroups(const container& c, const char* which) {
+void join_cgroups(const virtual_machine& c, const char* which) {
   namespace fs = std::filesystem;
   std::vector<fs::path> tops{"/sys/fs/cgroup"};
   std::error_code failed;
@@ -241,7 +242,7 @@ void join_cgroups(const container& c, const char* which) {
   }
 }
 
-result<pid_t> launch(const container& c, hardware& of, const std::string& directory,
+result<pid_t> launch(const virtual_machine& c, hardware& of, const std::string& directory,
                      const std::string& tree, bool is_incoming) {
   const auto setup = customized_setup(c, of.base);
   MUSTER_TRY(setup);

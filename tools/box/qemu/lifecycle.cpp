@@ -43,7 +43,7 @@ void remove_directory(const std::string& directory) {
 }
 
 /// Kills the processes that are left from the VM's last run.
-status kill_leftover_processes(const container& c) {
+status kill_leftover_processes(const virtual_machine& c) {
   const auto directory = directory_of(c);
   if (const auto run = load_run_mark(directory); run && run->init.pid != 0) {
     thaw(c.data_dir, c.id);
@@ -62,20 +62,20 @@ status kill_leftover_processes(const container& c) {
 /// Checks that the root disk is not larger than its configured size, because project limits count
 /// only the configured size. A backup or a changed profile may specify a smaller size than the disk
 /// has.
-status check_root_size(const container& c) {
+status check_root_size(const virtual_machine& c) {
   constexpr std::uint64_t rounded_by = 16U << 20;  // pools of other servers round sizes up
   std::error_code none;
   const auto has = std::filesystem::file_size(files_of(c) + root_name, none);
-  const bool is_set = std::any_of(c.drives.begin(), c.drives.end(), [](const auto& drive) {
-    return !value_in(drive.second, "size").empty();
-  });
-  if (none || !is_set || has <= root_bytes_of(c.drives) + rounded_by) return ok();
+  const bool is_set =
+      std::any_of(c.vm().drives.begin(), c.vm().drives.end(),
+                  [](const auto& drive) { return !value_in(drive.second, "size").empty(); });
+  if (none || !is_set || has <= root_bytes_of(c.vm().drives) + rounded_by) return ok();
   return fail(errc::bad_request, "the VM's disk has " + std::to_string(has >> 20) +
                                      " MiB: set the root disk to at least that size");
 }
 
 /// Plans the hardware for a boot, and creates the CD-ROMs in the run directory.
-result<hardware> prepare_boot(const container& c, const std::string& run) {
+result<hardware> prepare_boot(const virtual_machine& c, const std::string& run) {
   auto host = inspect_host();
   const auto with_kvm = plan_hardware(c, host, false);
   const auto has_kvm = with_kvm ? choose_kvm(with_kvm->base, c.data_dir) : with_kvm.error();
@@ -88,12 +88,12 @@ result<hardware> prepare_boot(const container& c, const std::string& run) {
   auto done = check_root_size(c);
   for (const auto& n : c.nics)
     if (done) done = probe_neighbours(n);
-  if (done) done = grow_root(files_of(c), root_bytes_of(c.drives));
+  if (done) done = grow_root(files_of(c), root_bytes_of(c.vm().drives));
   if (done) done = make_cdroms(c, *all, run);
   return done ? all : done.error();
 }
 
-status run_qemu(const container& c, bool from_memory) {
+status run_qemu(const virtual_machine& c, bool from_memory) {
   const auto directory = directory_of(c);
   const auto dir = directory + run_name;
   const auto tree = files_of(c);
@@ -139,7 +139,7 @@ std::string file_identity(const std::string& path) {
 /// Returns the QEMU process of a VM that has completely arrived by live migration, provided that
 /// the process still uses the VM's current disk file. Another transfer may have replaced the files
 /// in the meantime.
-std::optional<process_mark> completed_incoming_vm(const container& c) {
+std::optional<process_mark> completed_incoming_vm(const virtual_machine& c) {
   const auto directory = directory_of(c) + incoming_name;
   const auto one = find_incoming_vm(directory);
   if (!one || !path_exists(directory + whole_name) ||
@@ -148,7 +148,7 @@ std::optional<process_mark> completed_incoming_vm(const container& c) {
   return one->qemu;
 }
 
-status take_over(const container& c, const process_mark& qemu) {
+status take_over(const virtual_machine& c, const process_mark& qemu) {
   const auto directory = directory_of(c);
   const auto dir = directory + run_name;
   MUSTER_TRY(
@@ -168,8 +168,8 @@ status take_over(const container& c, const process_mark& qemu) {
 
 /// Adapts a device of a VM that is arriving by live migration to this member's volumes and
 /// host-side settings. The attributes that the guest sees do not change.
-status localize(const container& c, const std::string& name, vm_device& one, const vm_device& here,
-                const string_map& moved) {
+status localize(const virtual_machine& c, const std::string& name, vm_device& one,
+                const vm_device& here, const string_map& moved) {
   const auto mark = value_in(one.limits, "content");
   const auto old = std::filesystem::path(value_in(one.attributes, "volume")).filename().string();
   one = with_live_attributes(one, here);
@@ -177,7 +177,8 @@ status localize(const container& c, const std::string& name, vm_device& one, con
   if (one.slot == absent_slot) return ok();
   if (moved.contains(old)) {
     one.attributes["volume"] = c.data_dir + paths::pools + "/" +
-                               value_in(c.drives.at(name), "pool") + "/custom/" + moved.at(old);
+                               value_in(c.vm().drives.at(name), "pool") + "/custom/" +
+                               moved.at(old);
     return ok();
   }
   if (one.kind() == "disk" && !one.is_read_only())
@@ -192,7 +193,7 @@ status localize(const container& c, const std::string& name, vm_device& one, con
 /// Connects the NICs and proxy devices of an incoming VM as a test, so that a failure aborts the
 /// move while the source still runs. Disconnects them again, because they would attract the guest's
 /// traffic.
-status try_connections(const container& c) {
+status try_connections(const virtual_machine& c) {
   auto done = connect_all(c);
   remove_all_device_rules(directory_of(c), device_rules::kind::forward);
   for (const auto& n : c.nics)
@@ -202,7 +203,7 @@ status try_connections(const container& c) {
 
 /// Returns the hardware that the source of a live move has sent, with this member's devices in the
 /// same slots.
-result<hardware> load_incoming_hardware(const container& c, const std::string& tree,
+result<hardware> load_incoming_hardware(const virtual_machine& c, const std::string& tree,
                                         const std::string& directory) {
   std::error_code failed;
   std::filesystem::copy(tree + precopy_directory_name, directory, failed);
@@ -247,12 +248,12 @@ status start_migration_listeners(const hotplug_context& w, const hardware& all) 
 
 }  // namespace
 
-status check_own_files(const container& c) {
+status check_own_files(const virtual_machine& c) {
   const auto who = load_container_identity(directory_of(c));
   return who ? check_container_identity(*who, c) : who.error();
 }
 
-status start_vm(const container& c) {
+status start_vm(const virtual_machine& c) {
   MUSTER_TRY(check_own_files(c));
   const auto come = completed_incoming_vm(c);
   if (!come && qemu_of(c)) return fail(errc::refused, "The instance is already running");
@@ -281,10 +282,10 @@ status stop_vm(const box::stop& request) {
     }
   }
   kill_incoming(directory);
-  return kill_leftover_processes(request.target);
+  return kill_leftover_processes(virtual_machine(request.target));
 }
 
-status start_vm_stateful(const container& c) {
+status start_vm_stateful(const virtual_machine& c) {
   MUSTER_TRY(check_own_files(c));
   if (qemu_of(c)) return fail(errc::refused, "The instance is already running");
   kill_incoming(directory_of(c));
@@ -299,7 +300,7 @@ status start_vm_stateful(const container& c) {
 
 /// The saved state is renamed into place only after QEMU has exited, so the guest cannot have
 /// changed its disks since.
-status stop_vm_stateful(const container& c) {
+status stop_vm_stateful(const virtual_machine& c) {
   const auto directory = directory_of(c);
   const auto saved = files_of(c) + saved_state_name;
   // The helper of a killed musterd may have finished the stop, or may have been killed too.
@@ -337,9 +338,11 @@ status stop_vm_stateful(const container& c) {
   return done ? storage::sync_directory(files_of(c)) : done;
 }
 
-status clean_up_vm(const container& c) { return qemu_of(c) ? ok() : kill_leftover_processes(c); }
+status clean_up_vm(const virtual_machine& c) {
+  return qemu_of(c) ? ok() : kill_leftover_processes(c);
+}
 
-status pause_vm(const container& c) {
+status pause_vm(const virtual_machine& c) {
   const auto directory = directory_of(c);
   if (const auto why = storage::read_file(directory + halted_name); why && *why != halted_by_pause)
     return fail(errc::busy, "an interrupted move of the instance is being rolled back; try again");
@@ -347,12 +350,12 @@ status pause_vm(const container& c) {
   return noted ? qmp(directory + run_name).execute("stop") : noted;
 }
 
-status resume_vm(const container& c) {
+status resume_vm(const virtual_machine& c) {
   thaw(c.data_dir, c.id);  // an interrupted replica sync may have left QEMU frozen
   return cancel_copies_and_resume(directory_of(c));
 }
 
-status reconfigure_vm(const container& c) {
+status reconfigure_vm(const virtual_machine& c) {
   const auto directory = directory_of(c) + run_name;
   if (!qemu_of(c)) return ok();
   auto has = load_hardware(directory);
@@ -366,7 +369,7 @@ status reconfigure_vm(const container& c) {
   return fitted ? noted : fitted;
 }
 
-status begin_incoming(const container& c) {
+status begin_incoming(const virtual_machine& c) {
   const auto directory = directory_of(c);
   const auto dir = directory + incoming_name;
   const auto tree = files_of(c, arrived_name + ("/" + tree_name(c, layout::copy)));

@@ -15,12 +15,12 @@ constexpr int incoming_left_after_s = 600;
 /// (muster-box).
 /// @param directory the run directory
 /// @param tree the directory with the VM's files
-result<pid_t> launch(const container& c, hardware& of, const std::string& directory,
+result<pid_t> launch(const virtual_machine& c, hardware& of, const std::string& directory,
                      const std::string& tree, bool is_incoming);
 /// Moves this process into the instance's own cgroups, which are laid out like those that liblxc
 /// creates. In musterd's cgroups, the process might be killed when the musterd service stops.
 /// @param which "monitor" or "container"
-void join_cgroups(const container& c, const char* which);
+void join_cgroups(const virtual_machine& c, const char* which);
 /// Runs the monitor process.
 /// @param words the instance's directory, QEMU's pid, and whether the VM is incoming
 int run_monitor(const std::vector<std::string>& words);

@@ -48,7 +48,7 @@ public:
       if (!has_.devices.contains(name)) record_device(name, add(name, one));
     const auto before = has_.base;
     record("limits.cpu", "", update_cpus());
-    if (const auto mib = mib_of(w_.c.config, memory_total_bytes()); mib != has_.base.mib)
+    if (const auto mib = mib_of(w_.c.vm().limits, memory_total_bytes()); mib != has_.base.mib)
       record("limits.memory", "", set_memory(w_.to, has_.base, mib));
     // Without an agent, the guest's own rules or its administrator bring new CPUs and memory
     // online.
@@ -101,7 +101,7 @@ private:
       const auto done = nics                    ? update_nic(name, one, next)
                         : one.kind() == "share" ? mount(name, one)
                                                 : apply_disk_settings(w_, name, next);
-      if (done) one.limits = next.limits;
+      if (done) one.copy_limits_from(next);
       record_device(name, done);
     }
   }
@@ -171,7 +171,7 @@ private:
     else if (one.kind() == "nic" || !value_in(one.attributes, "priority").empty())
       one.attributes["priority"] = "";  // the boot order changes only when the VM starts
     one.is_leaving = false;
-    one.limits = wanted_.at(name).limits;
+    one.copy_limits_from(wanted_.at(name));
     const auto* n = find_device(w_.c.nics, name);
     MUSTER_TRY(n ? probe_neighbours(*n) : ok());
     MUSTER_TRY(plug_device(w_, name, one));
@@ -184,13 +184,13 @@ private:
 
   status update_cpus() {
     auto& base = has_.base;
-    if (base.topology != topology_of(w_.c.config))
+    if (base.topology != w_.c.vm().limits.topology)
       return fail(errc::refused,
                   "the CPU topology of a running VM cannot be changed: stop it first");
     const auto present = w_.to.query("query-cpus-fast");
     MUSTER_TRY(present);
     if (const auto all = present->objects("return")) base.cpus = all->size();
-    const auto cpus = cpus_of(w_.c.config);
+    const auto cpus = w_.c.vm().limits.cpus;
     if (cpus == base.cpus) return ok();
     if (cpus < base.cpus && !base.has_kvm)  // QEMU 7.2 may hang if an emulated vCPU is removed
       return fail(errc::refused,
@@ -217,7 +217,7 @@ status apply_configuration(const hotplug_context& w, hardware& has) {
   return reconfiguration(w, has).run();
 }
 
-void connect_after_move(const container& c, hardware& has) {
+void connect_after_move(const virtual_machine& c, hardware& has) {
   for (auto& [name, one] : has.devices) {
     const auto* n = find_device(c.nics, name);
     const auto connected = n ? connect_tap(c, with_running_mtu(*n, one)) : ok();

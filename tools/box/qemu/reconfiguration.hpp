@@ -12,6 +12,6 @@ status apply_configuration(const hotplug_context& w, hardware& has);
 /// Connects the NICs and proxy devices of a VM that was live-migrated to this member. A failure
 /// does not stop the guest: it is recorded in `has`, and the next `apply_configuration` tries
 /// again.
-void connect_after_move(const container& c, hardware& has);
+void connect_after_move(const virtual_machine& c, hardware& has);
 
 }  // namespace muster::instances::vms

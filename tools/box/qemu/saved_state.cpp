@@ -34,7 +34,7 @@ constexpr std::size_t stream_piece_bytes = 1U << 20;
 
 /// Identifies a disk by its size and its first MiB, where an ISO image has its label and a file
 /// system its time of mounting. For a writable disk, the time of the last write counts too.
-result<std::string> fingerprint_of_disk(const container& c, const std::string& name,
+result<std::string> fingerprint_of_disk(const virtual_machine& c, const std::string& name,
                                         vm_device one) {
   one.attributes.erase("cache");
   const auto opened = open_disk(c, name, one, "");
@@ -94,7 +94,8 @@ status write_memory(qmp& qemu, const std::string& directory) {
 
 }  // namespace
 
-status describe_running_vm(const container& c, const std::string& to, bool with_writable_disks) {
+status describe_running_vm(const virtual_machine& c, const std::string& to,
+                           bool with_writable_disks) {
   const auto run = container_directory(c.data_dir, c.id) + run_name;
   auto has = load_hardware(run);
   MUSTER_TRY(has);
@@ -111,7 +112,7 @@ status describe_running_vm(const container& c, const std::string& to, bool with_
   return copied ? store_hardware(to, *has) : copied;
 }
 
-status check_fingerprint(const container& c, const std::string& name, const vm_device& one,
+status check_fingerprint(const virtual_machine& c, const std::string& name, const vm_device& one,
                          const std::string& expected) {
   const auto own = expected.empty() ? expected : fingerprint_of_disk(c, name, one);
   if (!own || *own == expected) return own ? ok() : status(own.error());
@@ -119,7 +120,7 @@ status check_fingerprint(const container& c, const std::string& name, const vm_d
               "the source of the device " + in_quotes(name) + " has different contents");
 }
 
-status check_accelerator(const container& c, const base_hardware& of) {
+status check_accelerator(const virtual_machine& c, const base_hardware& of) {
   if (!of.has_kvm) return ok();
   if (const auto kvm = probe_kvm(of, c.data_dir); !kvm)
     return fail(errc::refused, "the VM runs with KVM, but on this member " + kvm.error().detail);
@@ -128,7 +129,7 @@ status check_accelerator(const container& c, const base_hardware& of) {
                                  ", and this member's CPU is by another vendor");
 }
 
-void flush_guest(const container& c) {
+void flush_guest(const virtual_machine& c) {
   const auto directory = container_directory(c.data_dir, c.id);
   const auto frozen =
       is_halted(directory) ? fail(errc::busy, "the instance is paused") : freeze_guest(c);
@@ -143,7 +144,7 @@ void flush_guest(const container& c) {
     ignore_error(check_agent(c, 60), "the request only waits for the guest to thaw");
 }
 
-status save_state(const container& c, qmp& qemu, const std::string& to) {
+status save_state(const virtual_machine& c, qmp& qemu, const std::string& to) {
   auto done = describe_running_vm(c, to, true);
   if (done) done = write_memory(qemu, to);
   std::error_code failed;
@@ -158,7 +159,7 @@ status save_state(const container& c, qmp& qemu, const std::string& to) {
   return done;
 }
 
-result<hardware> checked_saved_hardware(const container& c) {
+result<hardware> checked_saved_hardware(const virtual_machine& c) {
   const auto saved = files_of(c) + saved_state_name;
   if (!path_exists(saved + memory_name))
     return fail(errc::refused, "its files include no saved memory");
@@ -173,13 +174,13 @@ result<hardware> checked_saved_hardware(const container& c) {
   return usable ? all : usable.error();
 }
 
-result<hardware> load_saved_hardware(const container& c, const std::string& run) {
+result<hardware> load_saved_hardware(const virtual_machine& c, const std::string& run) {
   const auto all = checked_saved_hardware(c);
   const auto copied = all ? copy_cdroms(*all, files_of(c) + saved_state_name, run) : all.error();
   return copied ? all : copied.error();
 }
 
-status load_saved_memory(const container& c, qmp& qemu) {
+status load_saved_memory(const virtual_machine& c, qmp& qemu) {
   const auto path = files_of(c) + saved_state_name + memory_name;
   const storage::descriptor file(::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
   int ends[2];
@@ -206,7 +207,7 @@ status load_saved_memory(const container& c, qmp& qemu) {
   return done ? copied : done;
 }
 
-status discard_saved_state(const container& c) {
+status discard_saved_state(const virtual_machine& c) {
   const auto saved = files_of(c) + saved_state_name;
   std::error_code failed;
   std::filesystem::remove_all(saved + ".new", failed);

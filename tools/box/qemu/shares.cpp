@@ -181,7 +181,7 @@ status ask_guest_about_shares(const std::string& run, message_type what,
   return fail(errc::refused, text);
 }
 
-result<int> open_9p_directory(const container& c, const std::string& name) {
+result<int> open_9p_directory(const virtual_machine& c, const std::string& name) {
   const auto* d = find_device(c.disks, name);
   const auto owners =
       d ? user_namespace_of({user_of(c.id), 1}) : fail(errc::not_found, "the device has no source");

@@ -21,6 +21,6 @@ status ask_guest_about_shares(const std::string& run, message_type what,
 /// Returns whether QEMU itself serves the directory by 9p, in place of virtiofsd.
 inline bool uses_9p(const vm_device& one) { return value_in(one.attributes, "bus") == "9p"; }
 /// Returns a detached mount of a device's directory, in which root's files belong to QEMU's user.
-result<int> open_9p_directory(const container& c, const std::string& name);
+result<int> open_9p_directory(const virtual_machine& c, const std::string& name);
 
 }  // namespace muster::instances::vms

@@ -63,7 +63,7 @@ status open_macvtap_queues(const nic& n, std::uint64_t count,
   return opened;
 }
 
-status open_macvtap(const container& c, const nic& n, std::uint64_t count,
+status open_macvtap(const virtual_machine& c, const nic& n, std::uint64_t count,
                     std::deque<storage::descriptor>& queues) {
   return run_steps({[&] { return prepare_vlan(n); },
                     [&] {
@@ -102,7 +102,7 @@ void undo_recorded(const std::string& directory, std::string_view start,
         ::unlink(entry.path().c_str());
 }
 
-status connect_by_routes(const container& c, const nic& n) {
+status connect_by_routes(const virtual_machine& c, const nic& n) {
   if (const auto entries = proxy_entries_of(n); !entries.empty())
     MUSTER_TRY(storage::write_passing_file(
         container_directory(c.data_dir, c.id) + "/" + undo_name(n.device), entries));
@@ -120,7 +120,7 @@ std::string mtu_of_port(const nic& n) {
   return bridge ? bridge->mtu : "1500";
 }
 
-status connect_to_bridge(const container& c, const nic& n) {
+status connect_to_bridge(const virtual_machine& c, const nic& n) {
   host_net::arguments settings{"mtu", mtu_of_port(n)};
   if (!n.link.empty()) settings.insert(settings.end(), {"master", n.link});
   return run_steps({[&] { return mark_host_interface(c.uuid, n); }, [&] { return prepare_vlan(n); },
@@ -131,7 +131,7 @@ status connect_to_bridge(const container& c, const nic& n) {
 
 }  // namespace
 
-status open_tap(const container& c, const nic& n, std::uint64_t count,
+status open_tap(const virtual_machine& c, const nic& n, std::uint64_t count,
                 std::deque<storage::descriptor>& queues) {
   if (n.type == nic_type::macvlan) return open_macvtap(c, n, count, queues);
   if (n.type != nic_type::veth && !is_routed_nic(n))
@@ -155,7 +155,7 @@ status open_tap(const container& c, const nic& n, std::uint64_t count,
   });
 }
 
-status connect_tap(const container& c, const nic& n) {
+status connect_tap(const virtual_machine& c, const nic& n) {
   auto connected = n.type == nic_type::macvlan ? connect_macvtap(n)
                    : is_routed_nic(n)          ? connect_by_routes(c, n)
                                                : connect_to_bridge(c, n);
@@ -164,7 +164,7 @@ status connect_tap(const container& c, const nic& n) {
   return connected && has_settings ? apply_tap_settings(c, n) : connected;
 }
 
-status disconnect_tap(const container& c, const nic& n) {
+status disconnect_tap(const virtual_machine& c, const nic& n) {
   const auto where = host_side_of(c, n);
   // The kernel removes the routes and neighbours of an interface that goes down.
   auto done = host_net::set_link(where, n.host_name, {"down", "nomaster"});
@@ -174,7 +174,7 @@ status disconnect_tap(const container& c, const nic& n) {
   return done;
 }
 
-status move_tap(const container& c, const nic& was, const nic& n) {
+status move_tap(const virtual_machine& c, const nic& was, const nic& n) {
   if ((was.type == nic_type::macvlan || n.type == nic_type::macvlan) &&
       (was.type != n.type || was.link != n.link))
     return fail(errc::refused,
@@ -196,7 +196,7 @@ status move_tap(const container& c, const nic& was, const nic& n) {
   return host_net::set_link(host_side_of(c, was), was.host_name, settings);
 }
 
-status apply_tap_settings(const container& c, const nic& n) {
+status apply_tap_settings(const virtual_machine& c, const nic& n) {
   const bool is_port = n.type == nic_type::veth;
   const interface_settings sizes{
       {}, is_port ? mtu_of_port(n) : "", std::to_string(n.queue.value_or(1000))};

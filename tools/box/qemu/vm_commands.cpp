@@ -19,12 +19,12 @@
 
 namespace muster::instances::vms {
 
-status make_first_tree(const container& c) {
+status make_first_tree(const virtual_machine& c) {
   const auto image = unpacked_directory(c.data_dir, pool_of(c.data_dir, c.id), c.image) + "/rootfs";
-  const auto bytes = root_bytes_of(c.drives);
+  const auto bytes = root_bytes_of(c.vm().drives);
   std::error_code none;
   const auto has = std::filesystem::file_size(image + root_name, none);
-  const bool is_set = std::any_of(c.drives.begin(), c.drives.end(),
+  const bool is_set = std::any_of(c.vm().drives.begin(), c.vm().drives.end(),
                                   [](const auto& d) { return d.second.contains("size"); });
   if (!none && is_set && has > bytes)
     return fail(errc::bad_request, "the disk of the image has " + std::to_string(has >> 20) +
@@ -37,7 +37,7 @@ status make_first_tree(const container& c) {
 }
 
 status copy_vm_tree(const box::copy_root& request) {
-  auto c = request.target;
+  virtual_machine c(request.target);
   const auto directory = container_directory(c.data_dir, c.id);
   const auto above = request.into.empty() ? directory : request.into;
   const auto to = request.to.empty() ? "" : above + "/" + request.to;
@@ -69,7 +69,7 @@ status prepare_live_move_files(const box::prepare_live_move& request) {
   const auto files = create_vm_tree(directory + "/" + request.to, files_of(request.target));
   MUSTER_TRY(files);
   const auto ahead = *files + precopy_directory_name;
-  const auto described = describe_running_vm(request.target, ahead, false);
+  const auto described = describe_running_vm(virtual_machine(request.target), ahead, false);
   return described ? storage::write_passing_file(ahead + moved_volumes_name, request.volumes)
                    : described;
 }
@@ -80,7 +80,7 @@ status publish_vm(const box::publish& request) {
   return pack_vm_image(request);
 }
 
-status clean_up_before_removal(const container& c) {
+status clean_up_before_removal(const virtual_machine& c) {
   if (is_of_another(c)) return ok();
   if (qemu_of(c)) return fail(errc::refused, "The instance is running");
   kill_incoming(container_directory(c.data_dir, c.id));

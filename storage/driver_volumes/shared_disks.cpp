@@ -133,9 +133,9 @@ result<bool> is_outdated(const anchor& of, const disk_claim& claim, const catalo
 status withdraw_old_name(const anchor& of, const disk_claim& claim) {
   const auto old = claim_in(of, announced_attribute);
   if (old.disk.empty() || old.disk == claim.disk) return ok();
-  auto done = of.set_attribute(confirmed_attribute, "");
-  if (done) done = storage_of(of.pool).remove_entry(of.pool, old.disk, old.token, of.id);
-  const auto left = done ? read_catalog(of.pool, old.disk) : done.error();
+  MUSTER_TRY(of.set_attribute(confirmed_attribute, ""));
+  MUSTER_TRY(storage_of(of.pool).remove_entry(of.pool, old.disk, old.token, of.id));
+  const auto left = read_catalog(of.pool, old.disk);
   MUSTER_TRY(left);
   return has_later_user(*left, old.token, of) ? taken_over(old.disk) : ok();
 }
@@ -183,10 +183,10 @@ status detach_disk(const std::string& path) {
     if (claim.disk.empty())
       return fail(errc::changed, path + " was created during the move: try again");
     const auto& shared = storage_of(found->pool);
-    auto done = write_error_watch(path).sync();
-    if (done) done = remove_anchor_only(*found);
+    MUSTER_TRY(write_error_watch(path).sync());
+    MUSTER_TRY(remove_anchor_only(*found));
     // If a process still has the volume open, the entry stays, and the next owner revokes it.
-    if (!done || !shared.deactivate(found->pool, found->id)) return done;
+    if (!shared.deactivate(found->pool, found->id)) return ok();
     return shared.write_entry(found->pool, claim.disk, claim.token, {found->id.name});
   });
 }

@@ -88,17 +88,18 @@ status apply_btrfs_compression(const std::string& path, const string_map& config
 
 status create_volume(const std::string& path, const string_map& config,
                      const std::function<status(const anchor&)>& prepare) {
-  return create_anchor(path, {}, [&](const anchor& made) {
+  return create_anchor(path, {}, [&](const anchor& made) -> status {
     const auto keys =
         keys_of_driver(made.pool, config.empty() ? inherited_keys(made.pool, path) : config);
-    auto done = keys ? made.pool.driver->create(made.pool, made.id, *keys) : keys.error();
-    if (done) done = made.mount();
-    if (done && ::chmod(made.path.c_str(), S_IRWXU) != 0)
-      done = fail(errc::refused,
+    MUSTER_TRY(keys);
+    MUSTER_TRY(made.pool.driver->create(made.pool, made.id, *keys));
+    MUSTER_TRY(made.mount());
+    if (::chmod(made.path.c_str(), S_IRWXU) != 0)
+      return fail(errc::refused,
                   "Failed to set the mode of " + made.path + ": " + std::strerror(errno));
-    if (done) done = prepare(made);
-    if (done) done = configure_volume(made.path, *keys);
-    return done ? flush_volume(made) : done;
+    MUSTER_TRY(prepare(made));
+    MUSTER_TRY(configure_volume(made.path, *keys));
+    return flush_volume(made);
   });
 }
 
@@ -110,22 +111,22 @@ std::optional<anchor> clone_source(const std::string& from, const std::string& t
 
 status clone_volume(const anchor& from, const std::string& to,
                     const std::function<status(const std::string&)>& prepare) {
-  return create_anchor(to, {from.id.family, {}}, [&](const anchor& made) {
-    auto done = flush_volume(from);
-    if (done) done = made.pool.driver->clone(made.pool, from.id, made.id);
-    if (done) done = mount_copy(made);
-    return done && prepare ? prepare(made.path) : done;
+  return create_anchor(to, {from.id.family, {}}, [&](const anchor& made) -> status {
+    MUSTER_TRY(flush_volume(from));
+    MUSTER_TRY(made.pool.driver->clone(made.pool, from.id, made.id));
+    MUSTER_TRY(mount_copy(made));
+    return prepare ? prepare(made.path) : ok();
   });
 }
 
 status copy_volume(const anchor& from, const std::string& to,
                    const std::function<status(const std::string&)>& prepare) {
   if (!from.pool.driver->wants_full_copies(from.pool)) return clone_volume(from, to, prepare);
-  return create_anchor(to, {}, [&](const anchor& made) {
-    auto done = flush_volume(from);
-    if (done) done = made.pool.driver->copy(made.pool, from.id, made.id);
-    if (done) done = mount_copy(made);
-    return done && prepare ? prepare(made.path) : done;
+  return create_anchor(to, {}, [&](const anchor& made) -> status {
+    MUSTER_TRY(flush_volume(from));
+    MUSTER_TRY(made.pool.driver->copy(made.pool, from.id, made.id));
+    MUSTER_TRY(mount_copy(made));
+    return prepare ? prepare(made.path) : ok();
   });
 }
 
@@ -179,13 +180,13 @@ status configure_volume(const std::string& path, const string_map& config) {
   if (found->attribute(applied) == digest()) return ok();
   if (!outage_of(found->pool).empty() || !is_mounted_on(path))
     return fail(errc::unavailable, "Failed to configure " + path + ": its storage is unavailable");
-  auto done = found->set_attribute(applied, "unknown");
-  if (done) done = found->set_attribute(config_attribute, text);
+  MUSTER_TRY(found->set_attribute(applied, "unknown"));
+  MUSTER_TRY(found->set_attribute(config_attribute, text));
   // The keys decide how the driver enforces the limit, so the limit must be set again.
-  if (done && !found->attribute(limit_attribute).empty())
-    done = found->set_attribute(limit_attribute, "unknown");
-  if (done) done = found->pool.driver->configure({found->pool, found->id, path, *keys});
-  return done ? found->set_attribute(applied, digest()) : done;
+  if (!found->attribute(limit_attribute).empty())
+    MUSTER_TRY(found->set_attribute(limit_attribute, "unknown"));
+  MUSTER_TRY(found->pool.driver->configure({found->pool, found->id, path, *keys}));
+  return found->set_attribute(applied, digest());
 }
 
 status capture_checkpoint(const anchor& of, const std::string& to) {

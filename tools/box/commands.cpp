@@ -128,10 +128,10 @@ status unpack(const box::unpack_image& r) {
   if (::chdir(r.directory.c_str()) != 0) return fail(errc::refused, "cannot enter " + r.directory);
   const storage::write_error_watch disk(".");
   const auto has_room = [](std::uint64_t bytes) { return storage::check_room(".", bytes); };
-  auto done = storage::unpack_image(r.file, ::geteuid() == 0, {}, has_room, r.root_at);
-  if (done) done = vms::create_image_rootfs();
-  if (done) share_files_with(r.related);
-  return done ? disk.sync() : done;  // without the sync, a power cut could leave empty files
+  MUSTER_TRY(storage::unpack_image(r.file, ::geteuid() == 0, {}, has_room, r.root_at));
+  MUSTER_TRY(vms::create_image_rootfs());
+  share_files_with(r.related);
+  return disk.sync();  // without the sync, a power cut could leave empty files
 }
 
 // --- The dispatch table. A command without an entry does not compile.

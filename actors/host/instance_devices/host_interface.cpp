@@ -102,10 +102,11 @@ status rename_host_interface(const std::string& uuid, const nic& was, const nic&
     return mark_host_interface(uuid, n);
   // Older kernels cannot rename an interface that is up.
   MUSTER_TRY(host_net::set_link({}, was.host_name, {"down"}));
-  auto named = host_net::set_link({}, was.host_name, {"name", n.host_name});
+  const auto named = host_net::set_link({}, was.host_name, {"name", n.host_name});
   auto up = host_net::set_link({}, named ? n.host_name : was.host_name, {"up"});
-  if (named) named = mark_host_interface(uuid, n);
-  return named ? up : named;
+  MUSTER_TRY(named);
+  MUSTER_TRY(mark_host_interface(uuid, n));
+  return up;
 }
 
 }  // namespace muster::instances

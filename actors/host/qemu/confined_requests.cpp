@@ -12,9 +12,9 @@ result<std::vector<std::string>> ask_confined(std::initializer_list<std::string_
                                               qmp* qemu) {
   const auto deadline = scriptlet::clock::now() + std::chrono::seconds(20);
   scriptlet::helper process;
-  auto sent = process.start();
-  if (sent) sent = process.send(scriptlet::encode('V', request), deadline);
-  while (sent) {
+  MUSTER_TRY(process.start());
+  MUSTER_TRY(process.send(scriptlet::encode('V', request), deadline));
+  for (;;) {
     auto next = process.receive(deadline);
     MUSTER_TRY(next);
     auto& parts = next->parts;
@@ -27,11 +27,11 @@ result<std::vector<std::string>> ask_confined(std::initializer_list<std::string_
     }
     if (next->what != 'H' || !qemu) break;
     const auto reply = qemu->query_json(parts[1]);
-    sent = process.send(reply ? scriptlet::encode('A', {reply->json()})
-                              : scriptlet::encode('X', {reply.error().detail}),
-                        deadline);
+    MUSTER_TRY(process.send(reply ? scriptlet::encode('A', {reply->json()})
+                                  : scriptlet::encode('X', {reply.error().detail}),
+                            deadline));
   }
-  return sent ? fail(errc::corrupt, "muster-scriptlet sent an unexpected message") : sent.error();
+  return fail(errc::corrupt, "muster-scriptlet sent an unexpected message");
 }
 
 string_map initial_variables_of(const string_map& config) {

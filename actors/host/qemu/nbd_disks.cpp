@@ -61,10 +61,9 @@ status copy_by_backup_jobs(qmp& qemu, const nbd_disks& disks) {
     for (const auto& disk : disks) MUSTER_TRY(storage::check_room(directory_with(disk), 0));
     return ok();
   };
-  auto done = qemu.execute("transaction", {argument::list("actions", steps)});
-  for (const auto& disk : disks)
-    if (done) done = finish_backup_job(qemu, disk.node, has_room);
-  return done;
+  MUSTER_TRY(qemu.execute("transaction", {argument::list("actions", steps)}));
+  for (const auto& disk : disks) MUSTER_TRY(finish_backup_job(qemu, disk.node, has_room));
+  return ok();
 }
 
 /// The bitmaps are saved after the disk, so they may mark additional blocks, but miss none.
@@ -137,13 +136,14 @@ status copy_for_export(const std::string& directory, nbd_disks& disks) {
       return errno_failure("copy " + disk.path);
   }
   const auto marker = directory + run_name + mirrored_name;
-  auto done = storage::write_passing_file(marker, "");
-  if (done)
-    done = std::ranges::all_of(disks, supports_reflinks)
-               ? clone_while_paused(qemu, directory, disks)
-               : copy_by_backup_jobs(qemu, disks);
-  for (auto& disk : disks)
-    if (done) done = save_bitmaps(qemu, disk);
+  auto done = [&]() -> status {
+    MUSTER_TRY(storage::write_passing_file(marker, ""));
+    MUSTER_TRY(std::ranges::all_of(disks, supports_reflinks)
+                   ? clone_while_paused(qemu, directory, disks)
+                   : copy_by_backup_jobs(qemu, disks));
+    for (auto& disk : disks) MUSTER_TRY(save_bitmaps(qemu, disk));
+    return ok();
+  }();
   if (!done) cancel_copies(qemu);
   ::unlink(marker.c_str());
   return done;

@@ -84,6 +84,14 @@ status add_nbd_export(qmp& qemu, const std::string& node, const nbd_disk& disk, 
                                            argument::list("bitmaps", bitmaps)});
 }
 
+status export_disks(qmp& qemu, const std::string& directory, const nbd_disks& disks,
+                    bool is_writable) {
+  MUSTER_TRY(start_nbd_server(qemu, directory));
+  for (std::size_t n = 0; n < disks.size(); ++n)
+    MUSTER_TRY(add_nbd_export(qemu, "disk" + std::to_string(n), disks[n], is_writable));
+  return ok();
+}
+
 }  // namespace
 
 status nbd_server::start_in(const std::string& directory,
@@ -103,11 +111,9 @@ status nbd_server::start(const std::shared_ptr<const nbd_disks>& disks, bool is_
   MUSTER_TRY(check_qemu());
   std::string directory = "/tmp/muster-nbd.XXXXXX";
   if (!::mkdtemp(directory.data())) return errno_failure("create " + directory);
-  auto done = start_in(directory, disks, user);
+  const auto started = start_in(directory, disks, user);
   qmp qemu(directory);
-  if (done) done = start_nbd_server(qemu, directory);
-  for (std::size_t n = 0; done && n < disks->size(); ++n)
-    done = add_nbd_export(qemu, "disk" + std::to_string(n), disks->at(n), is_writable);
+  auto done = started ? export_disks(qemu, directory, *disks, is_writable) : started;
   // The socket stays reachable through this descriptor, and a crash leaves no files behind.
   socket_file_.fd = ::open((directory + "/disk").c_str(), O_PATH | O_CLOEXEC);
   std::error_code ignored;

@@ -134,14 +134,12 @@ status end_mirrors(qmp& to, const std::vector<std::string>& nodes) {
     MUSTER_TRY(is_ready);
     // Cancelling a mirror job in the state "ready" makes QEMU finish the copy instead of aborting
     // it.
-    auto ended = to.execute("block-job-cancel", {{"device", job_of(node)}});
-    if (ended)
-      ended =
-          wait_until([&] { return has_mirror_status(query_mirror_job(to, node), "concluded"); },
-                     copy_silence_max, "timed out waiting for the copy of the VM's disk to finish");
-    if (ended) ended = to.execute("job-dismiss", {{"id", job_of(node)}});
-    if (ended) ended = to.execute("blockdev-del", {{"node-name", copy_node_of(node)}});
-    MUSTER_TRY(ended);
+    MUSTER_TRY(to.execute("block-job-cancel", {{"device", job_of(node)}}));
+    MUSTER_TRY(
+        wait_until([&] { return has_mirror_status(query_mirror_job(to, node), "concluded"); },
+                   copy_silence_max, "timed out waiting for the copy of the VM's disk to finish"));
+    MUSTER_TRY(to.execute("job-dismiss", {{"id", job_of(node)}}));
+    MUSTER_TRY(to.execute("blockdev-del", {{"node-name", copy_node_of(node)}}));
   }
   return ok();
 }
@@ -225,9 +223,9 @@ status roll_back_sending(const std::string& directory) {
   const auto state = to.query_status("query-status");
   MUSTER_TRY(state);
   // After a migration, QEMU reopens the disks only when the guest resumes.
-  auto done = *state == "paused" ? ok() : to.execute("cont");
-  if (done) done = to.execute("stop");
-  return done ? storage::write_passing_file(directory + halted_name, halted_by_pause) : done;
+  if (*state != "paused") MUSTER_TRY(to.execute("cont"));
+  MUSTER_TRY(to.execute("stop"));
+  return storage::write_passing_file(directory + halted_name, halted_by_pause);
 }
 
 }  // namespace muster::instances::vms

@@ -93,14 +93,14 @@ status confirm_incoming(const std::string& directory) {
     const auto now = to.query_status("query-status");
     return now ? result<bool>(*now == "paused") : now.error();
   };
-  auto done = wait_until(has_all, std::chrono::seconds(20),
-                         "timed out waiting for the rest of the VM's memory");
+  MUSTER_TRY(wait_until(has_all, std::chrono::seconds(20),
+                        "timed out waiting for the rest of the VM's memory"));
   // Stop the NBD server, because a disk may have only one writer.
-  if (done) done = to.execute("nbd-server-stop");
+  MUSTER_TRY(to.execute("nbd-server-stop"));
   for (const auto& node : list_of(to.query("query-named-block-nodes", {{"flat", true}})))
-    if (const auto name = node.text("node-name"); done && name.starts_with(copy_node_of(root_node)))
-      done = to.execute("blockdev-del", {{"node-name", name}});
-  return done ? storage::write_passing_file(dir + whole_name, "") : done;
+    if (const auto name = node.text("node-name"); name.starts_with(copy_node_of(root_node)))
+      MUSTER_TRY(to.execute("blockdev-del", {{"node-name", name}}));
+  return storage::write_passing_file(dir + whole_name, "");
 }
 
 void kill_incoming(const std::string& directory) {

@@ -59,9 +59,11 @@ status run_startup_commands(qmp& to, const virtual_machine& c, const base_hardwa
   MUSTER_TRY(all);
   for (const auto& command : *all) MUSTER_TRY(to.query_json(command.json()).context(key));
   if (value_in(c.config, "raw.qemu.scriptlet").empty()) return ok();
-  auto setup = storage::read_file(container_directory(c.data_dir, c.id) + run_name + setup_name);
-  if (setup) setup = call_qemu_hook(c, of, stage, *setup, &to);
-  return setup ? ok() : status(setup.error());
+  const auto setup =
+      storage::read_file(container_directory(c.data_dir, c.id) + run_name + setup_name);
+  MUSTER_TRY(setup);
+  MUSTER_TRY(call_qemu_hook(c, of, stage, *setup, &to));
+  return ok();
 }
 
 result<qemu_setup> customized_setup(const virtual_machine& c, const base_hardware& of) {

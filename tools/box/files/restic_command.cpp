@@ -68,19 +68,18 @@ status mount_new_root(const container& c, const std::string& directory) {
 }
 
 status expose_files(const box::restic& request) {
-  auto done = request.new_root.empty() ? ok() : mount_new_root(request.target, request.new_root);
+  if (!request.new_root.empty()) MUSTER_TRY(mount_new_root(request.target, request.new_root));
   for (const auto& [name, directory] : request.destinations)
-    if (done) done = mount_for_restic(directory, name, {});
+    MUSTER_TRY(mount_for_restic(directory, name, {}));
   for (const auto& [name, directory] : request.sources)
-    if (done)
-      done = name == "rootfs" && !request.lower.empty()
-                 ? mount_overlay_for_restic(directory, request.lower)
-                 : mount_for_restic(directory, name, {});
+    MUSTER_TRY(name == "rootfs" && !request.lower.empty()
+                   ? mount_overlay_for_restic(directory, request.lower)
+                   : mount_for_restic(directory, name, {}));
   for (const auto& [directory, files] :
        {std::pair{box::restic_files, &request.texts}, {box::restic_secrets, &request.secrets}})
     for (const auto& [name, text] : *files)
-      if (done) done = storage::write_file_durably(directory + ("/" + name), text, 0600);
-  return done;
+      MUSTER_TRY(storage::write_file_durably(directory + ("/" + name), text, 0600));
+  return ok();
 }
 
 }  // namespace
@@ -99,11 +98,10 @@ status run_restic(const box::restic& request, const std::function<status()>& aft
   restic.discards_output = request.discards_output;
   std::optional<sparse_writes> sparse;
   if (request.is_sparse) sparse.emplace();
-  auto done = run_external(std::move(restic));
-  if (done) done = afterwards();
-  for (const auto& disk : disks)
-    if (done) done = disk.sync();
-  return done;
+  MUSTER_TRY(run_external(std::move(restic)));
+  MUSTER_TRY(afterwards());
+  for (const auto& disk : disks) MUSTER_TRY(disk.sync());
+  return ok();
 }
 
 }  // namespace muster::instances

@@ -93,12 +93,13 @@ status copy_image_to_upper(const container& c, const std::function<void()>& tell
   MUSTER_TRY(begin_staging(unfinished, ids->base));
   if (::mkdir(unshifted.c_str(), 0755) != 0 && errno != EEXIST) return creation_failure(unshifted);
   MUSTER_TRY(bind_unshifted(unfinished, unshifted, *ids));
-  auto done = copy_tree(lower_of(c), unshifted + "/rootfs", tell);
+  const auto copied = copy_tree(lower_of(c), unshifted + "/rootfs", tell);
   ::umount2(unshifted.c_str(), MNT_DETACH);
-  if (done) done = hide_image_directories(unfinished + "/rootfs");
-  if (done) done = storage::write_error_watch(unfinished).sync();
-  if (done) done = settle_root(unfinished, directory + "/" + c.tree);
-  return done ? disk.sync() : done;
+  MUSTER_TRY(copied);
+  MUSTER_TRY(hide_image_directories(unfinished + "/rootfs"));
+  MUSTER_TRY(storage::write_error_watch(unfinished).sync());
+  MUSTER_TRY(settle_root(unfinished, directory + "/" + c.tree));
+  return disk.sync();
 }
 
 }  // namespace

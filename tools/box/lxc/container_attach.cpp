@@ -177,9 +177,11 @@ int run_in_container(const box::exec& request) {
   if (!who) return report_not_runnable(who.error().detail);
   const auto compat_mark =
       container_directory(request.target.data_dir, request.target.id) + compat_filter_name;
-  auto inherited = ::access(compat_mark.c_str(), F_OK) == 0 ? filter_compat_calls() : ok();
-  if (inherited) inherited = inherit_oom_priority(lxc->init_pid(lxc.get()));
-  if (!inherited) return report_not_runnable(inherited.error().detail);
+  if (::access(compat_mark.c_str(), F_OK) == 0)
+    if (auto filtered = filter_compat_calls(); !filtered)
+      return report_not_runnable(filtered.error().detail);
+  if (auto inherited = inherit_oom_priority(lxc->init_pid(lxc.get())); !inherited)
+    return report_not_runnable(inherited.error().detail);
   if (auto ours = check_container_identity(*who, request.target); !ours)
     return report_not_runnable(ours.error().detail);
   command_line line;

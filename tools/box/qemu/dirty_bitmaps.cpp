@@ -74,29 +74,27 @@ result<storage::byte_ranges> read_bitmap(qmp& qemu, const std::string& run, cons
   // A node without data carries a copy of the bitmap: see `start_nbd_server`.
   const auto carrier = copy_node_of("bitmap");
   const auto size = node_bytes(qemu, node);
-  auto done = size ? qemu.execute("blockdev-add",
-                                  {{"driver", "null-co"}, {"node-name", carrier}, {"size", *size}})
-                   : size.error();
-  if (done)
-    done = qemu.execute(
-        "block-dirty-bitmap-add",
-        {{"node", carrier}, {"name", bitmap}, {"granularity", granularity}, {"disabled", true}});
-  if (done)
-    done = qemu.execute(
-        "block-dirty-bitmap-merge",
-        {{"node", carrier},
-         {"target", bitmap},
-         argument::list("bitmaps", {argument::object("", {{"node", node}, {"name", bitmap}})})});
-  if (done) done = start_nbd_server(qemu, run);
-  if (done)
-    done = qemu.execute("block-export-add", {{"type", "nbd"},
-                                             {"id", carrier},
-                                             {"node-name", carrier},
-                                             argument::list("bitmaps", {argument("", bitmap)})});
-  auto ranges = done ? read_exported_bitmap(run, carrier, bitmap) : done.error();
-  done = ranges ? qemu.execute("nbd-server-stop") : ranges.error();
-  if (done) done = qemu.execute("blockdev-del", {{"node-name", carrier}});
-  return done ? std::move(ranges) : done.error();
+  MUSTER_TRY(size);
+  MUSTER_TRY(qemu.execute("blockdev-add",
+                          {{"driver", "null-co"}, {"node-name", carrier}, {"size", *size}}));
+  MUSTER_TRY(qemu.execute(
+      "block-dirty-bitmap-add",
+      {{"node", carrier}, {"name", bitmap}, {"granularity", granularity}, {"disabled", true}}));
+  MUSTER_TRY(qemu.execute(
+      "block-dirty-bitmap-merge",
+      {{"node", carrier},
+       {"target", bitmap},
+       argument::list("bitmaps", {argument::object("", {{"node", node}, {"name", bitmap}})})}));
+  MUSTER_TRY(start_nbd_server(qemu, run));
+  MUSTER_TRY(qemu.execute("block-export-add", {{"type", "nbd"},
+                                               {"id", carrier},
+                                               {"node-name", carrier},
+                                               argument::list("bitmaps", {argument("", bitmap)})}));
+  auto ranges = read_exported_bitmap(run, carrier, bitmap);
+  MUSTER_TRY(ranges);
+  MUSTER_TRY(qemu.execute("nbd-server-stop"));
+  MUSTER_TRY(qemu.execute("blockdev-del", {{"node-name", carrier}}));
+  return ranges;
 }
 
 }  // namespace muster::instances::vms

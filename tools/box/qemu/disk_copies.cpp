@@ -77,21 +77,16 @@ public:
 
   status run() {
     if (disks_.empty() && subvolume_.empty()) return ok();
-    auto done = mirrored_.empty() ? ok() : start_mirrors();
-    if (done && with_memory_) flush_guest(c_);
-    // A guest that was frozen in its saved memory would stay frozen after a restore.
-    if (done)
-      done = with_memory_ ? finish_while_paused()
-                          : while_guest_is_frozen(c_, [this] { return finish_while_paused(); });
-    if (!done && !mirrored_.empty()) cancel_copies(qemu_);
+    const auto copied = copy_disks_at_one_instant();
+    if (!copied && !mirrored_.empty()) cancel_copies(qemu_);
     ::unlink((directory_ + run_name + mirrored_name).c_str());
+    MUSTER_TRY(copied);
     for (const auto& one : disks_) {
-      if (done && (::ftruncate(one.to.fd, ::lseek(one.from.fd, 0, SEEK_END)) != 0 ||
-                   ::fsync(one.to.fd) != 0))
-        done = errno_failure("write " + one.path);
-      if (done) done = storage::sync_directory(one.directory());
+      if (::ftruncate(one.to.fd, ::lseek(one.from.fd, 0, SEEK_END)) != 0 || ::fsync(one.to.fd) != 0)
+        return errno_failure("write " + one.path);
+      MUSTER_TRY(storage::sync_directory(one.directory()));
     }
-    return done;
+    return ok();
   }
 
 private:
@@ -137,12 +132,24 @@ private:
       return fail(errc::refused, "The instance is paused: resume it before a stateful snapshot");
     if (*state != "running" || (!with_memory_ && disks_.size() + (subvolume_.empty() ? 0 : 1) == 1))
       return finish_copies();
-    auto done = storage::write_passing_file(directory_ + halted_name, halted_to_send);
-    if (done) done = qemu_.execute("stop");
-    if (done) done = finish_copies();
+    const auto finished = pause_and_finish_copies();
     const auto resumed = qemu_.execute("cont");
     if (resumed) ::unlink((directory_ + halted_name).c_str());
-    return done ? resumed : done;
+    return finished ? resumed : finished;
+  }
+
+  status pause_and_finish_copies() {
+    MUSTER_TRY(storage::write_passing_file(directory_ + halted_name, halted_to_send));
+    MUSTER_TRY(qemu_.execute("stop"));
+    return finish_copies();
+  }
+
+  status copy_disks_at_one_instant() {
+    if (!mirrored_.empty()) MUSTER_TRY(start_mirrors());
+    if (!with_memory_) return while_guest_is_frozen(c_, [this] { return finish_while_paused(); });
+    // A guest that was frozen in its saved memory would stay frozen after a restore.
+    flush_guest(c_);
+    return finish_while_paused();
   }
 
   const virtual_machine& c_;
@@ -187,15 +194,14 @@ status copy_running_disks(const virtual_machine& c, const std::string& to,
   box::name_pairs written;
   for (const auto& one : volumes)
     (writing_node(*has, one.first).empty() ? idle : written).push_back(one);
-  const auto attempt = [&](bool may_snapshot) {
+  const auto attempt = [&](bool may_snapshot) -> status {
     running_copy copy(c, with_memory, report);
-    auto added = to.empty() ? ok() : copy.add_root(to, may_snapshot);
+    if (!to.empty()) MUSTER_TRY(copy.add_root(to, may_snapshot));
     for (const auto& [from, files] : written) {
       ::mkdir(files.c_str(), 0711);
-      if (added)
-        added = copy.add_disk(writing_node(*has, from), from + "/files/disk", files + "/disk");
+      MUSTER_TRY(copy.add_disk(writing_node(*has, from), from + "/files/disk", files + "/disk"));
     }
-    return added ? copy.run() : added;
+    return copy.run();
   };
   MUSTER_TRY(copy_idle_volumes(idle, report));
   auto done = attempt(true);

@@ -167,26 +167,24 @@ status pack_vm_image(const box::publish& request) {
     });
   auto out = storage::image_writer::begin(STDOUT_FILENO, request.compression);
   MUSTER_TRY(out);
-  auto added = out->add_file("metadata.yaml", request.metadata);
+  MUSTER_TRY(out->add_file("metadata.yaml", request.metadata));
   for (const auto& [name, text] : templates_of(request.target))
-    if (added) added = out->add_file("templates/" + name, text);
-  if (added && !request.omits_root) added = out->add_disk(storage::disk_name, to.fd, false);
-  return added ? out->finish() : added;
+    MUSTER_TRY(out->add_file("templates/" + name, text));
+  if (!request.omits_root) MUSTER_TRY(out->add_disk(storage::disk_name, to.fd, false));
+  return out->finish();
 }
 
 status pack_vm_backup(const box::backup& request) {
   auto out = storage::image_writer::begin(STDOUT_FILENO, request.compression);
   MUSTER_TRY(out);
-  auto added = out->add_file("backup/index.yaml", request.index);
-  if (added) added = out->add_file("backup/virtual-machine/backup.yaml", request.config);
+  MUSTER_TRY(out->add_file("backup/index.yaml", request.index));
+  MUSTER_TRY(out->add_file("backup/virtual-machine/backup.yaml", request.config));
   for (const auto& [name, tree] : request.snapshots)
-    if (added)
-      added =
-          add_vm_to_archive(*out, request.target, tree, "backup/virtual-machine-snapshots/" + name);
-  if (added)
-    added = add_vm_to_archive(*out, request.target, request.tree, "backup/virtual-machine");
-  if (added) added = add_directories(*out, request.directories);
-  return added ? out->finish() : added;
+    MUSTER_TRY(
+        add_vm_to_archive(*out, request.target, tree, "backup/virtual-machine-snapshots/" + name));
+  MUSTER_TRY(add_vm_to_archive(*out, request.target, request.tree, "backup/virtual-machine"));
+  MUSTER_TRY(add_directories(*out, request.directories));
+  return out->finish();
 }
 
 status extract_vm_backup(const box::unpack_backup& request, const progress_callback& report) {

@@ -183,12 +183,12 @@ status stage_disk_parts(const box::stage_disk_parts& request) {
       return fixed ? copy_auxiliary_files(files_of(c), request.to) : fixed;
     });
   };
-  auto done = read_changed_blocks(
+  MUSTER_TRY(read_changed_blocks(
       directory, disks,
-      {request.reader, request.to, read_pass, [] { return report_progress(), ok(); }, at_instant});
+      {request.reader, request.to, read_pass, [] { return report_progress(), ok(); }, at_instant}));
   for (const auto& disk : disks)
-    if (done) done = complete_parts_of(disk.path, staged[disk.node], lists[disk.node]);
-  return done ? store_part_lists(parts_list_of(directory, request.reader) + ".next", lists) : done;
+    MUSTER_TRY(complete_parts_of(disk.path, staged[disk.node], lists[disk.node]));
+  return store_part_lists(parts_list_of(directory, request.reader) + ".next", lists);
 }
 
 status join_disk_parts(const std::string& disk) {

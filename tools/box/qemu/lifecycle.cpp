@@ -85,15 +85,15 @@ result<hardware> prepare_boot(const virtual_machine& c, const std::string& run) 
   MUSTER_TRY(all);
   if (all->base.firmware == "bios" && !initial_variables_of(c.config).empty())
     return fail(errc::bad_request, "the keys initial.* need UEFI: unset them, or security.csm");
-  auto done = check_root_size(c);
-  for (const auto& n : c.nics)
-    if (done) done = probe_neighbours(n);
-  if (done) done = grow_root(files_of(c), root_bytes_of(c.vm().drives));
-  if (done) done = make_cdroms(c, *all, run);
-  return done ? all : done.error();
+  MUSTER_TRY(check_root_size(c));
+  for (const auto& n : c.nics) MUSTER_TRY(probe_neighbours(n));
+  MUSTER_TRY(grow_root(files_of(c), root_bytes_of(c.vm().drives)));
+  MUSTER_TRY(make_cdroms(c, *all, run));
+  return all;
 }
 
 status run_qemu(const virtual_machine& c, bool from_memory) {
+  MUSTER_TRY(kill_leftover_processes(c));
   const auto directory = directory_of(c);
   const auto dir = directory + run_name;
   const auto tree = files_of(c);
@@ -104,29 +104,28 @@ status run_qemu(const virtual_machine& c, bool from_memory) {
   auto all = from_memory ? load_saved_hardware(c, dir) : prepare_boot(c, dir);
   MUSTER_TRY(all);
   for (const char* log : {"/console.log", "/console.log.1"}) ::unlink((directory + log).c_str());
-  auto done =
-      store_start_mark(directory, tree_name(c, layout::copy), shutdown_patience_s(c.config));
-  MUSTER_TRY(done);
+  MUSTER_TRY(
+      store_start_mark(directory, tree_name(c, layout::copy), shutdown_patience_s(c.config)));
   const auto qemu = launch(c, *all, dir, tree, from_memory);
   MUSTER_TRY(qemu);
-  done = store_run_mark(directory, *qemu);
+  const auto marked = store_run_mark(directory, *qemu);
   qmp to(dir);
   // If QEMU does not answer, report that error in preference to an earlier one, because it contains
   // QEMU's own message.
-  if (auto answers = to.execute("query-status"); !answers || !done) {
+  if (auto answers = to.execute("query-status"); !answers || !marked) {
     ::kill(*qemu, SIGKILL);
-    return answers ? done : answers;
+    return answers ? marked : answers;
   }
-  done = run_startup_commands(to, c, all->base, "early");
-  if (done) done = assemble({c, dir, tree, to, all->base}, *all);
-  if (done) done = store_hardware(dir, *all);
-  if (done) done = connect_all(c);
-  if (done) done = run_startup_commands(to, c, all->base, "pre-start");
+  MUSTER_TRY(run_startup_commands(to, c, all->base, "early"));
+  MUSTER_TRY(assemble({c, dir, tree, to, all->base}, *all));
+  MUSTER_TRY(store_hardware(dir, *all));
+  MUSTER_TRY(connect_all(c));
+  MUSTER_TRY(run_startup_commands(to, c, all->base, "pre-start"));
   // The reset lets the firmware see the added devices.
-  if (done) done = from_memory ? load_saved_memory(c, to) : to.execute("system_reset");
-  if (done) done = discard_saved_state(c);
-  if (done) done = to.execute("cont");
-  return done ? run_startup_commands(to, c, all->base, "post-start") : done;
+  MUSTER_TRY(from_memory ? load_saved_memory(c, to) : to.execute("system_reset"));
+  MUSTER_TRY(discard_saved_state(c));
+  MUSTER_TRY(to.execute("cont"));
+  return run_startup_commands(to, c, all->base, "post-start");
 }
 
 std::string file_identity(const std::string& path) {
@@ -227,23 +226,47 @@ result<hardware> load_incoming_hardware(const virtual_machine& c, const std::str
 
 /// Exports each writable disk through a second block node: see `start_nbd_server`.
 status start_migration_listeners(const hotplug_context& w, const hardware& all) {
-  auto done = start_nbd_server(w.to, w.directory);
+  MUSTER_TRY(start_nbd_server(w.to, w.directory));
   const auto nodes = writable_nodes(all);
   for (const auto& [name, one] : all.devices) {
     const auto node = backend_id_of(name, one);
-    if (!done || std::ranges::count(nodes, node) == 0) continue;
+    if (std::ranges::count(nodes, node) == 0) continue;
     const auto file = open_disk(w.c, name, one, w.tree + root_name);
     MUSTER_TRY(file);
-    done = w.to.add_file(copy_node_of(node), storage::descriptor(*file).fd,
-                         value_in(one.attributes, "cache"));
-    if (done)
-      done = w.to.execute("block-export-add", {{"type", "nbd"},
-                                               {"id", node},
-                                               {"name", node},
-                                               {"node-name", copy_node_of(node)},
-                                               {"writable", true}});
+    MUSTER_TRY(w.to.add_file(copy_node_of(node), storage::descriptor(*file).fd,
+                             value_in(one.attributes, "cache")));
+    MUSTER_TRY(w.to.execute("block-export-add", {{"type", "nbd"},
+                                                 {"id", node},
+                                                 {"name", node},
+                                                 {"node-name", copy_node_of(node)},
+                                                 {"writable", true}}));
   }
-  return done ? set_migration_options(w.to) : done;
+  return set_migration_options(w.to);
+}
+
+status pause_and_save_state(const virtual_machine& c, const std::string& to) {
+  qmp qemu(directory_of(c) + run_name);
+  cancel_copies(qemu);
+  MUSTER_TRY(qemu.execute("stop"));
+  return save_state(c, qemu, to);
+}
+
+status run_incoming_qemu(const virtual_machine& c) {
+  const auto dir = directory_of(c) + incoming_name;
+  const auto tree = files_of(c, arrived_name + ("/" + tree_name(c, layout::copy)));
+  auto all = load_incoming_hardware(c, tree, dir);
+  MUSTER_TRY(all);
+  const auto qemu = launch(c, *all, dir, tree, true);
+  MUSTER_TRY(qemu);
+  MUSTER_TRY(storage::write_passing_file(
+      dir + waiting_name, std::to_string(*qemu) + " " +
+                              mark_of(*qemu).value_or(process_mark{0, "0"}).since + " " +
+                              file_identity(tree + root_name)));
+  qmp to(dir);
+  MUSTER_TRY(assemble({c, dir, tree, to, all->base}, *all));
+  MUSTER_TRY(store_hardware(dir, *all));
+  MUSTER_TRY(try_connections(c));
+  return start_migration_listeners({c, dir, tree, to, all->base}, *all);
 }
 
 }  // namespace
@@ -258,8 +281,7 @@ status start_vm(const virtual_machine& c) {
   const auto come = completed_incoming_vm(c);
   if (!come && qemu_of(c)) return fail(errc::refused, "The instance is already running");
   if (!come) kill_incoming(directory_of(c));
-  auto runs = come ? ok() : kill_leftover_processes(c);
-  if (runs) runs = come ? take_over(c, *come) : run_qemu(c, false);
+  auto runs = come ? take_over(c, *come) : run_qemu(c, false);
   if (runs) return runs;
   kill_incoming(directory_of(c));
   ignore_error(kill_leftover_processes(c), "the next start kills leftover processes again");
@@ -289,8 +311,7 @@ status start_vm_stateful(const virtual_machine& c) {
   MUSTER_TRY(check_own_files(c));
   if (qemu_of(c)) return fail(errc::refused, "The instance is already running");
   kill_incoming(directory_of(c));
-  auto runs = kill_leftover_processes(c);
-  if (runs) runs = run_qemu(c, true);
+  auto runs = run_qemu(c, true);
   if (runs) return runs;
   ignore_error(kill_leftover_processes(c), "the next start kills leftover processes again");
   return fail(errc::refused,
@@ -315,15 +336,9 @@ status stop_vm_stateful(const virtual_machine& c) {
     return fail(errc::busy, "an interrupted move of the instance is being rolled back; try again");
   const auto* reason = is_halted(directory) ? halted_to_send_paused : halted_to_send;
   flush_guest(c);
-  auto done = discard_saved_state(c);
-  if (done) done = storage::write_passing_file(directory + halted_name, reason);
-  MUSTER_TRY(done);
-  {
-    qmp qemu(directory + run_name);
-    cancel_copies(qemu);
-    done = qemu.execute("stop");
-    if (done) done = save_state(c, qemu, saved + ".new");
-  }
+  MUSTER_TRY(discard_saved_state(c));
+  MUSTER_TRY(storage::write_passing_file(directory + halted_name, reason));
+  const auto done = pause_and_save_state(c, saved + ".new");
   if (!done) {
     const auto undone = roll_back_sending(directory);  // if this fails, the monitor tries again
     return undone ? done
@@ -332,10 +347,10 @@ status stop_vm_stateful(const virtual_machine& c) {
                              ". Returning the VM to its previous state also failed: " +
                              undone.error().detail);
   }
-  done = kill_leftover_processes(c);
-  if (done && ::rename((saved + ".new").c_str(), saved.c_str()) != 0)
+  MUSTER_TRY(kill_leftover_processes(c));
+  if (::rename((saved + ".new").c_str(), saved.c_str()) != 0)
     return errno_failure("create " + saved);
-  return done ? storage::sync_directory(files_of(c)) : done;
+  return storage::sync_directory(files_of(c));
 }
 
 status clean_up_vm(const virtual_machine& c) {
@@ -370,26 +385,9 @@ status reconfigure_vm(const virtual_machine& c) {
 }
 
 status begin_incoming(const virtual_machine& c) {
-  const auto directory = directory_of(c);
-  const auto dir = directory + incoming_name;
-  const auto tree = files_of(c, arrived_name + ("/" + tree_name(c, layout::copy)));
   MUSTER_TRY(check_qemu());
-  kill_incoming(directory);
-  auto all = load_incoming_hardware(c, tree, dir);
-  const auto qemu = all ? launch(c, *all, dir, tree, true) : all.error();
-  auto done = qemu ? ok() : status(qemu.error());
-  if (done)
-    done = storage::write_passing_file(
-        dir + waiting_name, std::to_string(*qemu) + " " +
-                                mark_of(*qemu).value_or(process_mark{0, "0"}).since + " " +
-                                file_identity(tree + root_name));
-  if (done) {
-    qmp to(dir);
-    done = assemble({c, dir, tree, to, all->base}, *all);
-    if (done) done = store_hardware(dir, *all);
-    if (done) done = try_connections(c);
-    if (done) done = start_migration_listeners({c, dir, tree, to, all->base}, *all);
-  }
+  kill_incoming(directory_of(c));
+  auto done = run_incoming_qemu(c);
   if (!done) abandon_incoming(c.data_dir, c.id);
   return done;
 }

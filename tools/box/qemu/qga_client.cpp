@@ -61,8 +61,8 @@ status qga_client::synchronize(deadline end) {
   const std::uint32_t id = std::random_device()();
   MUSTER_TRY(send({qga_delimiter}, "guest-sync-delimited", {{"id", std::uint64_t{id}}}));
   for (;;) {
-    auto text = read_until(qga_delimiter, end);
-    if (text) text = read_until('\n', end);
+    MUSTER_TRY(read_until(qga_delimiter, end));
+    const auto text = read_until('\n', end);
     MUSTER_TRY(text);
     if (const auto reply = json_object::parse(*text); reply && reply->number("return", -1) == id)
       return ok();
@@ -72,8 +72,8 @@ status qga_client::synchronize(deadline end) {
 result<json_object> qga_client::query(const char* command, const arguments& with,
                                       std::chrono::seconds timeout) {
   const auto end = std::chrono::steady_clock::now() + timeout;
-  auto sent = is_synchronized_ ? ok() : synchronize(end);
-  if (sent) sent = send({}, command, with);
+  if (!is_synchronized_) MUSTER_TRY(synchronize(end));
+  const auto sent = send({}, command, with);
   const auto text = sent ? read_until('\n', end) : sent.error();
   auto reply = text ? json_object::parse(*text, qga_reply_bytes_max) : text.error();
   is_synchronized_ = reply.ok();

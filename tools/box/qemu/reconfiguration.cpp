@@ -117,11 +117,12 @@ private:
     one.is_connected = false;
     MUSTER_TRY(move_tap(w_.c, was, n));
     one.attributes = next.attributes;
-    auto done = connect_tap(w_.c, n);
-    if (done) done = apply_tap_settings(w_.c, n);
-    one.is_connected = done.ok();
+    one.is_connected = false;
+    MUSTER_TRY(connect_tap(w_.c, n));
+    MUSTER_TRY(apply_tap_settings(w_.c, n));
+    one.is_connected = true;
     const bool is_other_network = was.link != n.link || was.type != n.type;
-    return done && is_other_network && n.is_connected ? toggle_link(w_.to, name, one) : done;
+    return is_other_network && n.is_connected ? toggle_link(w_.to, name, one) : ok();
   }
 
   [[nodiscard]] status check_can_mount(const vm_device& one) const {

@@ -92,6 +92,16 @@ status write_memory(qmp& qemu, const std::string& directory) {
   return written ? sent : written;
 }
 
+status write_state_files(const virtual_machine& c, qmp& qemu, const std::string& to) {
+  MUSTER_TRY(describe_running_vm(c, to, true));
+  MUSTER_TRY(write_memory(qemu, to));
+  std::error_code failed;
+  for (const auto& file : std::filesystem::directory_iterator(to, failed))
+    if (::fsync(storage::descriptor(::open(file.path().c_str(), O_RDONLY | O_CLOEXEC)).fd) != 0)
+      return errno_failure("write " + file.path().string());
+  return storage::sync_directory(to);
+}
+
 }  // namespace
 
 status describe_running_vm(const virtual_machine& c, const std::string& to,
@@ -145,16 +155,10 @@ void flush_guest(const virtual_machine& c) {
 }
 
 status save_state(const virtual_machine& c, qmp& qemu, const std::string& to) {
-  auto done = describe_running_vm(c, to, true);
-  if (done) done = write_memory(qemu, to);
-  std::error_code failed;
-  for (const auto& file : std::filesystem::directory_iterator(to, failed))
-    if (done &&
-        ::fsync(storage::descriptor(::open(file.path().c_str(), O_RDONLY | O_CLOEXEC)).fd) != 0)
-      done = errno_failure("write " + file.path().string());
-  if (done) done = storage::sync_directory(to);
+  auto done = write_state_files(c, qemu, to);
   if (done) return storage::sync_directory(to + "/..");
   cancel_copies(qemu);
+  std::error_code failed;
   std::filesystem::remove_all(to, failed);
   return done;
 }
@@ -166,12 +170,11 @@ result<hardware> checked_saved_hardware(const virtual_machine& c) {
   auto all = load_hardware(saved);
   MUSTER_TRY(all);
   const auto as_saved = all->devices;
-  auto usable = adapt_saved_hardware(*all, c, inspect_host().memory_bytes);
+  MUSTER_TRY(adapt_saved_hardware(*all, c, inspect_host().memory_bytes));
   for (const auto& [name, one] : as_saved)
-    if (usable)
-      usable = check_fingerprint(c, name, all->devices.at(name), value_in(one.limits, "content"));
-  if (usable) usable = check_accelerator(c, all->base);
-  return usable ? all : usable.error();
+    MUSTER_TRY(check_fingerprint(c, name, all->devices.at(name), value_in(one.limits, "content")));
+  MUSTER_TRY(check_accelerator(c, all->base));
+  return all;
 }
 
 result<hardware> load_saved_hardware(const virtual_machine& c, const std::string& run) {
@@ -187,10 +190,9 @@ status load_saved_memory(const virtual_machine& c, qmp& qemu) {
   if (file.fd < 0 || ::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
     return errno_failure("open " + path);
   const storage::descriptor ours(ends[0]);
-  auto done = qemu.pass_descriptor("memory", storage::descriptor(ends[1]).fd);
-  if (done) done = set_migration_options(qemu);
-  if (done) done = qemu.execute("migrate-incoming", {{"uri", "fd:memory"}});
-  MUSTER_TRY(done);
+  MUSTER_TRY(qemu.pass_descriptor("memory", storage::descriptor(ends[1]).fd));
+  MUSTER_TRY(set_migration_options(qemu));
+  MUSTER_TRY(qemu.execute("migrate-incoming", {{"uri", "fd:memory"}}));
   (void)::signal(SIGPIPE, SIG_IGN);
   const auto copied = copy_memory_stream(file.fd, ours.fd, [&] {
     // Tells the monitor that the migration is still active.
@@ -202,9 +204,9 @@ status load_saved_memory(const virtual_machine& c, qmp& qemu) {
     const auto now = qemu.query_status("query-status");
     return now ? result<bool>(*now != "inmigrate") : now.error();
   };
-  done = wait_until(is_loaded, std::chrono::seconds(60),
-                    "timed out waiting for QEMU to load the memory");
-  return done ? copied : done;
+  MUSTER_TRY(wait_until(is_loaded, std::chrono::seconds(60),
+                        "timed out waiting for QEMU to load the memory"));
+  return copied;
 }
 
 status discard_saved_state(const virtual_machine& c) {

@@ -129,19 +129,17 @@ status plug_share(const hotplug_context& w, const std::string& name, const vm_de
   MUSTER_TRY(connection);
   const auto address =
       argument::object("addr", {{"type", "fd"}, argument::object("data", {{"str", id}})});
-  auto done = w.to.pass_descriptor(id, storage::descriptor(*connection).fd);
-  if (done)
-    done = w.to.execute(
-        "chardev-add",
-        {{"id", id},
-         argument::object("backend", {{"type", "socket"},
-                                      argument::object("data", {address, {"server", false}})})});
-  MUSTER_TRY(done);
-  done = w.to.execute("device_add", {{"driver", "vhost-user-fs-pci"},
-                                     {"id", "dev-" + id},
-                                     {"chardev", id},
-                                     {"tag", tag_of_share(name, one)},
-                                     {"bus", "port" + std::to_string(one.slot)}});
+  MUSTER_TRY(w.to.pass_descriptor(id, storage::descriptor(*connection).fd));
+  MUSTER_TRY(w.to.execute(
+      "chardev-add",
+      {{"id", id},
+       argument::object("backend", {{"type", "socket"},
+                                    argument::object("data", {address, {"server", false}})})}));
+  auto done = w.to.execute("device_add", {{"driver", "vhost-user-fs-pci"},
+                                          {"id", "dev-" + id},
+                                          {"chardev", id},
+                                          {"tag", tag_of_share(name, one)},
+                                          {"bus", "port" + std::to_string(one.slot)}});
   if (!done)
     ignore_error(w.to.execute("chardev-remove", {{"id", id}}),
                  "the caller gets the error of adding the share");

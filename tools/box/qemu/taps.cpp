@@ -167,11 +167,10 @@ status connect_tap(const virtual_machine& c, const nic& n) {
 status disconnect_tap(const virtual_machine& c, const nic& n) {
   const auto where = host_side_of(c, n);
   // The kernel removes the routes and neighbours of an interface that goes down.
-  auto done = host_net::set_link(where, n.host_name, {"down", "nomaster"});
-  if (done) done = host_net::run_ip(where, {"addr", "flush", "dev", n.host_name});
-  if (done && n.type != nic_type::macvlan)
-    clean_up_taps(container_directory(c.data_dir, c.id), n.device);
-  return done;
+  MUSTER_TRY(host_net::set_link(where, n.host_name, {"down", "nomaster"}));
+  MUSTER_TRY(host_net::run_ip(where, {"addr", "flush", "dev", n.host_name}));
+  if (n.type != nic_type::macvlan) clean_up_taps(container_directory(c.data_dir, c.id), n.device);
+  return ok();
 }
 
 status move_tap(const virtual_machine& c, const nic& was, const nic& n) {

@@ -161,10 +161,10 @@ status begin_sync(const std::string& store, const std::string& directory, bool i
     now.emplace_back(volumes + v.uuid, store + "/" + volume_part(*note, v.id));
     for (const auto& uuid : v.snapshots) add_snapshot(volumes + uuid, uuid);
   }
-  auto kept = convert_snapshots_to_subvolumes(store, snapshots);
+  MUSTER_TRY(convert_snapshots_to_subvolumes(store, snapshots));
   const auto keep_now = [&] { return snapshot_all(now); };
-  if (kept) kept = is_running && now.size() > 1 ? while_frozen(directory, keep_now) : keep_now();
-  return kept ? storage::write_passing_file(store + sent_name, text_of(*note)) : kept;
+  MUSTER_TRY(is_running && now.size() > 1 ? while_frozen(directory, keep_now) : keep_now());
+  return storage::write_passing_file(store + sent_name, text_of(*note));
 }
 
 status receive_sync(const std::string& store, std::uint64_t received_ms) {

@@ -114,9 +114,9 @@ status store_journal(const std::string& store, const sync_manifest& note) {
     return kept.ok();
   });
   record_waiting(store, false);
-  if (kept)
-    kept = is_whole ? settle() : fail(errc::corrupt, "the replica sync was received incompletely");
   MUSTER_TRY(kept);
+  if (!is_whole) return fail(errc::corrupt, "the replica sync was received incompletely");
+  MUSTER_TRY(settle());
   ::lseek(file.fd, static_cast<off_t>(text_of(note).size()), SEEK_SET);
   storage::frame_reader steps(file.fd);
   MUSTER_TRY(storage::check_target_capacity(steps, store));

@@ -45,13 +45,16 @@ status create_osd_pool(const connection& ceph, const std::string& placement_grou
   const auto pools = ceph.output_of({"rados", "lspools"}, probe_timeout);
   MUSTER_TRY(pools);
   if (("\n" + *pools + "\n").find("\n" + ceph.pool + "\n") != std::string::npos) return ok();
-  auto done = ceph.run({"ceph", "osd", "pool", "create", ceph.pool,
-                        placement_groups.empty() ? "32" : placement_groups});
-  if (done) done = ceph.run({"ceph", "osd", "pool", "application", "enable", ceph.pool, "rbd"});
-  return done ? done
-              : fail(errc::refused,
-                     "The OSD pool " + ceph.pool +
-                         " does not exist, and cannot be created: " + done.error().detail);
+  const auto run = [&](const std::vector<std::string>& command) -> status {
+    const auto done = ceph.run(command);
+    if (done) return ok();
+    return fail(errc::refused,
+                "The OSD pool " + ceph.pool +
+                    " does not exist, and cannot be created: " + done.error().detail);
+  };
+  MUSTER_TRY(run({"ceph", "osd", "pool", "create", ceph.pool,
+                  placement_groups.empty() ? "32" : placement_groups}));
+  return run({"ceph", "osd", "pool", "application", "enable", ceph.pool, "rbd"});
 }
 
 /// Incus marks its OSD pools with a placeholder image.

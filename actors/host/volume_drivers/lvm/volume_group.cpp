@@ -135,11 +135,11 @@ status create_own_volume(const storage::pool_source& source, const parsed_source
     if (stripes > 1 && one.name == pool.name && std::ranges::count(one.tags, from.tag) == 0)
       return fail(errc::refused,
                   "The thin pool " + pool.name + " already exists: unset volume.lvm.stripes");
-  auto done = has(pool.name) ? ok() : run(command);
+  if (!has(pool.name)) MUSTER_TRY(run(command));
   constexpr std::uint64_t own_bytes = 1ULL << 40;  // mostly for unpacked images
-  if (done) done = has(unfinished) ? pool.activate(unfinished) : pool.create(unfinished, own_bytes);
-  if (done) done = host::format_device(pool.device(unfinished), {}, true);
-  return done ? run({"lvrename", pool.group, unfinished, pool.own_volume()}) : done;
+  MUSTER_TRY(has(unfinished) ? pool.activate(unfinished) : pool.create(unfinished, own_bytes));
+  MUSTER_TRY(host::format_device(pool.device(unfinished), {}, true));
+  return run({"lvrename", pool.group, unfinished, pool.own_volume()});
 }
 
 status rename_group(const thin_pool& old, const std::string& name) {
@@ -184,11 +184,11 @@ status apply_new_names(const string_map& before, const thin_pool& next) {
 status grow_loop_file(const parsed_source& from, std::uint64_t bytes) {
   const auto resized = host::resize_loop_file(from.text, bytes);
   const auto device = resized ? loop_device_of(from.text) : resized.error();
-  auto done = device ? run_util_linux({"losetup", "--set-capacity", *device}) : device;
-  if (done) done = output_of({"pvresize", *device});
-  const auto free = done ? output_of({"vgs", "--noheadings", "-o", "vg_free_count,vg_extent_count",
-                                      from.pool.group})
-                         : done;
+  MUSTER_TRY(device);
+  MUSTER_TRY(run_util_linux({"losetup", "--set-capacity", *device}));
+  MUSTER_TRY(output_of({"pvresize", *device}));
+  const auto free =
+      output_of({"vgs", "--noheadings", "-o", "vg_free_count,vg_extent_count", from.pool.group});
   MUSTER_TRY(free);
   std::uint64_t extents = 0;
   std::uint64_t total = 0;

@@ -247,12 +247,11 @@ public:
   /// Both snapshots have no clones, so the cleanup destroys them.
   status copy(const volume_pool& pool, const volume_id& from, const volume_id& id) const override {
     const auto suffix = std::string(origin_prefix) + id.name;
-    const auto transfer = [&] {
-      auto done = run({"zfs", "snapshot", dataset_of(pool, from) + suffix});
-      if (done) done = create_family(pool, id.family);
-      if (done)
-        done = send_and_receive(dataset_of(pool, from) + suffix, dataset_of(pool, id) + suffix);
-      return done ? prepare_copy(dataset_of(pool, id)) : done;
+    const auto transfer = [&]() -> status {
+      MUSTER_TRY(run({"zfs", "snapshot", dataset_of(pool, from) + suffix}));
+      MUSTER_TRY(create_family(pool, id.family));
+      MUSTER_TRY(send_and_receive(dataset_of(pool, from) + suffix, dataset_of(pool, id) + suffix));
+      return prepare_copy(dataset_of(pool, id));
     };
     return without_cleanup(pool, from.family,
                            [&] { return without_cleanup(pool, id.family, transfer); });

@@ -297,9 +297,9 @@ status destroy_pool(const storage::pool_source& source) {
   const bool is_only_user = *creator == from->text && all->size() == own->size() + 1 &&
                             mount_point && *mount_point == "none";
   if (!is_only_user || from->is == parsed_source::kind::dataset) {
-    auto done = run({"zfs", "destroy", metadata_of(from->location())});
-    if (done) done = run({"zfs", "destroy", from->location()});
-    return done && is_only_user ? run({"zfs", "destroy", from->dataset}) : done;
+    MUSTER_TRY(run({"zfs", "destroy", metadata_of(from->location())}));
+    MUSTER_TRY(run({"zfs", "destroy", from->location()}));
+    return is_only_user ? run({"zfs", "destroy", from->dataset}) : ok();
   }
   MUSTER_TRY(run({"zpool", "destroy", from->dataset}));
   // A device is not wiped, because its name may by now refer to another disk.

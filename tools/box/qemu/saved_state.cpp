@@ -99,6 +99,7 @@ status write_state_files(const virtual_machine& c, qmp& qemu, const std::string&
   for (const auto& file : std::filesystem::directory_iterator(to, failed))
     if (::fsync(storage::descriptor(::open(file.path().c_str(), O_RDONLY | O_CLOEXEC)).fd) != 0)
       return errno_failure("write " + file.path().string());
+  if (failed) return fail(errc::refused, "Failed to list " + to + ": " + failed.message());
   return storage::sync_directory(to);
 }
 

@@ -30,7 +30,8 @@ struct trusted {
 /// Certificates by fingerprint, kept beside the state so that a handshake costs no look-up on disk.
 class trust {
 public:
-  /// Reads all anew; gives the fingerprints that are trusted no more, or otherwise.
+  /// Reads the trust store again. Returns the fingerprints whose connections must be closed, and
+  /// when.
   std::map<std::string, link::cutoff> refresh(const state_view& state,
                                               const std::map<std::string, member_id>& first_peers) {
     std::map<std::string, trusted> next;
@@ -85,7 +86,10 @@ public:
     std::vector<std::string> all;
     const auto known = all_.load();
     for (const auto& [print, who] : *known)
-      if (who.client && who.good_until_s < now_s) all.push_back(print);
+      if (who.client && who.good_until_s < now_s) {
+        all.push_back(print);
+        all.insert(all.end(), who.earlier_fingerprints.begin(), who.earlier_fingerprints.end());
+      }
     return all;
   }
 

@@ -112,6 +112,7 @@ public:
     if (what_.is_own && row_.wanted != power::stopped) return ok();
     const bool is_running = drivers().processes->pid_of(row_.head.id) != 0;
     if (auto ended = is_running ? ok() : end_orphaned_init(); !ended) return ended;
+    if (!is_running) MUSTER_TRY(drivers().processes->kill_and_wait(row_.head.id));
     // "Stopped" would say that its files are here.
     const bool has_files =
         row_.status != instance_status::creating && row_.status != instance_status::error;

@@ -86,7 +86,22 @@ class StalledPool(Holding):
             time.sleep(3)  # the pool is observed every second
             self.assertEqual(self.client().get("/1.0/instances/running").metadata["status"], "Running")
             self.assertTrue(is_meant_to_run(self.client(), "running"))
+            self.assertIsNotNone(self.change("running", "freeze"))
+            self.assertEqual(self.client().get("/1.0/instances/running").metadata["status"], "Running")
+            self.assertEqual(self.client().ask("DELETE", "/1.0/instances/running").status, 400)
         self.assertEqual(state(self.client(), "running")["pid"], pid)
+
+    def test_restarted_daemon_neither_deletes_nor_claims_to_stop_an_instance_whose_pool_answers_with_errors(self):
+        self.assertEqual(self.create_pool("failing").status, 201)
+        pid = self.launch("running", devices=self.in_pool("failing"))
+        self.member.kill()
+        with stalled(os.path.join(self.member.dir, "storage-pools", "failing")) as device:
+            device.close()
+            self.cluster.restart(self.member)
+            wait_for(lambda: 'storage pool "failing"' in self.client().get("/1.0/instances/running/state").json["error"])
+            self.assertEqual(self.client().ask("DELETE", "/1.0/instances/running").status, 503)
+            self.assertIn('"failing" cannot be read', self.change("running", "stop", force=True))
+        wait_for(lambda: (self.client().get("/1.0/instances/running/state").metadata or {}).get("pid") == pid)
 
     def test_requests_for_the_instances_of_a_stalled_pool_fail_at_once_and_others_are_served(self):
         self.assertEqual(self.create_pool("slow").status, 201)

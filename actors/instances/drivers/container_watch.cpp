@@ -173,7 +173,13 @@ std::shared_ptr<const container_watch::known> container_watch::look(object_id id
 
 void container_watch::forget(object_id id) {
   ++changes_;  // who reads it now does not keep that
-  known_.erase(id);
+  // The processes stay known, in case the pool cannot be read at the next look.
+  known_.update(id, [](auto& kept) {
+    if (!kept) return;
+    const auto outdated = std::make_shared<known>(*kept);
+    outdated->can_stay = false;
+    kept = outdated;
+  });
 }
 
 std::map<object_id, std::string> container_watch::list_with_pools() {
@@ -218,8 +224,14 @@ pid_t container_watch::last_pid_of(object_id id) const {
   return k && k->runs && k->runs->go_on() ? k->runs->run.init.pid : 0;
 }
 
+bool container_watch::has_unknown_processes(object_id id) const {
+  const auto k = known_.get(id);
+  return k && k->is_unreadable && container_cgroups(data_dir_, id).number({"pids.current"}) != 0;
+}
+
 std::optional<std::string> container_watch::stalled_pool_of(object_id id) const {
   constexpr std::chrono::seconds stalled_after{10};
+  if (has_unknown_processes(id)) return pool_of(data_dir_, id);
   for (const auto& [observation, read] : reading_.copy())
     if (std::chrono::steady_clock::now() - read.second > stalled_after)
       if (auto pool = pool_of(data_dir_, id); pool == pool_of(data_dir_, read.first)) return pool;
@@ -267,6 +279,11 @@ status container_watch::kill_and_wait(object_id id) {
   constexpr int tries_max = 3;  // the container may have rebooted meanwhile
   for (int n = 0; n < tries_max; ++n) {
     const auto init = init_of(id);
+    if (!init && has_unknown_processes(id))
+      return fail(errc::refused,
+                  "Failed to find the instance's processes, because its storage pool \"" +
+                      pool_of(data_dir_, id) +
+                      "\" cannot be read: check its disks and the kernel log");
     if (!init) return ok();
     kill(id);
     if (!wait_until_ended(*init, end_time_max_ms)) break;

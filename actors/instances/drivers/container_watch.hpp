@@ -29,6 +29,8 @@ public:
 private:
   struct running;
   struct known;
+  /// Returns whether the instance's cgroup has processes that its unreadable files would name.
+  [[nodiscard]] bool has_unknown_processes(object_id id) const;
   std::optional<process_mark> init_of(object_id id);
   std::shared_ptr<const known> look(object_id id);
   [[nodiscard]] std::shared_ptr<known> read(object_id id, const std::string& directory) const;

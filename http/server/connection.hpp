@@ -23,7 +23,7 @@ struct connection {
   bool must_close = false;           ///< after the answer
   std::atomic<bool> is_busy{false};  ///< with a worker: deadlines don't count
   std::atomic<bool> is_cut{false};   ///< its client is trusted no more: it gets this answer yet
-  std::atomic<bool> has_lost_rights{false};  ///< the worker waits no longer for the client
+  std::atomic<bool> has_lost_rights{false};  ///< the worker stops waiting for the client
   clock::time_point deadline;
   std::string group;           ///< of a stranger at a unix socket
   std::string refusal;         ///< its share is full: the error for its first request

@@ -15,7 +15,7 @@ constexpr std::chrono::seconds handshake_rest_max{30};
 constexpr std::chrono::microseconds awake_max{800};
 constexpr std::chrono::milliseconds awake_again_after{20};
 constexpr std::chrono::duration<int, std::milli> sweep_period{100};
-constexpr std::chrono::duration<int, std::milli> calm_turn{1000};
+constexpr std::chrono::duration<int, std::milli> idle_timeout{1000};
 
 }  // namespace
 
@@ -23,8 +23,8 @@ void front_state::turn() {
   epoll_event events[128];
   counts().front_turns.fetch_add(1, std::memory_order_relaxed);
   // An event may have set a deadline that the last sweep has not seen.
-  const bool is_calm = connections_.empty() || (!has_new_events_ && !is_deadline_near_);
-  const int usual_ms = is_calm ? calm_turn.count() : sweep_period.count();
+  const bool is_idle = connections_.empty() || (!has_new_events_ && !is_deadline_near_);
+  const int usual_ms = is_idle ? idle_timeout.count() : sweep_period.count();
   int n = std::exchange(has_begun_read_, false) && asked_ == 1 ? stay_awake(events, 128) : 0;
   if (n <= 0) n = ::epoll_wait(epoll_, events, 128, stopping_ ? 20 : usual_ms);
   for (int i = 0; i < n; ++i) on_event(events[i].data.fd, events[i].events);
@@ -138,7 +138,7 @@ void front_state::sweep() {
                           [](const auto& l) { return l.second.pauses_until.has_value(); }) ||
       std::ranges::any_of(connections_, [&](const auto& one) {
         const auto& c = *one.second;
-        return !c.is_busy && !c.socket && c.deadline < now + calm_turn;
+        return !c.is_busy && !c.socket && c.deadline < now + idle_timeout;
       });
 }
 

@@ -82,7 +82,6 @@ std::optional<response> refusal_of(const framing& frame, const admission& let_in
 
 take_result refused(response answer) { return {taken::refused, nullptr, std::move(answer)}; }
 
-/// What becomes of a request whose head is whole.
 /// Rewrites the request's head in the connection's buffer, from which a worker reads it again.
 void prepare_for_worker(connection& c, const request& r, const framing& frame) {
   c.range = r.header("range");
@@ -91,6 +90,7 @@ void prepare_for_worker(connection& c, const request& r, const framing& frame) {
   c.head_bytes = clean.size();
 }
 
+/// What becomes of a request whose head is whole.
 take_result begin(connection& c, const quick_test& is_quick, const admit_test& admit) {
   const std::string_view head(c.in.data(), c.head_bytes);
   auto parsed = parse_head(head, c.peer);

@@ -117,7 +117,6 @@ private:
     one.is_connected = false;
     MUSTER_TRY(move_tap(w_.c, was, n));
     one.attributes = next.attributes;
-    one.is_connected = false;
     MUSTER_TRY(connect_tap(w_.c, n));
     MUSTER_TRY(apply_tap_settings(w_.c, n));
     one.is_connected = true;

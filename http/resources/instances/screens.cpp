@@ -10,10 +10,6 @@
 
 namespace muster::http {
 
-namespace {
-
-}  // namespace
-
 response show_screenshot(api& a, const instance& i) {
   const auto directory = workflows::screen_directory(a.server().data_dir(), i);
   auto picture = directory ? workflows::take_screenshot(*directory) : directory;

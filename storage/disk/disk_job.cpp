@@ -3,7 +3,14 @@
 #include "storage/threads/resource_lock.hpp"
 
 #include <cstring>
+#include <fcntl.h>
+#include <sys/syscall.h>
 #include <unistd.h>
+
+#ifdef MUSTER_THREAD_SANITIZER
+extern "C" void AnnotateIgnoreWritesBegin(const char* file, int line);
+extern "C" void AnnotateIgnoreWritesEnd(const char* file, int line);
+#endif
 
 namespace muster::storage {
 
@@ -22,6 +29,22 @@ status keep_only_descriptor(int kept) {
   return ok();
 }
 
+#ifdef MUSTER_THREAD_SANITIZER
+/// ThreadSanitizer assumes one table of descriptors, and takes equal numbers in two tables for a
+/// race. The work therefore gets high numbers, and is not checked.
+status run_with_own_descriptors(const std::function<status()>& work) {
+  constexpr long first_free_number = 768;
+  for (long fd = 0; fd >= 0 && fd < first_free_number;)
+    fd = ::syscall(SYS_openat, AT_FDCWD, "/", O_PATH | O_CLOEXEC);
+  AnnotateIgnoreWritesBegin(__FILE__, __LINE__);
+  auto done = work();
+  AnnotateIgnoreWritesEnd(__FILE__, __LINE__);
+  return done;
+}
+#else
+status run_with_own_descriptors(const std::function<status()>& work) { return work(); }
+#endif
+
 }  // namespace
 
 disk_job::disk_job(std::string title, std::function<status()> work, int inherited)
@@ -35,7 +58,7 @@ disk_job::disk_job(std::string title, std::function<status()> work, int inherite
                              started = std::move(started)]() mutable {
     auto done = inherited == all_descriptors ? ok() : keep_only_descriptor(inherited);
     started.set_value();
-    if (done) done = work();
+    if (done) done = inherited == all_descriptors ? work() : run_with_own_descriptors(work);
     lock.unlock();
     return done;
   });

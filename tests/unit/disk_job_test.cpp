@@ -3,7 +3,6 @@
 #include <boost/test/unit_test.hpp>
 
 #include <array>
-#include <fcntl.h>
 #include <unistd.h>
 
 using namespace muster;
@@ -16,7 +15,7 @@ BOOST_AUTO_TEST_CASE(hanging_job_times_out_and_holds_only_its_own_descriptor) {
   BOOST_REQUIRE(::pipe(ends.data()) == 0);
   const auto read_to_end = [ends] {
     char byte = 0;
-    const bool is_isolated = ::fcntl(ends[1], F_GETFD) < 0;
+    const bool is_isolated = ::write(ends[1], &byte, 0) < 0;
     return is_isolated && ::read(ends[0], &byte, 1) == 0 ? ok() : fail(errc::refused, "shared");
   };
   storage::disk_job job("reading a pipe", read_to_end, ends[0]);

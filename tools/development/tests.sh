@@ -13,11 +13,26 @@ selected_tests() {
 
 # Prepares a run with ThreadSanitizer, which needs an instrumented CAF, and a plain muster-box because it cannot follow a process into a container.
 prepare_thread_sanitizer() {
-  build release --target muster-box
+  build release --target muster-box muster-agent
   export MUSTER_TEST_HELPER=$PWD/build/release/bin/muster-box
-  export TSAN_OPTIONS="suppressions=$PWD/tests/support/tsan.supp halt_on_error=1 die_after_fork=0"
+  export TSAN_OPTIONS="suppressions=$PWD/tests/support/tsan.supp die_after_fork=0 $TSAN_OPTIONS"
   LD_LIBRARY_PATH=$(tools/tsan-caf build/tsan-caf)
   export LD_LIBRARY_PATH
+}
+
+# collect_sanitizer_reports DIRECTORY: a test that kills servers may not notice that a sanitizer has ended a server.
+collect_sanitizer_reports() {
+  rm -rf "$1"
+  mkdir -m 1777 "$1"
+  export ASAN_OPTIONS="log_path=$1/report" TSAN_OPTIONS="log_path=$1/report"
+}
+
+# check_sanitizer_reports DIRECTORY: prints the reports, and fails if there are any.
+check_sanitizer_reports() {
+  [ -n "$(ls -A "$1")" ] || return 0
+  cat "$1"/*
+  echo "FAILED: a sanitizer has written the reports above to $1"
+  return 1
 }
 
 # install_for_tier TIER PATTERN: installs the packages that the selected tests need.
@@ -82,12 +97,12 @@ run_repeatedly() (
 )
 
 run_tests() {
-  local tier=default preset='' pattern='' repeat='' beginning=begin selection=() expected=() names results finished
+  local tier=default preset='' pattern='' repeat='' reports='' beginning=begin status=0 selection=() expected=() names results finished
   local jobs=4  # four jobs suit even few cores, because tests mostly wait
   while [ $# -gt 0 ]; do
     case $1 in
       --quick | --ci | --extended | --long) [ "$tier" = default ] || usage; tier=${1#--} ;;
-      --asan | --tsan) preset=${1#--} jobs=1 ;;
+      --asan | --tsan) preset=${1#--} jobs=3 reports=$PWD/build/${1#--}/reports ;;
       --repeat) repeat=${2:-}; [[ $repeat =~ ^[1-9][0-9]*$ ]] || usage; shift ;;
       --resume) beginning=resume ;;
       -R) pattern=${2:?-R needs a pattern}; shift ;;
@@ -102,7 +117,7 @@ run_tests() {
     quick) [ -n "$pattern" ] || selection=(-L '^(unit|actor)$') ;;
     default) [ -n "$pattern" ] || selection=(-L '^(unit|actor|cluster)$') ;;
     ci) selection=(-L '^ci$') ;;
-    extended) selection=(-L '^extended$'); preset=${preset:-release}; [ "$jobs" = 1 ] || jobs=6 ;;  # these tests wait for many timeouts
+    extended) selection=(-L '^extended$'); preset=${preset:-release}; [ -n "$reports" ] || jobs=6 ;;  # these tests wait for many timeouts
     long) selection=(-C long -L '^long$'); preset=${preset:-release} ;;
   esac
   preset=${preset:-quick}
@@ -111,6 +126,7 @@ run_tests() {
 
   echo "== 1 of 3: packages"
   install_for_tier "$tier" "$pattern"
+  [ -z "$reports" ] || install_packages tools/sanitizer-packages.txt
   echo "== 2 of 3: building build/$preset (after $SECONDS s)"
   configure "$preset"
   cmake --build "build/$preset" --target build.ninja >/dev/null  # regenerates the build files, so that ctest knows newly added tests
@@ -134,10 +150,13 @@ run_tests() {
   fi
   [ "$tier" != extended ] || [ -n "$pattern" ] || compile "$preset" --target benchmarks
   [ -z "$repeat" ] || run=(run_repeatedly "$repeat" "${run[@]:1}")
+  [ -z "$reports" ] || collect_sanitizer_reports "$reports"
   [ "$preset" != tsan ] || prepare_thread_sanitizer
   echo "== 3 of 3: ${#names[@]} tests (after $SECONDS s)"
   UBSAN_OPTIONS=print_stacktrace=1 "${run[@]}"
   echo "== finished after $SECONDS s"
   for _ in $(seq "${repeat:-1}"); do expected+=("${names[@]}"); done
-  test_results summarize "$results" "${expected[@]}"
+  test_results summarize "$results" "${expected[@]}" || status=1
+  [ -z "$reports" ] || check_sanitizer_reports "$reports" || status=1
+  return "$status"
 }

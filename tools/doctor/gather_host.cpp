@@ -41,22 +41,15 @@ std::optional<std::string> first_line_of(const std::string& path) {
 class scratch_user_namespace {
 public:
   scratch_user_namespace() {
-    int ends[2];
-    if (::pipe2(ends, O_CLOEXEC) != 0) {
-      error_ = errno;
-      return;
-    }
-    const storage::descriptor from_child(ends[0]);
-    child_ = ::fork();
+    const pid_t parent = ::getpid();
+    // unshare(2) would fail if a library started a thread in the child, as ThreadSanitizer does.
+    child_ = static_cast<pid_t>(::syscall(SYS_clone, CLONE_NEWUSER | SIGCHLD, 0, 0, 0, 0));
     if (child_ == 0) {
-      const int error = ::unshare(CLONE_NEWUSER) == 0 ? 0 : errno;
       ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-      if (::write(ends[1], &error, sizeof error) > 0) ::pause();
+      if (::getppid() == parent) ::pause();
       ::_exit(0);
     }
-    error_ = child_ < 0 ? errno : ECHILD;
-    ::close(ends[1]);
-    if (int reported = 0; ::read(from_child.fd, &reported, sizeof reported) > 0) error_ = reported;
+    error_ = child_ < 0 ? errno : 0;
   }
   ~scratch_user_namespace() {
     if (child_ <= 0) return;

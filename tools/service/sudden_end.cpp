@@ -26,7 +26,7 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) int outlive(void*
 }  // namespace
 
 void close_before_memory() {
-#ifdef __SANITIZE_THREAD__
+#ifdef MUSTER_THREAD_SANITIZER
   // ThreadSanitizer treats clone() as a fork. With shared memory, it then misses the main thread's
   // locks and reports false races.
   return;

@@ -340,7 +340,7 @@ void daemon::ready() {
   settle_syslog();
 
   spawn_periodic("fence", [fence = fence_] { return fence->look(); });
-  healer_ = system_.spawn<caf::detached>(workflows::healer,
+  healer_ = system_.spawn<caf::detached>(fence::healer,
                                          workflows::make_healer_settings(*work_, stop_member));
   replicas_ = system_.spawn<caf::detached>(replicas::replica_reconciler,
                                            replicas::make_replica_settings(

@@ -154,7 +154,7 @@ private:
   link::inspector inspector_;
   std::unique_ptr<link::probe_host> probe_;
   std::unique_ptr<workflows::context> work_;
-  workflows::healer_handle healer_;
+  fence::healer_handle healer_;
   static constexpr std::size_t periodic_tasks_max = 32;  ///< none ends, so none may be queued
   storage::task_group periodic_{"periodic", periodic_tasks_max};
   /// The tasks and actors that start, move or replace instances.

@@ -5,7 +5,7 @@
 
 #include <caf/send.hpp>
 
-namespace muster::workflows {
+namespace muster::fence {
 
 namespace {
 
@@ -71,4 +71,4 @@ healer_handle::behavior_type healer(healer_pointer self, healer_settings with) {
           }};
 }
 
-}  // namespace muster::workflows
+}  // namespace muster::fence

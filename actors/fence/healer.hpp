@@ -11,10 +11,10 @@
 #include <map>
 #include <optional>
 
-namespace muster::workflows {
+namespace muster::fence {
 
 struct healer_state {
-  fence::silence_watch watch;
+  silence_watch watch;
   /// The member being failed over; only one is handled at a time.
   std::optional<member_id> in_progress;
   std::map<member_id, std::chrono::steady_clock::time_point> not_before;
@@ -27,4 +27,4 @@ struct healer_state {
 healer_handle::behavior_type healer(healer_handle::stateful_pointer<healer_state> self,
                                     healer_settings with);
 
-}  // namespace muster::workflows
+}  // namespace muster::fence

@@ -4,13 +4,13 @@
 
 #include <chrono>
 
-namespace muster::workflows {
+namespace muster::fence {
 
 /// How long the other members have been silent, as seen by this member.
 struct member_silence {
   bool is_healing = false;  ///< this member is the leader, and failover is enabled
   std::uint64_t threshold_ms = 0;
-  std::vector<fence::heard> received{};
+  std::vector<heard> received{};
 };
 
 struct healer_settings {
@@ -23,6 +23,7 @@ struct healer_settings {
   /// @param then called once, from any thread, with the result
   std::function<void(member_id, std::function<void(status)> then)> heal;
   /// Puts lost members that are online again back into service, with their remaining instances.
+  /// Does nothing once the cluster supports `feature::member_return`.
   std::function<void()> return_instances;
   raft::stop_member stop;
   std::function<std::chrono::steady_clock::time_point()> now = std::chrono::steady_clock::now;
@@ -33,4 +34,4 @@ inline std::uint64_t to_ms(std::chrono::steady_clock::time_point t) {
       std::chrono::duration_cast<std::chrono::milliseconds>(t.time_since_epoch()).count());
 }
 
-}  // namespace muster::workflows
+}  // namespace muster::fence

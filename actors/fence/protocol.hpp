@@ -6,7 +6,7 @@
 #include <caf/typed_actor.hpp>
 
 /// The messages of the healer.
-namespace muster::workflows {
+namespace muster::fence {
 
 /// Timer message: check for lost members.
 struct check_lost_members {};
@@ -18,7 +18,7 @@ struct healed {
 
 using healer_handle = caf::typed_actor<caf::reacts_to<check_lost_members>, caf::reacts_to<healed>>;
 
-}  // namespace muster::workflows
+}  // namespace muster::fence
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::check_lost_members)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::healed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::fence::check_lost_members)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::fence::healed)

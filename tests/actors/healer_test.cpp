@@ -3,7 +3,7 @@
 #include "tests/actors/stepped.hpp"
 
 using namespace muster;
-using namespace muster::workflows;
+using namespace muster::fence;
 using namespace std::chrono_literals;
 
 namespace {
@@ -45,7 +45,7 @@ struct healed_cluster {
     with.stop = [](const failure& why) { BOOST_FAIL(why.detail); };
     with.now = [this] { return actors.now(); };
     hear({{2}, {3}});
-    healer = actors.spawn(workflows::healer, with);
+    healer = actors.spawn(fence::healer, with);
   }
   ~healed_cluster() { actors.end(healer); }
 

@@ -37,7 +37,7 @@ public:
     one.not_before = clock::now() + ask_interval;
     one.answer = storage::start_task("query about a silent member", [&ctx, id]() -> std::uint64_t {
       const auto silent_ms = failover::reported_silent_ms(ctx, id);
-      const auto now_ms = to_ms(clock::now());
+      const auto now_ms = fence::to_ms(clock::now());
       return silent_ms == 0 ? 0 : now_ms - std::min(now_ms - 1, silent_ms);
     });
     return 0;
@@ -52,23 +52,23 @@ private:
   std::map<member_id, report> reports_;
 };
 
-member_silence measure_silence(const context& ctx, silence_reports& others) {
+fence::member_silence measure_silence(const context& ctx, silence_reports& others) {
   const auto running = ctx.server().now();
   if (!running) return {};
   const auto s = ctx.server().local_view();
   const auto config = s->only<server_config>().value_or(server_config{}).config;
   const auto threshold_s =
       units::number(value_in(config, "cluster.healing_threshold"), threshold_s_max).value_or(0);
-  member_silence now{(*running)->board().raft.now == raft::role::leader && threshold_s != 0 &&
-                         !fence::is_failover_suspended(*s),
-                     1000 * threshold_s};
+  fence::member_silence now{(*running)->board().raft.now == raft::role::leader &&
+                                threshold_s != 0 && !fence::is_failover_suspended(*s),
+                            1000 * threshold_s};
   if (!now.is_healing) return now;
   for (const auto& peer : (*running)->peers().health()) {
     const auto m = s->row<member>({}, {peer.id.value});
     if (!m) continue;
     const auto lease =
         units::number(value_in(m->own_config, fence::lease_key), threshold_s_max * 1000);
-    auto last_ms = peer.level == 0 ? 0 : to_ms(peer.last_heard);  // 0 means never heard
+    auto last_ms = peer.level == 0 ? 0 : fence::to_ms(peer.last_heard);  // 0 means never heard
     if (last_ms == 0 && lease && !is_lost(*m)) last_ms = others.last_heard_ms(ctx, peer.id);
     // The member is already marked as lost, so an earlier leader has waited out the threshold. The
     // time 1 makes the member count as silent for long enough.
@@ -82,8 +82,8 @@ member_silence measure_silence(const context& ctx, silence_reports& others) {
 
 }  // namespace
 
-healer_settings make_healer_settings(const context& ctx, raft::stop_member stop) {
-  healer_settings with;
+fence::healer_settings make_healer_settings(const context& ctx, raft::stop_member stop) {
+  fence::healer_settings with;
   const auto row = [&ctx](member_id id) {
     return ctx.server().local_view()->row<member>({}, {id.value});
   };

@@ -5,6 +5,6 @@
 namespace muster::workflows {
 
 /// Returns the healer's settings for a running member.
-healer_settings make_healer_settings(const context& ctx, raft::stop_member stop);
+fence::healer_settings make_healer_settings(const context& ctx, raft::stop_member stop);
 
 }  // namespace muster::workflows

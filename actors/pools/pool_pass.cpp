@@ -14,6 +14,7 @@
 #include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/owners/pool_mark.hpp"
+#include "storage/threads/tasks.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -413,12 +414,22 @@ void run_pool_pass(keeper_state& state, bool retries_failures) {
 }
 
 void report_unmounted_pools(const keeper_settings& with) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(2);
   const made_files pools(with.data_dir, table::storage_pool);
+  std::map<std::string, storage::task<bool>> checks;
   for (const auto& [key, pool] : pools.all()) {
+    if (!pools.has_mark(key)) continue;
     const std::string name(name_of(pool.row));
-    if (pools.has_mark(key) && !storage::load_pool_mark(pool_place(with.data_dir, name)))
-      with.told_pool(name, fail(errc::unavailable, "its disk has not been mounted yet"), false);
+    checks[name] = storage::start_task("mark of pool " + name, [place = pool_place(with.data_dir, name)] {
+      return static_cast<bool>(storage::load_pool_mark(place));
+    });
+    checks[name].detach();
   }
+  for (auto& [name, is_mounted] : checks)
+    if (!is_mounted.wait_until(deadline))
+      with.told_pool(name, fail(errc::unavailable, "its disk does not answer: see the kernel log"), false);
+    else if (!is_mounted.get())
+      with.told_pool(name, fail(errc::unavailable, "its disk has not been mounted yet"), false);
 }
 
 }  // namespace muster::keeper

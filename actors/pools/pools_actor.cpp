@@ -70,8 +70,7 @@ public:
   void on_pass_done(const pass_done& m) {
     auto& job = jobs_.at(m.pool->name);
     job.state = m.pool;
-    if (std::exchange(job.is_reported_late, false))
-      with_->told_pool(m.pool->name, m.pool->availability, m.pool->is_mounted);
+    job.is_due = job.is_due || job.is_reported_late;
     if (m.pool->looked_in == identity_) job.is_awaited = false;
     if (m.pool->looked_in.empty() && !identity_.empty())
       self_->delayed_send(self_, period_until_first_pass, reconcile_pools{});
@@ -102,8 +101,10 @@ private:
     std::optional<row_key> wanted{};
     bool is_due = false;
     bool retries_failures = false;
-    bool is_awaited = false;        ///< `told_ready` waits for the job's first pass
-    bool is_reported_late = false;  ///< the actor has reported the pool as unavailable
+    bool is_awaited = false;  ///< `told_ready` waits for the job's first pass
+    /// The actor has reported the pool as unavailable, possibly after the running pass's report.
+    /// The next pass repeats that pass's report, because reporting a usable pool accesses the pool.
+    bool is_reported_late = false;
     /// Until this time, the running pass keeps others from creating or removing a pool.
     clock::time_point has_precedence_until{};
   };
@@ -182,7 +183,10 @@ private:
     of.is_due = false;
     const auto pool = std::exchange(of.state, nullptr);
     workers_.request("pool " + name, pass_done{pool},
-                     [pool, retries_failures = std::exchange(of.retries_failures, false)] {
+                     [pool, retries_failures = std::exchange(of.retries_failures, false),
+                      repeats_report = std::exchange(of.is_reported_late, false)] {
+                       if (repeats_report)
+                         pool->with->told_pool(pool->name, pool->availability, pool->is_mounted);
                        run_pool_pass(*pool, retries_failures);
                        return pass_done{pool};
                      });

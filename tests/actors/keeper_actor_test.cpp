@@ -376,7 +376,8 @@ BOOST_FIXTURE_TEST_CASE(pass_that_throws_is_repeated, reconciler_fixture) {
   BOOST_TEST(reported.contains("p"));
 }
 
-BOOST_FIXTURE_TEST_CASE(changes_during_a_slow_pass_cause_one_more_pass_and_keep_the_timer, reconciler_fixture) {
+BOOST_FIXTURE_TEST_CASE(changes_during_a_slow_pass_cause_one_more_pass_and_keep_the_timer,
+                        reconciler_fixture) {
   run();
   holds_workers = true;
   for (int n = 0; n < 5; ++n) look();
@@ -416,7 +417,8 @@ BOOST_FIXTURE_TEST_CASE(pool_that_hangs_delays_other_pools_only_briefly, reconci
   BOOST_CHECK(part_of<storage_pool>("p").state == part_state::created);
 }
 
-BOOST_FIXTURE_TEST_CASE(member_becomes_ready_without_a_pool_that_hangs_at_its_start, reconciler_fixture) {
+BOOST_FIXTURE_TEST_CASE(member_becomes_ready_without_a_pool_that_hangs_at_its_start,
+                        reconciler_fixture) {
   want(a_pool());
   holds_workers = true;
   run();
@@ -428,8 +430,16 @@ BOOST_FIXTURE_TEST_CASE(member_becomes_ready_without_a_pool_that_hangs_at_its_st
   pass(seconds(2));
   BOOST_TEST(ready == 1);
   BOOST_TEST(reported.at("p").starts_with("it is still being set up"));
-  held.front()();
+  std::exchange(held, {}).front()();
+  // The actor's report has overtaken the worker's. Only a worker may correct it.
+  reported["p"] = "late";
+  holds_workers = true;
   run();
+  BOOST_TEST(reported.at("p") == "late");
+  while (!held.empty()) {
+    for (const auto& work : std::exchange(held, {})) work();
+    run();
+  }
   BOOST_TEST(reported.at("p") == "");
 }
 

@@ -1,12 +1,15 @@
 #include "actors/replicas/context.hpp"
 
 #include "actors/replicas/replica_tracker.hpp"
+#include "actors/replicas/sync_space.hpp"
 #include "storage/threads/activity.hpp"
 
 namespace muster::replicas {
 
 context::context(services with)
-    : with_(std::move(with)), replicas_(std::make_unique<replica_tracker>()) {}
+    : with_(std::move(with)),
+      replicas_(std::make_unique<replica_tracker>()),
+      replica_space_(std::make_unique<sync_space>()) {}
 
 context::~context() = default;
 

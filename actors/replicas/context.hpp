@@ -12,6 +12,7 @@ using rpc::caller;
 using rpc::clock;
 using rpc::internal_caller;
 class replica_tracker;
+class sync_space;
 
 /// The services of this member that replication uses. All of them outlive the context.
 struct services {
@@ -38,6 +39,7 @@ public:
   [[nodiscard]] const instances::instance_drivers& drivers() const { return with_.drivers; }
   /// Returns the status of the replicas for which this member is the owner or a replica member.
   [[nodiscard]] replica_tracker& replicas() const { return *replicas_; }
+  [[nodiscard]] sync_space& replica_space() const { return *replica_space_; }
   /// Writes a line to the server's log.
   /// @param level info, warning or error
   void log(const std::string& level, const std::string& line) const { with_.log(level, line); }
@@ -55,6 +57,7 @@ public:
 private:
   const services with_;
   std::unique_ptr<replica_tracker> replicas_;
+  std::unique_ptr<sync_space> replica_space_;
 };
 
 /// Returns the current record of the instance that another member's call refers to.

@@ -222,7 +222,7 @@ status receive_replica_sync(const context& ctx, const instance& i, const std::st
     MUSTER_TRY(present);
     bytes -= std::min(bytes, present->front());
   }
-  auto space = space_reservation::reserve(ctx.server().data_dir(), *store, bytes);
+  auto space = ctx.replica_space().reserve(ctx.server().data_dir(), *store, bytes);
   MUSTER_TRY(space);
   fault_point("arrival.before_files");
   auto taken =
@@ -235,7 +235,7 @@ status receive_replica_sync(const context& ctx, const instance& i, const std::st
                       });
                     });
   fault_point("arrival.after_files");
-  if (taken && !is_mirror) count_deleted_snapshot(*store);
+  if (taken && !is_mirror) ctx.replica_space().count_deleted_snapshot(*store);
   const auto self = ctx.server().self();
   if (taken && is_replica_member(i, self) && std::ranges::count(i.seeded, self) == 0)
     unpack_base_image(ctx, *ctx.server().local_view(), i, pool);

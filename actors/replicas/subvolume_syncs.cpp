@@ -100,14 +100,15 @@ status take_snapshots(const replication_source& r, bool pauses) {
                   has_new ? convert_time_max : snapshot_timeout);
 }
 
-status drop_snapshots(const replication_source& r, const std::vector<std::string>& names) {
+status drop_snapshots(const context& ctx, const replication_source& r,
+                      const std::vector<std::string>& names) {
   if (storage::volume_pool_at(r.store))
     return box::run(box::drop_parts{r.store, names}, snapshot_timeout);
   auto dropped = change_btrfs_store(r.store, [store = r.store, names]() -> status {
     for (const auto& name : names) MUSTER_TRY(storage::drop_subvolume(store + "/" + name));
     return ok();
   });
-  count_deleted_snapshot(r.store);
+  ctx.replica_space().count_deleted_snapshot(r.store);
   return dropped;
 }
 
@@ -252,7 +253,7 @@ void drop_unneeded_parts(const context& ctx, const replication_source& r,
   for (const auto& [id, one] : all)
     for (const auto& name : one.in_use) std::erase(spare, name);
   if (spare.empty()) return;
-  if (auto gone = drop_snapshots(r, spare); !gone)
+  if (auto gone = drop_snapshots(ctx, r, spare); !gone)
     ctx.log("warning", "Failed to clean up the sync snapshots of instance " + r.row.name + ": " +
                            gone.error().detail);
 }

@@ -1,7 +1,6 @@
 #include "actors/replicas/sync_space.hpp"
 
 #include "actors/host/process/box_client.hpp"
-#include "actors/replicas/cleaner_schedule.hpp"
 #include "actors/replicas/stored_replicas.hpp"
 #include "storage/disk/disk_job.hpp"
 #include "storage/disk/disk_room.hpp"
@@ -9,42 +8,13 @@
 #include "storage/instances/trash.hpp"
 #include "storage/subvolumes/readonly_snapshot.hpp"
 #include "storage/threads/resource_lock.hpp"
-#include "storage/threads/shared_map.hpp"
 
 #include <algorithm>
-#include <list>
 #include <sstream>
 
 namespace muster::replicas {
 
 namespace {
-
-using reserved_bytes = std::shared_ptr<std::atomic<std::uint64_t>>;
-
-/// Returns, by the name of a replica's directory, whether the replica's last sync in the past ten
-/// minutes was refused for lack of disk space.
-storage::shared_map<std::string, bool>& refusals_for_space() {
-  static storage::shared_map<std::string, bool> all(std::chrono::minutes(10));
-  return all;
-}
-
-/// Registers a reservation of disk space if it fits, and returns 0. Otherwise returns how many
-/// bytes must be free for this reservation and the others on the same disk.
-result<std::uint64_t> try_to_reserve(const std::string& store, const reserved_bytes& wanted) {
-  static std::list<std::pair<std::string, reserved_bytes::weak_type>> all;
-  const storage::resource_lock one_at_a_time(storage::lock_kind::space_reservation, {},
-                                             storage::brief_lock_timeout);
-  MUSTER_TRY(one_at_a_time);
-  all.remove_if([](const auto& one) { return one.second.expired(); });
-  std::uint64_t total = *wanted;
-  for (const auto& [other_store, reservation] : all)
-    if (const auto other = reservation.lock();
-        other && other_store != store && storage::is_same_disk(store, other_store))
-      total += *other;
-  if (!storage::check_room(store, total)) return total;
-  all.emplace_back(store, wanted);
-  return 0;
-}
 
 failure first_sync_does_not_fit(const std::string& data_dir, const std::string& store,
                                 std::uint64_t bytes, std::uint64_t with_others) {
@@ -76,10 +46,9 @@ result<std::vector<std::uint64_t>> measure_directories(const std::vector<std::st
   return sizes;
 }
 
-void count_deleted_snapshot(const std::string& store) {
-  static storage::shared_map<std::string, cleaner_schedule> by_pool;
+void sync_space::count_deleted_snapshot(const std::string& store) {
   const auto above = store.substr(0, store.rfind('/'));
-  const bool is_due = by_pool.update(above, [](cleaner_schedule& cleaner) {
+  const bool is_due = cleaners_by_pool_.update(above, [](cleaner_schedule& cleaner) {
     return cleaner.count_deletion(std::chrono::steady_clock::now());
   });
   if (!is_due || storage::volume_pool_at(store)) return;
@@ -89,27 +58,37 @@ void count_deleted_snapshot(const std::string& store) {
   });
 }
 
-bool lacked_space_for(const std::string& store_name) {
-  return refusals_for_space().get(store_name);
+result<std::uint64_t> sync_space::try_to_register(const space_reservation& wanted) {
+  const storage::resource_lock one_at_a_time(storage::lock_kind::space_reservation, {},
+                                             storage::brief_lock_timeout);
+  MUSTER_TRY(one_at_a_time);
+  reservations_.remove_if([](const auto& one) { return one.second.expired(); });
+  std::uint64_t total = *wanted.remaining_;
+  for (const auto& [store, remaining] : reservations_)
+    if (const auto other = remaining.lock();
+        other && store != wanted.store_ && storage::is_same_disk(wanted.store_, store))
+      total += *other;
+  if (!storage::check_room(wanted.store_, total)) return total;
+  reservations_.emplace_back(wanted.store_, wanted.remaining_);
+  return 0;
 }
 
-result<space_reservation> space_reservation::reserve(const std::string& data_dir,
-                                                     const std::string& store,
-                                                     std::uint64_t bytes) {
+result<space_reservation> sync_space::reserve(const std::string& data_dir, const std::string& store,
+                                              std::uint64_t bytes) {
   constexpr std::chrono::minutes reclaim_time_max{10};
   const auto name = store.substr(store.rfind('/') + 1);
   space_reservation made;
   made.store_ = store;
   made.remaining_ = std::make_shared<std::atomic<std::uint64_t>>(bytes);
   if (bytes == 0) return made;
-  auto missing = try_to_reserve(store, made.remaining_);
+  auto missing = try_to_register(made);
   MUSTER_TRY(missing);
-  if (*missing == 0) refusals_for_space().put(name, false);
+  if (*missing == 0) is_refused_.put(name, false);
   if (*missing == 0) return made;
   MUSTER_TRY(box::run(box::reclaim_trash{data_dir, store, *missing}, reclaim_time_max));
-  missing = try_to_reserve(store, made.remaining_);
+  missing = try_to_register(made);
   MUSTER_TRY(missing);
-  refusals_for_space().put(name, *missing != 0);
+  is_refused_.put(name, *missing != 0);
   if (*missing == 0) return made;
   return first_sync_does_not_fit(data_dir, store, bytes, *missing);
 }

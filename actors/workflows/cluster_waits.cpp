@@ -19,16 +19,19 @@ constexpr auto sessions_timeout = std::chrono::seconds(3);
 /// member without that session would refuse requests that need this member, even though it has
 /// joined.
 void wait_for_sessions(const context& ctx) {
-  const auto deadline = clock::now() + sessions_timeout;
-  for (auto now = ctx.server().now(); now && clock::now() < deadline; now = ctx.server().now()) {
+  const auto has_sessions = [&ctx] {
+    const auto now = ctx.server().now();
+    if (!now) return true;
     const auto facts = (*now)->facts();
-    const auto is_missing = [&](const link::peer_health& peer) {
+    return std::ranges::none_of((*now)->peers().health(), [&](const link::peer_health& peer) {
       const auto* known = facts->find(peer.id);
       return !peer.is_up && !peer.is_unlinked && known && !known->is_offline;
-    };
-    if (std::ranges::none_of((*now)->peers().health(), is_missing)) return;
-    storage::pause(std::chrono::milliseconds(5), "the sessions with other members");
-  }
+    });
+  };
+  ignore_error(
+      storage::wait_until(clock::now() + sessions_timeout, "the sessions with other members",
+                          storage::every(std::chrono::milliseconds(5)), has_sessions),
+      "a member may have failed without being recorded as offline yet");
 }
 
 /// Sends the query to the leader, or calls `here` if this member leads, until that succeeds or the

@@ -61,6 +61,10 @@ public:
   context& operator=(const context&) = delete;
 
   [[nodiscard]] images::fetcher& images() const { return with_.images; }
+  /// Only `begin_maintenance` uses this flag.
+  [[nodiscard]] std::atomic<bool>& is_evacuating_or_restoring() const {
+    return is_evacuating_or_restoring_;
+  }
   /// Blocks until a condition on the records holds. See `storage::wait_until`.
   status wait_until(clock::time_point deadline, std::string_view awaited,
                     const std::function<bool()>& is_met) const {
@@ -143,6 +147,7 @@ private:
   std::unique_ptr<fetched_logs> logs_in_transit_;
   std::unique_ptr<failover::prepared_targets> failover_targets_;
   mutable job_registry vault_jobs_;
+  mutable std::atomic<bool> is_evacuating_or_restoring_{false};
 };
 
 /// Builds an operation on an instance.

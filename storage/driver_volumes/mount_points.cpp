@@ -19,6 +19,7 @@ namespace muster::storage {
 
 namespace {
 
+/// Set only by a muster-box process, before it leaves that namespace.
 int original_mount_namespace = -1;
 
 /// mountinfo writes spaces and the like as \ooo.

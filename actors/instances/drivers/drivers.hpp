@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/host/qemu/nbd_writers.hpp"
 #include "actors/instances/drivers/instance_processes.hpp"
 #include "actors/instances/drivers/instance_runtime.hpp"
 #include "actors/instances/drivers/instance_store.hpp"
@@ -12,6 +13,8 @@ struct instance_drivers {
   std::shared_ptr<instance_runtime> vms;
   std::shared_ptr<instance_processes> processes;
   std::shared_ptr<instance_store> store;
+  std::shared_ptr<instances::vms::nbd_writers> nbd_writers =
+      std::make_shared<instances::vms::nbd_writers>();
 
   [[nodiscard]] instance_runtime& runtime_of(const container& c) const {
     return c.is_machine() ? *vms : *containers;

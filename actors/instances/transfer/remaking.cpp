@@ -1,6 +1,5 @@
 #include "actors/instances/transfer/remaking.hpp"
 
-#include "actors/host/qemu/nbd_writers.hpp"
 #include "actors/instances/drivers/settling.hpp"
 #include "actors/instances/shared/root_disks.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
@@ -119,7 +118,7 @@ status remake(const subject& of, const remake_request& wish) {
     return fail(errc::bad_request, "Instance must be stopped");
   const auto me = of.with.acting();
   if (!me) return fail(errc::unavailable, "this server is not currently an active cluster member");
-  const auto unwritten = vms::exclude_nbd_writers({of.row.head.id});
+  const auto unwritten = drivers.nbd_writers->exclude({of.row.head.id});
   if (!unwritten) return unwritten.error();
   const auto shut =
       drivers.store->block_file_access(of.row.head.id);  // what came later would be lost

@@ -175,7 +175,7 @@ workflows::calls::host_facts answer_fact_request(const context& ctx, const fact_
   for (const auto id : asked.replicas) {
     own.replicas.push_back({id, usable_description(ctx, *s, id)});
     const auto& replica = own.replicas.back().replica;
-    if (!replica.is_complete && replicas::lacked_space_for(instances::container_name(id)))
+    if (!replica.is_complete && ctx.replica_space().has_refused(instances::container_name(id)))
       own.obstacles.push_back({id, "it has too little disk space for the replica"});
     else if (replica.is_complete && is_pool_full(ctx, replica.pool))
       own.obstacles.push_back(

@@ -1,6 +1,5 @@
 #include "actors/workflows/instances/moves.hpp"
 
-#include "actors/host/qemu/nbd_writers.hpp"
 #include "actors/instances/instances_actor.hpp"
 #include "actors/pools/volumes/volume_files.hpp"
 #include "actors/replicas/base_images.hpp"
@@ -295,7 +294,7 @@ status move_stopped_instance(const context& ctx, const caller& by, const instanc
 
     std::vector<object_id> disks{i.head.id};
     for (const auto& v : volumes_of(*s, *now)) disks.push_back(v.row.head.id);
-    const auto unwritten = instances::vms::exclude_nbd_writers(disks);
+    const auto unwritten = ctx.drivers().nbd_writers->exclude(disks);
     MUSTER_TRY(unwritten);
     offer_log(ctx, by, *now, to);
     auto sent = has_shared_root(*s, *now) ? hand_over_shared(ctx, by, *now, to)

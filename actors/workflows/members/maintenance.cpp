@@ -46,7 +46,7 @@ status change_own_state(const context& ctx, const caller& by, member_state from,
 }
 
 std::shared_ptr<void> begin_maintenance(const context& ctx, const member& me) {
-  static std::atomic<bool> is_in_progress{false};
+  auto& is_in_progress = ctx.is_evacuating_or_restoring();
   if (is_in_progress.exchange(true)) return nullptr;
   const std::shared_ptr<void> reserved(&is_in_progress,
                                        [](std::atomic<bool>* flag) { *flag = false; });

@@ -126,38 +126,49 @@ bool waits_for_successor(const state_view& s, const instance& i, const evacuatio
          !exclusive_resources_of(s, *application, i).has_any() && check_protection(s, i);
 }
 
-status await_replacement(const context& ctx, const instance& replica) {
-  using namespace std::chrono_literals;
+namespace {
+
+/// Returns how the wait for the replacement of a replica ends, or nothing while the wait continues.
+std::optional<status> replacement_outcome(const state_view& s, const instance& replica,
+                                          clock::duration waited) {
   // The application's warning is ignored for this long at first, because it may still describe the
   // situation before the evacuation.
-  constexpr auto for_new_warning = 2s;
+  constexpr std::chrono::seconds for_new_warning{2};
+  const auto now = s.row<instance>(replica.head.project, replica.head.id);
+  if (!now) return ok();
+  const auto application = application_managing(s, *now);
+  const auto settings = application ? settings_of(*application) : std::nullopt;
+  if (!application || !settings)
+    return fail(errc::refused, "the instance is no longer a replica of an application");
+  const auto revisions = revisions_of(s, *application);
+  const auto problem = open_warning(s, application_degraded_warning, key_of(*application));
+  // A warning about a failed rollout does not prevent the replacement, because new replicas are
+  // then created from the last revision that worked.
+  const bool is_about_rollout = !revisions.empty() && !revisions.back().failure.empty() &&
+                                problem.find(revisions.back().failure) != std::string::npos;
+  const bool is_retired = now->config.contains(replica_leaves_key);
+  if (!problem.empty() && !is_about_rollout && !is_retired && waited > for_new_warning)
+    return fail(errc::refused, problem);
+  const auto to_stop = std::chrono::seconds(instances::shutdown_patience_s(expand(s, *now).config));
+  const auto each = settings->timeout + settings->drain + to_stop;
+  const auto here = std::ranges::count(replicas_of(s, *application), now->owner, &instance::owner);
+  if (waited > each * here)
+    return fail(errc::timed_out, "timed out waiting for a replacement replica to become ready");
+  return std::nullopt;
+}
+
+}  // namespace
+
+status await_replacement(const context& ctx, const instance& replica) {
   const auto began = clock::now();
-  for (;; storage::pause(100ms, "the replacement of the replica " + replica.name)) {
-    const auto s = ctx.server().local_view();
-    const auto now = s->row<instance>(replica.head.project, replica.head.id);
-    if (!now) return ok();
-    const auto application = application_managing(*s, *now);
-    const auto settings = application ? settings_of(*application) : std::nullopt;
-    if (!application || !settings)
-      return fail(errc::refused, "the instance is no longer a replica of an application");
-    const auto revisions = revisions_of(*s, *application);
-    const auto problem = open_warning(*s, application_degraded_warning, key_of(*application));
-    // A warning about a failed rollout does not prevent the replacement, because new replicas are
-    // then created from the last revision that worked.
-    const bool is_about_rollout = !revisions.empty() && !revisions.back().failure.empty() &&
-                                  problem.find(revisions.back().failure) != std::string::npos;
-    const bool is_retired = now->config.contains(replica_leaves_key);
-    if (!problem.empty() && !is_about_rollout && !is_retired &&
-        clock::now() - began > for_new_warning)
-      return fail(errc::refused, problem);
-    const auto to_stop =
-        std::chrono::seconds(instances::shutdown_patience_s(expand(*s, *now).config));
-    const auto each = settings->timeout + settings->drain + to_stop;
-    const auto here =
-        std::ranges::count(replicas_of(*s, *application), now->owner, &instance::owner);
-    if (clock::now() - began > each * here)
-      return fail(errc::timed_out, "timed out waiting for a replacement replica to become ready");
-  }
+  std::optional<status> outcome;
+  // The timeout follows the application's current settings, so `replacement_outcome` checks it.
+  MUSTER_TRY(ctx.wait_until(
+      clock::time_point::max(), "the replacement of the replica " + replica.name, [&] {
+        outcome = replacement_outcome(*ctx.server().local_view(), replica, clock::now() - began);
+        return outcome.has_value();
+      }));
+  return outcome.value_or(ok());
 }
 
 }  // namespace muster::workflows

@@ -1,6 +1,5 @@
 #include "actors/workflows/volumes/volume_work.hpp"
 
-#include "actors/host/qemu/nbd_writers.hpp"
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/vms/open_volumes.hpp"
 #include "actors/node/secrets.hpp"
@@ -84,7 +83,7 @@ result<volumes::volume_lock> lock_unused_volume(const context& ctx, const volume
       [&ctx](object_id id) { return ctx.drivers().processes->pid_of(id) != 0; },
       ctx.server().data_dir(), v);
   MUSTER_TRY(held ? check_closed(ctx, v) : ok());
-  MUSTER_TRY(instances::vms::exclude_nbd_writers({v.head.id}));
+  MUSTER_TRY(ctx.drivers().nbd_writers->exclude({v.head.id}));
   return held;
 }
 

@@ -1,7 +1,6 @@
 #include "http/resources/volumes/block_exports.hpp"
 
 #include "actors/host/qemu/nbd_server.hpp"
-#include "actors/host/qemu/nbd_writers.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/running_vm.hpp"
 #include "actors/host/qemu/user_bitmaps.hpp"
@@ -170,9 +169,9 @@ status register_nbd_session(api& a, const row_key& key, const nbd_session& added
 
 /// A move of a custom volume holds the volume's lock.
 status register_nbd_writer(api& a, const block_source& source, const nbd_session& session) {
-  if (!source.custom) return vms::add_nbd_writer(source.key.id, session);
+  if (!source.custom) return a.drivers().nbd_writers->add(source.key.id, session);
   const auto unused = workflows::lock_unused_volume(a.work(), *source.custom);
-  return unused ? vms::add_nbd_writer(source.key.id, session) : unused.error();
+  return unused ? a.drivers().nbd_writers->add(source.key.id, session) : unused.error();
 }
 
 result<nbd_session> start_nbd_session(api& a, const state_view& s, const request& r,

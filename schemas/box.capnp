@@ -51,11 +51,13 @@ struct ContainerLimits { memory @0 :MemorySize; isMemorySoft @1 :Bool; maySwap @
 struct VmLimits { cpus @0 :UInt64; topology @1 :Text; memory @2 :MemorySize; allowsMemoryHotplug @3 :Bool;
   memoryHotplugBytes @4 :OptionalSize; hasHugePages @5 :Bool; }
 struct DriveThrottle { rate @0 :DiskRate; burst @1 :DiskRate; burstSeconds @2 :UInt64; }
-struct DriveLimits { device @0 :Text; read @1 :DriveThrottle; write @2 :DriveThrottle; }
+struct Drive { device @0 :Text; kind @1 :UInt8; pool @2 :Text; source @3 :Text; bus @4 :Text; cache @5 :Text; wwn @6 :Text;
+  isReadOnly @7 :Bool; isShared @8 :Bool; sizeBytes @9 :OptionalSize; stateBytesMax @10 :UInt64; read @11 :DriveThrottle;
+  write @12 :DriveThrottle; storedLimits @13 :List(Records.Pair); }
 struct ContainerPart { limits @0 :ContainerLimits; bounds @1 :List(DiskBound); diskSize @2 :UInt64; }
-struct VmPart { limits @0 :VmLimits; drives @1 :List(Records.Device); driveRates @2 :List(DriveLimits);
-  bootPriorities @3 :List(Records.Pair); hostDevices @4 :List(Records.Device); nicModels @5 :List(Records.Pair); tpm @6 :Text;
-  generationId @7 :Text; cpuModel @8 :Text; isCpuModelConfigured @9 :Bool; hasOldMembers @10 :Bool; }
+struct VmPart { limits @0 :VmLimits; drives @1 :List(Drive); bootPriorities @2 :List(Records.Pair);
+  hostDevices @3 :List(Records.Device); nicModels @4 :List(Records.Pair); tpm @5 :Text; generationId @6 :Text; cpuModel @7 :Text;
+  isCpuModelConfigured @8 :Bool; hasOldMembers @9 :Bool; }
 struct InstancePart { union { container @0 :ContainerPart; vm @1 :VmPart; } }
 struct Instance { dataDir @0 :Text; id @1 :UInt64; cluster @2 :Text; uuid @3 :Text; generation @4 :UInt64; hostName @5 :Text;
   shownName @6 :Text; image @7 :Text; tree @8 :Text; config @9 :List(Records.Pair); pool @10 :Text; nics @11 :List(Nic);
@@ -87,7 +89,7 @@ struct RsyncKeep { target @0 :Instance; to @1 :Text; isLast @2 :Bool; }
 struct PrepareLiveMove { target @0 :Instance; to @1 :Text; volumes @2 :Text; }
 struct ContainerGuard { dataDir @0 :Text; }
 struct ProbeKvm { dataDir @0 :Text; }
-struct SweepTrash { dataDir @0 :Text; }
+struct SweepTrash { dataDir @0 :Text; pool @1 :Text; }
 struct ReclaimTrash { dataDir @0 :Text; path @1 :Text; bytes @2 :UInt64; }
 struct ProbeOverlay { directory @0 :Text; }
 struct CheckLxcConfig { lines @0 :List(Records.Pair); }

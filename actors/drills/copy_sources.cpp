@@ -77,8 +77,7 @@ status attach_volumes(rehearsal& drill) {
           std::filesystem::create_directories(d.directory + "/files", failed)) {
         drill.report.remarks.push_back("without the data of the volume " + in_quotes(v->name));
         std::filesystem::permissions(d.directory + "/files", std::filesystem::perms::all, failed);
-        if (auto* vm = drill.copy.if_vm(); vm != nullptr && vm->drives.erase(d.device) != 0)
-          continue;
+        if (auto* vm = drill.copy.if_vm(); vm != nullptr && vm->remove_drive(d.device)) continue;
       }
     }
     drill.copy.disks.push_back(std::move(d));

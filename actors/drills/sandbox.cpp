@@ -46,7 +46,7 @@ void leave_out_host_resources(const device_map& devices, instances::container& c
   for (const auto& [name, device] : devices) {
     if (!reaches_host(device)) continue;
     remarks.push_back("without the device " + in_quotes(name));
-    if (vm != nullptr) vm->drives.erase(name);
+    if (vm != nullptr) vm->remove_drive(name);
     std::erase_if(copy.disks,
                   [&name = name](const instances::disk& d) { return d.device == name; });
   }

@@ -19,7 +19,7 @@ muster_library(muster_volume_drivers SOURCES ${sources} LINKS muster_process mus
 muster_core(muster_host_instances_core
   SOURCES limits/limits_core.cpp limits/cpu_assignment.cpp limits/lxc_lines.cpp limits/rates.cpp limits/id_ranges.cpp
           limits/limit_text.cpp limits/disk_bursts.cpp
-          instance_devices/proxy_address.cpp instance_devices/nic_filter.cpp qemu/hardware.cpp qemu/changes.cpp
+          instance_devices/proxy_address.cpp instance_devices/nic_filter.cpp qemu/drives.cpp qemu/hardware.cpp qemu/changes.cpp
           qemu/command_line.cpp qemu/cpu_baseline.cpp)
 muster_sources(sources instance_devices limits qemu)
 muster_library(muster_host_instances SOURCES ${sources} LINKS muster_host_instances_core muster_host_net muster_instance_files muster_volume_drivers muster_json muster_sysfs

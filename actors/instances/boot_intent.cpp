@@ -21,8 +21,8 @@ bool is_maintenance_in_progress(const state_view& s) {
   });
 }
 
-/// Returns the instances that run, and those in pools that do not answer, which may run.
-std::set<object_id> possibly_running(const instances_settings& with) {
+/// Returns the instances that run. Their cgroups decide where a pool hangs or cannot be read.
+std::set<object_id> running_instances(const instances_settings& with) {
   constexpr std::chrono::seconds observation_timeout{10};
   std::map<std::string, std::set<object_id>> by_pool;
   for (const auto& [id, pool] : with.drivers.processes->list_with_pools()) by_pool[pool].insert(id);
@@ -36,14 +36,10 @@ std::set<object_id> possibly_running(const instances_settings& with) {
   const auto deadline = std::chrono::steady_clock::now() + observation_timeout;
   std::set<object_id> running;
   for (auto& [pool, observed] : observations) {
-    if (!observed.wait_until(deadline)) {
-      with.log("The storage pool " + pool +
-               " does not answer: boot.autostart is not applied to its instances");
-      running.merge(by_pool[pool]);
-      continue;
-    }
-    for (const auto& [id, seen] : observed.get())
-      if (seen.is_running) running.insert(id);
+    const auto seen = observed.wait_until(deadline) ? observed.get() : std::map<object_id, found>{};
+    for (const auto id : by_pool[pool])
+      if (seen.contains(id) ? seen.at(id).is_running : with.drivers.processes->has_processes(id))
+        running.insert(id);
   }
   return running;
 }
@@ -61,7 +57,7 @@ std::set<object_id> instances_with_autostart(const acting_member& me) {
 std::optional<boot_order> begin_boot(const instances_settings& with, const acting_member& me,
                                      const std::set<object_id>& ordered) {
   std::vector<boot_wish> all;
-  const auto running = possibly_running(with);
+  const auto running = running_instances(with);
   const auto own = me.view->row<member>({}, {me.self.value});
   // An evacuated member starts nothing, so `boot.autostart` is ignored there.
   const bool is_out = own && !may_receive(*own) && !is_lost(*own);

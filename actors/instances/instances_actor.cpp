@@ -257,10 +257,7 @@ instances_handle::behavior_type instances_actor(self_pointer self, instances_set
       [=](const correction_done& m) { on_correction_done(self, m); },
       [=](const pool_maintained& m) { on_pool_maintained(self, m); },
       [=](const member_maintained& m) { on_member_maintained(self, m); },
-      [=](trash_checked m) {
-        self->state.is_sweeping = false;
-        if (m.was_swept) self->state.swept = self->state.with->now();
-      },
+      [=](const trash_checked& m) { on_trash_checked(self, m); },
   };
 }
 

@@ -77,6 +77,11 @@ struct pool_tasks {
   }
 };
 
+struct trash_job {
+  std::chrono::steady_clock::time_point swept_at{};
+  bool is_running = false;
+};
+
 using shared_pool_jobs = std::map<object_id, std::shared_ptr<struct shared_pool_rounds>>;
 
 struct instances_state {
@@ -121,8 +126,8 @@ struct instances_state {
   shared_pool_jobs shared_pools;
   std::set<std::string> unheld;  ///< pools on which something has a size that nobody holds it to
   time_point trash_checked_at{};
-  time_point swept{};
-  bool is_sweeping = false;
+  /// By the pool's name. The empty name stands for the data directory.
+  std::map<std::string, trash_job> trash_jobs;
   static inline const char* name = "instances";
 };
 

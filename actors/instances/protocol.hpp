@@ -62,6 +62,7 @@ struct member_maintained {
   std::vector<std::string> pools_without_sizes;
 };
 struct trash_checked {
+  std::string pool;
   bool was_swept = false;
 };
 

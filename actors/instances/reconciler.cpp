@@ -4,8 +4,11 @@
 #include "actors/instances/shared_maintenance.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/shared_pools.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/instances/vm_files.hpp"
+
+#include <filesystem>
 
 namespace muster::instances {
 
@@ -228,18 +231,30 @@ void begin_pool_upkeep(actor_pointer self, const acting_member& me) {
   }
 }
 
-/// Empties the trash every ten minutes, and sooner where a disk is nearly full.
-void begin_sweep(instances_state& state) {
+/// Empties each pool's trash every ten minutes, and sooner where a disk is nearly full.
+void begin_sweeps(instances_state& state) {
   const auto now = state.with->now();
-  if (state.is_sweeping || now - state.trash_checked_at < upkeep_period) return;
+  if (now - state.trash_checked_at < upkeep_period) return;
   state.trash_checked_at = now;
-  state.is_sweeping = true;
-  state.upkeep->request("removal of trash", trash_checked{},
-                        [with = state.with, is_due = now - state.swept >= sweep_period] {
-                          const bool sweeps = is_due || is_trash_in_the_way(with->data_dir);
-                          if (sweeps) with->drivers.store->sweep_trash();
-                          return trash_checked{sweeps};
-                        });
+  std::set<std::string> pools{""};
+  std::error_code none;  // listing the mount points accesses no pool
+  for (const auto& entry :
+       std::filesystem::directory_iterator(state.with->data_dir + paths::pools, none))
+    pools.insert(entry.path().filename());
+  std::erase_if(state.trash_jobs, [&](const auto& one) {
+    return !one.second.is_running && !pools.contains(one.first);
+  });
+  for (const auto& pool : pools) {
+    auto& job = state.trash_jobs[pool];
+    if (std::exchange(job.is_running, true)) continue;
+    state.upkeep->request(pool.empty() ? "removal of trash" : "removal of trash in pool " + pool,
+                          trash_checked{pool},
+                          [with = state.with, pool, is_due = now - job.swept_at >= sweep_period] {
+                            const bool sweeps = is_due || is_trash_in_the_way(with->data_dir, pool);
+                            if (sweeps) with->drivers.store->sweep_trash(pool);
+                            return trash_checked{pool, sweeps};
+                          });
+  }
 }
 
 void begin_upkeep(actor_pointer self, const acting_member& me) {
@@ -267,7 +282,7 @@ void begin_upkeep(actor_pointer self, const acting_member& me) {
           });
   }
   begin_pool_upkeep(self, me);
-  begin_sweep(state);
+  begin_sweeps(state);
 }
 
 /// Combines the last observations of all pools with the records.
@@ -425,6 +440,12 @@ void on_pool_maintained(actor_pointer self, const pool_maintained& m) {
 void on_member_maintained(actor_pointer self, const member_maintained& m) {
   self->state.is_maintaining_member = false;
   for (const auto& pool : m.pools_without_sizes) self->state.unheld.erase(pool);
+}
+
+void on_trash_checked(actor_pointer self, const trash_checked& m) {
+  auto& job = self->state.trash_jobs[m.pool];
+  job.is_running = false;
+  if (m.was_swept) job.swept_at = self->state.with->now();
 }
 
 }  // namespace muster::instances

@@ -17,6 +17,7 @@ void on_pool_observed(actor_pointer self, const pool_observed& m);
 void on_correction_done(actor_pointer self, const correction_done& m);
 void on_pool_maintained(actor_pointer self, const pool_maintained& m);
 void on_member_maintained(actor_pointer self, const member_maintained& m);
+void on_trash_checked(actor_pointer self, const trash_checked& m);
 
 // The rest of the actor provides these functions.
 

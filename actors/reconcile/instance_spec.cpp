@@ -2,6 +2,7 @@
 
 #include "actors/host/limits/limit_text.hpp"
 #include "actors/host/limits/rates.hpp"
+#include "actors/host/qemu/drives.hpp"
 #include "actors/host/qemu/running_vm.hpp"
 #include "actors/host/qemu/startup_commands.hpp"
 #include "actors/reconcile/passthrough_spec.hpp"
@@ -243,12 +244,9 @@ void make_machine(const state_view& state, const instance& row, const device_map
     if (value_in(device, "type") == "tpm") vm.tpm = name;
     if (value_in(device, "type") == "nic") vm.nic_models[name] = value_in(device, "io.bus");
     if (value_in(device, "type") != "disk") continue;
-    auto& drive = vm.drives[name] = device;
-    if (const auto v = state::find_volume(state, home, value_in(device, "pool"), row.owner,
-                                          value_in(device, "source"))) {
-      drive["content"] = v->content;
-      if (units::is_true(value_in(v->config, "security.shared"))) drive["shared"] = "true";
-    }
+    const auto attached = state::find_volume(state, home, value_in(device, "pool"), row.owner,
+                                             value_in(device, "source"));
+    vm.drives.push_back(vms::parse_drive(name, device, attached ? &*attached : nullptr));
   }
 }
 

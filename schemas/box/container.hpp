@@ -1,5 +1,6 @@
 #pragma once
 #include "schemas/basic/result.hpp"
+#include "schemas/box/drive.hpp"
 #include "schemas/box/limits.hpp"
 #include "schemas/box/nic.hpp"
 #include "schemas/records.hpp"
@@ -105,8 +106,7 @@ struct container_part {
 /// The settings that only a VM has.
 struct vm_part {
   vm_limits limits{};
-  device_map drives{};  ///< the disk devices, with the `content` of their volumes
-  std::vector<drive_limits> drive_rates{};
+  std::vector<drive> drives{};
   string_map boot_priorities{};  ///< by device
   /// The host devices that the VM has claimed. Each has a "kind" and an "address", and a USB device
   /// also has a "number": see `host_device`.
@@ -121,6 +121,11 @@ struct vm_part {
   bool is_cpu_model_configured = false;
   bool has_old_members = false;  ///< the VM may move to a member that runs an earlier release
   bool operator==(const vm_part&) const = default;
+
+  /// Returns whether the VM had that disk device.
+  bool remove_drive(const std::string& device) {
+    return std::erase_if(drives, [&](const drive& one) { return one.device == device; }) != 0;
+  }
 };
 
 /// An instance of either kind: the common settings, and the part of exactly one kind.
@@ -161,8 +166,8 @@ struct container {
 class virtual_machine : public container {
 public:
   virtual_machine() { part = vm_part{}; }
-  /// An instance whose record is gone has no VM part although its files are those of a VM. It gets
-  /// the default part.
+  /// Uses the default VM part if `instance` has none. That happens in the cleanup after a deletion,
+  /// when only the files show that the instance was a VM.
   explicit virtual_machine(container instance) : container(std::move(instance)) {
     if (!is_machine()) part = vm_part{};
   }

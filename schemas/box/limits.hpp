@@ -98,12 +98,4 @@ struct drive_throttle {
   bool operator==(const drive_throttle&) const = default;
 };
 
-/// The I/O limits of a VM's disk.
-struct drive_limits {
-  std::string device{};
-  drive_throttle read{};
-  drive_throttle write{};
-  bool operator==(const drive_limits&) const = default;
-};
-
 }  // namespace muster::instances

@@ -101,14 +101,16 @@ MUSTER_STRUCT(instances::vm_limits, (cpus, Cpus), (topology, Topology), (memory,
               (memory_hotplug_bytes, MemoryHotplugBytes), (has_huge_pages, HasHugePages))
 MUSTER_STRUCT(instances::drive_throttle, (rate, Rate), (burst, Burst),
               (burst_seconds, BurstSeconds))
-MUSTER_STRUCT(instances::drive_limits, (device, Device), (read, Read), (write, Write))
+MUSTER_STRUCT(instances::drive, (device, Device), (kind, Kind), (pool, Pool), (source, Source),
+              (bus, Bus), (cache, Cache), (wwn, Wwn), (is_read_only, IsReadOnly),
+              (is_shared, IsShared), (size_bytes, SizeBytes), (state_bytes_max, StateBytesMax),
+              (read, Read), (write, Write), (stored_limits, StoredLimits))
 MUSTER_ALTERNATIVE(instances::container_part, Container, (limits, Limits), (bounds, Bounds),
                    (disk_size, DiskSize))
 MUSTER_ALTERNATIVE(instances::vm_part, Vm, (limits, Limits), (drives, Drives),
-                   (drive_rates, DriveRates), (boot_priorities, BootPriorities),
-                   (host_devices, HostDevices), (nic_models, NicModels), (tpm, Tpm),
-                   (generation_id, GenerationId), (cpu_model, CpuModel),
-                   (is_cpu_model_configured, IsCpuModelConfigured),
+                   (boot_priorities, BootPriorities), (host_devices, HostDevices),
+                   (nic_models, NicModels), (tpm, Tpm), (generation_id, GenerationId),
+                   (cpu_model, CpuModel), (is_cpu_model_configured, IsCpuModelConfigured),
                    (has_old_members, HasOldMembers))
 MUSTER_STRUCT(instances::container, (data_dir, DataDir), (id, Id), (cluster, Cluster), (uuid, Uuid),
               (generation, Generation), (host_name, HostName), (shown_name, ShownName),
@@ -164,7 +166,7 @@ MUSTER_ALTERNATIVE(box::probe_cpu, ProbeCpu, (accelerator, Accelerator))
 MUSTER_ALTERNATIVE(box::check_saved_state, CheckSavedState, (target, Target))
 MUSTER_ALTERNATIVE(box::container_guard, ContainerGuard, (data_dir, DataDir))
 MUSTER_ALTERNATIVE(box::probe_kvm, ProbeKvm, (data_dir, DataDir))
-MUSTER_ALTERNATIVE(box::sweep_trash, SweepTrash, (data_dir, DataDir))
+MUSTER_ALTERNATIVE(box::sweep_trash, SweepTrash, (data_dir, DataDir), (pool, Pool))
 MUSTER_ALTERNATIVE(box::reclaim_trash, ReclaimTrash, (data_dir, DataDir), (path, Path),
                    (bytes, Bytes))
 MUSTER_ALTERNATIVE(box::probe_overlay, ProbeOverlay, (directory, Directory))

@@ -186,6 +186,7 @@ struct probe_cpu {
 };
 struct sweep_trash {
   std::string data_dir{};
+  std::string pool{};  ///< empty for the trash of the data directory and of the backups
 };
 /// Deletes trash until `bytes` fit on the disk of `path`.
 struct reclaim_trash {

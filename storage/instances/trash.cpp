@@ -120,6 +120,12 @@ std::vector<fs::path> trashes_of(const std::string& data_dir) {
   return all;
 }
 
+std::vector<fs::path> trashes_of(const std::string& data_dir, const std::string& pool) {
+  if (pool.empty()) return {data_dir + paths::trash, data_dir + paths::backup_trash};
+  if (!storage::is_own_pool(data_dir, pool)) return {};
+  return {paths::pool(data_dir, pool) + "/trash"};
+}
+
 /// Returns the trash of all pools for which `wanted` is true, the oldest first.
 std::vector<std::string> trash_where(const std::string& data_dir,
                                      const std::function<bool(const fs::path&)>& wanted) {
@@ -277,17 +283,17 @@ status note_if_lost(const std::string& data_dir, const instance& row) {
   return is_lost ? storage::write_passing_file(directory + lost_name, "") : ok();
 }
 
-std::vector<std::string> sweep_trash(const std::string& data_dir) {
-  drop_old_outputs(data_dir);
+std::vector<std::string> sweep_trash(const std::string& data_dir, const std::string& pool) {
+  if (pool.empty()) drop_old_outputs(data_dir);
   const auto now = storage::running_s(data_dir);
   std::vector<std::string> swept;
-  for (const auto& trash : trashes_of(data_dir))
+  for (const auto& trash : trashes_of(data_dir, pool))
     if (sweep(trash, now)) swept.push_back(trash);
   return swept;
 }
 
-bool is_trash_in_the_way(const std::string& data_dir) {
-  const auto all = trashes_of(data_dir);
+bool is_trash_in_the_way(const std::string& data_dir, const std::string& pool) {
+  const auto all = trashes_of(data_dir, pool);
   return std::any_of(all.begin(), all.end(), [](const fs::path& trash) {
     if (!is_short_of_room(trash)) return false;
     const auto thrown = thrown_into(trash);

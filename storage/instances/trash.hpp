@@ -44,10 +44,11 @@ constexpr const char* lost_name = "/lost";
 constexpr const char* record_name = "/record";
 /// Makes it, if these are such files, before they go to the trash.
 status note_if_lost(const std::string& data_dir, const instance& row);
-/// What has lain there for an hour, on all pools; where a disk is nearly full, the oldest as well.
+/// What has lain there for an hour, in one pool; where a disk is nearly full, the oldest as well.
 /// Recorded output of commands goes after two days. Files with `lost_name` never go early.
 /// Returns the trash directories from which something was deleted.
-std::vector<std::string> sweep_trash(const std::string& data_dir);
+/// @param pool empty for the trash of the data directory and of the backups
+std::vector<std::string> sweep_trash(const std::string& data_dir, const std::string& pool);
 /// Returns the paths in the trash that have `lost_name`, the oldest first.
 std::vector<std::string> kept_after_failover(const std::string& data_dir);
 /// Turns one of those into ordinary trash.
@@ -65,7 +66,7 @@ struct thrown_away {
 /// All that is still there of it, the newest first.
 std::vector<thrown_away> look_into_trash(const std::string& data_dir);
 /// Whether something would go although its hour is not over.
-bool is_trash_in_the_way(const std::string& data_dir);
+bool is_trash_in_the_way(const std::string& data_dir, const std::string& pool);
 /// The trash of a pool that goes becomes the server's own, as far as it is on the same file system.
 void keep_trash(const std::string& data_dir, const std::string& trash);
 /// All that was thrown into one folder, now.

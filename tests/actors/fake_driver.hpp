@@ -67,7 +67,7 @@ public:
     running.erase(c.id);
     return note("remove", c.id);
   }
-  void sweep_trash() override {}
+  void sweep_trash(const std::string&) override {}
   void forget(object_id) override {}
   status activate_root(const container&) override { return ok(); }
   result<int> serve_files(const container& c) override { return files(c); }
@@ -92,10 +92,11 @@ public:
     return all;
   }
   [[nodiscard]] std::optional<usage> use_of(object_id) override { return {}; }
-  [[nodiscard]] pid_t pid_of(object_id id) override {
+  [[nodiscard]] pid_t pid_of(object_id id) override { return running.contains(id) ? 4000 : 0; }
+  [[nodiscard]] pid_t last_pid_of(object_id id) const override {
     return running.contains(id) ? 4000 : 0;
   }
-  [[nodiscard]] pid_t last_pid_of(object_id id) const override { return running.contains(id) ? 4000 : 0; }
+  [[nodiscard]] bool has_processes(object_id) const override { return false; }
   [[nodiscard]] std::optional<std::string> stalled_pool_of(object_id) const override { return {}; }
   [[nodiscard]] std::vector<std::string> unpacked() const override { return {}; }
   void remove_unpacked(const std::string&, bool, const std::function<bool()>&) override {}

@@ -103,6 +103,29 @@ class StalledPool(Holding):
             self.assertIn('"failing" cannot be read', self.change("running", "stop", force=True))
         wait_for(lambda: (self.client().get("/1.0/instances/running/state").metadata or {}).get("pid") == pid)
 
+    def test_pool_that_hangs_at_the_start_of_the_daemon_keeps_its_autostart_and_delays_no_other_trash(self):
+        for pool in ("hanging", "healthy"):
+            self.assertEqual(self.create_pool(pool).status, 201)
+        self.launch("automatic", devices=self.in_pool("hanging"), config={"boot.autostart": "true"})
+        self.stop("automatic")
+        manual = self.launch("manual", devices=self.in_pool("hanging"), config={"boot.autostart": "false"})
+        self.launch("deleted", devices=self.in_pool("healthy"))
+        self.stop("deleted")
+        self.client().done("DELETE", "/1.0/instances/deleted")
+        self.member.kill()
+        trash = os.path.join(self.member.dir, "storage-pools", "healthy", "trash")
+        name, = os.listdir(trash)
+        stem, second = name.rsplit(".", 1)
+        os.rename(os.path.join(trash, name), os.path.join(trash, f"{stem}.{int(second) - 3600}"))
+        with stalled(os.path.join(self.member.dir, "storage-pools", "hanging")):
+            self.member.start()
+            wait_for(lambda: is_meant_to_run(self.client(1), "automatic"), 120)
+            wait_for(lambda: not os.listdir(trash))
+            self.assertIn("removal of trash in pool hanging", tasks_of(self.member))
+        wait_for(lambda: (self.client().get("/1.0/instances/automatic/state").metadata or {}).get("status") == "Running", 120)
+        self.assertTrue(is_meant_to_run(self.client(), "manual"))
+        self.assertEqual(state(self.client(), "manual")["pid"], manual)
+
     def test_requests_for_the_instances_of_a_stalled_pool_fail_at_once_and_others_are_served(self):
         self.assertEqual(self.create_pool("slow").status, 201)
         self.launch("stalled", devices=self.in_pool("slow"))

@@ -24,12 +24,12 @@ container sent_to_muster_box(const container& c) {
 
 virtual_machine throttled_vm() {
   virtual_machine c;
-  c.vm().drives["root"] = {{"path", "/"},
-                           {"pool", "default"},
-                           {"limits.max", "10MB"},
-                           {"limits.write", "50iops"},
-                           {"limits.read.burst", "20MB"},
-                           {"limits.read.burst.length", "1m"}};
+  c.vm().drives = {vms::parse_drive("root", {{"path", "/"},
+                                             {"pool", "default"},
+                                             {"limits.max", "10MB"},
+                                             {"limits.write", "50iops"},
+                                             {"limits.read.burst", "20MB"},
+                                             {"limits.read.burst.length", "1m"}})};
   limit_text::assign_limits(c);
   return c;
 }
@@ -66,8 +66,44 @@ BOOST_AUTO_TEST_CASE(vm_part_reaches_muster_box_as_values) {
   BOOST_TEST((*got.if_vm() == c.vm()));
   BOOST_TEST(
       (c.vm().limits == vm_limits{6, "sockets=2,cores=3", {6ULL << 30}, true, 8ULL << 30, true}));
-  BOOST_TEST((c.vm().drive_rates.at(0) ==
-              drive_limits{"root", {{10'000'000, 0}, {20'000'000, 0}, 60}, {{0, 50}}}));
+  const auto& root = got.if_vm()->drives.at(0);
+  BOOST_TEST((root.read == drive_throttle{{10'000'000, 0}, {20'000'000, 0}, 60}));
+  BOOST_TEST((root.write == drive_throttle{{0, 50}}));
+}
+
+BOOST_AUTO_TEST_CASE(disk_devices_of_a_vm_reach_muster_box_as_values) {
+  volume installer;
+  installer.content = "iso";
+  volume quorum;
+  quorum.content = "block";
+  quorum.config = {{"security.shared", "true"}};
+  virtual_machine c;
+  c.vm().drives = {
+      vms::parse_drive("root",
+                       {{"path", "/"}, {"pool", "p"}, {"size", "1001"}, {"size.state", "2GiB"}}),
+      vms::parse_drive("installer", {{"pool", "p"}, {"source", "debian"}}, &installer),
+      vms::parse_drive("file", {{"source", "/debian.iso"}}),
+      vms::parse_drive("quorum", {{"pool", "p"}, {"source", "q.iso"}, {"readonly", "yes"}},
+                       &quorum),
+      vms::parse_drive("data", {{"source", "/srv"}, {"path", "/mnt"}}),
+      vms::parse_drive("seed", {{"source", "cloud-init:config"}})};
+  const virtual_machine got(sent_to_muster_box(c));
+  const auto& drives = got.vm().drives;
+  BOOST_REQUIRE((drives == c.vm().drives));
+  const std::array kinds{drive_kind::root, drive_kind::cdrom, drive_kind::cdrom, drive_kind::disk,
+                         drive_kind::share};
+  for (std::size_t i = 0; i < kinds.size(); ++i) {
+    BOOST_TEST((drives[i].kind == kinds.at(i)), drives[i].device);
+    BOOST_TEST(!drives[i].is_generated(), drives[i].device);
+    BOOST_TEST(drives[i].is_shared == (i == 3), drives[i].device);
+    BOOST_TEST(drives[i].is_read_only == (i == 3), drives[i].device);
+  }
+  BOOST_TEST(drives[5].is_generated());
+  BOOST_TEST(drives[0].state_bytes_max == 2ULL << 30);
+  BOOST_TEST(vms::root_disk_bytes(got.vm()) == 4096U);
+  BOOST_TEST(vms::has_root_disk_size(got.vm()));
+  BOOST_TEST(vms::root_disk_bytes(throttled_vm().vm()) == 10ULL << 30);
+  BOOST_TEST(!vms::has_root_disk_size(throttled_vm().vm()));
 }
 
 BOOST_AUTO_TEST_CASE(default_parts_keep_their_kind_in_a_request) {

@@ -22,7 +22,7 @@ namespace {
 instances::virtual_machine a_machine(string_map config = {}) {
   instances::virtual_machine c;
   c.config = std::move(config);
-  c.vm().drives["root"] = {{"path", "/"}, {"pool", "default"}};
+  c.vm().drives = {parse_drive("root", {{"path", "/"}, {"pool", "default"}})};
   c.nics.push_back({"eth0", "", instances::nic_type::veth, "br0", "00:16:3e:00:00:01", "veth0"});
   instances::limit_text::assign_limits(c);
   return c;
@@ -93,8 +93,9 @@ BOOST_AUTO_TEST_CASE(vm_firmware_and_cpu_model_are_derived_from_the_configuratio
 
 BOOST_AUTO_TEST_CASE(first_nic_gets_a_fixed_pci_slot_and_boot_priorities_set_the_boot_order) {
   auto c = a_machine();
-  c.vm().drives["a"] = {{"pool", "default"}, {"source", "a"}, {"io.bus", "nvme"}};
-  c.vm().drives["cd"] = {{"source", "/x.iso"}};
+  c.vm().drives.push_back(
+      parse_drive("a", {{"pool", "default"}, {"source", "a"}, {"io.bus", "nvme"}}));
+  c.vm().drives.push_back(parse_drive("cd", {{"source", "/x.iso"}}));
   c.vm().boot_priorities["cd"] = "10";
   auto all = plan_hardware(c, with_kvm, true).value();
   BOOST_TEST(all.devices["eth0"].slot == 5U);
@@ -103,14 +104,14 @@ BOOST_AUTO_TEST_CASE(first_nic_gets_a_fixed_pci_slot_and_boot_priorities_set_the
        {std::pair{"cd", 1U}, {"root", 2U}, {"a", 3U}, {"eth0", 0U}, {agent_part, 0U}})
     BOOST_TEST(all.devices[name].boot == boot, name);
   BOOST_TEST(matches_configuration(all, c, 0));
-  c.vm().drives["root"]["size"] = "11GiB";
+  c.vm().drives[0].size_bytes = 11ULL << 30;
   BOOST_TEST(!matches_configuration(all, c, 0));
 }
 
 BOOST_AUTO_TEST_CASE(guest_visible_device_changes_wait_for_a_restart_and_others_apply_live) {
   auto c = a_machine();
   const auto running = plan_hardware(c, with_kvm, true).value();
-  c.vm().drives["root"]["io.cache"] = "none";
+  c.vm().drives[0].cache = "none";
   c.nics[0].mtu = 1400;
   BOOST_TEST(matches_configuration(running, c, 0));
   BOOST_TEST(
@@ -144,7 +145,7 @@ BOOST_AUTO_TEST_CASE(live_migration_is_refused_for_writable_host_files_and_nvme_
       {{{"source", "/x.img"}, {"io.bus", "nvme"}}, "NVMe"}};
   for (const auto& [device, why] : all) {
     auto c = a_machine({{"migration.stateful", "true"}});
-    c.vm().drives["more"] = device;
+    c.vm().drives.push_back(parse_drive("more", device));
     const auto obstacle = live_move_obstacle(plan_hardware(c, with_kvm, true).value(), c);
     BOOST_TEST((*why == 0 ? obstacle.empty() : obstacle.find(why) != std::string::npos), obstacle);
   }
@@ -195,14 +196,15 @@ BOOST_AUTO_TEST_CASE(a_cluster_with_old_members_builds_only_devices_that_they_kn
 }
 
 BOOST_AUTO_TEST_CASE(a_vcpu_thread_is_pinned_and_released) {
-  const auto [before, pinned, released, cpu] = std::async(std::launch::async, [] {
-    ::prctl(PR_SET_NAME, "CPU 0/KVM");
-    const auto pin = [](const std::set<std::uint64_t>& cpus) {
-      return pin_vcpus(::getpid(), cpus) ? vcpu_affinities(::getpid()).at("0") : "failed";
-    };
-    const auto own = static_cast<std::uint64_t>(::sched_getcpu());
-    return std::tuple{pin({}), pin({own, own + 1}), pin({1023}), own};
-  }).get();
+  const auto [before, pinned, released, cpu] =
+      std::async(std::launch::async, [] {
+        ::prctl(PR_SET_NAME, "CPU 0/KVM");
+        const auto pin = [](const std::set<std::uint64_t>& cpus) {
+          return pin_vcpus(::getpid(), cpus) ? vcpu_affinities(::getpid()).at("0") : "failed";
+        };
+        const auto own = static_cast<std::uint64_t>(::sched_getcpu());
+        return std::tuple{pin({}), pin({own, own + 1}), pin({1023}), own};
+      }).get();
   BOOST_TEST(pinned == std::to_string(cpu));
   BOOST_TEST(released == before);
 }
@@ -220,7 +222,8 @@ BOOST_AUTO_TEST_CASE(vms_are_placed_on_members_with_kvm) {
              "n3: the only remaining candidate; n1: cannot run virtual machines; n2: no KVM");
 }
 
-BOOST_AUTO_TEST_CASE(stalled_connection_to_the_vm_agent_does_not_block_other_connections_or_lose_data) {
+BOOST_AUTO_TEST_CASE(
+    stalled_connection_to_the_vm_agent_does_not_block_other_connections_or_lose_data) {
   both_ends ends;
   const int deaf = ends.open(1);
   const std::string piece(1U << 16, 'x');

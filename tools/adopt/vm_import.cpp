@@ -27,7 +27,8 @@ status check_hardware(const import_plan& of) {
   instances::virtual_machine c;
   c.config = of.config;
   for (const auto& [name, device] : of.devices)
-    if (value_in(device, "type") == "disk") c.vm().drives[name] = device;
+    if (value_in(device, "type") == "disk")
+      c.vm().drives.push_back(instances::vms::parse_drive(name, device));
   instances::limit_text::assign_limits(c);
   const auto planned = instances::vms::plan_hardware(c, {}, false);
   return planned ? ok()

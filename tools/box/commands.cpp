@@ -109,8 +109,8 @@ status discard_files(const container& c) {
                      : locked(c, discard_outdated_files);
 }
 
-status sweep(const std::string& data_dir) {
-  for (const auto& trash : sweep_trash(data_dir))
+status sweep(const box::sweep_trash& r) {
+  for (const auto& trash : sweep_trash(r.data_dir, r.pool))
     if (const auto command = storage::forget_words(trash); !command.empty())
       ignore_error(host::run_program(command, std::chrono::seconds(30)),
                    "btrfs quotas may be disabled");
@@ -239,7 +239,7 @@ int handle(const box::container_guard& r) { return fence::keep_guard(r.data_dir)
 status handle(const box::probe_kvm& r) {
   return vms::probe_kvm(vms::default_base_hardware(), r.data_dir);
 }
-status handle(const box::sweep_trash& r) { return sweep(r.data_dir); }
+status handle(const box::sweep_trash& r) { return sweep(r); }
 status handle(const box::reclaim_trash& r) {
   return instances::reclaim_trash(r.data_dir, r.path, r.bytes);
 }

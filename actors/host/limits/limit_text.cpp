@@ -104,12 +104,6 @@ void assign_limits(container& c) {
   if (vm == nullptr) return;
   c.limits.cpu.count.reset();  // the number is that of the vCPUs, which may run on any host CPU
   vm->limits = parse_vm_limits(c.config);
-  vm->drive_rates.clear();
-  for (const auto& [name, device] : vm->drives) {
-    const auto record = to_drive_record(device);
-    vm->drive_rates.push_back(
-        {name, from_drive_record(record, "read"), from_drive_record(record, "write")});
-  }
 }
 
 string_map to_drive_record(const string_map& device) {

@@ -15,7 +15,7 @@ std::optional<cpu_allowance> parse_allowance(std::string_view text);
 cpu_limits parse_cpu_limits(const string_map& config);
 container_limits parse_container_limits(const string_map& config);
 vm_limits parse_vm_limits(const string_map& config);
-/// Sets all limits that `c.config` and the drives of a VM define, for the kind of `c`.
+/// Sets all limits that `c.config` defines, for the kind of `c`.
 void assign_limits(container& c);
 
 /// Returns the I/O limits of a VM's disk device as the hardware file stores them. That file

@@ -1,6 +1,5 @@
 #include "actors/host/qemu/hardware.hpp"
 
-#include "actors/host/limits/limit_text.hpp"
 #include "actors/host/qemu/cpu_baseline.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -21,8 +20,6 @@ constexpr std::uint64_t first_free_port = 5;
 constexpr std::uint64_t spare_ports = 4;
 constexpr std::uint64_t ports_max = 64;
 
-bool is_root(const string_map& device) { return value_in(device, "path") == "/"; }
-
 bool is_windows(const string_map& config) {
   return is_windows_system(value_in(config, "image.os"));
 }
@@ -32,14 +29,13 @@ bool lacks_virtio(const virtual_machine& c) {
   return chosen.empty() ? is_windows(c.config) && !c.vm().has_old_members : chosen == "emulated";
 }
 
-vm_device make_share(const virtual_machine& c, const std::string& name, const string_map& device) {
+vm_device make_share(const virtual_machine& c, const drive& share) {
   vm_device one;
-  one.attributes = {{"kind", "share"},
-                    {"source", value_in(device, "pool") + "/" + value_in(device, "source")}};
-  if (value_in(device, "io.bus") == "9p") one.attributes["bus"] = "9p";
-  if (const auto cache = value_in(device, "io.cache"); !cache.empty())
-    one.attributes["cache"] = cache;
-  if (const auto at = std::ranges::find(c.disks, name, &disk::device); at != c.disks.end()) {
+  one.attributes = {{"kind", "share"}, {"source", share.pool + "/" + share.source}};
+  if (share.bus == "9p") one.attributes["bus"] = "9p";
+  if (!share.cache.empty()) one.attributes["cache"] = share.cache;
+  if (const auto at = std::ranges::find(c.disks, share.device, &disk::device);
+      at != c.disks.end()) {
     one.attributes.insert({{"path", at->path}, {"directory", at->directory}});
     if (at->is_read_only) one.attributes["readonly"] = "true";
     if (at->is_recursive) one.attributes["recursive"] = "true";
@@ -47,13 +43,13 @@ vm_device make_share(const virtual_machine& c, const std::string& name, const st
   return one;
 }
 
-std::string bus_of_disk(const virtual_machine& c, const string_map& device, bool is_cdrom) {
-  auto bus = value_in(device, "io.bus");
+std::string bus_of_disk(const virtual_machine& c, const drive& of, bool is_cdrom) {
+  auto bus = of.bus;
   // These two buses have no CD-ROM drives.
   if (is_cdrom && (bus == "virtio-blk" || bus == "nvme")) bus.clear();
   if (!bus.empty() && bus != "auto") return bus;
   if (!lacks_virtio(c)) return "virtio-scsi";
-  return !is_cdrom && units::is_true(value_in(device, "readonly")) ? "usb" : "sata";
+  return !is_cdrom && of.is_read_only ? "usb" : "sata";
 }
 
 /// Returns the slots that a device may take, in order of preference.
@@ -95,34 +91,24 @@ std::optional<std::vector<std::string>> split_shell_words(const std::string& lin
   return quote == 0 ? std::optional(all) : std::nullopt;
 }
 
-vm_device make_disk_device(const virtual_machine& c, const std::string& name,
-                           const string_map& device) {
-  const auto set = [&](const char* key, const std::string& otherwise) {
-    const auto value = value_in(device, key);
-    return value.empty() ? otherwise : value;
-  };
-  const auto source = value_in(device, "source");
-  const bool is_cdrom =
-      value_in(device, "content") == "iso" || (source.starts_with('/') && source.ends_with(".iso"));
+vm_device make_disk_device(const virtual_machine& c, const drive& of) {
+  const bool is_root = of.kind == drive_kind::root;
+  const bool is_cdrom = of.kind == drive_kind::cdrom;
   vm_device one;
-  one.attributes = {{"kind", is_root(device) ? "root"
-                             : is_cdrom      ? "cdrom"
-                                             : "disk"},
-                    {"bus", bus_of_disk(c, device, is_cdrom)},
-                    {"cache", set("io.cache", "writeback")},
-                    {"source", is_root(device) ? "" : value_in(device, "pool") + "/" + source}};
-  if (is_cdrom || units::is_true(value_in(device, "readonly"))) one.attributes["readonly"] = "true";
-  if (const auto wwn = value_in(device, "wwn"); !wwn.empty()) one.attributes["wwn"] = wwn;
-  one.limits = limit_text::to_drive_record(device);
-  const auto& rates = c.vm().drive_rates;
-  if (const auto own = std::ranges::find(rates, name, &drive_limits::device); own != rates.end()) {
-    one.reads = own->read;
-    one.writes = own->write;
-  }
-  if (device.contains("shared")) one.attributes["shared"] = "true";
-  if (is_root(device)) one.limits["size"] = std::to_string(root_bytes_of(c.vm().drives));
-  const auto at =
-      std::find_if(c.disks.begin(), c.disks.end(), [&](const disk& d) { return d.device == name; });
+  one.attributes = {{"kind", is_root    ? "root"
+                             : is_cdrom ? "cdrom"
+                                        : "disk"},
+                    {"bus", bus_of_disk(c, of, is_cdrom)},
+                    {"cache", of.cache.empty() ? "writeback" : of.cache},
+                    {"source", is_root ? "" : of.pool + "/" + of.source}};
+  if (is_cdrom || of.is_read_only) one.attributes["readonly"] = "true";
+  if (!of.wwn.empty()) one.attributes["wwn"] = of.wwn;
+  if (of.is_shared) one.attributes["shared"] = "true";
+  one.limits = of.stored_limits;
+  one.reads = of.read;
+  one.writes = of.write;
+  if (is_root) one.limits["size"] = std::to_string(root_disk_bytes(c.vm()));
+  const auto at = std::ranges::find(c.disks, of.device, &disk::device);
   if (at != c.disks.end()) one.attributes["volume"] = at->directory;
   return one;
 }
@@ -154,9 +140,8 @@ vm_device make_nic_device(const virtual_machine& c, const nic& n) {
 /// @param bus applies unless a disk with this source sets `io.bus`
 vm_device make_builtin_cdrom(const virtual_machine& c, std::string_view source, std::string bus) {
   const auto& vm = c.vm();
-  for (const auto& [name, device] : vm.drives)
-    if (value_in(device, "source") == source && !value_in(device, "io.bus").empty())
-      bus = bus_of_disk(c, device, true);
+  for (const auto& one : vm.drives)
+    if (one.source == source && !one.bus.empty()) bus = bus_of_disk(c, one, true);
   return {{{"kind", "cdrom"}, {"bus", bus}, {"readonly", "true"}}, {}};
 }
 
@@ -201,10 +186,6 @@ std::string processor_of(const virtual_machine& c, bool has_kvm) {
                                   : c.vm().cpu_model + ",kvm-pv-unhalt=on,enforce=on";
 }
 
-bool is_share(const string_map& device) {
-  return !is_root(device) && !value_in(device, "path").empty();
-}
-
 void plan_features(const virtual_machine& c, base_hardware& b) {
   constexpr std::uint64_t queues_max = 8;
   const auto is_on = [&](const char* key) { return units::is_true(value_in(c.config, key)); };
@@ -224,9 +205,8 @@ void plan_features(const virtual_machine& c, base_hardware& b) {
   b.generation_id = c.vm().generation_id;
   b.is_windows = is_windows(c.config);
   // A live migration reads all memory, which would allocate the unused pages of shared memory.
-  b.has_shared_memory =
-      !is_on("migration.stateful") ||
-      std::ranges::any_of(c.vm().drives, [](const auto& named) { return is_share(named.second); });
+  b.has_shared_memory = !is_on("migration.stateful") ||
+                        std::ranges::count(c.vm().drives, drive_kind::share, &drive::kind) != 0;
 }
 
 result<base_hardware> plan_base_hardware(const virtual_machine& c, const host_facts& on) {
@@ -285,16 +265,6 @@ status check_memory_hotplug(const vm_limits& limits, std::uint64_t server_bytes)
                                      std::to_string(mib) + " MiB");
 }
 
-std::uint64_t root_bytes_of(const device_map& devices) {
-  constexpr std::uint64_t usual = 10ULL << 30;
-  constexpr std::uint64_t sector = 4096;
-  for (const auto& [name, device] : devices)
-    if (const auto set = units::bytes(value_in(device, "size"));
-        is_root(device) && set && *set != 0)
-      return (*set + sector - 1) / sector * sector;
-  return usual;
-}
-
 bool wants_cloud_init(const virtual_machine& c) {
   const auto is_for_it = [](const auto& item) {
     const std::string& key = item.first;
@@ -303,17 +273,15 @@ bool wants_cloud_init(const virtual_machine& c) {
            (key == "image.requirements.cdrom_cloud_init" && units::is_true(item.second));
   };
   return std::any_of(c.config.begin(), c.config.end(), is_for_it) ||
-         std::any_of(c.vm().drives.begin(), c.vm().drives.end(), [](const auto& drive) {
-           return value_in(drive.second, "source") == "cloud-init:config";
-         });
+         std::ranges::count(c.vm().drives, "cloud-init:config", &drive::source) != 0;
 }
 
 vm_device_map vm_devices_of(const virtual_machine& c) {
   const auto& vm = c.vm();
   vm_device_map all;
-  for (const auto& [name, device] : vm.drives)
-    if (!value_in(device, "pool").empty() || value_in(device, "source").starts_with('/'))
-      all[name] = (is_share(device) ? make_share : make_disk_device)(c, name, device);
+  for (const auto& one : vm.drives)
+    if (!one.is_generated())
+      all[one.device] = (one.kind == drive_kind::share ? make_share : make_disk_device)(c, one);
   for (const auto& n : c.nics) all[n.device] = make_nic_device(c, n);
   for (const auto& [name, attributes] : vm.host_devices) all[name].attributes = attributes;
   for (auto& [name, one] : all) one.attributes["priority"] = value_in(vm.boot_priorities, name);

@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/host/qemu/drives.hpp"
 #include "schemas/box/container.hpp"
 #include "schemas/keys/vm_device_models.hpp"
 
@@ -105,8 +106,6 @@ constexpr const char* cloud_init_part = "/cloud-init";
 std::uint64_t mib_of(const vm_limits& limits, std::uint64_t server_bytes);
 /// Checks that `limits.memory` does not exceed `limits.memory.hotplug`.
 status check_memory_hotplug(const vm_limits& limits, std::uint64_t server_bytes);
-/// Returns the size of the root disk among these devices.
-std::uint64_t root_bytes_of(const device_map& devices);
 /// Returns whether the VM gets a CD-ROM with cloud-init data.
 bool wants_cloud_init(const virtual_machine& c);
 

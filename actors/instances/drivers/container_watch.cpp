@@ -224,9 +224,13 @@ pid_t container_watch::last_pid_of(object_id id) const {
   return k && k->runs && k->runs->go_on() ? k->runs->run.init.pid : 0;
 }
 
+bool container_watch::has_processes(object_id id) const {
+  return container_cgroups(data_dir_, id).number({"pids.current"}) != 0;
+}
+
 bool container_watch::has_unknown_processes(object_id id) const {
   const auto k = known_.get(id);
-  return k && k->is_unreadable && container_cgroups(data_dir_, id).number({"pids.current"}) != 0;
+  return k && k->is_unreadable && has_processes(id);
 }
 
 std::optional<std::string> container_watch::stalled_pool_of(object_id id) const {

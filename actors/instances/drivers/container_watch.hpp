@@ -19,6 +19,7 @@ public:
   [[nodiscard]] std::optional<usage> use_of(object_id id) override;
   [[nodiscard]] pid_t pid_of(object_id id) override;
   [[nodiscard]] pid_t last_pid_of(object_id id) const override;
+  [[nodiscard]] bool has_processes(object_id id) const override;
   [[nodiscard]] std::optional<std::string> stalled_pool_of(object_id id) const override;
   void kill(object_id id) override;
   [[nodiscard]] status kill_and_wait(object_id id) override;

@@ -461,8 +461,9 @@ status directory_store::remove(const container& c) {
   return run(c, box::remove{c});
 }
 
-void directory_store::sweep_trash() {
-  (void)box::run(box::sweep_trash{data_dir_}, sweep_time_max).ok();
+void directory_store::sweep_trash(const std::string& pool) {
+  ignore_error(box::run(box::sweep_trash{data_dir_, pool}, sweep_time_max),
+               "the next sweep tries again");
 }
 
 std::shared_ptr<void> directory_store::block_file_access(object_id id) {

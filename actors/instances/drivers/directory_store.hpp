@@ -24,7 +24,7 @@ public:
   status drop(const container& c, const std::vector<std::string>& trees) override;
   status discard_outdated_files(const container& c) override;
   status remove(const container& c) override;
-  void sweep_trash() override;
+  void sweep_trash(const std::string& pool) override;
 
   status publish(const container& c, const publish_request& what) override;
   status back_up(const container& c, const backup_request& what) override;

@@ -36,6 +36,8 @@ public:
   /// Returns the init process that was last seen, if that process still runs, and otherwise 0.
   /// Reads no pool.
   [[nodiscard]] virtual pid_t last_pid_of(object_id id) const = 0;
+  /// Returns whether the instance's cgroup has processes. Reads no pool.
+  [[nodiscard]] virtual bool has_processes(object_id id) const = 0;
   /// Returns the instance's pool if an observation of that pool has been hanging for a while, so
   /// that any access to the instance's files would hang too. Reads no pool.
   [[nodiscard]] virtual std::optional<std::string> stalled_pool_of(object_id id) const = 0;

@@ -54,7 +54,8 @@ public:
   virtual status discard_outdated_files(const container& c) = 0;
   /// Moves the files of a stopped instance to the trash.
   virtual status remove(const container& c) = 0;
-  virtual void sweep_trash() = 0;
+  /// @param pool empty for the trash of the data directory and of the backups
+  virtual void sweep_trash(const std::string& pool) = 0;
 
   /// Records whether a pool is usable, as reported by the code that sets up pools. Nothing is
   /// created in an unavailable pool, because the files would land in the directory beneath the

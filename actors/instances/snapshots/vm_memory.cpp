@@ -55,9 +55,9 @@ std::string memory_obstacle(const container& c, bool for_snapshot) {
   if (c.is_ephemeral && !for_snapshot) return "it is ephemeral";
   const auto has = running_hardware(c);
   if (!has) return "it is not running";
-  for (const auto& [name, drive] : vm->drives)
-    if (const auto limit = units::bytes(value_in(drive, "size.state")).value_or(0);
-        value_in(drive, "path") == "/" && limit != 0 && limit < has->base.mib << 20)
+  for (const auto& one : vm->drives)
+    if (one.kind == drive_kind::root && one.state_bytes_max != 0 &&
+        one.state_bytes_max < has->base.mib << 20)
       return "limits.memory exceeds size.state of its root disk: raise or unset size.state";
   if (for_snapshot && writable_nodes(*has).size() > 1)
     return "it has further writable disks, which a restore would not take back";

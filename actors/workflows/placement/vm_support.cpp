@@ -90,10 +90,10 @@ status check_live_move(const context& ctx, const instance& i) {
   if (has_shared_root(*s, i))
     return no("its root disk is in a shared pool, which only one member can mount");
   if (const auto& vm = box.vm(); !supports(*s, feature::extended_vm_devices))
-    for (const auto& [name, drive] : vm.drives)
-      if (const auto source = value_in(drive, "source");
-          !source.empty() && !source.ends_with(":config"))
-        return no("its device \"" + name + "\" would stay behind until all members are upgraded");
+    for (const auto& drive : vm.drives)
+      if (!drive.source.empty() && !drive.source.ends_with(":config"))
+        return no("its device \"" + drive.device +
+                  "\" would stay behind until all members are upgraded");
   const auto has = instances::vms::load_hardware(directory + instances::vms::run_name);
   if (!has) return no("its hardware is not known: " + has.error().detail);
   const auto why = instances::vms::live_move_obstacle(*has, box);

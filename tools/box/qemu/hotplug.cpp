@@ -341,7 +341,7 @@ status release_backing(const hotplug_context& w, const std::string& name, const 
 status apply_disk_settings(const hotplug_context& w, const std::string& name,
                            const vm_device& one) {
   struct stat about{};
-  if (const auto size = root_bytes_of(w.c.vm().drives);
+  if (const auto size = root_disk_bytes(w.c.vm());
       one.kind() == "root" && ::stat((w.tree + root_name).c_str(), &about) == 0 &&
       static_cast<std::uint64_t>(about.st_size) < size)
     MUSTER_TRY(w.to.execute("block_resize", {{"node-name", root_node}, {"size", size}}));

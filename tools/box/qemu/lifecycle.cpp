@@ -66,10 +66,8 @@ status check_root_size(const virtual_machine& c) {
   constexpr std::uint64_t rounded_by = 16U << 20;  // pools of other servers round sizes up
   std::error_code none;
   const auto has = std::filesystem::file_size(files_of(c) + root_name, none);
-  const bool is_set =
-      std::any_of(c.vm().drives.begin(), c.vm().drives.end(),
-                  [](const auto& drive) { return !value_in(drive.second, "size").empty(); });
-  if (none || !is_set || has <= root_bytes_of(c.vm().drives) + rounded_by) return ok();
+  if (none || !has_root_disk_size(c.vm()) || has <= root_disk_bytes(c.vm()) + rounded_by)
+    return ok();
   return fail(errc::bad_request, "the VM's disk has " + std::to_string(has >> 20) +
                                      " MiB: set the root disk to at least that size");
 }
@@ -87,7 +85,7 @@ result<hardware> prepare_boot(const virtual_machine& c, const std::string& run) 
     return fail(errc::bad_request, "the keys initial.* need UEFI: unset them, or security.csm");
   MUSTER_TRY(check_root_size(c));
   for (const auto& n : c.nics) MUSTER_TRY(probe_neighbours(n));
-  MUSTER_TRY(grow_root(files_of(c), root_bytes_of(c.vm().drives)));
+  MUSTER_TRY(grow_root(files_of(c), root_disk_bytes(c.vm())));
   MUSTER_TRY(make_cdroms(c, *all, run));
   return all;
 }
@@ -175,9 +173,11 @@ status localize(const virtual_machine& c, const std::string& name, vm_device& on
   if (here.attributes.contains("volume")) one.attributes["volume"] = here.attributes.at("volume");
   if (one.slot == absent_slot) return ok();
   if (moved.contains(old)) {
-    one.attributes["volume"] = c.data_dir + paths::pools + "/" +
-                               value_in(c.vm().drives.at(name), "pool") + "/custom/" +
-                               moved.at(old);
+    const auto attached = std::ranges::find(c.vm().drives, name, &drive::device);
+    if (attached == c.vm().drives.end())
+      return fail(errc::refused, "the VM no longer has the disk \"" + name + "\"");
+    one.attributes["volume"] =
+        c.data_dir + paths::pools + "/" + attached->pool + "/custom/" + moved.at(old);
     return ok();
   }
   if (one.kind() == "disk" && !one.is_read_only())

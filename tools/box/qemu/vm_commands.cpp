@@ -21,12 +21,10 @@ namespace muster::instances::vms {
 
 status make_first_tree(const virtual_machine& c) {
   const auto image = unpacked_directory(c.data_dir, pool_of(c.data_dir, c.id), c.image) + "/rootfs";
-  const auto bytes = root_bytes_of(c.vm().drives);
+  const auto bytes = root_disk_bytes(c.vm());
   std::error_code none;
   const auto has = std::filesystem::file_size(image + root_name, none);
-  const bool is_set = std::any_of(c.vm().drives.begin(), c.vm().drives.end(),
-                                  [](const auto& d) { return d.second.contains("size"); });
-  if (!none && is_set && has > bytes)
+  if (!none && has_root_disk_size(c.vm()) && has > bytes)
     return fail(errc::bad_request, "the disk of the image has " + std::to_string(has >> 20) +
                                        " MiB: set the root disk to at least that size");
   MUSTER_TRY(c.tree.empty() ? copy_files(c, report_progress)

@@ -8,6 +8,7 @@
 #include "storage/data_layout.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/instances/container_files.hpp"
+#include "storage/owners/hanging_pools.hpp"
 
 #include <algorithm>
 #include <set>
@@ -72,10 +73,28 @@ private:
   std::map<host_net::table_name, string_map> tables_;
 };
 
-std::vector<instance_with_rules> instances_with_rules(const acting_member& me,
-                                                      const std::string& data_dir) {
+/// Returns whether the records say that the instance runs with a NIC filter or a NAT proxy.
+bool is_recorded_with_rules(const acting_member& me, const std::string& data_dir,
+                            const row_key& key) {
+  const auto row = me.view->row<instance>(key.project, key.id);
+  if (!row || row->status == instance_status::stopped) return false;
+  const auto c = instances::container_of(*me.view, *row, data_dir);
+  return std::ranges::any_of(c.nics, [](const auto& n) { return !n.filter.empty(); }) ||
+         std::ranges::any_of(c.proxies, &instances::proxy::is_nat);
+}
+
+/// @param report is called for each instance whose rules are stored in a pool that hangs
+std::vector<instance_with_rules> instances_with_rules(
+    const acting_member& me, const std::string& data_dir,
+    const std::function<void(const row_key&, const failure&)>& report) {
   std::vector<instance_with_rules> all;
+  const auto hanging = storage::hanging_pools(data_dir);
   for (const auto& key : me.view->referrers(by_id(table::member, me.self), table::instance)) {
+    if (const auto pool = instances::pool_of(data_dir, key.id); hanging.contains(pool)) {
+      if (is_recorded_with_rules(me, data_dir, key))
+        report(key, fail(errc::unavailable, "its storage pool \"" + pool + "\" does not answer"));
+      continue;
+    }
     auto directory = instances::container_directory(data_dir, key.id);
     if (!instances::load_run_mark(directory)) continue;
     auto rules = stored_rules::read(directory);
@@ -173,7 +192,7 @@ std::map<row_key, std::string> instance_rules::reconcile(const acting_member& me
   auto known = std::exchange(digests_, {});
   std::vector<instance_with_rules> stale;
   kernel_chains before;
-  for (auto& one : instances_with_rules(me, data_dir_)) {
+  for (auto& one : instances_with_rules(me, data_dir_, report)) {
     const auto digest = before.digest_for(one);
     if (digest && !digest->empty() && *digest == known[one.key])
       digests_[one.key] = *digest;

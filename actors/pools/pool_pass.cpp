@@ -12,6 +12,7 @@
 #include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
+#include "storage/disk/folder_modes.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/threads/tasks.hpp"
@@ -418,10 +419,10 @@ void report_unmounted_pools(const keeper_settings& with) {
   const made_files pools(with.data_dir, table::storage_pool);
   std::map<std::string, storage::task<bool>> checks;
   for (const auto& [key, pool] : pools.all()) {
-    if (!pools.has_mark(key)) continue;
     const std::string name(name_of(pool.row));
-    checks[name] = storage::start_task("mark of pool " + name, [place = pool_place(with.data_dir, name)] {
-      return static_cast<bool>(storage::load_pool_mark(place));
+    checks[name] = storage::start_task("check of pool " + name, [place = pool_place(with.data_dir, name), has_mark = pools.has_mark(key)] {
+      storage::close_pool(place);
+      return !has_mark || storage::load_pool_mark(place).has_value();
     });
     checks[name].detach();
   }

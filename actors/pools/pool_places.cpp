@@ -7,6 +7,7 @@
 #include "storage/instances/container_files.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/instances/trash.hpp"
+#include "storage/owners/hanging_pools.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/owners/provenance.hpp"
 
@@ -160,14 +161,19 @@ status check_no_instances_or_volumes(const std::string& data_dir, const std::str
 
 std::string shares_with(const pool_request& w, const std::string& folder) {
   std::error_code failed;
+  // A pool that hangs cannot have the same directory as a pool that answers.
+  auto skipped = storage::hanging_pools(w.data_dir);
+  if (skipped.contains(w.name)) skipped.clear();
   for (const auto& name : w.others)
-    if (fs::equivalent(pool_place(w.data_dir, name), folder, failed) && !failed) return name;
+    if (!skipped.contains(name) && fs::equivalent(pool_place(w.data_dir, name), folder, failed) &&
+        !failed)
+      return name;
   return {};
 }
 
 status claim_pool(const pool_request& w, const std::string& folder, bool is_own) {
   // Earlier versions made such pools: they go on.
-  if (const auto other = shares_with(w, folder); !other.empty() && !w.before && !w.was_made)
+  if (const auto other = w.before || w.was_made ? "" : shares_with(w, folder); !other.empty())
     return fail(errc::refused, folder + " is already used by the storage pool \"" + other + "\"");
   const auto number = storage::data_directory_id(w.data_dir);
   if (!number) return number.error();

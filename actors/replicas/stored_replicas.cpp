@@ -56,13 +56,16 @@ std::optional<found_store> find_store(const context& ctx, object_id id) {
   const auto s = ctx.server().local_view();
   const auto rows = s->referring<instance>(by_id(table::instance, id));
   const auto named = rows.empty() ? std::string{} : root_pool_of(expand(*s, rows[0]).devices);
-  std::optional<found_store> found;
-  for (const auto& pool : storage::own_pools(data_dir)) {
+  const auto store_in = [&](const std::string& pool) -> std::optional<found_store> {
     auto directory = instances::replica_store(data_dir, pool, id);
-    if (::access(directory.c_str(), F_OK) == 0 && (!found || pool == named))
-      found = {pool, std::move(directory)};
-  }
-  return found;
+    if (::access(directory.c_str(), F_OK) != 0) return std::nullopt;
+    return found_store{pool, std::move(directory)};
+  };
+  if (!named.empty() && storage::is_own_pool(data_dir, named))
+    if (auto found = store_in(named)) return found;
+  for (const auto& pool : storage::own_pools(data_dir))
+    if (auto found = store_in(pool)) return found;
+  return std::nullopt;
 }
 
 /// Returns the directory that receives the instance's syncs.

@@ -85,10 +85,11 @@ counter_reading read_instance_counters(const state_view& s, const instance& i,
   return {steady_now_ms(), totals};
 }
 
-capacity read_local_storage(const state_view& s, const std::string& data_dir) {
+capacity read_local_storage(const state_view& s, const std::string& data_dir,
+                            const std::set<std::string>& skipped_pools) {
   std::vector<std::string> directories{data_dir};
   for (const auto& pool : s.all<storage_pool>())
-    if (!is_shared_driver(pool.driver))
+    if (!is_shared_driver(pool.driver) && !skipped_pools.contains(pool.name))
       directories.push_back(keeper::pool_place(data_dir, pool.name));
   capacity sum;
   std::set<std::pair<dev_t, std::uint64_t>> devices;

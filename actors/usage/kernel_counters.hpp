@@ -18,6 +18,7 @@ counter_reading read_instance_counters(const state_view& s, const instance& i,
                                        const instances::usage& process,
                                        const std::string& data_dir);
 /// Adds up the file systems of the data directory and of the pools that are not shared.
-capacity read_local_storage(const state_view& s, const std::string& data_dir);
+capacity read_local_storage(const state_view& s, const std::string& data_dir,
+                            const std::set<std::string>& skipped_pools);
 
 }  // namespace muster::usage

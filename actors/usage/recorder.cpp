@@ -5,6 +5,7 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
+#include "storage/owners/hanging_pools.hpp"
 
 #include <unistd.h>
 
@@ -49,15 +50,18 @@ void recorder::finish_step(const counter_reading& host, std::uint64_t end_s, cur
   if (add_point(host, 0) && now.cpu)
     points.back().cpu = std::min(points.back().cpu, now.cpu->total);
   const auto s = server_.local_view();
+  const auto hanging = storage::hanging_pools(server_.data_dir());
   now.instances.clear();
   for (const auto& i : s->referring<instance>(by_id(table::member, server_.self()))) {
+    if (!hanging.empty() && hanging.contains(instances::pool_of(server_.data_dir(), i.head.id)))
+      continue;
     const auto process =
         i.status == instance_status::stopped ? std::nullopt : drivers_.processes->use_of(i.head.id);
     if (process &&
         add_point(read_instance_counters(*s, i, *process, server_.data_dir()), process->pid))
       now.instances[key_of(i)] = points.back();
   }
-  now.storage = read_local_storage(*s, server_.data_dir());
+  now.storage = read_local_storage(*s, server_.data_dir(), hanging);
   const auto store = [&]() -> status {
     MUSTER_TRY(storage::check_room(server_.data_dir(), points.size() * sizeof(point)));
     return history_.append(points);

@@ -6,6 +6,7 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/features.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/owners/hanging_pools.hpp"
 #include "storage/threads/waits.hpp"
 
 #include <algorithm>
@@ -27,8 +28,10 @@ std::string own_disk_warning(const context& ctx, const vault& v) {
   for (std::filesystem::path at = to; ::stat(at.c_str(), &vault_disk) != 0; at = at.parent_path())
     if (!at.has_relative_path()) return {};
   std::vector<std::string> own{"/", ctx.server().data_dir()};
+  const auto hanging = storage::hanging_pools(ctx.server().data_dir());
   for (const auto& pool : ctx.server().local_view()->all<storage_pool>())
-    own.push_back(paths::pool(ctx.server().data_dir(), pool.name));
+    if (!hanging.contains(pool.name))
+      own.push_back(paths::pool(ctx.server().data_dir(), pool.name));
   for (const auto& path : own)
     if (struct stat disk{}; ::stat(path.c_str(), &disk) == 0 && disk.st_dev == vault_disk.st_dev)
       return to + " is on this server's own disk (the file system of " + path +

@@ -56,9 +56,6 @@ void close_folders(const std::string& data_dir) {
     set_mode(at->path(), is_passed ? passage : ours);
   }
   close_containers(dir / "containers");
-  for (fs::directory_iterator at(dir / "storage-pools", failed), end; !failed && at != end;
-       at.increment(failed))
-    close_pool(at->path());
 }
 
 }  // namespace muster::storage

@@ -5,7 +5,7 @@
 /// unprivileged containers pass through to the files of their own.
 namespace muster::storage {
 
-/// Makes DIR/containers, and gives every folder of DIR and of its pools the mode it is to have.
+/// Makes DIR/containers, and gives every folder of DIR the mode it is to have.
 void close_folders(const std::string& data_dir);
 /// One pool: DIR/storage-pools/NAME.
 void close_pool(const std::string& place);

@@ -2,6 +2,7 @@
 
 #include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
+#include "storage/owners/hanging_pools.hpp"
 
 #include <filesystem>
 #include <map>
@@ -96,10 +97,12 @@ bool is_own_pool(const std::string& data_dir, const std::string& pool) {
 }
 
 std::vector<std::string> own_pools(const std::string& data_dir) {
+  const auto hanging = hanging_pools(data_dir);
   std::vector<std::string> all;
   std::error_code failed;
   for (const auto& pool : fs::directory_iterator(data_dir + paths::pools, failed))
-    if (const auto name = pool.path().filename().string(); is_own_pool(data_dir, name))
+    if (const auto name = pool.path().filename().string();
+        !hanging.contains(name) && is_own_pool(data_dir, name))
       all.push_back(name);
   return all;
 }

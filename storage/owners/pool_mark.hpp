@@ -34,6 +34,7 @@ void remove_pool_mark(const std::string& directory);
 bool is_used_elsewhere(const pool_mark& mark, const std::string& data_dir);
 
 /// Returns the names of the pools that the data directory owns. Only these may be cleaned up.
+/// Like a pool that is not mounted, a pool that hangs is left out.
 std::vector<std::string> own_pools(const std::string& data_dir);
 bool is_own_pool(const std::string& data_dir, const std::string& pool);
 

@@ -126,6 +126,40 @@ class StalledPool(Holding):
         self.assertTrue(is_meant_to_run(self.client(), "manual"))
         self.assertEqual(state(self.client(), "manual")["pid"], manual)
 
+    def test_replica_in_a_healthy_pool_is_synced_while_another_pool_of_its_member_hangs(self):
+        for pool in ("idle", "replicated"):
+            self.assertEqual(self.create_pool(pool).status, 201)
+        other = self.cluster[1]
+
+        def replica_ages():
+            return [one["age_ms"] for one in self.client().get("/internal/overview").metadata["replicas"] if one["name"] == "protected"]
+        with stalled(os.path.join(other.dir, "storage-pools", "idle")):
+            self.launch("protected", devices=self.in_pool("replicated"), config={"cluster.replicas": "1", "cluster.replicas.interval": "1s"})
+            wait_for(lambda: any(age is not None for age in replica_ages()), 90)
+            self.stop("protected")
+            self.client().done("DELETE", "/1.0/instances/protected")
+            wait_for(lambda: not os.listdir(os.path.join(other.dir, "storage-pools", "replicated", "replicas")), 120)
+
+    def test_work_that_goes_through_all_pools_skips_a_pool_that_hangs(self):
+        for pool in ("slow", "healthy"):
+            self.assertEqual(self.create_pool(pool).status, 201)
+        self.launch("stalled", devices=self.in_pool("slow"))
+        self.launch("healthy", devices=self.in_pool("healthy"))
+        client = self.member.unix(60)
+        with stalled(os.path.join(self.member.dir, "storage-pools", "slow")):
+            metrics = client.get("/1.0/metrics").body.decode()
+            self.assertIn('muster_storage_pool_healthy{pool="slow"} 0', metrics)
+            self.assertIn('muster_storage_pool_healthy{pool="healthy"} 1', metrics)
+            self.assertRegex(metrics, r'incus_procs_total\{name="healthy"')
+            self.assertEqual(client.get("/internal/overview").metadata["members"][0]["instances_running"], 2)
+            self.assertIn('n1: the storage pool "slow" does not answer', self.cluster[1].muster("status").stdout)
+            self.assertEqual(set(client.get("/1.0/cluster/members/n1/state").metadata["storage_pools"]), {"default", "healthy"})
+            self.assertEqual(client.get(f"{POOLS}/slow/resources?target=n1").status, 503)
+            client.done("POST", "/1.0/instances", {"name": "placed", "source": {"type": "image", "alias": "tiny"}})
+            self.assertEqual(self.create_pool("brief").status, 201)
+            client.done("DELETE", f"{POOLS}/brief")
+            wait_for(lambda: not os.path.exists(os.path.join(self.member.dir, "storage-pools", "brief")))
+
     def test_requests_for_the_instances_of_a_stalled_pool_fail_at_once_and_others_are_served(self):
         self.assertEqual(self.create_pool("slow").status, 201)
         self.launch("stalled", devices=self.in_pool("slow"))

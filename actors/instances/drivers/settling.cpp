@@ -109,7 +109,7 @@ std::vector<object_id> gatherings_in(const std::string& data_dir, const std::str
     std::from_chars(name.data() + 1, name.data() + name.size(), id.value);
     if (name == container_name(id) + std::string(coming)) all.push_back(id);
   }
-  if (!all.empty() && std::ranges::count(storage::own_pools(data_dir), pool) == 0) all.clear();
+  if (!all.empty() && !storage::is_own_pool(data_dir, pool)) all.clear();
   return all;
 }
 

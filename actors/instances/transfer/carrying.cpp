@@ -8,6 +8,7 @@
 #include "storage/data_layout.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "storage/owners/hanging_pools.hpp"
 
 #include <ctime>
 #include <filesystem>
@@ -45,11 +46,22 @@ constexpr std::time_t left_after_s = 900;
 /// No move can continue for an instance that has been deleted.
 constexpr std::time_t deleted_left_after_s = 60;
 
-std::vector<object_id> left_arrivals(const std::string& data_dir, const state_view& s) {
-  std::vector<object_id> all;
+/// Returns the directories of the instances whose pools do not hang.
+std::vector<std::filesystem::directory_entry> answering_directories(const std::string& data_dir) {
+  const auto hanging = storage::hanging_pools(data_dir);
+  std::vector<std::filesystem::directory_entry> all;
   std::error_code failed;
   for (const auto& entry :
-       std::filesystem::directory_iterator(containers_directory(data_dir), failed)) {
+       std::filesystem::directory_iterator(containers_directory(data_dir), failed))
+    if (const auto id = container_of_name(entry.path().filename().string());
+        id && (hanging.empty() || !hanging.contains(pool_of(data_dir, id))))
+      all.push_back(entry);
+  return all;
+}
+
+std::vector<object_id> left_arrivals(const std::string& data_dir, const state_view& s) {
+  std::vector<object_id> all;
+  for (const auto& entry : answering_directories(data_dir)) {
     const auto id = container_of_name(entry.path().filename().string());
     struct stat about{};
     if (!id || ::stat(entry.path().c_str(), &about) != 0) continue;
@@ -71,8 +83,7 @@ void end_left_machines(const instances_settings& with) {
   const auto left_before =
       std::max(this_run_began, std::filesystem::file_time_type::clock::now() - forgotten_after);
   std::error_code failed;
-  for (const auto& entry :
-       std::filesystem::directory_iterator(containers_directory(with.data_dir), failed)) {
+  for (const auto& entry : answering_directories(with.data_dir)) {
     const auto id = container_of_name(entry.path().filename().string());
     if (!id || !vms::has_incoming(entry.path()) ||
         std::filesystem::last_write_time(entry.path(), failed) >= left_before)

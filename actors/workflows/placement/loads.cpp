@@ -9,6 +9,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/passthrough.hpp"
 #include "storage/disk/disk_room.hpp"
+#include "storage/owners/hanging_pools.hpp"
 
 #include <cmath>
 #include <cstdlib>
@@ -28,12 +29,15 @@ scheduler::room pool_space_of(const std::string& data_dir, const std::string& po
 
 /// Returns the movable local instances, with their memory and their average CPU use since they
 /// started.
-std::vector<instance_use> movable_instances(const context& ctx, const state_view& s) {
+std::vector<instance_use> movable_instances(const context& ctx, const state_view& s,
+                                            const std::set<std::string>& hanging_pools) {
   std::vector<instance_use> all;
   const auto now_ms = wall_ms();
   const auto self = ctx.server().self();
   for (const auto& i : s.referring<instance>(by_id(table::member, self))) {
-    if (!device_request_of(s, i).devices.empty()) continue;
+    if (!device_request_of(s, i).devices.empty() ||
+        hanging_pools.contains(instances::pool_of(ctx.server().data_dir(), i.head.id)))
+      continue;
     const bool moves_live = wants_live_move(s, i) && check_live_move(ctx, i);
     if (!moves_live && value_in(expand(s, i).config, "cluster.rebalance") != "restart") continue;
     const auto use = ctx.drivers().processes->use_of(i.head.id);
@@ -60,9 +64,11 @@ member_load own_load(const context& ctx, bool with_movable) {
               static_cast<std::uint64_t>(std::lround(load))};
   own.memory = {memory.total, memory.used};
   const auto s = ctx.server().local_view();
-  if (with_movable) own.movable = movable_instances(ctx, *s);
+  const auto hanging = storage::hanging_pools(ctx.server().data_dir());
+  if (with_movable) own.movable = movable_instances(ctx, *s, hanging);
   for (const auto& pool : s->all<storage_pool>())
-    own.pools.push_back({pool.name, pool_space_of(ctx.server().data_dir(), pool.name)});
+    if (!hanging.contains(pool.name))
+      own.pools.push_back({pool.name, pool_space_of(ctx.server().data_dir(), pool.name)});
   return own;
 }
 

@@ -2,6 +2,7 @@
 #include "actors/pools/pool_places.hpp"
 #include "http/reports/calls.hpp"
 #include "http/resources/resources.hpp"
+#include "storage/owners/hanging_pools.hpp"
 
 #include <cstdio>
 #include <sys/sysinfo.h>
@@ -52,8 +53,10 @@ response show_own_host(api& a, const state_view& s) {
   json_writer w;
   write_sysinfo(w.begin_object());
   w.key("storage_pools").begin_object();
+  const auto hanging = storage::hanging_pools(a.server().data_dir());
   for (const auto& pool : s.all<storage_pool>())
-    render::pool_space(w.key(pool.name), a.server().data_dir(), pool);
+    if (!hanging.contains(pool.name))
+      render::pool_space(w.key(pool.name), a.server().data_dir(), pool);
   return sync(w.end_object().end_object().take());
 }
 

@@ -10,7 +10,9 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/instances/vm_files.hpp"
+#include "storage/owners/hanging_pools.hpp"
 
 #include <ctime>
 #include <iterator>
@@ -104,10 +106,18 @@ void add_guest_numbers(sample& to) {
 std::vector<sample> samples_of(api& a, const state_view& s, const caller& who) {
   const auto host_bytes = instances::memory_total_bytes();
   const auto host_cpus = static_cast<std::uint64_t>(::sysconf(_SC_NPROCESSORS_ONLN));
+  const auto& data_dir = a.server().data_dir();
+  const auto hanging = storage::hanging_pools(data_dir);
+  const auto is_hanging = [&](const instances::disk& d) {
+    return std::ranges::any_of(hanging, [&](const std::string& pool) {
+      return d.directory.starts_with(paths::pool(data_dir, pool) + "/");
+    });
+  };
   std::vector<sample> all;
   for (const auto& i : s.referring<instance>(by_id(table::member, a.server().self()))) {
     const auto project = project_name(s, i.head.project);
     if (who.is_confined && !who.sees(project)) continue;
+    if (hanging.contains(instances::pool_of(data_dir, i.head.id))) continue;
     const auto use = a.drivers().processes->use_of(i.head.id);
     if (!use) continue;
     sample now{instances::read_counters(s, i, a.server().data_dir(), use->pid)};
@@ -134,6 +144,7 @@ std::vector<sample> samples_of(api& a, const state_view& s, const caller& who) {
           units::flag(value_in(c.config, "security.agent.metrics")) != false)
         now.vm = std::move(c);
     } else {
+      std::erase_if(c.disks, is_hanging);
       add_file_systems(now, c);
     }
     all.push_back(std::move(now));

@@ -6,6 +6,7 @@
 #include "http/resources/projects/project_usage.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/projects.hpp"
+#include "storage/owners/hanging_pools.hpp"
 
 #include <ctime>
 
@@ -28,9 +29,12 @@ void write_counts(metric_page& page, const state_view& s, member_id self, const 
 
 void write_pools(metric_page& page, api& a, const state_view& s) {
   std::vector<std::pair<metric_labels, storage::disk_space>> all;
-  for (const auto& pool : s.all<storage_pool>())
+  const auto hanging = storage::hanging_pools(a.server().data_dir());
+  for (const auto& pool : s.all<storage_pool>()) {
+    if (hanging.contains(pool.name)) continue;
     if (const auto disk = keeper::space_of_pool(a.server().data_dir(), pool.name))
       all.emplace_back(metric_labels{{"driver", pool.driver}, {"pool", pool.name}}, *disk);
+  }
   page.begin({"incus_storage_pool_size_bytes", gauge,
               "The size of a storage pool's file system on this member."});
   for (const auto& [labels, disk] : all) page.line(labels, disk.total);
@@ -42,7 +46,7 @@ void write_pools(metric_page& page, api& a, const state_view& s) {
   for (const auto& pool : s.all<storage_pool>())
     if (!pool.across.is_pending)
       page.line({{"pool", pool.name}},
-                std::uint64_t{state::is_pool_healthy(s, a.server().self(), pool) &&
+                std::uint64_t{!hanging.contains(pool.name) && state::is_pool_healthy(s, a.server().self(), pool) &&
                               a.work().drivers().store->check_pool(pool.name).ok()});
 }
 

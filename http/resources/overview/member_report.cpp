@@ -5,18 +5,24 @@
 #include "actors/workflows/failover/replica_report.hpp"
 #include "http/resources/overview/external_links.hpp"
 #include "schemas/texts/version.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
+#include "storage/owners/hanging_pools.hpp"
 
 namespace muster::http {
 
 namespace {
 
 /// Counts processes, because the records are not updated without a quorum.
-void write_instance_counts(json_writer& w, api& a) {
+void write_instance_counts(json_writer& w, api& a, const std::set<std::string>& hanging) {
   const auto own =
       a.server().local_view()->referrers(by_id(table::member, a.server().self()), table::instance);
-  const std::int64_t running = std::ranges::count_if(
-      own, [&](const row_key& key) { return a.drivers().processes->pid_of(key.id) != 0; });
+  auto& processes = *a.drivers().processes;
+  const std::int64_t running = std::ranges::count_if(own, [&](const row_key& key) {
+    return hanging.contains(instances::pool_of(a.server().data_dir(), key.id))
+               ? processes.has_processes(key.id)
+               : processes.pid_of(key.id) != 0;
+  });
   w.field("instances", std::uint64_t{own.size()}).field("instances_running", running);
 }
 
@@ -44,7 +50,10 @@ std::string member_report(api& a) {
   if (double load = 0; ::getloadavg(&load, 1) == 1)
     w.field("load", static_cast<std::int64_t>(100 * load) / ::sysconf(_SC_NPROCESSORS_ONLN));
   write_own_sessions(w, *a.server().local_view(), a.server().self(), a.server().data_dir());
-  write_instance_counts(w, a);
+  const auto hanging = storage::hanging_pools(a.server().data_dir());
+  w.key("hanging_pools").begin_array();
+  for (const auto& pool : hanging) w.value(pool);
+  write_instance_counts(w.end_array(), a, hanging);
   write_current_usage(w, *a.usage_recorder().current());
   w.key("operations").begin_array();
   std::size_t shown = 0;

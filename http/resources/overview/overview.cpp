@@ -311,6 +311,7 @@ private:
       const auto total = static_cast<std::uint64_t>(disk.number("total"));
       s.has_full_disk = total != 0 && static_cast<std::uint64_t>(disk.number("free")) <
                                           storage::reserve_of(total);
+      s.hanging_pools = part->second.list("hanging_pools").value_or(std::vector<std::string>{});
       s.data_dir = part->second.text("data_dir");
       s.actual_address = part->second.text("address");
     }

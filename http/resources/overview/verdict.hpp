@@ -20,6 +20,7 @@ struct seen_member {
   unsigned times_lost = 0;             ///< in the last ten minutes
   bool has_other_certificate = false;  ///< whoever answers at its address
   bool has_full_disk = false;
+  std::vector<std::string> hanging_pools{};
   std::uint64_t without_files = 0;  ///< instances whose files are not there
   std::string one_without_files{};  ///< arguments of the incus client that name such an instance
   std::string its_directory{};      ///< where that instance's files belong, in the data directory

@@ -22,6 +22,7 @@
 #include "schemas/shared_pools.hpp"
 #include "schemas/tunnel_keys.hpp"
 #include "schemas/witnesses.hpp"
+#include "storage/owners/hanging_pools.hpp"
 
 #include <net/if.h>
 #include <set>
@@ -384,6 +385,10 @@ response show_space(api& a, const request& r, const state_view& s) {
     if (!m) return error(404, "Cluster member not found");
     if (m->id() != a.server().self()) return a.forward(r, *m);
   }
+  if (const std::string name(name_of(*row));
+      storage::hanging_pools(a.server().data_dir()).contains(name))
+    return error(503, "The storage pool \"" + name + "\" does not answer on " + a.server().name() +
+                          ": check its disks and the kernel log");
   json_writer w;
   render::pool_space(w, a.server().data_dir(), *row);
   return sync(w.take());

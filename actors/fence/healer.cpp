@@ -21,7 +21,7 @@ milliseconds prepare_failovers(healer_state& state, const healer_settings& with,
   constexpr std::uint64_t silence_ms_min = 2000;
   constexpr std::uint64_t lead_ms_max = 60'000;
   auto wait = poll_interval;
-  if (!now.is_healing) return wait;
+  if (!now.may_fail_over) return wait;
   const auto now_ms = to_ms(with.now());
   for (const auto& m : now.received) {
     const auto lost_at_ms = state.watch.lost_at_ms(m, now.threshold_ms);
@@ -40,10 +40,10 @@ void find_lost_members(healer_pointer self, const std::shared_ptr<const healer_s
   auto& state = self->state;
   // Lost members that are back get their instances only while no failover runs. Otherwise both
   // actions could decide about the same member at once.
-  if (now.is_healing && !state.in_progress) with->return_instances();
+  if (now.may_fail_over && !state.in_progress) with->return_instances();
   const auto at = with->now();
   for (const auto id :
-       state.watch.lost(to_ms(at), now.is_healing, now.received, now.threshold_ms)) {
+       state.watch.lost(to_ms(at), now.may_fail_over, now.received, now.threshold_ms)) {
     if (state.in_progress) return;
     if (at < state.not_before[id] || !with->is_healable(id)) continue;
     state.in_progress = id;

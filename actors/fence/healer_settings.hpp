@@ -8,7 +8,7 @@ namespace muster::fence {
 
 /// How long the other members have been silent, as seen by this member.
 struct member_silence {
-  bool is_healing = false;  ///< this member is the leader, and failover is enabled
+  bool may_fail_over = false;  ///< this member is the leader, and failover is enabled
   std::uint64_t threshold_ms = 0;
   std::vector<heard> received{};
 };

@@ -62,8 +62,9 @@ outcome take_over_shared(transaction& tx, const requestor& who, instance row, me
 
 }  // namespace
 
-/// Makes a member that holds a replica the owner of an instance. The lost owner is assigned a
-/// replica in turn, because it has nearly all of the data.
+/// Makes a member that holds a replica, or that can attach the shared disks, the owner of an
+/// instance. After a failover from a replica, the lost owner is assigned a replica in turn, because
+/// it has nearly all of the data.
 outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
   auto row =
       b.key.where == table::instance ? tx.row<instance>(b.key.project, b.key.id) : std::nullopt;

@@ -81,7 +81,8 @@ bool has_other_outage(const context& ctx, member_id lost) {
 }
 
 /// Marks the member as lost and evacuated. From this log entry on, nothing starts on the member
-/// until the member has applied the entry and has returned to service.
+/// until the member has applied the entry and has returned to service. Leaves an evacuated member
+/// unchanged.
 status mark_lost(const context& ctx, const caller& by, const member& lost) {
   if (lost.state == member_state::evacuated) return ok();
   MUSTER_TRY(

@@ -62,7 +62,7 @@ fence::member_silence measure_silence(const context& ctx, silence_reports& other
   fence::member_silence now{(*running)->board().raft.now == raft::role::leader &&
                                 threshold_s != 0 && !fence::is_failover_suspended(*s),
                             1000 * threshold_s};
-  if (!now.is_healing) return now;
+  if (!now.may_fail_over) return now;
   for (const auto& peer : (*running)->peers().health()) {
     const auto m = s->row<member>({}, {peer.id.value});
     if (!m) continue;

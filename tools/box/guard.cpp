@@ -6,6 +6,7 @@
 #include "actors/host/net/daemon_program.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/threads/tasks.hpp"
 #include "tools/box/watchdog.hpp"
 
 #include <csignal>
@@ -42,24 +43,78 @@ void stay_awake() {
 
 volatile std::sig_atomic_t is_terminated = 0;
 
-std::vector<instances::running_container> running_guarded(const std::string& data_dir,
-                                                          const guard_board& board) {
-  std::set<std::string> guarded;
-  for (const auto id : board.containers()) guarded.insert(instances::container_name(id));
-  auto running = instances::running_in(data_dir);
-  std::erase_if(running, [&](const auto& r) { return !guarded.contains(r.name); });
-  return running;
-}
+/// Finds and kills the guarded instances. Their run files are in pools, which may hang, so another
+/// thread reads them. Their cgroups can always be read, but may be missing or very numerous.
+class guarded_instances {
+public:
+  guarded_instances(std::string data_dir, const guard_board& board)
+      : data_dir_(std::move(data_dir)), board_(board) {}
 
-/// Kills the guarded instances. Returns whether none was running.
-bool end_all(const std::string& data_dir, const guard_board& board) {
-  const auto running = running_guarded(data_dir, board);
-  if (running.empty()) return true;
-  board.count_end();  // first, so that musterd knows why the instances have ended
-  for (const auto& r : running) instances::begin_kill(r.init, SIGKILL);
-  for (const auto id : board.containers()) instances::thaw(data_dir, id);
-  return false;
-}
+  /// Returns whether it is certain that no instance runs.
+  bool have_ended() {
+    if (!in_cgroups().empty()) return false;
+    const auto inits = in_run_files();
+    return inits && inits->empty();
+  }
+
+  /// Kills the instances. Returns whether it is certain that none was running.
+  bool kill_all() {
+    const auto inits = in_run_files();
+    const bool had_inits = inits && kill(*inits);
+    return !kill(in_cgroups()) && inits && !had_inits;
+  }
+
+  /// Pages in the code that fencing needs.
+  void warm_up() {
+    (void)in_cgroups();
+    (void)in_run_files();
+    reader_ = {};  // a late result would be outdated
+  }
+
+private:
+  using process_list = std::vector<instances::process_mark>;
+
+  [[nodiscard]] process_list in_cgroups() const {
+    process_list all;
+    for (const auto id : board_.containers())
+      for (const auto pid : instances::container_cgroups(data_dir_, id).processes())
+        if (const auto mark = instances::mark_of(pid)) all.push_back(*mark);
+    return all;
+  }
+
+  /// Returns the init processes, or nothing while their files have not been read.
+  std::optional<process_list> in_run_files() {
+    constexpr std::chrono::milliseconds read_timeout{100};
+    try {
+      if (!reader_.valid()) {
+        reader_ =
+            storage::start_task("run files", [data_dir = data_dir_, ids = board_.containers()] {
+              process_list inits;
+              for (const auto& one : instances::running_in(data_dir, &ids))
+                inits.push_back(one.init);
+              return inits;
+            });
+        reader_.detach();
+      }
+      return reader_.wait_for(read_timeout) ? std::optional(reader_.get()) : std::nullopt;
+    } catch (const std::system_error&) {
+      return std::nullopt;  // the host is out of threads, and the next round tries again
+    }
+  }
+
+  /// Returns whether there were any processes.
+  [[nodiscard]] bool kill(const process_list& all) const {
+    if (all.empty()) return false;
+    board_.count_end();  // first, so that musterd knows why the instances have ended
+    for (const auto& process : all) instances::begin_kill(process, SIGKILL);
+    for (const auto id : board_.containers()) instances::thaw(data_dir_, id);
+    return true;
+  }
+
+  std::string data_dir_;
+  const guard_board& board_;
+  storage::task<process_list> reader_;
+};
 
 }  // namespace
 
@@ -72,21 +127,22 @@ int keep_guard(const std::string& data_dir) {
   const storage::descriptor nothing(::open("/dev/null", O_RDWR));
   for (const int fd : {0, 1, 2}) ::dup2(nothing.fd, fd);
   stay_awake();
-  (void)instances::running_in(data_dir);  // pages in the code that fencing needs
+  guarded_instances guarded(data_dir, *board);
+  guarded.warm_up();
   (void)std::signal(SIGTERM, [](int) { is_terminated = 1; });
   watchdog_feeder watchdog(board->watchdog());
   for (;;) {
     const auto until = board->until_ms();
     const auto now = boot_clock_ms();
     if (until == 0 || board->is_gone() || now > until + exit_after_ms || is_terminated != 0) {
-      if (until == 0 || board->is_gone() || running_guarded(data_dir, *board).empty())
-        watchdog.disarm();
+      if (until == 0 || board->is_gone() || guarded.have_ended()) watchdog.disarm();
+      board->resign();
       return 0;
     }
     // The watchdog also resets a server on which an instance survives SIGKILL.
     if (board->containers().empty())
       watchdog.disarm();
-    else if (now < until || end_all(data_dir, *board))
+    else if (now < until || guarded.kill_all())
       watchdog.feed();
     if (now >= until) {
       // The end of the BGP sessions withdraws the routes to instances that may now start elsewhere.

@@ -87,6 +87,21 @@ bool remove_tree(const fs::path& place) {
   return is_empty && (::rmdir(place.c_str()) == 0 || !fs::exists(place, failed));
 }
 
+/// Adds the processes of a cgroup and of its descendants, which may vanish meanwhile.
+void add_processes(std::set<pid_t>& all, const fs::path& top) {
+  // A container can nest cgroups to any depth, so there is no recursion.
+  for (std::vector<fs::path> groups{top}; !groups.empty();) {
+    const auto group = std::move(groups.back());
+    groups.pop_back();
+    std::ifstream listed(group / "cgroup.procs");
+    for (pid_t pid = 0; listed >> pid;)
+      if (pid > 0) all.insert(pid);
+    std::error_code failed;
+    for (fs::directory_iterator at(group, failed), end; !failed && at != end; at.increment(failed))
+      if (std::error_code vanished; at->is_directory(vanished)) groups.push_back(at->path());
+  }
+}
+
 std::string first_word_in(const fs::path& file) {
   std::string word;
   std::ifstream(file) >> word;
@@ -280,6 +295,12 @@ std::uint64_t container_cgroups::number(std::initializer_list<const char*> files
       return value;
     }
   return 0;
+}
+
+std::set<pid_t> container_cgroups::processes() const {
+  std::set<pid_t> all;
+  for (const auto& place : places_) add_processes(all, place / "container");
+  return all;
 }
 
 bool container_cgroups::is_frozen() const {

@@ -26,7 +26,10 @@ public:
   [[nodiscard]] std::string text(const std::string& file) const;
   /// Reads a number from the first of `files` that exists. cgroup v1 and v2 use different names.
   [[nodiscard]] std::uint64_t number(std::initializer_list<const char*> files) const;
+  [[nodiscard]] bool exists() const { return !places_.empty(); }
   [[nodiscard]] bool is_frozen() const;
+  /// Returns the processes of the instance, without its monitor.
+  [[nodiscard]] std::set<pid_t> processes() const;
 
 private:
   std::vector<std::filesystem::path> places_;

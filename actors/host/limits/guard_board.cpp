@@ -119,6 +119,8 @@ bool guard_board::has_guard() const {
 
 bool guard_board::become_guard() const { return ::flock(fd_, LOCK_EX | LOCK_NB) == 0; }
 
+void guard_board::resign() const { ::flock(fd_, LOCK_UN); }
+
 bool guard_board::is_gone() const {
   struct stat own{};
   return ::fstat(fd_, &own) != 0 || own.st_nlink == 0;

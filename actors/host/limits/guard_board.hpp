@@ -49,6 +49,8 @@ public:
   [[nodiscard]] bool has_guard() const;
   /// This process is it from now on; false: there is one.
   [[nodiscard]] bool become_guard() const;
+  /// Lets another guard start, even if a thread of this process hangs and delays its exit.
+  void resign() const;
   /// Somebody has removed the data directory.
   [[nodiscard]] bool is_gone() const;
 

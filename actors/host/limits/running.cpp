@@ -22,10 +22,12 @@ namespace {
 constexpr int end_time_ms = 10'000;  ///< of what was killed, and of monitors
 constexpr std::string_view title = "[lxc monitor] ";
 
-void add_marked(std::vector<running_container>& all, const fs::path& containers) {
+void add_marked(std::vector<running_container>& all, const fs::path& containers,
+                const std::set<object_id>* only) {
   std::error_code ignored;
   for (const auto& entry : fs::directory_iterator(containers, ignored))
-    if (const auto name = entry.path().filename().string(); container_of_name(name))
+    if (const auto name = entry.path().filename().string();
+        only ? only->contains(container_of_name(name)) : bool{container_of_name(name)})
       if (const auto run = load_run_mark(entry.path().string());
           run && life_of(*run) != life::ended)
         all.push_back({name, run->init, run->monitor, run->patience_s,
@@ -70,12 +72,15 @@ int shutdown_signal(pid_t init) {
 
 }  // namespace
 
-std::vector<running_container> running_in(const std::string& data_dir) {
+std::vector<running_container> running_in(const std::string& data_dir,
+                                          const std::set<object_id>* only) {
   std::vector<running_container> all;
   for (const auto& containers : own_containers(data_dir)) {
-    add_marked(all, containers);
+    add_marked(all, containers, only);
     add_titled(all, containers);
   }
+  if (only)
+    std::erase_if(all, [&](const auto& r) { return !only->contains(container_of_name(r.name)); });
   return all;
 }
 

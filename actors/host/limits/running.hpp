@@ -1,6 +1,8 @@
 #pragma once
 #include "storage/instances/container_files.hpp"
 
+#include <set>
+
 /// What runs from a data directory, whatever name it was reached by. Needs no liblxc.
 namespace muster::instances {
 
@@ -14,7 +16,9 @@ struct running_container {
 
 /// By their `run` files, also of those that an earlier reset has put aside, and by the titles of
 /// liblxc's monitors.
-std::vector<running_container> running_in(const std::string& data_dir);
+/// @param only if set, no other instance's files are read
+std::vector<running_container> running_in(const std::string& data_dir,
+                                          const std::set<object_id>* only = nullptr);
 std::string names_of(const std::vector<running_container>& all);
 /// Asks them to shut down, and kills those that have not in the time that each was given.
 status end_running(const std::string& data_dir, const std::vector<running_container>& all);

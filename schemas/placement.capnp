@@ -56,4 +56,5 @@ struct MemberLoad {
   memory @2 :Room;
   pools @3 :List(PoolRoom);
   movable @4 :List(InstanceUse);
+  hangingPools @5 :List(Text);
 }

@@ -17,6 +17,7 @@
 #include "schemas/expanded.hpp"
 #include "storage/driver_pools/volume_pools.hpp"
 #include "storage/instances/exit_causes.hpp"
+#include "storage/owners/hanging_pools.hpp"
 #include "storage/owners/provenance.hpp"
 #include "storage/owners/settled_clock.hpp"
 
@@ -153,7 +154,10 @@ std::vector<std::string> maintain_member(const std::shared_ptr<const instances_s
     resolved = resolve_size_warnings(*with, *me);
   }
   show_names(with->acting, with->data_dir);
-  if (!std::exchange(rounds.has_noted_old_directories, true)) note_old_folders(with->data_dir);
+  if (!rounds.has_noted_old_directories && storage::hanging_pools(with->data_dir).empty()) {
+    rounds.has_noted_old_directories = true;
+    note_old_folders(with->data_dir);
+  }
   if (const auto me = with->acting()) remove_orphaned_volumes(*with, *me, rounds);
   ask_for_moved_volumes(with, rounds, workers);
   remove_deleted_image_volumes(state_of(*with), with->data_dir);

@@ -92,7 +92,9 @@ std::vector<instance_with_rules> instances_with_rules(
   for (const auto& key : me.view->referrers(by_id(table::member, me.self), table::instance)) {
     if (const auto pool = instances::pool_of(data_dir, key.id); hanging.contains(pool)) {
       if (is_recorded_with_rules(me, data_dir, key))
-        report(key, fail(errc::unavailable, "its storage pool \"" + pool + "\" does not answer"));
+        report(key,
+               fail(errc::timed_out, "its storage pool \"" + pool +
+                                         "\" does not answer: check its disks and the kernel log"));
       continue;
     }
     auto directory = instances::container_directory(data_dir, key.id);
@@ -186,7 +188,8 @@ std::map<row_key, std::string> instance_rules::reconcile(const acting_member& me
   const auto report = [&](const row_key& key, const failure& why) {
     const auto row = me.view->row<instance>(key.project, key.id);
     errors_[key] = "Failed to restore the NIC filters and proxy rules of the instance \"" +
-                   (row ? row->name : "") + "\"; restart it if this persists: " + why.detail;
+                   (row ? row->name : "") + "\": " + why.detail +
+                   (why.code == errc::timed_out ? "" : ". Restart the instance if this persists");
   };
 
   auto known = std::exchange(digests_, {});

@@ -51,7 +51,8 @@ struct keeper_state {
 
 /// Reports each pool as unavailable whose disk is not mounted, as after a reboot. Must be called
 /// before musterd serves requests: the actor mounts pools only once there is a quorum, and files
-/// that arrived earlier would be hidden beneath the mount point. Also restricts the modes of the pools' directories. Waits up to 2 s for pools that hang.
+/// that arrived earlier would be hidden beneath the mount point. Also restricts the modes of
+/// the pools' directories. Waits up to 2 s for pools that hang.
 void report_unmounted_pools(const keeper_settings& with);
 
 /// Creates, updates and removes the pools of one name as the records say. Blocks the calling

@@ -76,7 +76,8 @@ std::uint32_t rejections(const host& h, const wish& what, member_id target) {
       {wrong_architecture, !architectures::can_run(h.architecture, what.architecture)},
       {already_there, h.id == what.away_from},
       {full_disk, h.has.full.contains("default") || h.has.full.contains(what.takes.pool)},
-      {no_pool, !what.takes.pool.empty() && !h.pools.contains(what.takes.pool)}};
+      {no_pool, !what.takes.pool.empty() && (!h.pools.contains(what.takes.pool) ||
+                                             h.has.hanging.contains(what.takes.pool))}};
   std::uint32_t all = foreign;
   for (const auto& [which, rejects] : rules)
     if (rejects) all |= bit(which);

@@ -1,9 +1,10 @@
 """Storage that hangs, a slow Raft log and a silent name server delay only the work that needs them."""
 import contextlib
-import ctypes
 import os
 import signal
 import socket
+import subprocess
+import sys
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -17,19 +18,22 @@ POOLS = "/1.0/storage-pools"
 MNT_DETACH = 2
 
 
+def call_libc(prefix, call, descriptors=()):
+    subprocess.run([*prefix, sys.executable, "-c", f"import ctypes; assert ctypes.CDLL(None).{call} == 0"], pass_fds=descriptors, check=True)
+
+
 @contextlib.contextmanager
-def stalled(directory):
+def stalled(directory, prefix=()):
     """Covers the directory with a FUSE file system that never answers, so that every access hangs.
 
-    Yields the FUSE device. Once that is closed, every access fails."""
-    libc = ctypes.CDLL(None, use_errno=True)
+    `prefix` enters a server's namespaces. Yields the FUSE device. Once that is closed, every access fails."""
     with open("/dev/fuse", "r+b", buffering=0) as device:
         options = f"fd={device.fileno()},rootmode=40000,user_id=0,group_id=0,allow_other"
-        assert libc.mount(b"stalled", directory.encode(), b"fuse", 0, options.encode()) == 0, os.strerror(ctypes.get_errno())
+        call_libc(prefix, f"mount(b'stalled', {directory.encode()}, b'fuse', 0, {options.encode()})", [device.fileno()])
         try:
             yield device
         finally:
-            libc.umount2(directory.encode(), MNT_DETACH)
+            call_libc(prefix, f"umount2({directory.encode()}, {MNT_DETACH})")
 
 
 def tasks_of(member):
@@ -159,6 +163,18 @@ class StalledPool(Holding):
             self.assertEqual(self.create_pool("brief").status, 201)
             client.done("DELETE", f"{POOLS}/brief")
             wait_for(lambda: not os.path.exists(os.path.join(self.member.dir, "storage-pools", "brief")))
+
+    def test_isolated_container_starts_with_its_own_ids_while_another_pool_hangs(self):
+        def first_id(pid):
+            with open(f"/proc/{pid}/uid_map") as ranges:
+                return ranges.read().split()[1]
+        isolated = {"security.idmap.isolated": "true"}
+        self.assertEqual(self.create_pool("slow").status, 201)
+        self.launch("shared", devices=self.in_pool("slow"))
+        other = self.launch("stalled", devices=self.in_pool("slow"), config=isolated)
+        with stalled(os.path.join(self.member.dir, "storage-pools", "slow")):
+            wait_for(lambda: "does not answer" in self.member.muster("status").stdout)
+            self.assertNotEqual(first_id(self.launch("isolated", config=isolated)), first_id(other))
 
     def test_requests_for_the_instances_of_a_stalled_pool_fail_at_once_and_others_are_served(self):
         self.assertEqual(self.create_pool("slow").status, 201)

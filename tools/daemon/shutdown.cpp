@@ -4,6 +4,7 @@
 #include "actors/state/healing_conditions.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/driver_pools/volume_pools.hpp"
+#include "storage/owners/hanging_pools.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/threads/resource_lock.hpp"
 #include "storage/threads/tasks.hpp"
@@ -45,11 +46,30 @@ status daemon::end_instances(const std::set<object_id>* only) {
   waits->wait_for(instances_);
   const auto me = node_->acting();
   if (!me) return ok();
-  std::vector<instances::container> here;
-  for (const auto& i : me->view->referring<instance>(by_id(table::member, me->self)))
-    if ((!only || only->contains(i.head.id)) && drivers_.processes->pid_of(i.head.id) != 0)
-      here.push_back(instances::container_of(*me->view, i, with_.data_dir));
-  return end_in_order(drivers_, here);
+  auto left = me->view->referring<instance>(by_id(table::member, me->self));
+  std::erase_if(left, [&](const instance& i) { return only && !only->contains(i.head.id); });
+  const auto pool_of = [&](const instance& i) {
+    return instances::pool_of(with_.data_dir, i.head.id);
+  };
+  // Stops the instances that are left, except those whose pool hangs.
+  const auto end_reachable = [&] {
+    const auto hanging = storage::hanging_pools(with_.data_dir);
+    std::vector<instances::container> here;
+    for (auto& i : std::exchange(left, {}))
+      if (hanging.contains(pool_of(i)))
+        left.push_back(std::move(i));
+      else if (drivers_.processes->pid_of(i.head.id) != 0)
+        here.push_back(instances::container_of(*me->view, i, with_.data_dir));
+    return end_in_order(drivers_, here);
+  };
+  MUSTER_TRY(end_reachable());
+  if (!left.empty()) MUSTER_TRY(end_reachable());  // a pool may have answered meanwhile
+  std::string running;
+  for (const auto& i : left)
+    if (drivers_.processes->has_processes(i.head.id))
+      running += (running.empty() ? "" : "; ") + i.name + ": its storage pool \"" + pool_of(i) +
+                 "\" does not answer";
+  return running.empty() ? ok() : fail(errc::refused, "instances still run: " + running);
 }
 
 status daemon::prepare_cluster_shutdown() {

@@ -1,8 +1,10 @@
 #include "actors/host/limits/user_ids.hpp"
 
+#include "actors/host/limits/cgroups.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/owners/hanging_pools.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -14,6 +16,7 @@
 #include <sstream>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 namespace muster::instances {
@@ -49,14 +52,48 @@ id_range noted_in(const std::string& directory) {
   return in >> r.base >> r.count ? r : id_range{};
 }
 
+/// An extended attribute of the link to a container's directory. It repeats the range of the last
+/// start outside the pool.
+constexpr const char* range_attribute = "trusted.muster.ids";
+
+std::optional<id_range> noted_on_link(const std::string& link) {
+  id_range r;
+  const auto size = ::lgetxattr(link.c_str(), range_attribute, &r, sizeof r);
+  return size == sizeof r ? std::optional(r) : std::nullopt;
+}
+
+/// Succeeds without a note where links cannot have attributes.
+status note_on_link(const std::string& link, const id_range& r) {
+  std::error_code none;
+  if (!std::filesystem::is_symlink(link, none) || noted_on_link(link) == r ||
+      ::lsetxattr(link.c_str(), range_attribute, &r, sizeof r, 0) == 0)
+    return ok();
+  const int error = errno;
+  if (!noted_on_link(link) || ::lremovexattr(link.c_str(), range_attribute) == 0) return ok();
+  return fail(errc::refused,
+              "Failed to record the ID range on " + link + ": " + std::strerror(error));
+}
+
+/// Reads a pool that hangs only for a running container without a note on its link. A stopped
+/// container whose range was taken gets another range at its next start.
+id_range noted_for(const std::string& data_dir, object_id id,
+                   const std::vector<std::string>& hanging) {
+  const auto directory = container_directory(data_dir, id);
+  if (std::ranges::count(hanging, pool_of(data_dir, id)) == 0) return noted_in(directory);
+  if (const auto r = noted_on_link(directory)) return *r;
+  return container_cgroups(data_dir, id).exists() ? noted_in(directory) : id_range{};
+}
+
 /// Of all containers but one.
-std::vector<id_range> noted_by_others(const std::string& above, object_id but) {
+std::vector<id_range> noted_by_others(const std::string& data_dir, const container& but) {
+  const auto above = containers_directory(data_dir);
+  const auto hanging = units::list(value_in(but.config, hanging_pools_key));
   std::vector<id_range> all;
   std::error_code failed;
   for (const auto& entry : std::filesystem::directory_iterator(above, failed)) {
     const auto id = container_of_name(entry.path().filename());
-    if (id == object_id{} || id == but) continue;  // their names lead there, too
-    if (const auto r = noted_in(entry.path()); r.count != 0) all.push_back(r);
+    if (id == object_id{} || id == but.id) continue;  // their names lead there, too
+    if (const auto r = noted_for(data_dir, id, hanging); r.count != 0) all.push_back(r);
   }
   return all;
 }
@@ -87,6 +124,14 @@ id_range ids_on_disk(const std::string& tree) {
                                        : id_range{};
 }
 
+container with_hanging_pools(container c) {
+  c.config.erase(hanging_pools_key);
+  if (!own_range_in(c.config)) return c;
+  for (const auto& pool : storage::hanging_pools(c.data_dir))
+    c.config[hanging_pools_key] += pool + ",";
+  return c;
+}
+
 result<id_range> take_ids(const container& c) {
   auto shared = file_ids_of(c);
   const auto directory = container_directory(c.data_dir, c.id);
@@ -94,6 +139,7 @@ result<id_range> take_ids(const container& c) {
   if (!shared || ::geteuid() != 0) return shared;
   if (!wish || shared->count == 0) {
     ::unlink((directory + noted_name).c_str());
+    MUSTER_TRY(note_on_link(directory, {}));
     return shared;
   }
   const auto above = containers_directory(c.data_dir);
@@ -102,7 +148,8 @@ result<id_range> take_ids(const container& c) {
   if (one_at_a_time.fd < 0 || ::flock(one_at_a_time.fd, LOCK_EX) != 0)
     return fail(errc::refused, "cannot lock " + above + ": " + std::strerror(errno));
   const auto before = noted_in(directory);
-  auto own = choose_range(*wish, *shared, before, noted_by_others(above, c.id));
+  auto own = choose_range(*wish, *shared, before, noted_by_others(c.data_dir, c));
+  if (own) MUSTER_TRY(note_on_link(directory, *own));
   if (!own || *own == before) return own;
   std::ofstream note(directory + noted_name);
   note << own->base << " " << own->count << "\n";
@@ -123,7 +170,7 @@ id_range ids_inside(pid_t init) {
 status avoid_ids_of(const std::string& other_data_dir, const container& c) {
   if (!own_range_in(c.config)) return ok();
   auto placeholder = c.id;
-  for (const auto& range : noted_by_others(containers_directory(other_data_dir), c.id)) {
+  for (const auto& range : noted_by_others(other_data_dir, c)) {
     ++placeholder.value;
     const auto directory = container_directory(c.data_dir, placeholder);
     ::mkdir(directory.c_str(), 0700);

@@ -15,6 +15,11 @@ result<id_range> file_ids_of(const container& c);
 /// Returns the id range of the files on disk in `tree`, a root file system or its upper layer.
 id_range ids_on_disk(const std::string& tree);
 
+/// The configuration key in which musterd names the pools that hang, separated by commas.
+constexpr const char* hanging_pools_key = "volatile.hanging_pools";
+/// Returns `c` with that key, if `take_ids` would read other containers' pools.
+container with_hanging_pools(container c);
+
 /// Those that it is to run with from now on. Ids of its own are noted in its folder, and nobody
 /// else gets them. @errors errc::refused
 result<id_range> take_ids(const container& c);

@@ -2,6 +2,7 @@
 
 #include "actors/host/instance_devices/reservations.hpp"
 #include "actors/host/limits/cgroup_migration.hpp"
+#include "actors/host/limits/user_ids.hpp"
 #include "actors/host/process/box_client.hpp"
 #include "storage/data_layout.hpp"
 
@@ -28,7 +29,7 @@ status box_runtime::start(const container& c) {
     return fail(errc::refused, active.error().detail);
   MUSTER_TRY(active);
   reserve(c);
-  return run(c, box::start{c}, start_time_max);
+  return run(c, box::start{with_hanging_pools(c)}, start_time_max);
 }
 
 status box_runtime::stop(const container& c, bool force, int timeout_s) {

@@ -10,6 +10,7 @@
 #include "storage/driver_volumes/anchors.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/trash.hpp"
+#include "storage/owners/hanging_pools.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/owners/provenance.hpp"
 #include "storage/threads/resource_lock.hpp"
@@ -374,6 +375,7 @@ void note_old_folders(const std::string& data_dir) {
 
 bool is_below_a_container(const std::string& data_dir, const std::string& image,
                           bool includes_trash) {
+  if (!storage::hanging_pools(data_dir).empty()) return true;  // such a pool may hold a container
   std::vector<std::string> folders;
   auto places = own_containers(data_dir);
   for (const auto& pool : storage::own_pools(data_dir))

@@ -65,6 +65,7 @@ member_load own_load(const context& ctx, bool with_movable) {
   own.memory = {memory.total, memory.used};
   const auto s = ctx.server().local_view();
   const auto hanging = storage::hanging_pools(ctx.server().data_dir());
+  own.hanging_pools.assign(hanging.begin(), hanging.end());
   if (with_movable) own.movable = movable_instances(ctx, *s, hanging);
   for (const auto& pool : s->all<storage_pool>())
     if (!hanging.contains(pool.name))
@@ -81,6 +82,7 @@ std::vector<member_load> loads_of_all(const context& ctx, bool with_movable) {
 
 scheduler::measured measured_of(const member_load& load) {
   scheduler::measured m{load.cpus, load.memory, {}};
+  m.hanging.insert(load.hanging_pools.begin(), load.hanging_pools.end());
   for (const auto& [pool, space] : load.pools) {
     m.pools[pool] = space;
     if (space.total != 0 &&

@@ -27,4 +27,4 @@ MUSTER_PART(workflows::pool_space, (name, Name), (space, Space))
 MUSTER_PART(workflows::instance_use, (home, Home), (id, Id), (memory, Memory),
             (milli_cpus, MilliCpus))
 MUSTER_MESSAGE(workflows::member_load, MemberLoad, (of, Of), (cpus, Cpus), (memory, Memory),
-               (pools, Pools), (movable, Movable))
+               (pools, Pools), (movable, Movable), (hanging_pools, HangingPools))

@@ -21,6 +21,7 @@ struct member_load {
   scheduler::room memory;
   std::vector<pool_space> pools;
   std::vector<instance_use> movable;
+  std::vector<std::string> hanging_pools{};
 };
 
 }  // namespace muster::workflows

@@ -1,0 +1,78 @@
+"""A pool that hangs keeps no other pool's instances from being fenced, placed, evacuated or shut down."""
+import unittest
+
+from hosts import run
+from loopback import wait_for
+from protected import PROTECTED, ProtectedCluster
+from stalled_storage_test import POOLS, stalled
+
+IN_SLOW_POOL = {"root": {"type": "disk", "path": "/", "pool": "slow"}}
+
+
+class WithSlowPool(ProtectedCluster):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        for member in cls.cluster.members:
+            cls.api.done("POST", f"{POOLS}?target={member.name}", {"name": "slow", "driver": "dir"})
+        cls.api.done("POST", POOLS, {"name": "slow", "driver": "dir"})
+
+    def hanging_on(self, name):
+        member = self.member(name)
+        return stalled(f"{member.dir}/storage-pools/slow", member.prefix)
+
+
+class Fencing(WithSlowPool):
+    def test_guard_kills_protected_instances_while_the_pool_of_a_stopped_one_hangs(self):
+        member = self.member("n3")
+        self.launch("stopped", "n3", PROTECTED, devices=IN_SLOW_POOL)
+        self.launch("db", "n3", PROTECTED)
+        for name in ("stopped", "db"):
+            self.wait_protected(name)
+        self.act("stopped", "stop", force=True)
+        init = self.api.get("/1.0/instances/db/state").metadata["pid"]
+        self.assertTrue(is_alive(member, init))
+        with self.hanging_on("n3"):
+            run("ip", "link", "set", member.link, "down")
+            self.wait_runs_elsewhere("db", "n3")
+            self.assertFalse(is_alive(member, init))
+
+
+class PlannedWork(WithSlowPool):
+    threshold_s = 0
+
+    def test_placement_evacuation_and_shutdown_reach_the_instances_of_other_pools(self):
+        member = self.member("n2")
+        stuck = [f"stuck{n}" for n in range(5)]
+        for name in stuck:
+            self.launch(name, "n2", devices=IN_SLOW_POOL)
+        self.launch("moving", "n2")
+        with self.hanging_on("n2"):
+            wait_for(lambda: "does not answer" in member.muster("status").stdout)
+            self.api.done("POST", "/1.0/cluster/groups", {"name": "only-n2", "members": ["n2"]})
+            empty = {"name": "new", "source": {"type": "none"}, "devices": IN_SLOW_POOL}
+            self.assertIn("its storage pool is not available", self.error_of("POST", "/1.0/instances?target=@only-n2", empty))
+
+            refused = self.change_member("n2", "evacuate", "migrate")
+            for name in stuck:
+                self.assertIn(f'{name}: its storage pool "slow" does not answer', refused)
+            self.wait_runs_elsewhere("moving", "n2")
+
+            self.launch("staying", "n2")
+            init = self.api.get("/1.0/instances/staying/state").metadata["pid"]
+            shutdown = member.muster("shutdown", timeout=120)
+            self.assertNotEqual(shutdown.returncode, 0)
+            self.assertIn('stuck0: its storage pool "slow" does not answer', shutdown.stderr)
+            self.assertFalse(is_alive(member, init))
+
+
+def is_alive(member, pid):
+    try:
+        with open(f"{member.root}/proc/{pid}/stat") as status:
+            return status.read().rsplit(")", 1)[1].split()[0] != "Z"
+    except OSError:
+        return False
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,4 +1,6 @@
-"""A pool that hangs keeps no other pool's instances from being fenced, placed, evacuated or shut down."""
+"""A pool that hangs keeps no other pool's instances from being fenced, placed, evacuated, restored or shut down."""
+import signal
+import time
 import unittest
 
 from hosts import run
@@ -38,6 +40,42 @@ class Fencing(WithSlowPool):
             self.assertFalse(is_alive(member, init))
 
 
+class LateAnswer(WithSlowPool):
+    threshold_s = 8
+
+    def test_guard_spares_an_instance_that_lost_its_protection_while_a_pool_hung(self):
+        member = self.member("n3")
+        self.launch("stalled", "n3", PROTECTED, devices=IN_SLOW_POOL)
+        for name in ("web", "db"):
+            self.launch(name, "n3", PROTECTED)
+
+        def init_of(name):
+            return (self.api.get(f"/1.0/instances/{name}/state").metadata or {}).get("pid", 0)
+
+        def expire_lease(victim):
+            others = [self.member(name).process for name in ("n1", "n2")]
+            for process in others:
+                process.send_signal(signal.SIGSTOP)
+            try:
+                wait_for(lambda: not is_alive(member, victim), 60)
+                time.sleep(1)  # for further rounds of the guard
+            finally:
+                for process in others:
+                    process.send_signal(signal.SIGCONT)
+        for name in ("stalled", "web", "db"):
+            self.wait_protected(name)
+        first = {name: init_of(name) for name in ("web", "db")}
+        with self.hanging_on("n3"):
+            expire_lease(first["web"])
+            wait_for(lambda: all(init_of(name) not in (0, pid) for name, pid in first.items()), 120)
+            self.api.done("PATCH", "/1.0/instances/web", {"config": dict.fromkeys(PROTECTED, "")})
+        wait_for(lambda: "volatile.healing.guarded" not in self.shown("web")["config"], 60)
+        time.sleep(2)  # until the daemon has taken the instance off the guard's list
+        web = init_of("web")
+        expire_lease(init_of("db"))
+        self.assertTrue(is_alive(member, web))
+
+
 class PlannedWork(WithSlowPool):
     threshold_s = 0
 
@@ -64,6 +102,25 @@ class PlannedWork(WithSlowPool):
             self.assertNotEqual(shutdown.returncode, 0)
             self.assertIn('stuck0: its storage pool "slow" does not answer', shutdown.stderr)
             self.assertFalse(is_alive(member, init))
+
+
+class Restore(WithSlowPool):
+    threshold_s = 0
+
+    def test_restore_skips_the_instances_of_a_pool_that_hangs_and_a_second_restore_finishes(self):
+        self.launch("local", "n2", {"cluster.evacuate": "stop"}, devices=IN_SLOW_POOL)
+        self.launch("away", "n2", {"cluster.evacuate": "migrate"}, devices=IN_SLOW_POOL)
+        self.launch("healthy", "n2", {"cluster.evacuate": "migrate"})
+        self.assertEqual(self.change_member("n2", "evacuate"), "")
+        away = self.where("away")
+        with self.hanging_on("n2"):
+            refused = self.change_member("n2", "restore")
+            for name in ("local", "away"):
+                self.assertRegex(refused, f'{name}: [^;]*its storage pool "slow" does not answer on n2')
+            self.assertEqual((self.where("healthy"), self.where("away")), (("n2", "Running"), away))
+        wait_for(lambda: "does not answer" not in self.member("n2").muster("status").stdout)
+        self.assertEqual(self.change_member("n2", "restore"), "")
+        self.assertEqual({self.where(name) for name in ("local", "away", "healthy")}, {("n2", "Running")})
 
 
 def is_alive(member, pid):

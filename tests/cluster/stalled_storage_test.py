@@ -164,7 +164,7 @@ class StalledPool(Holding):
             client.done("DELETE", f"{POOLS}/brief")
             wait_for(lambda: not os.path.exists(os.path.join(self.member.dir, "storage-pools", "brief")))
 
-    def test_isolated_container_starts_with_its_own_ids_while_another_pool_hangs(self):
+    def test_isolated_container_starts_with_its_own_ids_while_another_pool_hangs_or_fails(self):
         def first_id(pid):
             with open(f"/proc/{pid}/uid_map") as ranges:
                 return ranges.read().split()[1]
@@ -172,9 +172,12 @@ class StalledPool(Holding):
         self.assertEqual(self.create_pool("slow").status, 201)
         self.launch("shared", devices=self.in_pool("slow"))
         other = self.launch("stalled", devices=self.in_pool("slow"), config=isolated)
-        with stalled(os.path.join(self.member.dir, "storage-pools", "slow")):
+        with stalled(os.path.join(self.member.dir, "storage-pools", "slow")) as device:
             wait_for(lambda: "does not answer" in self.member.muster("status").stdout)
-            self.assertNotEqual(first_id(self.launch("isolated", config=isolated)), first_id(other))
+            beside_hanging = self.launch("beside-hanging", config=isolated)
+            device.close()
+            beside_failing = self.launch("beside-failing", config=isolated)
+            self.assertEqual(len({first_id(pid) for pid in (other, beside_hanging, beside_failing)}), 3)
 
     def test_requests_for_the_instances_of_a_stalled_pool_fail_at_once_and_others_are_served(self):
         self.assertEqual(self.create_pool("slow").status, 201)

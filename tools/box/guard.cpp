@@ -68,7 +68,6 @@ public:
   void warm_up() {
     (void)in_cgroups();
     (void)in_run_files();
-    reader_ = {};  // a late result would be outdated
   }
 
 private:
@@ -89,14 +88,18 @@ private:
       if (!reader_.valid()) {
         reader_ =
             storage::start_task("run files", [data_dir = data_dir_, ids = board_.containers()] {
-              process_list inits;
-              for (const auto& one : instances::running_in(data_dir, &ids))
-                inits.push_back(one.init);
-              return inits;
+              return instances::running_in(data_dir, &ids);
             });
         reader_.detach();
       }
-      return reader_.wait_for(read_timeout) ? std::optional(reader_.get()) : std::nullopt;
+      if (!reader_.wait_for(read_timeout)) return std::nullopt;
+      const auto guarded = board_.containers();  // a late result may name others
+      process_list inits;
+      for (const auto& one : reader_.get())
+        if (guarded.contains(instances::container_of_name(one.name)) &&
+            instances::is_alive(one.init))
+          inits.push_back(one.init);
+      return inits;
     } catch (const std::system_error&) {
       return std::nullopt;  // the host is out of threads, and the next round tries again
     }
@@ -113,7 +116,7 @@ private:
 
   std::string data_dir_;
   const guard_board& board_;
-  storage::task<process_list> reader_;
+  storage::task<std::vector<instances::running_container>> reader_;
 };
 
 }  // namespace

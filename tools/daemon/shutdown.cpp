@@ -28,7 +28,12 @@ status daemon::shut_down() {
   MUSTER_TRY(alone);
   fence_->stand_down();
   auto ended = has_ended_instances_.exchange(true) ? ok() : end_instances();
-  if (!ended) log_error(ended.error().detail);
+  if (!ended) {
+    ended = fail(ended.error().code, ended.error().detail +
+                                         ". musterd stops nevertheless: power off this server "
+                                         "before you start these instances elsewhere");
+    log_error(ended.error().detail);
+  }
   maintenance::mark_shutdown_finished(with_.data_dir);
   stop_node();
   for (const auto& name : ended ? storage::own_pools(with_.data_dir) : std::vector<std::string>{})

@@ -4,6 +4,7 @@
 #include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/identity.hpp"
 #include "storage/owners/hanging_pools.hpp"
 
 #include <algorithm>
@@ -74,18 +75,29 @@ status note_on_link(const std::string& link, const id_range& r) {
               "Failed to record the ID range on " + link + ": " + std::strerror(error));
 }
 
-/// Reads a pool that hangs only for a running container without a note on its link. A stopped
-/// container whose range was taken gets another range at its next start.
-id_range noted_for(const std::string& data_dir, object_id id,
-                   const std::vector<std::string>& hanging) {
+/// Prefers the note on the link, which an earlier release has not written. A stopped container whose
+/// pool cannot be read counts as having no range: if its range is taken, its next start chooses
+/// another. @errors errc::refused: the range of a running container is unknown
+result<id_range> noted_for(const std::string& data_dir, object_id id,
+                           const std::vector<std::string>& hanging) {
   const auto directory = container_directory(data_dir, id);
-  if (std::ranges::count(hanging, pool_of(data_dir, id)) == 0) return noted_in(directory);
   if (const auto r = noted_on_link(directory)) return *r;
-  return container_cgroups(data_dir, id).exists() ? noted_in(directory) : id_range{};
+  const auto pool = pool_of(data_dir, id);
+  if (std::error_code none; !std::filesystem::is_symlink(directory, none))
+    return noted_in(directory);
+  if (std::ranges::count(hanging, pool) == 0) {
+    const auto note = storage::read_file(directory + noted_name);
+    if (note || (note.error().code == errc::not_found && ::access(directory.c_str(), F_OK) == 0))
+      return noted_in(directory);
+  }
+  if (!container_cgroups(data_dir, id).exists()) return id_range{};
+  return fail(errc::refused,
+              "Failed to choose isolated IDs, because the storage pool \"" + pool +
+                  "\" of a running instance cannot be read: check its disks and the kernel log");
 }
 
 /// Of all containers but one.
-std::vector<id_range> noted_by_others(const std::string& data_dir, const container& but) {
+result<std::vector<id_range>> noted_by_others(const std::string& data_dir, const container& but) {
   const auto above = containers_directory(data_dir);
   const auto hanging = units::list(value_in(but.config, hanging_pools_key));
   std::vector<id_range> all;
@@ -93,7 +105,9 @@ std::vector<id_range> noted_by_others(const std::string& data_dir, const contain
   for (const auto& entry : std::filesystem::directory_iterator(above, failed)) {
     const auto id = container_of_name(entry.path().filename());
     if (id == object_id{} || id == but.id) continue;  // their names lead there, too
-    if (const auto r = noted_for(data_dir, id, hanging); r.count != 0) all.push_back(r);
+    const auto r = noted_for(data_dir, id, hanging);
+    MUSTER_TRY(r);
+    if (r->count != 0) all.push_back(*r);
   }
   return all;
 }
@@ -148,7 +162,9 @@ result<id_range> take_ids(const container& c) {
   if (one_at_a_time.fd < 0 || ::flock(one_at_a_time.fd, LOCK_EX) != 0)
     return fail(errc::refused, "cannot lock " + above + ": " + std::strerror(errno));
   const auto before = noted_in(directory);
-  auto own = choose_range(*wish, *shared, before, noted_by_others(c.data_dir, c));
+  const auto taken = noted_by_others(c.data_dir, c);
+  MUSTER_TRY(taken);
+  auto own = choose_range(*wish, *shared, before, *taken);
   if (own) MUSTER_TRY(note_on_link(directory, *own));
   if (!own || *own == before) return own;
   std::ofstream note(directory + noted_name);
@@ -170,7 +186,11 @@ id_range ids_inside(pid_t init) {
 status avoid_ids_of(const std::string& other_data_dir, const container& c) {
   if (!own_range_in(c.config)) return ok();
   auto placeholder = c.id;
-  for (const auto& range : noted_by_others(other_data_dir, c)) {
+  auto real = c;
+  real.data_dir = other_data_dir;
+  const auto taken = noted_by_others(other_data_dir, with_hanging_pools(std::move(real)));
+  MUSTER_TRY(taken);
+  for (const auto& range : *taken) {
     ++placeholder.value;
     const auto directory = container_directory(c.data_dir, placeholder);
     ::mkdir(directory.c_str(), 0700);

@@ -7,8 +7,6 @@
 #include "actors/workflows/placement/placement.hpp"
 #include "actors/workflows/rollouts/replica_steps.hpp"
 #include "schemas/move_state.hpp"
-#include "storage/data_layout.hpp"
-#include "storage/owners/hanging_pools.hpp"
 #include "storage/threads/channel.hpp"
 #include "storage/threads/shared_map.hpp"
 
@@ -67,18 +65,6 @@ private:
     return {key_of(i), {}, false, true, false, "it arrived after the plan was made"};
   }
 
-  [[nodiscard]] std::optional<std::string> hanging_pool_of(const instance& i) const {
-    auto pool = instances::pool_of(ctx_.server().data_dir(), i.head.id);
-    if (!storage::hanging_pools(ctx_.server().data_dir()).contains(pool)) return std::nullopt;
-    return pool;
-  }
-
-  [[nodiscard]] bool is_running_here(const instance& i) const {
-    auto& processes = *ctx_.drivers().processes;
-    return hanging_pool_of(i) ? processes.has_processes(i.head.id)
-                              : processes.pid_of(i.head.id) != 0;
-  }
-
   void set_error(const instance& i, const std::string& why) { errors_.put(i.head.id, why); }
   [[nodiscard]] std::string error_of(const instance& i) const { return errors_.get(i.head.id); }
 
@@ -116,8 +102,8 @@ private:
 
   void stop_or_move(const instance& listed) {
     const auto step = step_of(listed);
-    if (const auto pool = hanging_pool_of(listed))
-      return set_error(listed, "its storage pool \"" + *pool + "\" does not answer");
+    if (const auto usable = check_pools_answer(ctx_, listed); !usable)
+      return set_error(listed, usable.error().detail);
     if (is_replaced(listed, step)) return;
     auto policy = policy_for(listed);
     if (step.target) move_out(step, policy);
@@ -240,11 +226,13 @@ private:
       const auto step = step_of(i);
       const auto why = error_of(i).empty() ? step.reason : error_of(i);
       stayed += (stayed.empty() ? ": " : ", ") + i.name;
-      if (is_running_here(i))
+      const bool is_skipped = !check_pools_answer(ctx_, i);
+      auto& processes = *ctx_.drivers().processes;
+      if (is_skipped ? processes.has_processes(i.head.id) : processes.pid_of(i.head.id) != 0)
         running.add(*s, i, why);
       else if (step.must_move)
         unplaced.add(*s, i, why);
-      if (!why.empty()) warn(i, why);
+      if (!why.empty() && !is_skipped) warn(i, why);
     }
     std::string restarted;
     for (const auto& one : restarted_.take()) restarted += (restarted.empty() ? "" : ", ") + one;

@@ -7,6 +7,7 @@
 #include "schemas/json/json_writer.hpp"
 #include "schemas/move_state.hpp"
 #include "schemas/projects.hpp"
+#include "storage/owners/hanging_pools.hpp"
 #include "storage/threads/waits.hpp"
 
 namespace muster::workflows {
@@ -43,6 +44,17 @@ status clear_lost_state(const context& ctx, const caller& by) {
 status change_own_state(const context& ctx, const caller& by, member_state from, member_state to) {
   const auto done = ctx.submit(by, turn_member{ctx.server().self(), from, to});
   return done ? ok() : status(done.error());
+}
+
+status check_pools_answer(const context& ctx, const instance& i) {
+  const auto hanging = storage::hanging_pools(ctx.server().data_dir());
+  if (hanging.empty()) return ok();
+  const auto devices = expand(*ctx.server().local_view(), i).devices;
+  for (const auto& [name, device] : devices)
+    if (const auto pool = value_in(device, "pool"); hanging.contains(pool))
+      return fail(errc::refused,
+                  "its storage pool \"" + pool + "\" does not answer on " + ctx.server().name());
+  return ok();
 }
 
 std::shared_ptr<void> begin_maintenance(const context& ctx, const member& me) {

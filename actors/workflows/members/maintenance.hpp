@@ -17,6 +17,10 @@ status clear_lost_state(const context& ctx, const caller& by);
 /// @errors errc::changed if the member is not in the state `from`
 status change_own_state(const context& ctx, const caller& by, member_state from, member_state to);
 
+/// Fails if a disk of the instance is in a pool that hangs on this member. Work on that instance
+/// would delay the work on all others.
+status check_pools_answer(const context& ctx, const instance& i);
+
 /// Ensures that only one evacuation or restore runs on this member: the caller may proceed as long
 /// as it holds the returned pointer. Returns null if such an operation is running, or has ended
 /// since the record `me` was read.

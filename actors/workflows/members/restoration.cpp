@@ -43,6 +43,8 @@ status move_instance_back(const context& ctx, const caller& by, const instance& 
   if (!storage::wait_until(is_shown_offline ? clock::now() : deadline, "the member " + from.name,
                            storage::every(std::chrono::milliseconds(50)), is_online))
     return fail(errc::unavailable, "it is on \"" + from.name + "\", which is offline");
+  if (const auto usable = check_pools_answer(ctx, i); !usable)
+    return fail(errc::refused, "it stays on " + from.name + ", as " + usable.error().detail);
   auto obstacle = failover::group_obstacle(*s, i, me);
   if (obstacle.empty() && intent_of(i) != power::stopped)
     obstacle = failover::host_obstacle(ctx, *s, i);
@@ -54,7 +56,10 @@ status move_instance_back(const context& ctx, const caller& by, const instance& 
 
 status start_here(const context& ctx, const caller& by, const instance& i) {
   const auto step = next_move_step(i, move_event::start_turn_reached);
-  if (step.action == move_action::start) MUSTER_TRY(ensure_running(ctx, by, i));
+  if (step.action == move_action::start) {
+    MUSTER_TRY(check_pools_answer(ctx, i));
+    MUSTER_TRY(ensure_running(ctx, by, i));
+  }
   return edit_config(ctx, by, key_of(i), config_changes(step));
 }
 

@@ -318,7 +318,7 @@ struct sender {
     auto bytes = snapshots.offer(*store, {at_least}, now);
     if (!bytes) return {};
     auto m = snapshot_manifest::read(*std::move(bytes));
-    BOOST_REQUIRE(m.ok());
+    if (!m) throw std::runtime_error(m.error().detail);  // Boost's assertions are not thread-safe
     return m->id();
   }
   bool has(const std::string& id) { return snapshots.chunk(id, 0, now).ok(); }

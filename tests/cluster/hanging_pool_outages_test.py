@@ -107,7 +107,7 @@ class PlannedWork(WithSlowPool):
 class Restore(WithSlowPool):
     threshold_s = 0
 
-    def test_restore_skips_the_instances_of_a_pool_that_hangs_and_a_second_restore_finishes(self):
+    def test_restore_skips_the_instances_of_a_pool_that_hangs_and_a_later_restore_finishes(self):
         self.launch("local", "n2", {"cluster.evacuate": "stop"}, devices=IN_SLOW_POOL)
         self.launch("away", "n2", {"cluster.evacuate": "migrate"}, devices=IN_SLOW_POOL)
         self.launch("healthy", "n2", {"cluster.evacuate": "migrate"})
@@ -118,6 +118,9 @@ class Restore(WithSlowPool):
             for name in ("local", "away"):
                 self.assertRegex(refused, f'{name}: [^;]*its storage pool "slow" does not answer on n2')
             self.assertEqual((self.where("healthy"), self.where("away")), (("n2", "Running"), away))
+        wait_for(lambda: "does not answer" not in self.member("n2").muster("status").stdout)
+        with self.hanging_on(away[0]):
+            self.assertIn(f'away: its storage pool "slow" does not answer on {away[0]}', self.change_member("n2", "restore"))
         wait_for(lambda: "does not answer" not in self.member("n2").muster("status").stdout)
         self.assertEqual(self.change_member("n2", "restore"), "")
         self.assertEqual({self.where(name) for name in ("local", "away", "healthy")}, {("n2", "Running")})

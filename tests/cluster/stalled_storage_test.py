@@ -171,6 +171,8 @@ class StalledPool(Holding):
         isolated = {"security.idmap.isolated": "true"}
         self.assertEqual(self.create_pool("slow").status, 201)
         self.launch("shared", devices=self.in_pool("slow"))
+        os.removexattr(os.path.join(self.member.dir, "containers", os.readlink(os.path.join(self.member.dir, "containers", "shared"))),
+                       "trusted.muster.ids", follow_symlinks=False)  # like a VM, or a start by an earlier release
         other = self.launch("stalled", devices=self.in_pool("slow"), config=isolated)
         with stalled(os.path.join(self.member.dir, "storage-pools", "slow")) as device:
             wait_for(lambda: "does not answer" in self.member.muster("status").stdout)

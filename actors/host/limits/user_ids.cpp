@@ -75,6 +75,18 @@ status note_on_link(const std::string& link, const id_range& r) {
               "Failed to record the ID range on " + link + ": " + std::strerror(error));
 }
 
+/// Returns false for an instance that is stopped, or runs with the host's or the shared IDs. A
+/// container that is rebooting has cgroups without processes.
+bool may_use_own_range(const container_cgroups& groups) {
+  const auto shared = granted_range("root");
+  const auto processes = groups.processes();
+  const auto has_own = [&](pid_t pid) {
+    const auto used = ids_inside(pid);
+    return used.count != 0 && (!shared || used.base != shared->base);
+  };
+  return processes.empty() ? groups.exists() : std::ranges::any_of(processes, has_own);
+}
+
 /// Prefers the note on the link, which an earlier release has not written. A stopped container whose
 /// pool cannot be read counts as having no range: if its range is taken, its next start chooses
 /// another. @errors errc::refused: the range of a running container is unknown
@@ -90,10 +102,10 @@ result<id_range> noted_for(const std::string& data_dir, object_id id,
     if (note || (note.error().code == errc::not_found && ::access(directory.c_str(), F_OK) == 0))
       return noted_in(directory);
   }
-  if (!container_cgroups(data_dir, id).exists()) return id_range{};
+  if (!may_use_own_range(container_cgroups(data_dir, id))) return id_range{};
   return fail(errc::refused,
               "Failed to choose isolated IDs, because the storage pool \"" + pool +
-                  "\" of a running instance cannot be read: check its disks and the kernel log");
+                  "\" of a running container cannot be read: check its disks and the kernel log");
 }
 
 /// Of all containers but one.

@@ -7,6 +7,7 @@
 #include "actors/workflows/instances/log_handover.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/instances/remakes.hpp"
+#include "actors/workflows/members/maintenance.hpp"
 #include "actors/workflows/projects/emptying.hpp"
 #include "actors/workflows/rollouts/replica_steps.hpp"
 #include "schemas/basic/fault_point.hpp"
@@ -28,6 +29,7 @@ status serve(const context& ctx, const rpc::incoming& from, const calls::relocat
   MUSTER_TRY(i);
   const auto to = ctx.server().local_view()->by_name<member>({}, r.to);
   if (!to) return fail(errc::not_found, "Cluster member not found");
+  MUSTER_TRY(check_pools_answer(ctx, *i));
   return relocate_or_stay(ctx, from.by, *i, *to,
                           r.starts_later ? start_after_move::later : start_after_move::at_once);
 }

@@ -102,7 +102,7 @@ private:
 
   void stop_or_move(const instance& listed) {
     const auto step = step_of(listed);
-    if (const auto usable = check_pools_answer(ctx_, listed); !usable)
+    if (const auto usable = check_pools_answer(ctx_, listed, !step.target); !usable)
       return set_error(listed, usable.error().detail);
     if (is_replaced(listed, step)) return;
     auto policy = policy_for(listed);
@@ -226,7 +226,7 @@ private:
       const auto step = step_of(i);
       const auto why = error_of(i).empty() ? step.reason : error_of(i);
       stayed += (stayed.empty() ? ": " : ", ") + i.name;
-      const bool is_skipped = !check_pools_answer(ctx_, i);
+      const bool is_skipped = !check_pools_answer(ctx_, i, !step.target);
       auto& processes = *ctx_.drivers().processes;
       if (is_skipped ? processes.has_processes(i.head.id) : processes.pid_of(i.head.id) != 0)
         running.add(*s, i, why);

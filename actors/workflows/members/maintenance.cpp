@@ -46,12 +46,13 @@ status change_own_state(const context& ctx, const caller& by, member_state from,
   return done ? ok() : status(done.error());
 }
 
-status check_pools_answer(const context& ctx, const instance& i) {
+status check_pools_answer(const context& ctx, const instance& i, bool is_root_only) {
   const auto hanging = storage::hanging_pools(ctx.server().data_dir());
   if (hanging.empty()) return ok();
   const auto devices = expand(*ctx.server().local_view(), i).devices;
   for (const auto& [name, device] : devices)
-    if (const auto pool = value_in(device, "pool"); hanging.contains(pool))
+    if (const auto pool = value_in(device, "pool");
+        hanging.contains(pool) && (!is_root_only || value_in(device, "path") == "/"))
       return fail(errc::refused,
                   "its storage pool \"" + pool + "\" does not answer on " + ctx.server().name());
   return ok();

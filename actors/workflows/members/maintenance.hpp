@@ -19,7 +19,7 @@ status change_own_state(const context& ctx, const caller& by, member_state from,
 
 /// Fails if a disk of the instance is in a pool that hangs on this member. Work on that instance
 /// would delay the work on all others.
-status check_pools_answer(const context& ctx, const instance& i);
+status check_pools_answer(const context& ctx, const instance& i, bool is_root_only = false);
 
 /// Ensures that only one evacuation or restore runs on this member: the caller may proceed as long
 /// as it holds the returned pointer. Returns null if such an operation is running, or has ended

@@ -12,8 +12,8 @@
 #include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
-#include "storage/disk/folder_modes.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/disk/folder_modes.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/threads/tasks.hpp"
 
@@ -420,15 +420,18 @@ void report_unmounted_pools(const keeper_settings& with) {
   std::map<std::string, storage::task<bool>> checks;
   for (const auto& [key, pool] : pools.all()) {
     const std::string name(name_of(pool.row));
-    checks[name] = storage::start_task("check of pool " + name, [place = pool_place(with.data_dir, name), has_mark = pools.has_mark(key)] {
-      storage::close_pool(place);
-      return !has_mark || storage::load_pool_mark(place).has_value();
-    });
+    checks[name] = storage::start_task(
+        "check of pool " + name,
+        [place = pool_place(with.data_dir, name), has_mark = pools.has_mark(key)] {
+          storage::close_pool(place);
+          return !has_mark || storage::load_pool_mark(place).has_value();
+        });
     checks[name].detach();
   }
   for (auto& [name, is_mounted] : checks)
     if (!is_mounted.wait_until(deadline))
-      with.told_pool(name, fail(errc::unavailable, "its disk does not answer: see the kernel log"), false);
+      with.told_pool(name, fail(errc::unavailable, "its disk does not answer: see the kernel log"),
+                     false);
     else if (!is_mounted.get())
       with.told_pool(name, fail(errc::unavailable, "its disk has not been mounted yet"), false);
 }

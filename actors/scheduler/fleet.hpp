@@ -29,7 +29,7 @@ struct measured {
   room cpus;
   room memory;
   std::map<std::string, room> pools;
-  std::set<std::string> full{};  ///< pools that take no new files
+  std::set<std::string> full{};     ///< pools that take no new files
   std::set<std::string> hanging{};  ///< pools that do not answer
 };
 

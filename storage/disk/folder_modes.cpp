@@ -17,7 +17,7 @@ mode_t container_mode() { return ::geteuid() == 0 ? 0100 : ours; }
 
 /// Of a folder itself, not of what a link points to.
 void set_mode(const fs::path& folder, mode_t mode) {
-  struct stat s {};
+  struct stat s{};
   if (::lstat(folder.c_str(), &s) == 0 && S_ISDIR(s.st_mode) && (s.st_mode & 07777) != mode)
     ::chmod(folder.c_str(), mode);
 }
@@ -47,7 +47,7 @@ void close_pool(const std::string& place) {
 void close_folders(const std::string& data_dir) {
   const fs::path dir = data_dir;
   std::error_code failed;
-  struct stat s {};
+  struct stat s{};
   if (::stat(dir.c_str(), &s) == 0) ::chmod(dir.c_str(), s.st_mode & passage);
   fs::create_directory(dir / "containers", failed);
   for (fs::directory_iterator at(dir, failed), end; !failed && at != end; at.increment(failed)) {

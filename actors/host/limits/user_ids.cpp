@@ -87,9 +87,9 @@ bool may_use_own_range(const container_cgroups& groups) {
   return processes.empty() ? groups.exists() : std::ranges::any_of(processes, has_own);
 }
 
-/// Prefers the note on the link, which an earlier release has not written. A stopped container whose
-/// pool cannot be read counts as having no range: if its range is taken, its next start chooses
-/// another. @errors errc::refused: the range of a running container is unknown
+/// Prefers the note on the link, which an earlier release has not written. A stopped container
+/// whose pool cannot be read counts as having no range: if its range is taken, its next start
+/// chooses another. @errors errc::refused: the range of a running container is unknown
 result<id_range> noted_for(const std::string& data_dir, object_id id,
                            const std::vector<std::string>& hanging) {
   const auto directory = container_directory(data_dir, id);

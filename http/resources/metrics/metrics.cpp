@@ -46,7 +46,8 @@ void write_pools(metric_page& page, api& a, const state_view& s) {
   for (const auto& pool : s.all<storage_pool>())
     if (!pool.across.is_pending)
       page.line({{"pool", pool.name}},
-                std::uint64_t{!hanging.contains(pool.name) && state::is_pool_healthy(s, a.server().self(), pool) &&
+                std::uint64_t{!hanging.contains(pool.name) &&
+                              state::is_pool_healthy(s, a.server().self(), pool) &&
                               a.work().drivers().store->check_pool(pool.name).ok()});
 }
 

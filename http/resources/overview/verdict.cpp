@@ -27,7 +27,8 @@ std::vector<std::string> worries(const seen_member& m) {
     all.push_back("its disk is full, so it gets no new instances: free some space there" +
                   (m.data_dir.empty() ? "" : ", on the file system of " + m.data_dir));
   for (const auto& pool : m.hanging_pools)
-    all.push_back("the storage pool \"" + pool + "\" does not answer: check its disks and the kernel log");
+    all.push_back("the storage pool \"" + pool +
+                  "\" does not answer: check its disks and the kernel log");
   if (m.times_lost > losses_usual)
     all.push_back(
         "was lost " + std::to_string(m.times_lost) +

@@ -47,7 +47,8 @@ def files(server):
 
 def footprint(server):
     found = {f"{kind} {line.strip()}" for kind, script in LISTINGS.items() for line in server.run("sh", "-c", script, check=False).splitlines()}
-    found |= {f"process {line}" for line in server.command_lines("") if not re.match(r"\S*(musterd|muster-box (container-guard|waits))", line)}
+    permanent = r"\S*(musterd|muster-box (container-guard|waits)|llvm-symbolizer)"  # ThreadSanitizer starts the symbolizer to match its suppressions
+    found |= {f"process {line}" for line in server.command_lines("") if not re.match(permanent, line)}
     mount_points = server.run("cut", "-d ", "-f2", "/proc/self/mounts").split()
     found |= {f"mount {path}" for path in mount_points if path.startswith(server.dir) or not path.startswith(tempfile.gettempdir())}  # not those of other tests
     found |= {f"file {path}" for path in files(server)}

@@ -209,6 +209,13 @@ bool is_unchanged_since_write(const instance& now, const instance& written) {
          now.profiles == written.profiles;
 }
 
+/// Returns the record `before`, with the fields that another request has changed since `written`.
+instance reverted(instance before, const instance& written, const instance& now) {
+  if (now.description != written.description) before.description = now.description;
+  if (now.ephemeral != written.ephemeral) before.ephemeral = now.ephemeral;
+  return before;
+}
+
 /// Waits until the network rules for the instance's NICs are in effect, so that the change is
 /// complete when the client gets its response.
 /// @errors errc::refused
@@ -264,8 +271,9 @@ status apply_to_running_instance(const context& ctx, const caller& by, const ins
                ? ok()
                : wait_for_network_rules(ctx, key);
   const auto now = view()->row<instance>(key.project, key.id);
-  const bool is_taken_back = now && is_unchanged_since_write(*now, written) &&
-                             ctx.submit(by, replace_object{before, now->head.modified});
+  const bool is_taken_back =
+      now && is_unchanged_since_write(*now, written) &&
+      ctx.submit(by, replace_object{reverted(before, written, *now), now->head.modified});
   if (!is_taken_back)
     return fail(fitted.error().code,
                 "The change was saved, but the devices are attached only at the next start: " +

@@ -53,7 +53,7 @@ public:
   /// Returns whether it is certain that no instance runs.
   bool have_ended() {
     if (!in_cgroups().empty()) return false;
-    const auto inits = in_run_files();
+    const auto inits = in_run_files(std::chrono::seconds(10));  // a doubt leaves the watchdog armed
     return inits && inits->empty();
   }
 
@@ -82,8 +82,8 @@ private:
   }
 
   /// Returns the init processes, or nothing while their files have not been read.
-  std::optional<process_list> in_run_files() {
-    constexpr std::chrono::milliseconds read_timeout{100};
+  std::optional<process_list> in_run_files(
+      std::chrono::milliseconds read_timeout = std::chrono::milliseconds(100)) {
     try {
       if (!reader_.valid()) {
         reader_ =

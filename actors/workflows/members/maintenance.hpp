@@ -19,6 +19,7 @@ status change_own_state(const context& ctx, const caller& by, member_state from,
 
 /// Fails if a disk of the instance is in a pool that hangs on this member. Work on that instance
 /// would delay the work on all others.
+/// @param is_root_only ignores the volumes, which a stop does not access
 status check_pools_answer(const context& ctx, const instance& i, bool is_root_only = false);
 
 /// Ensures that only one evacuation or restore runs on this member: the caller may proceed as long

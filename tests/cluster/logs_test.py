@@ -1,6 +1,8 @@
 """One id leads from the request to everything that was done for it, on every member."""
 import json
+import os
 import re
+import subprocess
 
 from loopback import upload_image, wait_for
 from on_three import OnThree, unittest
@@ -15,7 +17,7 @@ class Logs(OnThree):
         for m in members:
             self.assertEqual(m.muster("log-level", "http=debug", "state=debug").returncode, 0)
         client = self.cluster[0].unix(60)
-        image = upload_image(client, self.cluster.folder)
+        image = self.image()
         made = client.ask("POST", "/1.0/instances?target=n2", {"name": "c1", "start": True, "source": {"type": "image", "fingerprint": image}})
         request = made.headers["X-Muster-Request"]
         self.assertEqual(client.get(made.json["operation"] + "/wait?timeout=60").metadata["status"], "Success")
@@ -41,6 +43,29 @@ class Logs(OnThree):
             run = m.muster("log-level", wrong)
             self.assertEqual(run.returncode, 1)
             self.assertIn(why, run.stderr)
+
+    def test_error_that_the_helper_ignores_is_logged_with_its_reason(self):
+        m = self.cluster[0]
+        client = m.unix(60)
+        source = os.path.join(self.cluster.folder, "without-quotas")
+        os.mkdir(source)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=711", "tmpfs", source], check=True)
+        self.addCleanup(subprocess.run, ["umount", "--lazy", source], check=True)
+        for member in client.get("/1.0/cluster/members?recursion=1").metadata:
+            config = {"source": source} if member["server_name"] == "n1" else {}
+            client.done("POST", f"/1.0/storage-pools?target={member['server_name']}", {"name": "plain", "driver": "dir", "config": config})
+        client.done("POST", "/1.0/storage-pools", {"name": "plain", "driver": "dir"})
+        self.assertEqual(m.muster("log-level", "server=debug").returncode, 0)
+        client.done("POST", "/1.0/instances?target=n1", {
+            "name": "sized", "start": True, "source": {"type": "image", "fingerprint": self.image()},
+            "devices": {"root": {"type": "disk", "path": "/", "pool": "plain", "size": "1GiB"}}})
+        self.addCleanup(client.done, "PUT", "/1.0/instances/sized/state", {"action": "stop", "force": True})
+        wait_for(lambda: re.search("muster-box start: Ignoring an error, because a warning reports a size .*has no quota", m.log_text()))
+
+    def image(self):
+        client = self.cluster[0].unix(60)
+        images = client.get("/1.0/images?recursion=1").metadata
+        return images[0]["fingerprint"] if images else upload_image(client, self.cluster.folder)
 
     def test_structured_lines(self):
         m = self.cluster.add("n4")

@@ -1,6 +1,7 @@
 #include "tools/box/commands.hpp"
 
 #include "actors/host/process/fork_server.hpp"
+#include "actors/host/process/helper_log.hpp"
 #include "actors/host/process/process.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
@@ -331,6 +332,7 @@ int run_command(int argc, char** argv) {
   reset_process_settings();
   if (name == hook_verb) return exit_code_of(run_hook({argv + 2, argv + argc}));
   if (name == vms::monitor_word) return vms::run_monitor({argv + 2, argv + argc});
+  if (argv[argc - 1] == host::helper_debug_flag) host::log_to_standard_error();
   const auto message = host::take_message();
   const auto request = message ? box::decode(*message) : message.error();
   return request ? request_handler(*request) : exit_code_of(request.error());

@@ -1,8 +1,10 @@
 #include "actors/host/process/process.hpp"
 
 #include "actors/host/process/fork_server.hpp"
+#include "actors/host/process/helper_log.hpp"
 #include "actors/host/process/helper_process.hpp"
 #include "schemas/basic/fault_point.hpp"
+#include "schemas/basic/log_lines.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/threads/activity.hpp"
 
@@ -277,6 +279,21 @@ result<process_end> follow(pid_t child, int errors, std::chrono::milliseconds de
   return passed ? result<process_end>(std::move(end)) : passed.error();
 }
 
+/// Starts a helper whose standard error goes to `follow_helper`.
+result<pid_t> spawn_followed_helper(std::vector<std::string> arguments, const child_io& io,
+                                    const std::string& message) {
+  if (is_logged(log_part::server, log_level::debug)) arguments.emplace_back(helper_debug_flag);
+  return spawn_helper(arguments, io, message, group::own);
+}
+
+result<process_end> follow_helper(const std::string& command, pid_t child, int errors,
+                                  std::chrono::milliseconds deadline, int content = -1,
+                                  const sink& take = {}) {
+  auto ended = follow(child, errors, deadline, content, take);
+  if (ended) ended->text = log_helper_lines(command, ended->text);
+  return ended;
+}
+
 std::string package_of(const std::string& program) {
   constexpr std::pair<std::string_view, const char*> all[]{
       {"nft", "nftables"}, {"dnsmasq", "dnsmasq-base"}, {"ip", "iproute2"},
@@ -330,9 +347,9 @@ result<process_end> run_box(const std::vector<std::string>& arguments,
                             int in) {
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0) return fail(errc::unavailable, "failed to create a pipe");
-  auto child = spawn_helper(arguments, {in, -1, ends[1]}, message, group::own);
+  auto child = spawn_followed_helper(arguments, {in, -1, ends[1]}, message);
   ::close(ends[1]);
-  if (child) return follow(*child, ends[0], deadline);
+  if (child) return follow_helper(arguments.front(), *child, ends[0], deadline);
   ::close(ends[0]);
   return child.error();
 }
@@ -348,10 +365,10 @@ result<process_end> run_box_into(const std::vector<std::string>& arguments,
     ::close(errors[1]);
     return fail(errc::unavailable, "failed to create a pipe");
   }
-  auto child = spawn_helper(arguments, {-1, content[1], errors[1]}, message, group::own);
+  auto child = spawn_followed_helper(arguments, {-1, content[1], errors[1]}, message);
   ::close(errors[1]);
   ::close(content[1]);
-  if (child) return follow(*child, errors[0], silence, content[0], take);
+  if (child) return follow_helper(arguments.front(), *child, errors[0], silence, content[0], take);
   ::close(errors[0]);
   ::close(content[0]);
   return child.error();
@@ -390,7 +407,7 @@ result<process_end> run_box_from(const std::vector<std::string>& arguments,
     return fail(errc::unavailable, "failed to create a pipe");
   }
   ::fcntl(content[1], F_SETFL, O_NONBLOCK);
-  auto child = spawn_helper(arguments, {content[0], -1, errors[1]}, message, group::own);
+  auto child = spawn_followed_helper(arguments, {content[0], -1, errors[1]}, message);
   ::close(errors[1]);
   ::close(content[0]);
   const auto given =
@@ -399,7 +416,7 @@ result<process_end> run_box_from(const std::vector<std::string>& arguments,
   if (child && !given) ::kill(-*child, SIGKILL);  // else it would take what has come for all
   ::close(content[1]);
   if (!child) return child.error();
-  auto ended = follow(*child, ::dup(heard.fd), idle_timeout);
+  auto ended = follow_helper(arguments.front(), *child, ::dup(heard.fd), idle_timeout);
   // Its own words are better than that it has gone.
   return given || (ended && !ended->text.empty()) ? std::move(ended) : given.error();
 }
@@ -422,7 +439,7 @@ result<process_end> run_box_with(const std::vector<std::string>& arguments,
     return fail(errc::unavailable, "failed to create a pipe");
   }
   const storage::descriptor from(out[0]);
-  auto child = spawn_helper(arguments, {in[0], out[1], errors[1]}, message, group::own);
+  auto child = spawn_followed_helper(arguments, {in[0], out[1], errors[1]}, message);
   ::close(in[0]);
   ::close(out[1]);
   if (!child) {
@@ -431,7 +448,7 @@ result<process_end> run_box_with(const std::vector<std::string>& arguments,
   }
   const auto talked = talk(in[1], from.fd);
   if (!talked) ::kill(-*child, SIGKILL);
-  auto ended = follow(*child, ::dup(heard.fd), idle_timeout);
+  auto ended = follow_helper(arguments.front(), *child, ::dup(heard.fd), idle_timeout);
   // Its own words are better than that it has gone.
   return talked || (ended && !ended->text.empty()) ? std::move(ended) : talked.error();
 }

@@ -80,6 +80,10 @@ void plan_boot(actor_pointer self, acting_member member) {
 pool_observed observe_pool(const instances_settings& with, const std::string& pool,
                            observation seen, const std::set<object_id>& vms) {
   seen.found_here = with.drivers.processes->observe(seen.asked);
+  // An instance that has processes but unreadable files stays unobserved, and so keeps its status.
+  std::erase_if(seen.asked, [&](object_id id) {
+    return !seen.found_here.contains(id) && with.drivers.processes->stalled_pool_of(id);
+  });
   pool_observed m{pool, std::move(seen)};
   for (const auto id : vms)  // a guest may release a device at any time
     if (vms::has_unplugged(container_directory(with.data_dir, id))) m.unplugged.push_back(id);
@@ -318,8 +322,9 @@ situation current_situation(instances_state& state, const acting_member& me) {
           " has no record: it is left alone for one minute in case its database record arrives");
   }
   now.known = state.known;
-  auto waiting =
-      state.boot->held_back(now.now_ms, [&](object_id id) { return is_settled(now, id); });
+  auto waiting = state.boot->held_back(now.now_ms, [&](object_id id) {
+    return is_settled(now, id) || state.with->drivers.processes->stalled_pool_of(id);
+  });
   state.is_booting = !waiting.empty();
   now.held_back.merge(waiting);
   return now;

@@ -103,15 +103,19 @@ class StalledPool(Holding):
             device.close()
             self.cluster.restart(self.member)
             wait_for(lambda: 'storage pool "failing"' in self.client().get("/1.0/instances/running/state").json["error"])
+            time.sleep(3)  # the pool is observed every second
+            self.assertEqual([one["status"] for one in self.client().get("/1.0/instances?recursion=1").metadata], ["Running"])
             self.assertEqual(self.client().ask("DELETE", "/1.0/instances/running").status, 503)
             self.assertIn('"failing" cannot be read', self.change("running", "stop", force=True))
         wait_for(lambda: (self.client().get("/1.0/instances/running/state").metadata or {}).get("pid") == pid)
 
-    def test_pool_that_hangs_at_the_start_of_the_daemon_keeps_its_autostart_and_delays_no_other_trash(self):
+    def test_pool_that_hangs_at_the_start_of_the_daemon_keeps_its_autostart_and_delays_no_other_start_or_trash(self):
         for pool in ("hanging", "healthy"):
             self.assertEqual(self.create_pool(pool).status, 201)
-        self.launch("automatic", devices=self.in_pool("hanging"), config={"boot.autostart": "true"})
+        self.launch("automatic", devices=self.in_pool("hanging"), config={"boot.autostart": "true", "boot.autostart.priority": "9"})
         self.stop("automatic")
+        self.launch("later", devices=self.in_pool("healthy"), config={"boot.autostart": "true", "boot.autostart.priority": "1"})
+        self.stop("later")
         manual = self.launch("manual", devices=self.in_pool("hanging"), config={"boot.autostart": "false"})
         self.launch("deleted", devices=self.in_pool("healthy"))
         self.stop("deleted")
@@ -124,6 +128,7 @@ class StalledPool(Holding):
         with stalled(os.path.join(self.member.dir, "storage-pools", "hanging")):
             self.member.start()
             wait_for(lambda: is_meant_to_run(self.client(1), "automatic"), 120)
+            wait_for(lambda: self.client(1).get("/1.0/instances/later").metadata["status"] == "Running", 120)
             wait_for(lambda: not os.listdir(trash))
             self.assertIn("removal of trash in pool hanging", tasks_of(self.member))
         wait_for(lambda: (self.client().get("/1.0/instances/automatic/state").metadata or {}).get("status") == "Running", 120)

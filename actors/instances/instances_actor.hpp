@@ -78,7 +78,7 @@ struct pool_tasks {
 };
 
 struct trash_job {
-  std::chrono::steady_clock::time_point swept_at{};
+  std::optional<std::chrono::steady_clock::time_point> swept_at{};
   bool is_running = false;
 };
 

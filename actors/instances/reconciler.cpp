@@ -251,9 +251,9 @@ void begin_sweeps(instances_state& state) {
   for (const auto& pool : pools) {
     auto& job = state.trash_jobs[pool];
     if (std::exchange(job.is_running, true)) continue;
+    const bool is_due = !job.swept_at || now - *job.swept_at >= sweep_period;
     state.upkeep->request(pool.empty() ? "removal of trash" : "removal of trash in pool " + pool,
-                          trash_checked{pool},
-                          [with = state.with, pool, is_due = now - job.swept_at >= sweep_period] {
+                          trash_checked{pool}, [with = state.with, pool, is_due] {
                             const bool sweeps = is_due || is_trash_in_the_way(with->data_dir, pool);
                             if (sweeps) with->drivers.store->sweep_trash(pool);
                             return trash_checked{pool, sweeps};

@@ -266,7 +266,7 @@ class Member:
     def wait_ready(self, deadline_s=TIMEOUT_S):
         def ready():
             if not self.is_running():
-                raise AssertionError(f"{self.name} ended: {self.log_text()[-2000:]}")
+                raise AssertionError(f"{self.name} ended with {self.process and self.process.returncode}: {self.log_text()[-2000:]}")
             try:
                 return self.unix(2).get("/internal/ready").status == 200
             except OSError:

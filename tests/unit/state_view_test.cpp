@@ -212,10 +212,12 @@ BOOST_AUTO_TEST_CASE(a_flush_that_was_cut_short_harms_no_rows) {
     o.store->write(changes, at(id));
     BOOST_REQUIRE(o.store->flush().ok());
     if (id == 2) break;
-    fs::path has_the_row;
-    for (const auto& file : fs::directory_iterator(o.path))
-      if (file.path().extension() == ".sst" && file.file_size() > 9000) has_the_row = file.path();
-    fs::create_hard_link(has_the_row, o.path / "coming.sst");
+    // A compaction may replace the file between any two of these calls.
+    for (int attempt = 0; attempt < 100 && !fs::exists(o.path / "coming.sst"); ++attempt)
+      for (const auto& file : fs::directory_iterator(o.path))
+        if (std::error_code gone; file.path().extension() == ".sst" && file.file_size(gone) > 9000 && !gone)
+          fs::create_hard_link(file.path(), o.path / "coming.sst", gone);
+    BOOST_REQUIRE(fs::exists(o.path / "coming.sst"));
   }
   o.store.reset();
   o.store = *storage::state_store::open(o.path, nullptr);

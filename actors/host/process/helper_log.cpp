@@ -22,9 +22,8 @@ void write_marked_line(log_part /*part*/, log_level /*level*/, const std::string
   auto line = text;
   std::ranges::replace(line, '\n', ' ');
   line = log_line_mark + line + '\n';
-  // A failed write cannot be logged.
-  if ((logged_bytes += line.size()) <= logged_bytes_max)
-    (void)storage::write_all(STDERR_FILENO, line);
+  if (logged_bytes.fetch_add(line.size()) + line.size() > logged_bytes_max) return;
+  (void)storage::write_all(STDERR_FILENO, line);  // a failed write cannot be logged
 }
 
 }  // namespace

@@ -12,7 +12,8 @@ WEB = "/1.0/instances/web"
 
 
 class RevertedEdits(Holding):
-    def test_description_that_another_request_has_saved_meanwhile_stays(self):
+    def edit_beside_a_failing_edit(self, patch, is_saved):
+        """Returns the response to the patch, and the instance after both edits have ended."""
         self.launch("web")
         before = self.client().get(WEB).metadata
         with socket.create_server(("127.0.0.1", 0)) as taken, ThreadPoolExecutor() as threads:
@@ -21,13 +22,26 @@ class RevertedEdits(Holding):
                 fcntl.flock(lock, fcntl.LOCK_EX)  # delays the attachment of the device
                 failing = self.client().ask("PUT", WEB, {**before, "devices": {**before["devices"], "port": proxy}})
                 wait_for(lambda: "port" in self.client().get(WEB).metadata["devices"])
-                edit = threads.submit(self.client().ask, "PATCH", WEB, {"description": "edited"})
-                wait_for(lambda: self.client().get(WEB).metadata["description"] == "edited")
-            self.assertIn("in use", self.client().get(failing.json["operation"] + "/wait?timeout=60").json["error"])
-            # The edit also tries to attach the device, and is reverted itself if its attempt fails before the other revert.
-            is_saved = edit.result().status == 200 or "The change was saved" in edit.result().json["error"]
+                edit = threads.submit(self.client().ask, "PATCH", WEB, patch)
+                wait_for(lambda: is_saved(self.client().get(WEB).metadata))
+            error = self.client().get(failing.json["operation"] + "/wait?timeout=60").json["error"]
+            self.assertIn("in use", error)
+            self.assertNotIn("The change was saved", error)
+            response = edit.result()
         after = self.client().get(WEB).metadata
-        self.assertEqual(after["description"], "edited" if is_saved else before["description"])
+        self.assertNotIn("port", after["devices"])
+        return response, after
+
+    def test_description_and_user_key_that_another_request_has_saved_meanwhile_stay(self):
+        response, after = self.edit_beside_a_failing_edit({"description": "edited", "config": {"user.note": "kept"}},
+                                                          lambda web: web["description"] == "edited")
+        self.assertEqual((response.status, after["description"], after["config"].get("user.note")), (200, "edited", "kept"))
+
+    def test_device_that_another_request_has_added_meanwhile_stays_if_that_request_succeeds(self):
+        null = {"type": "unix-char", "source": "/dev/null", "path": "/dev/second-null"}
+        response, after = self.edit_beside_a_failing_edit({"devices": {"null": null}}, lambda web: "null" in web["devices"])
+        # The second edit fails too if its attempt comes before the revert of the first.
+        self.assertEqual("null" in after["devices"], response.status == 200)
 
 
 if __name__ == "__main__":

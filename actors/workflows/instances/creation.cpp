@@ -202,18 +202,47 @@ bool only_others_failed(const context& ctx, const instance& before, const instan
   return !has_failed(was.devices, is.devices) && !has_failed(is.devices, was.devices);
 }
 
-/// Returns whether the current record `now` still has the configuration, devices and profiles that
-/// this request has stored (`written`).
-bool is_unchanged_since_write(const instance& now, const instance& written) {
-  return now.config == written.config && now.devices == written.devices &&
-         now.profiles == written.profiles;
+/// Applies to `before` the changes that lead from `written` to `now`.
+template <class Map>
+void keep_later_changes(Map& before, const Map& written, const Map& now) {
+  for (const auto& [key, value] : written)
+    if (!now.contains(key)) before.erase(key);
+  for (const auto& [key, value] : now)
+    if (!written.contains(key) || written.at(key) != value) before[key] = value;
 }
 
-/// Returns the record `before`, with the fields that another request has changed since `written`.
+/// Returns the record `before`, with what other requests have changed since `written`.
 instance reverted(instance before, const instance& written, const instance& now) {
   if (now.description != written.description) before.description = now.description;
   if (now.ephemeral != written.ephemeral) before.ephemeral = now.ephemeral;
+  if (now.profiles != written.profiles) before.profiles = now.profiles;
+  keep_later_changes(before.config, written.config, now.config);
+  keep_later_changes(before.devices, written.devices, now.devices);
   return before;
+}
+
+/// Undoes the edit that has turned `before` into `written`.
+status revert_edit(const context& ctx, const caller& by, const instance& before,
+                   const instance& written) {
+  constexpr int attempts_max = 5;
+  for (int attempt = 1;; ++attempt) {
+    const auto now = ctx.server().local_view()->row<instance>(before.head.project, before.head.id);
+    if (!now) return fail(errc::not_found, "Instance not found");
+    const auto done =
+        ctx.submit(by, replace_object{reverted(before, written, *now), now->head.modified});
+    if (done) return ok();
+    if (done.error().code != errc::changed || attempt == attempts_max) return done.error();
+  }
+}
+
+/// Returns whether the edit has changed only what no device depends on.
+bool changes_only_labels(const instance& before, const instance& written) {
+  const auto without_labels = [](const instance& i) {
+    auto config = i.config;
+    std::erase_if(config, [](const auto& item) { return item.first.starts_with("user."); });
+    return std::tuple(config, i.devices, i.profiles);
+  };
+  return without_labels(before) == without_labels(written);
 }
 
 /// Waits until the network rules for the instance's NICs are in effect, so that the change is
@@ -261,6 +290,7 @@ status apply_to_running_instance(const context& ctx, const caller& by, const ins
                  .context("The change was saved, but the limits apply only from the next start"));
   auto fitted = apply_instance_devices(ctx, by, key);
   if (!fitted && is_machine(written) && only_others_failed(ctx, before, written)) fitted = ok();
+  if (!fitted && changes_only_labels(before, written)) return ok();  // another edit's device failed
   const auto of_interfaces = [](const instance& i) {
     auto config = i.config;
     std::erase_if(config, [](const auto& item) { return !item.first.starts_with("volatile."); });
@@ -270,11 +300,7 @@ status apply_to_running_instance(const context& ctx, const caller& by, const ins
     return before.config != written.config && of_interfaces(before) == of_interfaces(written)
                ? ok()
                : wait_for_network_rules(ctx, key);
-  const auto now = view()->row<instance>(key.project, key.id);
-  const bool is_taken_back =
-      now && is_unchanged_since_write(*now, written) &&
-      ctx.submit(by, replace_object{reverted(before, written, *now), now->head.modified});
-  if (!is_taken_back)
+  if (!revert_edit(ctx, by, before, written))
     return fail(fitted.error().code,
                 "The change was saved, but the devices are attached only at the next start: " +
                     fitted.error().detail);

@@ -22,8 +22,13 @@ std::set<object_id> boot_order::held_back(std::uint64_t now_ms,
   auto from = first_;
   while (first_ < all_.size() && now_ms >= not_before_ms_) {
     from = end_of_group();
+    std::vector<object_id> unsettled;
     for (auto i = first_; i < from; ++i)
-      if (!is_settled(all_[i].id)) return ids_from(from);
+      if (!is_settled(all_[i].id)) unsettled.push_back(all_[i].id);
+    if (std::exchange(awaited_, unsettled.size()) != unsettled.size()) progress_ms_ = now_ms;
+    if (!unsettled.empty() && now_ms < progress_ms_ + stall_ms_max) return ids_from(from);
+    if (from < all_.size()) overdue_.insert(overdue_.end(), unsettled.begin(), unsettled.end());
+    awaited_ = 0;
     not_before_ms_ = now_ms + all_[from - 1].delay_ms;
     first_ = from;
   }

@@ -322,9 +322,13 @@ situation current_situation(instances_state& state, const acting_member& me) {
           " has no record: it is left alone for one minute in case its database record arrives");
   }
   now.known = state.known;
+  if (!now.held_back.empty()) state.boot->postpone_deadline(now.now_ms);
   auto waiting = state.boot->held_back(now.now_ms, [&](object_id id) {
     return is_settled(now, id) || state.with->drivers.processes->stalled_pool_of(id);
   });
+  for (const auto id : state.boot->take_overdue())
+    state.with->log("Instance " + now.rows.at(id).name +
+                    " has not started for a minute: the boot order continues without it");
   state.is_booting = !waiting.empty();
   now.held_back.merge(waiting);
   return now;

@@ -87,6 +87,23 @@ BOOST_AUTO_TEST_CASE(instances_start_in_their_order) {
   BOOST_TEST((held(7000) == ids{{1}, {3}}));
 }
 
+BOOST_AUTO_TEST_CASE(boot_order_continues_a_minute_after_the_last_progress_of_a_group) {
+  using ids = std::set<object_id>;
+  boot_order order({{{1}, 9, 0}, {{2}, 9, 0}, {{3}, 5, 0}, {{4}, 1, 0}});
+  ids settled;
+  const auto held = [&](std::uint64_t now_ms) {
+    return order.held_back(now_ms, [&](object_id id) { return settled.contains(id); });
+  };
+  BOOST_TEST((held(100'000) == ids{{3}, {4}}));
+  settled = {{1}};
+  BOOST_TEST((held(150'000) == ids{{3}, {4}}));
+  BOOST_TEST((held(209'999) == ids{{3}, {4}}));
+  BOOST_TEST(order.take_overdue().empty());
+  BOOST_TEST((held(210'000) == ids{{4}}));
+  BOOST_TEST((order.take_overdue() == std::vector<object_id>{{2}}));
+  BOOST_TEST((held(269'999) == ids{{4}}));
+}
+
 BOOST_AUTO_TEST_CASE(when_a_schedule_wants_a_snapshot) {
   std::tm at{};  // Wednesday, 30 December, 6:20
   at.tm_min = 20, at.tm_hour = 6, at.tm_mday = 30, at.tm_mon = 11, at.tm_wday = 3;

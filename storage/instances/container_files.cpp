@@ -199,10 +199,16 @@ bool wait_until_ended(const process_mark& what, int timeout_ms) {
 }
 
 std::optional<run_mark> load_run_mark(const std::string& directory) {
+  auto run = read_run_mark(directory);
+  return run ? std::optional(*std::move(run)) : std::nullopt;
+}
+
+result<run_mark> read_run_mark(const std::string& directory) {
   auto content = storage::read_file(directory + run_name, 4096);
-  if (!content) return std::nullopt;
+  if (!content) return content.error();
   auto fields = fields_of(*content);
-  if (fields["boot"] != boot_id()) return std::nullopt;
+  if (fields["boot"] != boot_id())
+    return fail(errc::not_found, directory + run_name + " is from an earlier boot");
   run_mark run{mark_in(fields["init"]), mark_in(fields["monitor"]), mark_in(fields["starter"]),
                fields["tree"]};
   if (const auto& patience = fields["patience"]; !patience.empty())

@@ -72,6 +72,9 @@ enum class life : unsigned char {
   orphaned,  ///< its monitor is gone: it cannot be reached any more
 };
 std::optional<run_mark> load_run_mark(const std::string& directory);
+/// @errors errc::not_found if the instance has not run since this server booted; errc::refused if
+/// the file cannot be read
+result<run_mark> read_run_mark(const std::string& directory);
 /// Before anything is mounted or begun, by whoever does it.
 status store_start_mark(const std::string& directory, const std::string& tree, int patience_s);
 /// Of a container whose init runs now.

@@ -1,8 +1,10 @@
 """Storage that hangs, a slow Raft log and a silent name server delay only the work that needs them."""
 import contextlib
+import fcntl
 import os
 import signal
 import socket
+import struct
 import subprocess
 import sys
 import time
@@ -16,6 +18,7 @@ from probe_test import stopped_thread
 
 POOLS = "/1.0/storage-pools"
 MNT_DETACH = 2
+EXT4_IOC_SHUTDOWN = 0x8004587d
 
 
 def call_libc(prefix, call, descriptors=()):
@@ -108,6 +111,34 @@ class StalledPool(Holding):
             self.assertEqual(self.client().ask("DELETE", "/1.0/instances/running").status, 503)
             self.assertIn('"failing" cannot be read', self.change("running", "stop", force=True))
         wait_for(lambda: (self.client().get("/1.0/instances/running/state").metadata or {}).get("pid") == pid)
+
+    def test_instance_on_a_file_system_that_has_shut_down_stays_running_and_is_not_deleted(self):
+        disk = os.path.join(self.cluster.folder, "disk")
+        os.mkdir(disk)
+        subprocess.run(["mkfs.ext4", "-q", disk + ".img", "200M"], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(["mount", "-o", "loop", disk + ".img", disk], check=True)
+        self.addCleanup(subprocess.run, ["umount", "--lazy", disk], check=True)
+        os.mkdir(source := os.path.join(disk, "pool"))
+        for member in self.cluster.members:
+            config = {"source": source} if member is self.member else {}
+            self.client().done("POST", f"{POOLS}?target={member.name}", {"name": "failed", "driver": "dir", "config": config})
+        self.client().done("POST", POOLS, {"name": "failed", "driver": "dir"})
+        pid = self.launch("running", devices=self.in_pool("failed"))
+        root = os.open(disk, os.O_RDONLY)
+        fcntl.ioctl(root, EXT4_IOC_SHUTDOWN, struct.pack("I", 0))
+        os.close(root)
+
+        def assert_running():
+            time.sleep(3)  # the pool is observed every second
+            self.assertEqual([one["status"] for one in self.client().get("/1.0/instances?recursion=1").metadata], ["Running"])
+            self.assertIn(self.client().ask("DELETE", "/1.0/instances/running").status, (400, 503))
+        self.assertIsNotNone(self.change("running", "freeze"))
+        assert_running()
+        self.member.kill()
+        self.cluster.restart(self.member)
+        assert_running()
+        self.assertIn('"failed" cannot be read', self.change("running", "stop", force=True))
+        os.kill(pid, signal.SIGKILL)
 
     def test_pool_that_hangs_at_the_start_of_the_daemon_keeps_its_autostart_and_delays_no_other_start_or_trash(self):
         for pool in ("hanging", "healthy"):

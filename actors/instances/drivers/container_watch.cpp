@@ -127,8 +127,13 @@ std::shared_ptr<container_watch::known> container_watch::read(object_id id,
     k->is_unreadable = errno != ENOENT;
     return k;
   }
-  if (auto who = load_container_identity(directory)) k->who = *std::move(who);
-  auto run = load_run_mark(directory);
+  auto who = load_container_identity(directory);
+  auto run = read_run_mark(directory);
+  // A file system that has shut down after errors still answers stat, but opens no file.
+  k->is_unreadable =
+      (!who && who.error().code == errc::refused) || (!run && run.error().code == errc::refused);
+  if (k->is_unreadable) return k;
+  if (who) k->who = *std::move(who);
   k->can_stay = ns_of(now) - ns_of(k->folder.st_mtim) > tick_max_ns;
   if (!run) return k;
   if (!is_alive(run->monitor)) {

@@ -14,7 +14,6 @@ import jwt
 from access_case import AccessTest
 from browser import Browser
 from clients import raw_tls, web_socket
-from hosts import in_parallel
 from loopback import BIN, ROOT, wait_for
 from oidc_provider import Provider
 
@@ -73,7 +72,8 @@ class SingleSignOn(AccessTest):
         for claims, status in (({"team": "shop", "groups": None}, 200), ({"team": "other"}, 403)):
             self.assertEqual(self.ask(self.token(**claims), path="/1.0/instances/web/state?project=shop").status, status)
 
-    def check_client(self, directory):
+    def log_in_client(self, directory):
+        """Logs in with the client in build/DIRECTORY, and returns a function that checks the refresh of its token."""
         program, home = f"{ROOT}/build/{directory}/incus", tempfile.mkdtemp(dir=self.cluster.folder)
         options = {"env": {**os.environ, "INCUS_CONF": home, "BROWSER": "none"}, "text": True, "stdin": subprocess.DEVNULL}
 
@@ -88,15 +88,20 @@ class SingleSignOn(AccessTest):
         self.provider.approve_device(next(line for line in login.stdout if line.startswith("URL:")).split()[1], "ann")
         self.assertEqual(login.wait(60), 0)
         first = stored_token()
-        wait_for_expiry(first)
-        self.assertEqual(incus("exec", "m:web", "--", "echo", "hello"), "hello\n")
-        self.assertNotEqual(stored_token(), first)
-        self.assertIn("Role operator in project shop", subprocess.check_output([f"{BIN}/muster", "access", "explain", "--remote", "m"], **options))
-        self.assertIn("ann@example.org", subprocess.check_output([f"{BIN}/muster", "history", "--remote", "m"], **options))
-        incus("snapshot", "create", "m:web", directory)
+
+        def check_refresh():
+            wait_for_expiry(first)
+            self.assertEqual(incus("exec", "m:web", "--", "echo", "hello"), "hello\n")
+            self.assertNotEqual(stored_token(), first)
+            self.assertIn("Role operator in project shop", subprocess.check_output([f"{BIN}/muster", "access", "explain", "--remote", "m"], **options))
+            self.assertIn("ann@example.org", subprocess.check_output([f"{BIN}/muster", "history", "--remote", "m"], **options))
+            incus("snapshot", "create", "m:web", directory)
+        return check_refresh
 
     def test_clients_6_and_7_log_in_and_refresh(self):
-        in_parallel(self.check_client, ("incus-client", "incus-client-7"))
+        # The clients take turns, because glewlwyd's SQL queries fail when it serves two logins at once.
+        for check_refresh in [self.log_in_client(directory) for directory in ("incus-client", "incus-client-7")]:
+            check_refresh()
         self.wait_for_actions("ann@example.org", "instance-exec", "instance-snapshot-created")
 
     def test_a_browser_logs_in_refreshes_and_logs_out(self):

@@ -11,13 +11,14 @@ using namespace std::chrono_literals;
 
 namespace {
 
-using doubler = caf::typed_actor<caf::replies_to<int>::with<int>>;
+using multiplier = caf::typed_actor<caf::replies_to<int>::with<int>>;
 
-/// Replies with twice the number, but never replies to 0.
-doubler::behavior_type doubling_actor(doubler::pointer self) {
-  return {[self](int number) {
+/// Replies with the number times `factor`, but never replies to 0. The factor is an argument,
+/// because CAF 0.17 dereferences a null pointer when it spawns a function without arguments.
+multiplier::behavior_type multiplying_actor(multiplier::pointer self, int factor) {
+  return {[self, factor](int number) {
     auto reply = self->make_response_promise<int>();
-    if (number != 0) reply.deliver(2 * number);
+    if (number != 0) reply.deliver(factor * number);
     return reply;
   }};
 }
@@ -27,7 +28,7 @@ doubler::behavior_type doubling_actor(doubler::pointer self) {
 BOOST_AUTO_TEST_CASE(request_returns_the_reply_or_nothing_if_the_actor_is_silent_or_has_ended) {
   caf::actor_system_config config;
   caf::actor_system system(config);
-  const auto actor = system.spawn(doubling_actor);
+  const auto actor = system.spawn(multiplying_actor, 2);
   BOOST_TEST(!reconcile::request<int>(actor, 0, 20ms));
   BOOST_TEST(reconcile::request<int>(actor, 21, 1h).value_or(0) == 42);
   caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);

@@ -2,7 +2,7 @@ configure_file(${CMAKE_SOURCE_DIR}/cmake/version.cpp.in version.cpp @ONLY)
 # The version changes with each commit, and must not cause a whole batch to be compiled again.
 set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/version.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 muster_library(muster_records SOURCES ${CMAKE_CURRENT_BINARY_DIR}/version.cpp basic/result.cpp basic/fault_point.cpp basic/blob.cpp basic/text_rules.cpp basic/ip_text.cpp basic/units.cpp basic/architectures.cpp net/address.cpp net/names.cpp net/uplink_config.cpp net/bgp_config.cpp passthrough.cpp net/network_config.cpp net/ports.cpp net/zone_name.cpp texts/saved_text.cpp
-          records.cpp config_key.cpp keys/instance_key_table.cpp keys/instance_state_keys.cpp keys/shared_keys.cpp keys/shared_ids.cpp relations/mac_patterns.cpp spread.cpp chain.cpp projects.cpp expanded.cpp applications.cpp application_replicas.cpp attached_volumes.cpp vault_plan.cpp vault_secrets.cpp replica_policy.cpp move_state.cpp relations/references.cpp kinds.cpp cluster_facts.cpp box/container.cpp box/device_text.cpp box/nic_text.cpp shared_pools.cpp)
+          records.cpp config_key.cpp keys/instance_key_table.cpp keys/instance_state_keys.cpp keys/shared_keys.cpp keys/shared_ids.cpp relations/mac_patterns.cpp spread.cpp chain.cpp projects.cpp expanded.cpp applications.cpp application_replicas.cpp attached_volumes.cpp vault_plan.cpp vault_secrets.cpp replica_policy.cpp move_state.cpp relations/references.cpp kinds.cpp cluster_facts.cpp box/container.cpp box/device_text.cpp box/nic_text.cpp shared_pools.cpp problems/problem_kinds.cpp)
 
 muster_library(muster_json SOURCES json/json_writer.cpp json/json_reader.cpp LINKS muster_records PkgConfig::SIMDJSON)
 

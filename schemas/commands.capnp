@@ -25,6 +25,7 @@ struct RaiseWarning {
   about @2 :RowKey;
   message @3 :Text;
   weight @4 :UInt8;
+  needsOperator @5 :Bool;
 }
 struct SettleWarning { type @0 :Text; location @1 :UInt64; about @2 :RowKey; }
 

@@ -316,10 +316,12 @@ struct raise_warning {
   row_key about;
   std::string message;
   severity weight = severity::low;
+  bool needs_operator = false;  ///< see `warning`
   bool operator==(const raise_warning&) const = default;
 };
-#define FIELDS_raise_warning(F) \
-  F(type, Type), F(location, Location), F(about, About), F(message, Message), F(weight, Weight)
+#define FIELDS_raise_warning(F)                                                                  \
+  F(type, Type), F(location, Location), F(about, About), F(message, Message), F(weight, Weight), \
+      F(needs_operator, NeedsOperator, seventh, 1)
 struct settle_warning {
   std::string type;
   member_id location;

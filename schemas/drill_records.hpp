@@ -33,10 +33,12 @@ struct drill_result {
   std::uint64_t up_ms = 0;             ///< from the start of the copy until its check passed
   std::uint64_t behind_ms = 0;         ///< age of the data
   std::uint64_t passed_ms = 0;  ///< time of the last drill that passed; set by the state machine
+  bool needs_operator = false;  ///< the drill failed before the instance's own system ran
   bool operator==(const drill_result&) const = default;
 };
 #define FIELDS_drill_result(F)                                                           \
   F(kind, Kind), F(outcome, Outcome), F(on, On), F(reason, Reason), F(remarks, Remarks), \
-      F(up_ms, UpMs), F(behind_ms, BehindMs), F(passed_ms, PassedMs)
+      F(up_ms, UpMs), F(behind_ms, BehindMs), F(passed_ms, PassedMs),                    \
+      F(needs_operator, NeedsOperator, seventh, 1)
 
 }  // namespace muster

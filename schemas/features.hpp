@@ -90,6 +90,8 @@
     "A copy records its destination, and placement knows where it is made")                        \
   X(full_root_copies, seventh, "The instance key rootfs.full_copy")                                \
   X(peer_address_checks, seventh, "Peered networks cannot take the addresses of another object")   \
+  X(problem_records, seventh,                                                                      \
+    "Warnings say who can remove their cause, and each failover has a warning of its own")         \
   X(event_hubs, seventh, "Members publish events, and event hubs relay them")
 // clang-format on
 

@@ -292,6 +292,7 @@ struct Warning {
   status @6 :UInt8;
   count @7 :UInt64;
   lastSeenMs @8 :UInt64;
+  needsOperator @9 :Bool;
 }
 struct Leftover { of @0 :RowKey; ofName @1 :Text; on @2 :UInt64; reason @3 :Text; }
 
@@ -392,6 +393,7 @@ struct DrillResult {
   upMs @5 :UInt64;
   behindMs @6 :UInt64;
   passedMs @7 :UInt64;
+  needsOperator @8 :Bool;
 }
 struct MaintenanceTurn {
   on @0 :UInt64;

@@ -5,6 +5,7 @@
 #include "actors/reconcile/member_tasks.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/threads/tasks.hpp"
 
@@ -12,7 +13,6 @@ namespace muster::acme {
 
 namespace {
 
-constexpr const char* renewal_failed = "ACME certificate cannot be obtained";
 constexpr std::chrono::milliseconds idle_interval(1000);
 constexpr std::chrono::milliseconds ordering_interval(100);
 
@@ -49,7 +49,7 @@ void acme_reconciler::warn(const acme_state& state, const settings& with,
                            ? "Failed to renew the certificate, which expires at " +
                                  node::rfc3339(static_cast<std::uint64_t>(valid->until_s) * 1000)
                            : "Failed to obtain a certificate";
-  reconcile::track_warning(server_, renewal_failed,
+  reconcile::track_warning(server_, warning_type::acme_failing,
                            fail(errc::unavailable, subject + ": " + reason));
 }
 
@@ -58,7 +58,7 @@ void acme_reconciler::start_order_if_due(acme_state state, const settings& with)
   const bool is_needed = !with.domains.empty() && needs_certificate(state, with, wall_ms());
   if (!complete) warn(state, with, complete.error().detail);
   if (complete && !is_needed)
-    reconcile::track_warning(server_, renewal_failed,
+    reconcile::track_warning(server_, warning_type::acme_failing,
                              check_not_pinned(*server_.local_view(), with));
   const bool orders = complete && is_needed && may_order(state, with, wall_ms());
   if (!orders && !state.is_ordering) return;

@@ -3,13 +3,13 @@
 #include "actors/raft/guarded.hpp"
 #include "actors/workflows/rollouts/rollout.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 namespace muster::workflows {
 
 namespace {
 
 using namespace std::chrono_literals;
-constexpr const char* backend_dangles = "Load balancer backend names no application";
 
 /// Raises or resolves the warnings about load balancer backends that name a missing application.
 /// Returns false if a warning could not be stored.
@@ -22,13 +22,18 @@ bool report_dangling_backends(const context& ctx, const state_view& s) {
         text = "The backend " + in_quotes(backend.name) + " of load balancer " + balancer.name +
                " names the profile " + in_quotes(backend.target_address.substr(1)) +
                ", which does not exist. Create the profile, or change the backend";
-    if (text == open_warning(s, backend_dangles, key_of(balancer))) continue;
+    if (text == open_warning(s, warning_type::backend_without_application, key_of(balancer)))
+      continue;
     const auto by = internal_caller("application");
-    const auto done =
-        text.empty()
-            ? ctx.submit(by, settle_warning{backend_dangles, {}, key_of(balancer)})
-            : ctx.submit(by, raise_warning{
-                                 backend_dangles, {}, key_of(balancer), text, severity::moderate});
+    const auto done = text.empty()
+                          ? ctx.submit(by, settle_warning{warning_type::backend_without_application,
+                                                          {},
+                                                          key_of(balancer)})
+                          : ctx.submit(by, raise_warning{warning_type::backend_without_application,
+                                                         {},
+                                                         key_of(balancer),
+                                                         text,
+                                                         severity::moderate});
     is_stored = is_stored && done.ok();
   }
   return is_stored;
@@ -105,7 +110,7 @@ private:
       if (const auto settings = settings_of(p)) {
         seen.insert(p.head.id);
         profiles_.emplace_back(std::move(p), *settings);
-      } else if (!open_warning(*s, application_degraded_warning, key_of(p)).empty()) {
+      } else if (!open_warning(*s, warning_type::application_degraded, key_of(p)).empty()) {
         // The profile is no longer an application, so its warning is resolved. Its instances stay,
         // and are not reconciled any more.
         rollout(ctx).report(p, "");

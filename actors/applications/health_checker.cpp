@@ -8,6 +8,7 @@
 #include "actors/workflows/instances/moves.hpp"
 #include "schemas/application_replicas.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/output_log.hpp"
 
@@ -95,8 +96,8 @@ void store_health(const context& ctx, member_id self, const row_key& key, const 
   ignore_error(edit_config(ctx, by, key, notes), "the next poll tries again");
   const auto health = value_in(notes, health_key);
   if ((health == "healthy" || health.empty()) &&
-      state::is_raised(*ctx.server().local_view(), application_unhealthy, self, key))
-    ignore_error(ctx.submit(by, settle_warning{application_unhealthy, self, key}),
+      state::is_raised(*ctx.server().local_view(), warning_type::application_unhealthy, self, key))
+    ignore_error(ctx.submit(by, settle_warning{warning_type::application_unhealthy, self, key}),
                  "the next change of the health tries again");
 }
 
@@ -265,7 +266,7 @@ private:
   /// Sends the stop signal first, and kills the container if it does not exit.
   void restart_unhealthy(const acting_member& me, const instance& row, pid_t init,
                          const std::string& why) {
-    const raise_warning warning{application_unhealthy, me.self, key_of(row), why,
+    const raise_warning warning{warning_type::application_unhealthy, me.self, key_of(row), why,
                                 severity::moderate};
     const bool restarts = instances::should_restart(row, expand(*me.view, row).config, true);
     // A run becomes unhealthy at most once before it recovers, which bounds these tasks.

@@ -8,8 +8,6 @@
 
 namespace muster::workflows {
 
-inline constexpr const char* application_unhealthy = "Application container is unhealthy";
-
 /// The actor that watches this member's application containers and replicas. It runs their health
 /// and readiness checks on workers, stores the results in their records, restarts unhealthy
 /// containers, and collects their output.

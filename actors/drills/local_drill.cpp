@@ -95,8 +95,10 @@ status copy_files(rehearsal& drill, object_id vault_id) {
 }
 
 status copy_and_boot(rehearsal& drill, const calls::run_drill& request) {
+  drill.report.needs_operator = true;
   MUSTER_TRY(prepare_sandbox(drill, request));
   MUSTER_TRY(copy_files(drill, request.vault));
+  drill.report.needs_operator = false;
   fault_point("drill.after_copy");
   return boot_and_check(drill, request.check);
 }

@@ -7,6 +7,7 @@
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/witnesses.hpp"
 #include "storage/threads/waits.hpp"
@@ -110,17 +111,18 @@ void fence::configure_watchdog(const acting_member& me) {
                      : path.empty() || board_->containers().empty()
                          ? 0
                          : static_cast<int>(shared.error);
-  const bool is_raised = state::is_raised(*me.view, state::watchdog_unavailable, me.self, {});
+  const bool is_raised =
+      state::is_raised(*me.view, warning_type::watchdog_unavailable, me.self, {});
   if (error != 0 && !is_raised)
     (void)with_
-        .write(raise_warning{state::watchdog_unavailable,
+        .write(raise_warning{warning_type::watchdog_unavailable,
                              me.self,
                              {},
                              describe_watchdog_error(path, error),
                              severity::high})
         .ok();
   if (error == 0 && is_raised)
-    (void)with_.write(settle_warning{state::watchdog_unavailable, me.self, {}}).ok();
+    (void)with_.write(settle_warning{warning_type::watchdog_unavailable, me.self, {}}).ok();
 }
 
 /// A guard is there from the first lease on, and told when there is none any more.
@@ -190,9 +192,9 @@ void fence::report_lease(const acting_member& me, bool has_expired) {
   if (has_expired || fenced_.empty()) return;
   const auto message = "the member fenced itself and stopped: " + fenced_;
   // A write that fails is repeated at the next look.
-  if (with_.write(
-          raise_warning{state::instances_fenced, me.self, {}, message, severity::moderate}) &&
-      with_.write(settle_warning{state::instances_fenced, me.self, {}}))
+  if (with_.write(raise_warning{
+          warning_type::instances_fenced, me.self, {}, message, severity::moderate}) &&
+      with_.write(settle_warning{warning_type::instances_fenced, me.self, {}}))
     fenced_.clear();
 }
 
@@ -235,8 +237,8 @@ milliseconds fence::turn() {
   const auto wanted = wanted_lease(*me->view);
   const auto noted = noted_lease(*me);
   if (wanted == 0 && noted == 0) {
-    if (state::is_raised(*me->view, state::watchdog_unavailable, me->self, {}))
-      (void)with_.write(settle_warning{state::watchdog_unavailable, me->self, {}})
+    if (state::is_raised(*me->view, warning_type::watchdog_unavailable, me->self, {}))
+      (void)with_.write(settle_warning{warning_type::watchdog_unavailable, me->self, {}})
           .ok();  // or at the next look
 
     disarm_unneeded_guard();

@@ -5,6 +5,7 @@
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/log_lines.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 #include <caf/stateful_actor.hpp>
 
@@ -110,7 +111,7 @@ void watcher::note_stalls(const cluster_facts& facts, const raft::status_view& r
   using finding = entry_progress::finding;
   if (std::exchange(progress_term_, raft.term) != raft.term) progress_.clear();
   if (const auto* self = facts.find(with_.self); self && self->is_stalled)
-    write(settle_warning{state::voter_stalled, with_.self, {}});
+    write(settle_warning{warning_type::voter_stalled, with_.self, {}});
   for (const auto& p : raft.progress) {
     const auto* m = facts.find(p.peer);
     if (!m || !p.active) progress_.erase(p.peer);
@@ -118,11 +119,11 @@ void watcher::note_stalls(const cluster_facts& facts, const raft::status_view& r
     const auto found =
         progress_[p.peer].observe(p.match, raft.last, ms(last_look_.time_since_epoch()));
     if (m->is_stalled && (found == finding::accepts || m->is_offline))
-      write(settle_warning{state::voter_stalled, p.peer, {}});
+      write(settle_warning{warning_type::voter_stalled, p.peer, {}});
     if (!m->is_stalled && !m->is_offline && found == finding::stalled &&
         raft::is_voter(raft.members, p.peer))
       write(raise_warning{
-          state::voter_stalled,
+          warning_type::voter_stalled,
           p.peer,
           {},
           "it answers heartbeats, but its log stays at entry " + std::to_string(p.match.value) +
@@ -142,7 +143,7 @@ void watcher::settle_certificates(const cluster_facts& facts, const raft::status
   };
   for (const auto& m : facts.members)
     if (m.certificate_missed && has_applied(m))
-      write(settle_warning{state::certificate_missed, m.id, {}});
+      write(settle_warning{warning_type::certificate_missed, m.id, {}});
 }
 
 /// Everything that was committed when its session came up has been applied there.
@@ -174,7 +175,7 @@ void watcher::note_clocks(const std::vector<clock_verdict>& verdicts, bool are_m
   for (const auto& v : verdicts)
     if (v.is_off)
       write(
-          raise_warning{state::clock_off,
+          raise_warning{warning_type::clock_skew,
                         v.id,
                         {},
                         "its clock is " + time_apart(v.skew_ms) +
@@ -183,7 +184,7 @@ void watcher::note_clocks(const std::vector<clock_verdict>& verdicts, bool are_m
                                       : " of the leader's clock: correct whichever clock is wrong"),
                         severity::low});
     else
-      write(settle_warning{state::clock_off, v.id, {}});
+      write(settle_warning{warning_type::clock_skew, v.id, {}});
 }
 
 /// From what is noted of all, so that every leader comes to the same.

@@ -6,6 +6,7 @@
 #include "actors/state/log_rules.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/witnesses.hpp"
 #include "storage/threads/tasks.hpp"
 
@@ -208,13 +209,15 @@ void replicator::warn(const std::map<std::string, std::string>& said, const stat
       if (const auto at = said.find(row.fingerprint); at != said.end())
         wanted[key_of(row)] = at->second;
   for (const auto& w : view.all<warning>()) {
-    if (w.type != state::few_copies || w.status == warning_status::resolved) continue;
+    if (w.type != warning_type::image_copies_missing || w.status == warning_status::resolved)
+      continue;
     if (!wanted.contains(w.about))
       writes_.emplace_back(settle_warning{w.type, w.location, w.about});
     wanted.erase(w.about);  // it is said
   }
   for (const auto& [about, why] : wanted)
-    writes_.emplace_back(raise_warning{state::few_copies, {}, about, why, severity::moderate});
+    writes_.emplace_back(
+        raise_warning{warning_type::image_copies_missing, {}, about, why, severity::moderate});
 }
 
 namespace {

@@ -13,6 +13,7 @@
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/replica_policy.hpp"
 #include "storage/instances/exit_causes.hpp"
 #include "storage/owners/provenance.hpp"
@@ -90,7 +91,7 @@ private:
     }
     if (awaits_output_reader(row)) return;
     if (me && crashed)
-      note(with_, *me, instance_crashed, key_of(row),
+      note(with_, *me, warning_type::instance_crashed, key_of(row),
            fail(errc::unavailable, cause + ": run incus start"));
     if (!with_.write(want_instance{key_of(row), power::stopped, {}}, {}, "reconcile")) return;
     if (!row.ephemeral) return report(instance_status::stopped, "shutdown");

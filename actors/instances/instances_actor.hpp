@@ -135,15 +135,8 @@ struct instances_state {
 instances_handle::behavior_type instances_actor(
     instances_handle::stateful_pointer<instances_state> self, instances_settings with);
 
-/// Type of the warning that an instance that is wanted does not start.
-constexpr const char* start_failed = "Failed to autostart instance";
-/// Of a pool.
-constexpr const char* size_unheld = "Storage pool does not hold sizes";
-/// Of an instance or a volume.
-constexpr const char* snapshot_unnamed = "Scheduled snapshot finds no name";
-
 /// Raises or settles a warning of this member about a row, if that is news.
 void note(const instances_settings& with, const acting_member& me, const char* type,
-          const row_key& about, const status& how);
+          const row_key& about, const status& how, bool needs_operator = false);
 
 }  // namespace muster::instances

@@ -3,6 +3,7 @@
 #include "actors/instances/boot_intent.hpp"
 #include "actors/instances/shared_maintenance.hpp"
 #include "actors/state/volumes.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/trash.hpp"
@@ -100,8 +101,8 @@ void warn_of_size(actor_pointer self, const std::string& pool, const status& enf
   state.with->log("storage pool " + pool + ": size limits are not enforced: " + why);
   state.upkeep->run(
       "warning about pool " + pool,
-      [with = state.with,
-       warning = raise_warning{size_unheld, me->self, key_of(*row), why, severity::low}] {
+      [with = state.with, warning = raise_warning{warning_type::size_not_enforced, me->self,
+                                                  key_of(*row), why, severity::low}] {
         ignore_error(with->write(warning, {}, "reconcile"), "the log has the same text");
       });
 }

@@ -5,6 +5,7 @@
 #include "actors/instances/volume_maintenance.hpp"
 #include "actors/pools/volumes/shared_volumes.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/driver_pools/shared_storage.hpp"
@@ -19,8 +20,6 @@ struct shared_pool_rounds {
 };
 
 namespace {
-
-constexpr const char* shared_maintenance_failed = "Shared storage is not up to date";
 
 /// The list is read before the records, so an archive for a new instance is never taken for unused.
 /// If a new instance relies on an archive just as it is removed, its owner's next check stores the
@@ -78,7 +77,7 @@ void maintain_shared_pool(const instances_settings& with, const storage_pool& ro
   }
   // Volumes that were still open when they were released.
   ignore_error(pool->driver->maintain(*pool), "the pool's own maintenance reports it");
-  note(with, *me, shared_maintenance_failed, key_of(row), done);
+  note(with, *me, warning_type::shared_storage_outdated, key_of(row), done);
 }
 
 }  // namespace

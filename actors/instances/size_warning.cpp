@@ -2,6 +2,7 @@
 
 #include "actors/host/limits/disk_size.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/data_layout.hpp"
 
 #include <algorithm>
@@ -31,10 +32,10 @@ std::vector<std::string> resolve_size_warnings(const instances_settings& with,
                                                const acting_member& me) {
   std::vector<std::string> resolved;
   for (const auto& pool : me.view->all<storage_pool>()) {
-    if (!state::is_raised(*me.view, size_unheld, me.self, key_of(pool)) ||
+    if (!state::is_raised(*me.view, warning_type::size_not_enforced, me.self, key_of(pool)) ||
         has_disk_with_size(with, me, pool))
       continue;
-    note(with, me, size_unheld, key_of(pool), ok());
+    note(with, me, warning_type::size_not_enforced, key_of(pool), ok());
     resolved.push_back(pool.name);
   }
   return resolved;

@@ -15,6 +15,7 @@
 #include "actors/instances/volume_maintenance.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/driver_pools/volume_pools.hpp"
 #include "storage/instances/exit_causes.hpp"
 #include "storage/owners/hanging_pools.hpp"
@@ -39,7 +40,7 @@ std::optional<instance_snapshot> snapshot_due(const instances_settings& with,
   auto due = scheduled_snapshot(*me.view, one.row, one.seen.is_running, rounds.began_ms, now);
   if (due && !*due) return std::nullopt;
   rounds.snapshot_minutes[id] = minute;
-  note(with, me, snapshot_unnamed, key_of(one.row), due ? ok() : status(due.error()));
+  note(with, me, warning_type::snapshot_unnamed, key_of(one.row), due ? ok() : status(due.error()));
   return due ? *std::move(due) : std::nullopt;
 }
 
@@ -71,7 +72,7 @@ void maintain_instance(const instances_settings& with, const idle_instance& one,
   if (row.wanted == power::running && one.seen.is_frozen)  // a copy of its files was interrupted
     return due.push_back({key_of(row), orders::unfreeze{}});
   if (is_application(row.config) && one.is_steady)
-    note(with, *me, application_ends, key_of(row), ok());
+    note(with, *me, warning_type::application_exits, key_of(row), ok());
   if (auto trimmed = trim_lxc_log(directory); !trimmed)
     with.log("instance " + row.name + ": " + trimmed.error().detail);
   if (auto snapshot = snapshot_due(with, *me, one, rounds))
@@ -118,7 +119,7 @@ void maintain_limits(const instances_settings& with, const acting_member& me,
   vms::resolve_emulation_without_vms(with, me, rows);
   std::map<object_id, string_map> of_containers;
   for (const auto& [id, config] : configs) {
-    note(with, me, "Soft limit of memory does not hold", key_of(rows.at(id)),
+    note(with, me, warning_type::soft_limit_not_enforced, key_of(rows.at(id)),
          check_soft_limit(with.data_dir, id, config));
     if (!is_machine(rows.at(id))) of_containers[id] = config;
   }

@@ -7,6 +7,7 @@
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/disk_sources.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/shared_pools.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/trash.hpp"
@@ -31,11 +32,12 @@ constexpr auto confirmation_timeout = std::chrono::seconds(5);
 constexpr auto confirmation_interval = std::chrono::milliseconds(50);
 
 bool has_deferred_snapshot(const acting_member& me, const volume& v) {
-  return state::is_raised(*me.view, snapshot_waits, me.self, key_of(v));
+  return state::is_raised(*me.view, warning_type::volume_snapshot_deferred, me.self, key_of(v));
 }
 
 void resolve_deferred_snapshot(const instances_settings& with, member_id self, const volume& v) {
-  ignore_error(with.write(settle_warning{snapshot_waits, self, key_of(v)}, {}, "schedule"),
+  ignore_error(with.write(settle_warning{warning_type::volume_snapshot_deferred, self, key_of(v)},
+                          {}, "schedule"),
                "the warning stays open, so the next pass handles it again");
 }
 
@@ -162,16 +164,19 @@ void discard_moved_files(const instances_settings& with, const std::vector<volum
       with.log(gone.error().detail);
   }
   for (const auto& [id, what] : reported)
-    if (const auto later = with.acting()) note(with, *later, files_wait, what.first, what.second);
+    if (const auto later = with.acting())
+      note(with, *later, warning_type::moved_volume_unconfirmed, what.first, what.second);
 }
 
 }  // namespace
 
 void note(const instances_settings& with, const acting_member& me, const char* type,
-          const row_key& about, const status& how) {
+          const row_key& about, const status& how, bool needs_operator) {
   if (how.ok() != state::is_raised(*me.view, type, me.self, about)) return;
   command_body what = settle_warning{type, me.self, about};
-  if (!how) what = raise_warning{type, me.self, about, how.error().detail, severity::moderate};
+  if (!how)
+    what =
+        raise_warning{type, me.self, about, how.error().detail, severity::moderate, needs_operator};
   ignore_error(with.write(std::move(what), {}, "schedule"),
                "the next pass finds the same difference");
 }
@@ -269,7 +274,7 @@ status maintain_volumes(const std::shared_ptr<const instances_settings>& with,
       continue;
     last = now / minute_ms;
     auto made = volumes::next_snapshot(*me.view, v, now);
-    note(*with, me, snapshot_unnamed, key_of(v), made ? ok() : status(made.error()));
+    note(*with, me, warning_type::snapshot_unnamed, key_of(v), made ? ok() : status(made.error()));
     if (made)
       workers.run("snapshot of volume " + v.name, [with, v, made = *std::move(made), self = me.self,
                                                    owed = has_deferred_snapshot(me, v)] {

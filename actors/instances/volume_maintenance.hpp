@@ -28,12 +28,6 @@ status maintain_volumes(const std::shared_ptr<const instances_settings>& with,
                         const acting_member& me, const std::string& pool, volume_rounds& rounds,
                         const reconcile::workers& workers);
 
-/// Type of the warning that a scheduled volume snapshot is deferred.
-constexpr const char* snapshot_waits = "Scheduled snapshot of a storage volume waits";
-/// Type of the warning that the new owner of a moved volume has not confirmed that it has the
-/// files.
-constexpr const char* files_wait = "Former files of a storage volume are kept";
-
 /// After a container has started, marks the volumes to which `initial.copy` was applied.
 void record_initial_copies(const instances_settings& with, const container& c);
 

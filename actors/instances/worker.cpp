@@ -12,6 +12,7 @@
 #include "actors/instances/snapshots/keeping.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/instances/snapshots/vm_memory.hpp"
+#include "actors/instances/start_failures.hpp"
 #include "actors/instances/transfer/carrying.hpp"
 #include "actors/instances/transfer/remaking.hpp"
 #include "actors/instances/vms/vm_warnings.hpp"
@@ -24,6 +25,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/move_state.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/exit_causes.hpp"
@@ -465,7 +467,8 @@ private:
   }
   /// If its schedule says so, and once for all tries. It starts also if that fails.
   void keep_before_start(const acting_member& me) {
-    if (what_.is_own && state::is_raised(*me.view, start_failed, self_, key_of(row_))) return;
+    if (what_.is_own && state::is_raised(*me.view, warning_type::start_failed, self_, key_of(row_)))
+      return;
     auto due = start_snapshot(*me.view, row_, wall_ms());
     if (due && !*due) return;
     auto kept = due ? ok() : status(due.error());
@@ -494,8 +497,9 @@ private:
   /// If the warning cannot be written, the next attempt raises it.
   void warn_of_failed_start(const failure& why) {
     (void)with_
-        .write(raise_warning{start_failed, self_, key_of(row_), why.detail, severity::low}, {},
-               what_.trace)
+        .write(raise_warning{warning_type::start_failed, self_, key_of(row_), why.detail,
+                             severity::low, is_fault_of_host(box_, why)},
+               {}, what_.trace)
         .ok();
   }
   /// Others may begin what ran here, until somebody restores this member.
@@ -516,7 +520,7 @@ private:
     // A former owner of the instance may have raised the warning.
     for (const auto& w : me->view->referring<warning>(by_subject(key_of(row_))))
       if (w.status != warning_status::resolved &&
-          (w.type == start_failed || w.type == instance_crashed))
+          (w.type == warning_type::start_failed || w.type == warning_type::instance_crashed))
         (void)with_.write(settle_warning{w.type, w.location, w.about}, {}, what_.trace).ok();
   }
   /// An ephemeral instance does not outlive its stop.

@@ -4,6 +4,7 @@
 #include "actors/node/secrets.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/fault_point.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/threads/waits.hpp"
 
 #include <span>
@@ -93,7 +94,7 @@ status replace_certificate(node::node& server, const rpc::client& peers, const r
     if (m.id() != server.self())
       (online.contains(m.id()) ? others : offline).push_back(std::move(m));
   const auto warning = [](const member& m, const std::string& text) {
-    return raise_warning{state::certificate_missed, m.id(), {}, text, severity::low};
+    return raise_warning{warning_type::certificate_missed, m.id(), {}, text, severity::low};
   };
   if (!offline.empty() && !tls::is_pair({next.certificate, current.key})) {
     const auto why = "Cannot update cluster certificate with a new private key while member \"" +

@@ -1,7 +1,7 @@
 #include "actors/networks/job.hpp"
 
-#include "actors/networks/warning_types.hpp"
 #include "actors/state/log_rules.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 #include <algorithm>
 
@@ -30,7 +30,8 @@ bool warning_reporter::report(const member_access& access, const acting_member& 
     return true;
   });
   for (const auto& [key, message] : found) {
-    const bool is_minor = key.first == traffic_dropped || key.first == invalid_stored_value;
+    const bool is_minor = key.first == warning_type::network_traffic_dropped ||
+                          key.first == warning_type::network_value_invalid;
     commands.emplace_back(raise_warning{key.first, me.self, key.second, message,
                                         is_minor ? severity::moderate : severity::high});
   }

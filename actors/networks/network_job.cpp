@@ -3,13 +3,13 @@
 #include "actors/host/limits/running.hpp"
 #include "actors/host/net/links.hpp"
 #include "actors/networks/model_builder.hpp"
-#include "actors/networks/warning_types.hpp"
 #include "actors/state/log_rules.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/network_local_names.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/spread.hpp"
 #include "schemas/tunnel_keys.hpp"
 #include "storage/data_layout.hpp"
@@ -235,17 +235,17 @@ private:
     const bool is_repair = working_version_ == row.across.version && !outcome.missing.empty();
     working_version_ = outcome.built ? row.across.version : 0;
     if (is_repair && outcome.built) report_repair(me, row, outcome.missing, may_write);
-    warning_set found{
-        {{rules_missing, key_}, outcome.rules_status ? "" : outcome.rules_status.error().detail},
-        {{traffic_dropped, key_}, outcome.blocked_by_firewall}};
+    warning_set found{{{warning_type::network_rules_missing, key_},
+                       outcome.rules_status ? "" : outcome.rules_status.error().detail},
+                      {{warning_type::network_traffic_dropped, key_}, outcome.blocked_by_firewall}};
     for (const auto& problem : model_ ? model_->problems : std::vector<std::string>{}) {
-      auto& message = found[{invalid_stored_value, key_}];
+      auto& message = found[{warning_type::network_value_invalid, key_}];
       message += (message.empty() ? "" : " ") + problem;
     }
     const auto is_own = [&](const warning& stored) {
-      return stored.about == key_ &&
-             (stored.type == rules_missing || stored.type == traffic_dropped ||
-              stored.type == invalid_stored_value);
+      return stored.about == key_ && (stored.type == warning_type::network_rules_missing ||
+                                      stored.type == warning_type::network_traffic_dropped ||
+                                      stored.type == warning_type::network_value_invalid);
     };
     const bool is_reported = warnings_.report(access(), me, may_write, is_own, found) &&
                              report_status(me, row, outcome, may_write);
@@ -264,9 +264,9 @@ private:
     if (!may_write || (repair_reported_at_ && now - *repair_reported_at_ < repair_reported_every))
       return;
     repair_reported_at_ = now;
-    if (write(raise_warning{state::mended_network, me.self, key_, missing + "; it was restored",
-                            severity::low}))
-      write(settle_warning{state::mended_network, me.self, key_});
+    if (write(raise_warning{warning_type::network_repaired, me.self, key_,
+                            missing + "; it was restored", severity::low}))
+      write(settle_warning{warning_type::network_repaired, me.self, key_});
   }
 
   /// Reports this member's status of the network if the status has changed. Returns whether the

@@ -7,6 +7,7 @@
 #include "actors/state/commands/notifications.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/threads/waits.hpp"
 
 namespace muster::notifications {
@@ -133,7 +134,7 @@ void delivery::report() {
                           : std::nullopt;
   if (!cursor || (!outcome && failures_ < failures_before_warning)) return;
   reconcile::track_warning(
-      server_, target_failing,
+      server_, warning_type::target_failing,
       outcome ? ok()
               : fail(errc::unavailable,
                      "Failed to send to the logging target " + in_quotes(target_.name) + ": " +

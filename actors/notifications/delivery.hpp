@@ -8,8 +8,6 @@
 
 namespace muster::notifications {
 
-inline constexpr const char* target_failing = "Logging target receives nothing";
-
 /// Returns a lifecycle event in the format of /1.0/events.
 using event_renderer = std::function<std::string(const event&, const std::string& location)>;
 

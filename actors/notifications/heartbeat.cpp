@@ -3,6 +3,7 @@
 #include "actors/notifications/transports.hpp"
 #include "actors/reconcile/member_tasks.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/threads/waits.hpp"
 
 namespace muster::notifications {
@@ -26,10 +27,10 @@ void send_heartbeats(const std::stop_token& stop, node::local_member& server,
     if (const auto sent = outcome_of(web::get(with.address, with.client))) {
       failures = 0;
       delay = with.interval;
-      reconcile::track_warning(server, heartbeat_failing, sent);
+      reconcile::track_warning(server, warning_type::heartbeat_failing, sent);
     } else if (++failures > tolerated_failures && !stop.stop_requested()) {
       reconcile::track_warning(
-          server, heartbeat_failing,
+          server, warning_type::heartbeat_failing,
           fail(errc::unavailable, "Failed to request notify.heartbeat.url: " + sent.error().detail +
                                       ". Check the URL and the service"));
     }

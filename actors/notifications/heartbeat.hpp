@@ -4,8 +4,6 @@
 
 namespace muster::notifications {
 
-inline constexpr const char* heartbeat_failing = "Heartbeat cannot be sent";
-
 /// The `notify.heartbeat.*` keys of the server.
 struct heartbeat_settings {
   std::string address;  ///< empty: no heartbeat

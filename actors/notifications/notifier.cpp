@@ -1,6 +1,7 @@
 #include "actors/notifications/notifier.hpp"
 
 #include "actors/reconcile/member_tasks.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/threads/tasks.hpp"
 
 namespace muster::notifications {
@@ -31,7 +32,9 @@ void notifier::update_deliveries(const state_view& s, const string_map& config, 
   for (const auto& cursor : s.all<delivery_cursor>()) {
     const auto target = parse_target(config, cursor.name);
     if (!target) {
-      if (leads) reconcile::track_warning(server_, target_failing, target.error(), key_of(cursor));
+      if (leads)
+        reconcile::track_warning(server_, warning_type::target_failing, target.error(),
+                                 key_of(cursor));
       continue;
     }
     auto& one = next[cursor.name];
@@ -52,7 +55,8 @@ void notifier::update_heartbeat(const string_map& config, bool leads) {
           "heartbeat",
           [this, wanted](const std::stop_token& stop) { send_heartbeats(stop, server_, wanted); });
   }
-  if (leads && wanted.address.empty()) reconcile::track_warning(server_, heartbeat_failing, ok());
+  if (leads && wanted.address.empty())
+    reconcile::track_warning(server_, warning_type::heartbeat_failing, ok());
 }
 
 std::chrono::milliseconds notifier::reconcile(bool has_quorum) {

@@ -10,6 +10,7 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 namespace muster::notifications {
 
@@ -74,7 +75,7 @@ std::string warnings_about(const state_view& s, const instance& i, bool has_fail
   std::map<std::string, warning> latest;
   for (const auto& w : s.referring<warning>(by_subject(key_of(i))))
     if (w.status == warning_status::fresh &&
-        (w.type == state::failover_impossible) != has_failed_over &&
+        (w.type == warning_type::failover_impossible) != has_failed_over &&
         w.last_seen_ms >= latest[w.type].last_seen_ms)
       latest[w.type] = w;
   std::string text;

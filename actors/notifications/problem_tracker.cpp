@@ -5,6 +5,7 @@
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/config_key.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 namespace muster::notifications {
 
@@ -27,21 +28,21 @@ bool is_down(const state_view& s, const member& m) {
 
 /// Returns whether the message about an outage always covers warnings of this type.
 bool is_part_of_outage(std::string_view type) {
-  return values::is_one_of(type, {state::member_offline, "Instance went on from a replica"});
+  return values::is_one_of(type, {warning_type::member_down, "Instance went on from a replica"});
 }
 
 /// Returns whether warnings of this type are to be expected for as long as a member is down.
 bool follows_from_outage(std::string_view type) {
   return values::is_one_of(
-      type,
-      {state::few_copies, state::missing_change, state::voter_stalled, state::certificate_missed,
-       "Former files of a storage volume are kept", "Networks do not reach a member"});
+      type, {warning_type::image_copies_missing, warning_type::change_missed,
+             warning_type::voter_stalled, warning_type::certificate_missed,
+             "Former files of a storage volume are kept", "Networks do not reach a member"});
 }
 
 /// Returns whether the beginning of an outage is one of several causes of this type.
 bool may_follow_from_outage(std::string_view type) {
-  return values::is_one_of(type,
-                           {state::failover_impossible, "Application is not as its profile says"});
+  return values::is_one_of(
+      type, {warning_type::failover_impossible, "Application is not as its profile says"});
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/threads/resource_lock.hpp"
 #include "storage/threads/waits.hpp"
 
@@ -12,7 +13,6 @@ namespace muster::oidc {
 
 namespace {
 
-constexpr const char* provider_unusable = "OIDC provider is unavailable";
 constexpr const char* form_type = "application/x-www-form-urlencoded";
 constexpr std::size_t keys_max = 32;
 
@@ -169,7 +169,7 @@ std::chrono::milliseconds provider::reconcile() {
   if (with.issuer.empty() != with.client_id.empty())
     outcome =
         fail(errc::bad_request, "Single sign-on is off: set both oidc.issuer and oidc.client.id");
-  reconcile::track_warning(server_, provider_unusable, outcome);
+  reconcile::track_warning(server_, warning_type::oidc_unavailable, outcome);
   checked_settings_ = with;
   next_check_ = clock::now() + std::chrono::seconds(outcome ? 60 : 10);
   return poll_interval;

@@ -9,6 +9,7 @@
 #include "schemas/box/container.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
@@ -25,9 +26,6 @@ namespace muster::keeper {
 namespace {
 
 constexpr auto absent_least = std::chrono::minutes(1);
-using state::pool_degraded;
-using state::pool_read_only;
-constexpr const char* pool_maintenance_failed = "Storage pool maintenance failed";
 constexpr const char* wipe_key = "source.wipe";
 constexpr const char* wipe_expired_hint =
     ". The earlier source.wipe=true has expired: check that source still names the right disk, "
@@ -107,12 +105,12 @@ private:
     const auto me = with_.acting();
     const auto current = me ? me->view->get(key) : nullptr;
     return current && config_on(*current, self_) == config_on(row, self_) &&
-           !state::is_raised(*me->view, state::missing_change, self_, key);
+           !state::is_raised(*me->view, warning_type::change_missed, self_, key);
   }
 
   /// Raises or resolves the warning about each pool whose file system has become read-only.
   void report_read_only_pools(const situation& now) {
-    constexpr const char* type = pool_read_only;
+    constexpr const char* type = warning_type::pool_read_only;
     const auto mounts = mount_table::read();
     if (!mounts)
       return with_.log("Failed to check for read-only storage pools: " + mounts.error().detail);
@@ -158,9 +156,11 @@ private:
         continue;
       auto& check = state_.checks[key_of(row)];
       if (starts_checks) check.start_if_due(*of, wish_of(row));
-      if (const auto damage = check.take_damage()) update_warning(pool_degraded, row, *damage);
+      if (const auto damage = check.take_damage())
+        update_warning(warning_type::pool_degraded, row, *damage);
       if (const auto done = check.take_maintenance())
-        update_warning(pool_maintenance_failed, row, *done ? "" : done->error().detail);
+        update_warning(warning_type::pool_maintenance_failed, row,
+                       *done ? "" : done->error().detail);
     }
   }
 

@@ -2,15 +2,13 @@
 
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/instances/trash.hpp"
 
 namespace muster::replicas {
 
 namespace {
-
-constexpr const char* kept_files_at_risk = "Files kept after a failover may be deleted early";
-constexpr const char* kept_files_deleted = "Files kept after a failover were deleted early";
 
 /// Returns the name under which `muster undelete` lists the files, with their path.
 std::string describe_kept_files(const std::string& data_dir, const std::string& path) {
@@ -50,7 +48,7 @@ void release_one(const context& ctx, const std::vector<std::string>& oldest_firs
     const auto disk = storage::space_of(path);
     if (!disk || !must_release(*disk, warned_for) || instances::has_ordinary_trash(data_dir, path))
       continue;
-    if (!warn_of_kept_files(ctx, kept_files_deleted,
+    if (!warn_of_kept_files(ctx, warning_type::kept_files_deleted,
                             describe_kept_files(data_dir, path) + " is deleted because only " +
                                 std::to_string(disk->free >> 20) + " MiB of its disk were free"))
       return;
@@ -69,16 +67,16 @@ void guard_kept_files(const context& ctx, std::optional<clock::time_point>& warn
   std::erase_if(at_risk, [](const auto& path) { return storage::check_room(path, 0).ok(); });
   if (at_risk.empty()) {
     warned_at.reset();
-    if (!state::is_raised(*me->view, kept_files_at_risk, me->self, {})) return;
-    const auto settled =
-        ctx.submit(internal_caller("trash"), settle_warning{kept_files_at_risk, me->self, {}});
+    if (!state::is_raised(*me->view, warning_type::kept_files_at_risk, me->self, {})) return;
+    const auto settled = ctx.submit(internal_caller("trash"),
+                                    settle_warning{warning_type::kept_files_at_risk, me->self, {}});
     if (!settled) ctx.log("warning", "Failed to resolve a warning: " + settled.error().detail);
     return;
   }
   if (warned_at) return release_one(ctx, at_risk, clock::now() - *warned_at);
   const auto others = at_risk.size() - 1;
   if (warn_of_kept_files(
-          ctx, kept_files_at_risk,
+          ctx, warning_type::kept_files_at_risk,
           "the disk of " + describe_kept_files(ctx.server().data_dir(), at_risk.front()) +
               (others == 0 ? "" : " and " + std::to_string(others) + " more") +
               " is full. If it fills further, these files are deleted within minutes. Free some "

@@ -5,6 +5,7 @@
 #include "actors/replicas/outgoing_syncs.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/attached_volumes.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 namespace muster::replicas {
 
@@ -14,7 +15,7 @@ namespace {
 bool is_starting_after_failover(const state_view& s, const instance& i) {
   return i.seeded.empty() && std::ranges::count(i.lost, i.generation - 1) != 0 &&
          i.wanted == power::running && i.status != instance_status::running &&
-         !state::is_raised(s, instances::start_failed, i.owner, key_of(i));
+         !state::is_raised(s, warning_type::start_failed, i.owner, key_of(i));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/spread.hpp"
 
 #include <algorithm>
@@ -68,9 +69,9 @@ cluster_facts facts_of(const state_view& state) {
     const auto of = std::find_if(f.members.begin(), f.members.end(),
                                  [&](const member_facts& m) { return m.id == w.location; });
     if (w.status == warning_status::resolved || of == f.members.end()) continue;
-    if (w.type == clock_off) of->is_clock_off = true;
-    if (w.type == voter_stalled) of->is_stalled = true;
-    if (w.type == certificate_missed) of->certificate_missed = w.head.modified;
+    if (w.type == warning_type::clock_skew) of->is_clock_off = true;
+    if (w.type == warning_type::voter_stalled) of->is_stalled = true;
+    if (w.type == warning_type::certificate_missed) of->certificate_missed = w.head.modified;
   }
   f.level = state.only<cluster>().value_or(cluster{}).level;
   const auto config = state.only<server_config>().value_or(server_config{}).config;

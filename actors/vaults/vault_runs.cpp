@@ -13,6 +13,7 @@
 #include "schemas/features.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/threads/channel.hpp"
 #include "storage/threads/resource_lock.hpp"
 
@@ -232,7 +233,7 @@ private:
     times_ms.push_back(began_ms_);
     if (n.error.empty()) n.saved_ms = std::ranges::min(times_ms);
     const auto noted = ctx_.submit(by_, note_vault{n});
-    warn_of_vault(ctx_, by_, v_, vault_failed, n.error);
+    warn_of_vault(ctx_, by_, v_, warning_type::backup_failed, n.error);
     if (!n.error.empty()) return fail(errc::refused, n.error);
     return noted ? ok() : status(noted.error());
   }
@@ -354,7 +355,7 @@ status check_vault(const context& ctx, const vault_job& job, object_id id) {
     if (whole) n->restored_ms = run.checked_ms;
     MUSTER_TRY(ctx.submit(by, note_vault{*n}));
   }
-  warn_of_vault(ctx, by, *v, vault_unrestorable, run.check_error);
+  warn_of_vault(ctx, by, *v, warning_type::backup_unrestorable, run.check_error);
   if (!whole) return fail(errc::refused, run.check_error);
   job.add_output(next->shown + " was read completely, and matches its digests");
   return ok();
@@ -380,12 +381,13 @@ bool exposes_records(const context& ctx, const vault& v) {
 
 bool is_advice_outdated(const context& ctx, const state_view& s, const vault& v) {
   return supports(s, feature::extended_vaults) &&
-         exposes_records(ctx, v) != state::is_raised(s, vault_holds_secrets, {}, key_of(v));
+         exposes_records(ctx, v) !=
+             state::is_raised(s, warning_type::vault_holds_secrets, {}, key_of(v));
 }
 
 void advise_on_records(const context& ctx, const vault& v) {
   const bool is_exposed = exposes_records(ctx, v);
-  warn_of_vault(ctx, internal_caller("vault"), v, vault_holds_secrets,
+  warn_of_vault(ctx, internal_caller("vault"), v, warning_type::vault_holds_secrets,
                 is_exposed ? "Vault " + v.name +
                                  " saves the cluster's records, so its key reveals the secrets of "
                                  "all projects and vaults. Decide with: muster vault set " +

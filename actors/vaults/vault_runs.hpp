@@ -7,13 +7,6 @@
 /// periodically verifies a backup.
 namespace muster::workflows {
 
-inline constexpr const char* vault_failed = "Backup to a vault has failed";
-inline constexpr const char* vault_unrestorable = "Backup in a vault could not be restored";
-/// The low-severity warning for a vault from an earlier release that covers only part of the
-/// cluster, but still saves all the cluster's records.
-inline constexpr const char* vault_holds_secrets =
-    "Vault for part of the cluster holds all its secrets";
-
 /// Takes the lock that allows only one backup run, check or key rotation of a vault at a time on
 /// this member.
 /// @errors errc::busy after 60 hours; errc::refused if the job is cancelled

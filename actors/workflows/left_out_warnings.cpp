@@ -2,6 +2,7 @@
 
 #include "actors/reconcile/member_tasks.hpp"
 #include "schemas/basic/log_lines.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/relations/references.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/images/left_out.hpp"
@@ -51,17 +52,17 @@ status warn_of_unsent(const context& ctx, project_id project, const std::string&
   log_line(log_part::instances, log_level::warning, message);
   const auto s = ctx.server().local_view();
   for (const auto& earlier : s->referring<warning>(by_subject(about)))
-    if (earlier.type == files_left_out)
+    if (earlier.type == warning_type::files_left_out)
       message =
           earlier.message.starts_with(message) ? earlier.message : message + ". " + earlier.message;
-  return raise_advisory(ctx, files_left_out, about, message);
+  return raise_advisory(ctx, warning_type::files_left_out, about, message);
 }
 
 status warn_of_left_out_files(const context& ctx, const instance& i) {
   std::set<std::string> entries;
   const auto read = storage::take_left_out(
       instances::container_directory(ctx.server().data_dir(), i.head.id), entries);
-  return read ? warn_of_left_out(ctx, files_left_out, key_of(i), entries) : read;
+  return read ? warn_of_left_out(ctx, warning_type::files_left_out, key_of(i), entries) : read;
 }
 
 }  // namespace muster::workflows

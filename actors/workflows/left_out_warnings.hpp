@@ -6,9 +6,6 @@
 /// Warns about what an import or a copy from another server could not keep.
 namespace muster::workflows {
 
-inline constexpr const char* files_left_out = "Import or copy left out files";
-inline constexpr const char* templates_left_out = "Import left out templates";
-
 /// Raises a warning about the object that names the entries, unless there are none.
 status warn_of_left_out(const context& ctx, const char* type, const row_key& about,
                         const std::set<std::string>& entries);

@@ -14,8 +14,6 @@ inline std::string pending_restart_file(const std::string& data_dir, object_id i
   return container_directory(data_dir, id) + "/restart.pending";
 }
 
-constexpr const char* instance_crashed = "Instance crashed";
-
 /// Returns the path of the monitor's pid file. liblxc's monitor removes the file when it exits
 /// normally, and a VM's monitor removes the file when the guest powers off.
 inline std::string monitor_pid_file(const std::string& directory) {

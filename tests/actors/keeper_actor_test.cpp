@@ -5,6 +5,7 @@
 #include "schemas/spread.hpp"
 #include "storage/rows/map_view.hpp"
 #include "tests/support/fake_drivers.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 #include <boost/test/unit_test.hpp>
 #include <caf/actor_system_config.hpp>
@@ -229,7 +230,7 @@ BOOST_AUTO_TEST_CASE(member_that_missed_the_command_does_not_wipe) {
   s.want(a_pool_to_wipe());
   const auto key = key_of(s.row<storage_pool>("p"));
   BOOST_REQUIRE(
-      s.apply(raise_warning{state::missing_change, {1}, key, "offline", severity::low}).done);
+      s.apply(raise_warning{warning_type::change_missed, {1}, key, "offline", severity::low}).done);
   s.pass(seconds(5));
   BOOST_TEST(s.pools.made.size() == 1U);
   BOOST_TEST(count_wipes(s) == 0);

@@ -2,6 +2,7 @@
 
 #include "actors/state/spreads/warnings.hpp"
 #include "tests/actors/stepped.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 using namespace muster;
 using namespace muster::images;
@@ -91,12 +92,12 @@ BOOST_AUTO_TEST_CASE(failed_image_copy_is_retried_and_reported) {
   }
   BOOST_TEST(r.copies.size() > 3U);
   BOOST_TEST(r.copies.size() < 9U);  // retries back off
-  BOOST_TEST(state::is_raised(r.w.state, state::few_copies, {}, r.image_key()));
+  BOOST_TEST(state::is_raised(r.w.state, warning_type::image_copies_missing, {}, r.image_key()));
   r.actors.pass(60s);
   BOOST_REQUIRE(r.copies.back().end);
   r.ends(r.copies.back(), ok());
   r.actors.pass(2s);
-  BOOST_TEST(!state::is_raised(r.w.state, state::few_copies, {}, r.image_key()));
+  BOOST_TEST(!state::is_raised(r.w.state, warning_type::image_copies_missing, {}, r.image_key()));
 }
 
 BOOST_AUTO_TEST_CASE(member_that_lost_leadership_requests_no_more_image_copies) {

@@ -36,7 +36,7 @@ BOOST_AUTO_TEST_CASE(each_feature_keeps_its_level) {
         "application_renames", "extended_vaults", "service_keys", "audit_events"}},
       {12,
        {"released_volumes", "packed_disk_volumes", "copy_destinations", "full_root_copies",
-        "peer_address_checks", "event_hubs"}},
+        "peer_address_checks", "problem_records", "event_hubs"}},
   };
   // clang-format on
   for (const auto& row : feature_table)

@@ -6,6 +6,7 @@
 #include "actors/state/spreads/warning_scope.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "tests/unit/network_world.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 using namespace muster;
 
@@ -195,11 +196,11 @@ BOOST_AUTO_TEST_CASE(cluster_upgrade_gives_networks_with_the_same_uplink_address
   BOOST_TEST(state::uplink_slot(w.row(twin)) != slot);
   auto lan = w.row(w.lan);
   BOOST_CHECK(state::isolation_of(w.state, lan) == state::isolation::nobody);
-  BOOST_TEST(state::is_raised(w.state, state::network_not_isolated, {}, key_of(lan)));
+  BOOST_TEST(state::is_raised(w.state, warning_type::network_not_isolated, {}, key_of(lan)));
   lan.config["security.isolation"] = "true";
   w.must(replace_object{lan, {}});
   BOOST_CHECK(state::isolation_of(w.state, w.row(w.lan)) == state::isolation::restricted_projects);
-  BOOST_TEST(!state::is_raised(w.state, state::network_not_isolated, {}, key_of(lan)));
+  BOOST_TEST(!state::is_raised(w.state, warning_type::network_not_isolated, {}, key_of(lan)));
 }
 
 BOOST_AUTO_TEST_CASE(invalid_value_from_an_earlier_release_affects_only_its_own_network) {

@@ -1,10 +1,10 @@
 #include "actors/networks/host/tunnel_results.hpp"
 #include "actors/networks/job_queue.hpp"
 #include "actors/networks/networks_actor.hpp"
-#include "actors/networks/warning_types.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/spread.hpp"
 #include "tests/actors/stepped.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 #include <caf/typed_event_based_actor.hpp>
 
@@ -126,7 +126,7 @@ BOOST_AUTO_TEST_CASE(network_that_was_removed_from_the_host_is_created_again) {
   BOOST_TEST(kernel.builds == 2U);
   const auto all = log.state.all<warning>();
   BOOST_REQUIRE(all.size() == 1U);
-  BOOST_TEST(all[0].type == state::mended_network);
+  BOOST_TEST(all[0].type == warning_type::network_repaired);
   BOOST_TEST(all[0].message == "it was gone; it was restored");
   BOOST_CHECK(all[0].status == warning_status::resolved);
 }
@@ -135,7 +135,7 @@ BOOST_AUTO_TEST_CASE(firewall_warning_is_raised_and_resolved_when_the_firewall_s
   kernel.blocked = "it drops";
   want_network();
   time.pass(seconds(1));
-  BOOST_TEST(open_warnings() == std::string(traffic_dropped) + ": it drops");
+  BOOST_TEST(open_warnings() == std::string(warning_type::network_traffic_dropped) + ": it drops");
   kernel.blocked = "";
   time.pass(seconds(4));
   BOOST_TEST(open_warnings() == "");

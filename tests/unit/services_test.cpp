@@ -4,6 +4,7 @@
 #include "actors/state/restrictions/grants.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
 #include "tests/unit/network_world.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 using namespace muster;
 
@@ -53,7 +54,7 @@ BOOST_FIXTURE_TEST_CASE(warnings_of_one_type_form_one_problem_across_leaders, pr
 
 BOOST_FIXTURE_TEST_CASE(outage_holds_back_only_its_own_consequences, problem_world) {
   set_offline(true);
-  warn(state::failover_impossible, "a");
+  warn(warning_type::failover_impossible, "a");
   BOOST_TEST(run_for(300) == "problem-opened Cluster member \"n1\" is down\n");
   warn("Broken", "b");
   BOOST_TEST(run_for(20) == "problem-opened Broken: instance \"b\"\n");
@@ -76,7 +77,7 @@ BOOST_FIXTURE_TEST_CASE(planned_outage_says_so_and_hides_no_later_fault, problem
   must(turn_member{{1}, member_state::created, member_state::evacuated});
   set_offline(true);
   BOOST_TEST(run_for(300) == "problem-opened Cluster member \"n1\" is down after its evacuation\n");
-  must(raise_warning{state::failover_impossible, {}, {}, "text"});
+  must(raise_warning{warning_type::failover_impossible, {}, {}, "text"});
   BOOST_TEST(run_for(20) == "problem-opened Instance cannot fail over\n");
 }
 

@@ -4,6 +4,7 @@
 #include "actors/scheduler/wishes.hpp"
 #include "actors/state/spreads/pool_health.hpp"
 #include "tests/unit/state_world.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 using namespace muster;
 
@@ -339,7 +340,7 @@ BOOST_AUTO_TEST_CASE(instance_without_a_base_image_is_not_recreated) {
 
 BOOST_FIXTURE_TEST_CASE(shared_disks_fail_over_only_to_a_member_that_reaches_the_same_storage, shared_world) {
   BOOST_CHECK(judged().is_protected && !judged().recreates && judged().target == second_member && judged().loss_ms == 0);
-  BOOST_REQUIRE(apply(raise_warning{state::pool_degraded, second_member, key_of(pool), "no answer", severity::high}).done);
+  BOOST_REQUIRE(apply(raise_warning{warning_type::pool_degraded, second_member, key_of(pool), "no answer", severity::high}).done);
   BOOST_CHECK(judged().target == third_member);
   pool.across.parts[third_member].config["source"] = "other";
   put(pool, {900});

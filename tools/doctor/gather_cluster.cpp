@@ -1,13 +1,13 @@
 #include "actors/host/process/process.hpp"
 #include "actors/link/tls/tls_stream.hpp"
 #include "actors/networks/rules/dnsmasq_arguments.hpp"
-#include "actors/networks/warning_types.hpp"
 #include "actors/node/join_token.hpp"
 #include "actors/pools/pool_places.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/threads/tasks.hpp"
 #include "tools/doctor/gather.hpp"
@@ -79,8 +79,8 @@ void gather_overlays(const std::string& data_dir, const std::string& own_name, c
     const auto from = warning.text("location");
     const auto url = warning.text("entity_url");
     const auto other = url.substr(url.rfind('/') + 1);
-    if (warning.text("type") == networks::route_missing && warning.text("status") != "resolved" &&
-        (from == own_name || other == own_name))
+    if (warning.text("type") == warning_type::member_networks_unreachable &&
+        warning.text("status") != "resolved" && (from == own_name || other == own_name))
       to.tunnel_warnings.push_back("from " + from + " to " + other + ": " +
                                    warning.text("last_message"));
   }

@@ -5,6 +5,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/instances/exit_causes.hpp"
 
 namespace muster::instances {
@@ -44,10 +45,10 @@ bool schedule_restart(const instances_settings& with, const acting_member& me, c
                     (pause_s == 0 ? "immediately" : "in " + std::to_string(pause_s) + " s") +
                     "; muster logs " + row.name + " shows its output";
   with.log("instance " + row.name + ": " + text);
-  ignore_error(
-      with.write(raise_warning{application_ends, me.self, key_of(row), text, severity::moderate},
-                 {}, "reconcile"),
-      "the log has the same text");
+  ignore_error(with.write(raise_warning{warning_type::application_exits, me.self, key_of(row), text,
+                                        severity::moderate},
+                          {}, "reconcile"),
+               "the log has the same text");
   return true;
 }
 

@@ -4,8 +4,6 @@
 /// Handles application containers whose program has exited.
 namespace muster::instances {
 
-inline constexpr const char* application_ends = "Application container ends by itself";
-
 /// Returns whether the container is restarted after its program exits. If `boot.autorestart` is
 /// unset, a replica of an application is always restarted, and any other container only if it
 /// failed and is not ephemeral.

@@ -3,6 +3,7 @@
 #include "actors/host/qemu/cpu_baseline.hpp"
 #include "actors/host/qemu/hardware_file.hpp"
 #include "actors/instances/vms/vm_disks.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/vm_files.hpp"
 
@@ -27,10 +28,10 @@ void update_vm_warnings(const instances_settings& with, const instance& row, con
   const auto has = running_hardware(c).value_or(hardware{});
   for (const auto& [subject, why] : has.failed)
     failures += (failures.empty() ? row.name + ": " : "; ") + subject + ": " + why;
-  note(with, *me, changes_not_applied, key_of(row),
+  note(with, *me, warning_type::vm_changes_not_applied, key_of(row),
        failures.empty() ? ok() : status(fail(errc::refused, failures)));
 
-  note(with, *me, cpu_not_reported, key_of(row), check_cpu_model(row.name, has.base));
+  note(with, *me, warning_type::vm_cpu_outdated, key_of(row), check_cpu_model(row.name, has.base));
 
   const auto directory = container_directory(c.data_dir, c.id);
   const auto copy = load_copy_outcome(directory);
@@ -42,7 +43,7 @@ void update_vm_warnings(const instances_settings& with, const instance& row, con
   if (!copy->is_frozen) with.log(text);
   // A guest without an agent can never be frozen, so that case raises no warning.
   if (copy->is_frozen || copy->is_fault)
-    note(with, *me, copy_not_frozen, key_of(row),
+    note(with, *me, warning_type::vm_copy_not_frozen, key_of(row),
          copy->is_frozen ? ok() : status(fail(errc::timed_out, text)));
 }
 
@@ -52,14 +53,14 @@ void report_emulation(const instances_settings& with, const acting_member& me, c
   auto how = has->base.has_kvm ? ok() : check_kvm();
   if (how && !has->base.has_kvm)
     how = fail(errc::refused, "KVM did not work with the processor and firmware of " + c.host_name);
-  note(with, me, vms_emulated, {}, how);
+  note(with, me, warning_type::vms_emulated, {}, how);
 }
 
 void resolve_emulation_without_vms(const instances_settings& with, const acting_member& me,
                                    const std::map<object_id, instance>& rows) {
   for (const auto& [id, row] : rows)
     if (row.owner == me.self && is_machine(row)) return;
-  note(with, me, vms_emulated, {}, ok());
+  note(with, me, warning_type::vms_emulated, {}, ok());
 }
 
 }  // namespace muster::instances::vms

@@ -5,10 +5,6 @@
 /// copied without a freeze, or is emulated.
 namespace muster::instances::vms {
 
-constexpr const char* changes_not_applied = "Virtual machine lacks configured changes";
-constexpr const char* copy_not_frozen = "Virtual machine was copied without a freeze";
-constexpr const char* cpu_not_reported = "Virtual machine has an outdated CPU model";
-constexpr const char* vms_emulated = "Virtual machines are emulated";
 /// Configuration key of a snapshot of a running VM: whether the guest's file systems were frozen.
 constexpr const char* snapshot_frozen_key = "volatile.snapshot.frozen";
 

@@ -4,8 +4,8 @@
 #include "actors/host/net/neighbour_discovery.hpp"
 #include "actors/networks/bgp/announcements.hpp"
 #include "actors/networks/bgp/bird_process.hpp"
-#include "actors/networks/warning_types.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 #include <net/if.h>
 
@@ -43,11 +43,12 @@ public:
       speaker.problems.push_back(done.error().detail + ".");
     if (request.is_periodic || speaker.peers.empty()) check_sessions(speaker);
     const row_key here{table::member, {}, {me->self.value}};
-    warning_set found{{{bgp_session_down, here}, down_sessions_}};
-    auto& message = found[{bgp_not_applied, here}];
+    warning_set found{{{warning_type::bgp_session_down, here}, down_sessions_}};
+    auto& message = found[{warning_type::bgp_not_applied, here}];
     for (const auto& problem : speaker.problems) message += (message.empty() ? "" : " ") + problem;
     const auto is_own = [](const warning& stored) {
-      return stored.type == bgp_not_applied || stored.type == bgp_session_down;
+      return stored.type == warning_type::bgp_not_applied ||
+             stored.type == warning_type::bgp_session_down;
     };
     return {.has_run = true,
             .is_reported = warnings_.report(access_, *me, request.may_write, is_own, found)};

@@ -4,9 +4,9 @@
 #include "actors/networks/drivers/host_settings.hpp"
 #include "actors/networks/drivers/network_keys.hpp"
 #include "actors/networks/drivers/stale_connections.hpp"
+#include "actors/networks/load_failure.hpp"
 #include "actors/networks/rules/bridge_rules.hpp"
 #include "actors/networks/rules/dnsmasq_arguments.hpp"
-#include "actors/networks/warning_types.hpp"
 
 #include <unistd.h>
 

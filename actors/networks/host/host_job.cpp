@@ -10,13 +10,13 @@
 #include "actors/networks/logs/acl_log.hpp"
 #include "actors/networks/logs/log_files.hpp"
 #include "actors/networks/rules/dnsmasq_arguments.hpp"
-#include "actors/networks/warning_types.hpp"
 #include "actors/networks/zones/zone_server.hpp"
 #include "actors/state/networks/acls.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/features.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/network_local_names.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 #include <algorithm>
 #include <unistd.h>
@@ -28,9 +28,11 @@ namespace {
 constexpr auto name_resolved_every = std::chrono::seconds(30);
 
 bool is_host_warning(const warning& stored) {
-  return stored.type == listeners_missing || stored.type == route_missing ||
-         stored.type == routes_missing ||
-         (stored.type == rules_missing && stored.about.where != table::network);
+  return stored.type == warning_type::forward_addresses_unanswered ||
+         stored.type == warning_type::member_networks_unreachable ||
+         stored.type == warning_type::instance_routes_missing ||
+         (stored.type == warning_type::network_rules_missing &&
+          stored.about.where != table::network);
 }
 
 class host_job final : public job {
@@ -98,7 +100,7 @@ private:
     const auto host = reports || !overlays.empty() ? host_links::read() : host_links{};
     const row_key here{table::member, {}, {me.self.value}};
     if (!host) {
-      found[{rules_missing, here}] = host.error().detail;
+      found[{warning_type::network_rules_missing, here}] = host.error().detail;
       return true;
     }
     overlays_.reconcile(me, overlays, *host, found);
@@ -109,7 +111,7 @@ private:
       const auto all = now ? now->view->all<network>() : std::vector<network>{};
       return !now || std::any_of(all.begin(), all.end(), is_encrypted);
     });
-    if (!closed) found[{rules_missing, here}] = closed.error().detail;
+    if (!closed) found[{warning_type::network_rules_missing, here}] = closed.error().detail;
     probe_tunnels(me, overlays, found);
     return !reports || report_host_of(me, request.may_write, found);
   }
@@ -126,7 +128,7 @@ private:
     auto report = host ? survey_host(access_.data_dir, me, *host, overlays_.shared(), resolves)
                        : host.error();
     if (!report) {
-      found[{routes_missing, {table::member, {}, {me.self.value}}}] =
+      found[{warning_type::instance_routes_missing, {table::member, {}, {me.self.value}}}] =
           "Failed to read the host's addresses and routes: " + report.error().detail;
       return true;
     }
@@ -151,16 +153,17 @@ private:
     std::erase_if(online, [&](const state::member_host& m) { return !access_.is_online(m.id); });
     tunnels_.start_test_if_due(probes, online, me.self);
     for (const auto& [id, why] : tunnels_.problems())
-      found[{route_missing, {table::member, {}, {id.value}}}] = why;
+      found[{warning_type::member_networks_unreachable, {table::member, {}, {id.value}}}] = why;
   }
 
   void reconcile_instances(const acting_member& me, const job_request& request,
                            warning_set& found) {
     if (const auto routed = places_.reconcile(me, request.is_periodic || request.is_awaited);
         !routed)
-      found[{routes_missing, {table::member, {}, {me.self.value}}}] = routed.error().detail;
+      found[{warning_type::instance_routes_missing, {table::member, {}, {me.self.value}}}] =
+          routed.error().detail;
     for (const auto& [instance, why] : instance_rules_.reconcile(me))
-      found[{rules_missing, instance}] = why;
+      found[{warning_type::network_rules_missing, instance}] = why;
   }
 
   void reconcile_logs() {
@@ -218,9 +221,13 @@ public:
     if (!request.is_periodic && !request.is_awaited) return {.has_run = true, .is_reported = true};
     warning_set found;
     if (const auto served = ::geteuid() == 0 ? server_.reconcile(*me) : ok(); !served)
-      found[{zones_missing, {table::member, {}, {me->self.value}}}] = served.error().detail;
-    for (const auto& [zone, why] : server_.zone_problems()) found[{zones_missing, zone}] = why;
-    const auto is_own = [](const warning& stored) { return stored.type == zones_missing; };
+      found[{warning_type::zones_unanswered, {table::member, {}, {me->self.value}}}] =
+          served.error().detail;
+    for (const auto& [zone, why] : server_.zone_problems())
+      found[{warning_type::zones_unanswered, zone}] = why;
+    const auto is_own = [](const warning& stored) {
+      return stored.type == warning_type::zones_unanswered;
+    };
     return {.has_run = true,
             .is_reported = warnings_.report(access_, *me, request.may_write, is_own, found)};
   }

@@ -5,8 +5,8 @@
 #include "actors/networks/encryption/wireguard_text.hpp"
 #include "actors/networks/model_builder.hpp"
 #include "actors/networks/rules/nft_text.hpp"
-#include "actors/networks/warning_types.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/disk/sha256.hpp"
 
 #include <algorithm>
@@ -137,12 +137,14 @@ void overlay_host::reconcile(const acting_member& me, const std::vector<network>
   // The rules come first: without them, a shared address would expose the host's own services.
   const auto done =
       apply(overlays.empty() ? "" : host_chains(model), model, openings_for(me, overlays, model));
-  if (!done) found[{rules_missing, {table::member, {}, {me.self.value}}}] = done.error().detail;
+  if (!done)
+    found[{warning_type::network_rules_missing, {table::member, {}, {me.self.value}}}] =
+        done.error().detail;
   auto problems = shared_.reconcile(task, host);
   find_duplicate_addresses(me, model, host, problems);
   for (const auto& [address, why] : problems)
     if (const auto on = networks_of_shared.find(address); on != networks_of_shared.end())
-      found[{listeners_missing, on->second}] = why;
+      found[{warning_type::forward_addresses_unanswered, on->second}] = why;
 }
 
 status overlay_host::remove() {

@@ -2,6 +2,7 @@
 
 #include "schemas/basic/quotes.hpp"
 #include "schemas/features.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/identity.hpp"
@@ -10,8 +11,6 @@ namespace muster::networks {
 
 namespace {
 
-constexpr const char* key_without_effect = "Server configuration key has no effect";
-constexpr const char* pki_files_differ = "PKI files differ between cluster members";
 constexpr const char* pki_digest_key = "volatile.pki.digest";
 
 std::string ineffective_keys(const member& self) {
@@ -44,19 +43,20 @@ void server_warnings::report(const member_access& access, const acting_member& m
     change.own_changes[pki_digest_key] = pki_digest_;
     if (!access.write(change)) return;
   }
-  warning_set found{{{key_without_effect, key_of(*self)}, ineffective_keys(*self)}};
+  warning_set found{{{warning_type::key_without_effect, key_of(*self)}, ineffective_keys(*self)}};
   me.view->each(table::member, std::nullopt, [&](const object& row) {
     const auto& other = std::get<member>(row);
     const auto theirs = value_in(other.own_config, pki_digest_key);
     if (other.id() == me.self || theirs.empty() || theirs == pki_digest_) return true;
-    found[{pki_files_differ, key_of(*self)}] =
+    found[{warning_type::pki_files_differ, key_of(*self)}] =
         "server.ca or ca.crl is missing or differs from that of member " + in_quotes(other.name) +
         ", so a revoked certificate may be accepted: copy the same files to all members, and "
         "restart musterd";
     return false;
   });
   const auto is_own = [](const warning& stored) {
-    return stored.type == key_without_effect || stored.type == pki_files_differ;
+    return stored.type == warning_type::key_without_effect ||
+           stored.type == warning_type::pki_files_differ;
   };
   warnings_.report(access, me, may_write, is_own, found);
 }

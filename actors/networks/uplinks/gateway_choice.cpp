@@ -1,7 +1,7 @@
 #include "actors/networks/uplinks/gateway_choice.hpp"
 
-#include "actors/networks/warning_types.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/witnesses.hpp"
 
 namespace muster::networks {
@@ -36,7 +36,7 @@ member_id choose_gateway(const state_view& s, const network& uplink,
   auto able = gateway_candidates(s, uplink);
   std::erase_if(able, [&](const member& m) {
     return !silences.contains(m.id()) ||
-           state::is_raised(s, uplink_unusable, m.id(), key_of(uplink));
+           state::is_raised(s, warning_type::gateway_unusable, m.id(), key_of(uplink));
   });
   const auto best = std::ranges::min_element(able, {}, [&](const member& m) {
     return std::tuple(silences.at(m.id()) > gateway_silence_max, m.state != member_state::created,

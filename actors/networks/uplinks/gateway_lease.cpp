@@ -4,8 +4,8 @@
 #include "actors/networks/rules/uplink_rules.hpp"
 #include "actors/networks/uplinks/edge.hpp"
 #include "actors/networks/uplinks/gateway_choice.hpp"
-#include "actors/networks/warning_types.hpp"
 #include "actors/state/networks/uplinks.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 namespace muster::networks {
 
@@ -39,7 +39,7 @@ std::chrono::milliseconds gateway_lease::reconcile() {
       continue;
     const auto parent = failures_.contains(id) ? fail(errc::refused, failures_.at(id).second)
                                                : usable_parent(uplink, me->self);
-    if (!parent) found[{uplink_unusable, key_of(uplink)}] = parent.error().detail;
+    if (!parent) found[{warning_type::gateway_unusable, key_of(uplink)}] = parent.error().detail;
     if (!parent || uplink.gateway != me->self || !edge_of(access_.data_dir, id).exists()) continue;
     if (const auto ready = prepare(*me, uplink, *parent))
       own.insert(id);
@@ -50,7 +50,9 @@ std::chrono::milliseconds gateway_lease::reconcile() {
   if (!held_.empty()) renew_all();
   release_others();
   if (may_have_warnings_ || !found.empty()) {
-    const auto is_own = [](const warning& stored) { return stored.type == uplink_unusable; };
+    const auto is_own = [](const warning& stored) {
+      return stored.type == warning_type::gateway_unusable;
+    };
     may_have_warnings_ =
         !warnings_.report(access_, *me, access_.has_leader(), is_own, found) || !uplinks.empty();
   }

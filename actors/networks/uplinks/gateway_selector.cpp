@@ -3,6 +3,7 @@
 #include "actors/state/networks/uplinks.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 namespace muster::networks {
 
@@ -38,7 +39,8 @@ void gateway_selector::reconcile_uplink(const state_view& s, const network& upli
   if (assigned_at_.contains(uplink.head.id)) silences[uplink.gateway] = {};
   const bool is_used = !state::overlays_on(s, uplink).empty();
   const auto next = is_used ? choose_gateway(s, uplink, silences) : member_id{};
-  const bool has_warning = state::is_raised(s, state::uplink_without_gateway, {}, key_of(uplink));
+  const bool has_warning =
+      state::is_raised(s, warning_type::uplink_without_gateway, {}, key_of(uplink));
   if (next == uplink.gateway && has_warning == (is_used && !next)) return;
   const auto written = access_.write(assign_gateway{uplink.head.id, uplink.gateway_term, next});
   assigned_at_[uplink.head.id] = clock::now();

@@ -9,6 +9,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/data_layout.hpp"
 
 namespace muster::node {
@@ -155,8 +156,8 @@ void identity_guard::record_run() const {
   // A cluster of one member records nothing now. The incarnation is recorded when a second member
   // joins.
   if (!r || (*r)->facts()->members.size() < 2) return;
-  server_.begin_write(settle_warning{state::log_went_back, (*r)->who().member, {}}, {}, "start",
-                      clock::now() + limits::write_deadline,
+  server_.begin_write(settle_warning{warning_type::disk_outdated, (*r)->who().member, {}}, {},
+                      "start", clock::now() + limits::write_deadline,
                       [is_recorded = is_run_recorded_](const result<outcome>& done) {
                         if (!done) *is_recorded = false;  // the next read tries again
                       });
@@ -244,7 +245,7 @@ status identity_guard::admit(member_id who, const std::string& header,
   // at the member's recorded address, the two must be different servers.
   const auto recorded = recorded_address(*m);
   if (!occupant_of_address(*m, recorded).run) return ok();
-  return reject(*m, state::identity_duplicated,
+  return reject(*m, warning_type::identity_duplicated,
                 duplicate_server_reason(recorded) + ", and this one is at " + new_address);
 }
 
@@ -264,14 +265,14 @@ status identity_guard::check_claim(const member& m, const member_claim& claim, i
       is_elsewhere || has_other_session ? occupant_of_address(m, at) : address_occupant{};
   const bool is_occupant = occupant.run == run && occupant.address == claim.address;
   if (occupant.found == kind::server && !is_occupant)
-    return reject(m, state::identity_duplicated,
+    return reject(m, warning_type::identity_duplicated,
                   duplicate_server_reason(at) + ", and this one is at " + claim.address);
   if (!claim.history.exclusion.empty() || !claim.history.contains_or_predates(recorded))
     return is_elsewhere
-               ? reject(m, state::identity_duplicated,
+               ? reject(m, warning_type::identity_duplicated,
                         std::string(outdated_disk_reason) + ". The member is recorded at " + at +
                             ", and this server is at " + claim.address)
-               : reject(m, state::log_went_back, outdated_disk_reason);
+               : reject(m, warning_type::disk_outdated, outdated_disk_reason);
   if (!is_occupant && (occupant.found == kind::unknown || has_other_session))
     return fail(errc::busy, "Cluster member " + in_quotes(m.name) + " may still be running at " +
                                 at + "; try again");
@@ -289,13 +290,12 @@ void identity_guard::correct_address(const member& m, const std::string& claimed
                       [](const result<outcome>&) {});  // the next claim retries a failed write
 }
 
-failure identity_guard::reject(const member& m, const char* warning_type,
-                               const std::string& reason) {
-  const bool is_open = state::is_raised(*server_.local_view(), warning_type, m.id(), {});
+failure identity_guard::reject(const member& m, const char* type, const std::string& reason) {
+  const bool is_open = state::is_raised(*server_.local_view(), type, m.id(), {});
   const auto now = clock::now();
   {
     const std::lock_guard guard(lock_);
-    const auto [at, is_first] = warned_at_.try_emplace({m.id(), warning_type}, now);
+    const auto [at, is_first] = warned_at_.try_emplace({m.id(), type}, now);
     const auto pause = is_open ? identity_warning_renewed_every : identity_warning_retried_after;
     if (!is_first && now - at->second < pause) return fail(errc::conflict, reason);
     at->second = now;
@@ -303,8 +303,8 @@ failure identity_guard::reject(const member& m, const char* warning_type,
   const auto message =
       "a server was refused as this member, because " + reason +
       ". It neither votes nor starts instances; `muster status` on it says what to do";
-  server_.begin_write(raise_warning{warning_type, m.id(), {}, message, severity::high}, {},
-                      "identity", now + limits::write_deadline,
+  server_.begin_write(raise_warning{type, m.id(), {}, message, severity::high}, {}, "identity",
+                      now + limits::write_deadline,
                       [name = m.name, message](const result<outcome>& done) {
                         // Log only if the warning could not be stored. Otherwise the event of the
                         // new warning is logged.
@@ -317,7 +317,7 @@ failure identity_guard::reject(const member& m, const char* warning_type,
 
 void identity_guard::resolve_old_warnings(const state_view& view) const {
   for (const auto& w : view.referring<warning>(by_subject({})))
-    if ((w.type == state::identity_duplicated || w.type == state::log_went_back) &&
+    if ((w.type == warning_type::identity_duplicated || w.type == warning_type::disk_outdated) &&
         w.status != warning_status::resolved &&
         w.last_seen_ms + identity_warning_lasts_ms < wall_ms())
       server_.begin_write(settle_warning{w.type, w.location, {}}, {}, "identity",

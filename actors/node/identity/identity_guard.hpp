@@ -84,7 +84,7 @@ private:
   status check_claim(const member& m, const member_claim& claim, incarnation recorded,
                      incarnation linked);
   void correct_address(const member& m, const std::string& claimed) const;
-  failure reject(const member& m, const char* warning_type, const std::string& reason);
+  failure reject(const member& m, const char* type, const std::string& reason);
 
   node& server_;
   std::function<int(const member&)> request_;

@@ -2,6 +2,7 @@
 
 #include "actors/state/handlers.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 namespace muster::state {
 
@@ -23,11 +24,13 @@ outcome store_maintenance_plan(transaction& tx, const requestor& who, maintenanc
   e.who = who;
   tx.emit(std::move(e));
   if (plan.state == maintenance_state::failed)
-    raise(
-        tx,
-        {maintenance_failed, {}, {}, plan.message + ". See: muster maintain show", severity::high});
+    raise(tx, {warning_type::maintenance_failed,
+               {},
+               {},
+               plan.message + ". See: muster maintain show",
+               severity::high});
   else
-    settle(tx, maintenance_failed, {}, {});
+    settle(tx, warning_type::maintenance_failed, {}, {});
   return done();
 }
 

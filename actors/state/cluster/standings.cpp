@@ -3,6 +3,7 @@
 #include "actors/state/networks/network_changes.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 /// What the leader finds out of the members: who can be heard, who has which role.
 namespace muster::state {
@@ -33,9 +34,10 @@ outcome handle(transaction& tx, const requestor& who, const note_health& b) {
     tx.put(s);
     emit_for(tx, who, *m, c.is_offline ? "offline" : "online");
     if (c.is_offline)
-      raise(tx, {member_offline, m->id(), key_of(*m), "nothing is heard of it", severity::low});
+      raise(tx, {warning_type::member_down, m->id(), key_of(*m), "nothing is heard of it",
+                 severity::low});
     else
-      settle(tx, member_offline, m->id(), key_of(*m));
+      settle(tx, warning_type::member_down, m->id(), key_of(*m));
   }
   return done();
 }

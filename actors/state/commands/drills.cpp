@@ -4,13 +4,16 @@
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/drill_keys.hpp"
+#include "schemas/features.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 namespace muster::state {
 
 namespace {
 
 const char* warning_type_of(drill_kind kind) {
-  return kind == drill_kind::failover ? failover_drill_failed : restore_drill_failed;
+  return kind == drill_kind::failover ? warning_type::failover_drill_failed
+                                      : warning_type::restore_drill_failed;
 }
 
 std::vector<instance> instance_of_drill(const state_view& s, const drill_result& r) {
@@ -40,13 +43,15 @@ outcome store_drill_result(transaction& tx, const requestor& who, drill_result r
     row.head = old->head;
     row.passed_ms = old->passed_ms;
   }
+  if (!supports(tx.level(), feature::problem_records)) row.needs_operator = false;
   const auto from = tx.row<vault>({}, drilled_vault(row));
   if (row.outcome == drill_outcome::failed)
     raise(tx, {warning_type_of(row.kind),
                {},
                key_of(of.front()),
                (from ? "vault " + from->name + ": " : "") + row.reason,
-               severity::high});
+               severity::high,
+               row.needs_operator});
   if (row.outcome == drill_outcome::passed) row.passed_ms = tx.stamp_ms();
   tx.put(row);
   resolve_if_all_passed(tx, of.front(), row.kind);

@@ -10,6 +10,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/shared_pools.hpp"
 
 /// Commands that take instances away from a member: the promotion of a replica, and the plan of an
@@ -99,7 +100,7 @@ outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
   if (is_requested) {
     row->wanted = b.wanted;
     row->tree = b.tree;
-    settle(tx, promotion_awaited, {}, b.key);
+    settle(tx, warning_type::promotion_awaited, {}, b.key);
   }
   tx.put(*row);
   constexpr std::uint64_t second_ms = 1000;

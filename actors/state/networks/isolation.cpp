@@ -9,6 +9,7 @@
 #include "schemas/features.hpp"
 #include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 namespace muster::state {
 
@@ -36,9 +37,9 @@ status check_isolation_change(const state_view& s, const requestor& who, const n
 void update_isolation_warning(transaction& tx, const network& row) {
   if (!row.predates_isolation) return;
   if (!value_in(row.config, net::isolation_key).empty())
-    return settle(tx, network_not_isolated, {}, key_of(row));
-  if (is_raised(tx, network_not_isolated, {}, key_of(row))) return;
-  raise(tx, {network_not_isolated,
+    return settle(tx, warning_type::network_not_isolated, {}, key_of(row));
+  if (is_raised(tx, warning_type::network_not_isolated, {}, key_of(row))) return;
+  raise(tx, {warning_type::network_not_isolated,
              {},
              key_of(row),
              "Instances of restricted projects on network " + in_quotes(row.name) +

@@ -8,6 +8,7 @@
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 #include <set>
 
@@ -214,10 +215,10 @@ outcome handle(transaction& tx, const requestor& who, const assign_gateway& b) {
     emit_for(tx, who, *uplink, "updated", {{"gateway", gateway ? gateway->name : ""}});
   }
   if (gateway || overlays_on(tx, *uplink).empty())
-    settle(tx, uplink_without_gateway, {}, key_of(*uplink));
+    settle(tx, warning_type::uplink_without_gateway, {}, key_of(*uplink));
   else
     raise(tx,
-          {uplink_without_gateway,
+          {warning_type::uplink_without_gateway,
            {},
            key_of(*uplink),
            "Its overlay networks have no outside traffic. A gateway must be online, have a working "

@@ -6,8 +6,6 @@
 /// uplink cannot be renamed or deleted while it is in use. Does no I/O.
 namespace muster::state {
 
-constexpr const char* uplink_without_gateway = "Uplink network has no gateway";
-
 std::optional<network> uplink_network_of(const state_view& s, const network& overlay);
 std::vector<network> overlays_on(const state_view& s, const network& uplink);
 

@@ -5,6 +5,7 @@
 #include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/move_state.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -82,7 +83,7 @@ std::string keep_replicated_instances(transaction& tx, const member& gone) {
     const bool is_complete = std::ranges::count(i.seeded, members.front().id()) != 0;
     raise(
         tx,
-        {promotion_awaited,
+        {warning_type::promotion_awaited,
          {},
          key_of(i),
          "Its server, " + gone.name + ", was removed or replaced. " +

@@ -4,8 +4,6 @@
 
 namespace muster::state {
 
-constexpr const char* promotion_awaited = "Instance awaits the promotion of a replica";
-
 /// Checks that the removal of a member loses no replica. A replica member cannot keep an instance
 /// if that member has a volume with the same name as one of the instance's volumes.
 status check_instances_can_be_kept(const state_view& s, member_id gone);

@@ -5,6 +5,7 @@
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/network_kinds.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/spread.hpp"
 #include "schemas/tunnel_keys.hpp"
 #include "schemas/witnesses.hpp"
@@ -14,7 +15,8 @@ namespace muster::state {
 namespace {
 
 const char* warning_of(const row_key& key) {
-  return key.where == table::network ? "Network unavailable" : "Storage pool unavailable";
+  return key.where == table::network ? warning_type::network_unavailable
+                                     : warning_type::pool_unavailable;
 }
 
 /// `parent` says where a network of some types goes out; nothing can stand for it.
@@ -193,7 +195,7 @@ outcome handle(transaction& tx, const requestor&, const report_part& b) {
     raise(tx, {warning_of(b.key), b.on, b.key, reason, severity::high});
   else
     settle(tx, warning_of(b.key), b.on, b.key);
-  if (!is_due(across, b.on)) settle(tx, missing_change, b.on, b.key);
+  if (!is_due(across, b.on)) settle(tx, warning_type::change_missed, b.on, b.key);
   return done(b.key.id);
 }
 

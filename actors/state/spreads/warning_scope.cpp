@@ -2,6 +2,7 @@
 
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -11,12 +12,9 @@ namespace muster::state {
 namespace {
 
 constexpr std::string_view advisory_warning_types[]{
-    network_not_isolated,
-    too_few_voters,
-    "Image could not be updated",
-    "Import left out templates",
-    "Import or copy left out files",
-    "Vault for part of the cluster holds all its secrets"};
+    warning_type::network_not_isolated, warning_type::too_few_voters,
+    "Image could not be updated",       "Import left out templates",
+    "Import or copy left out files",    "Vault for part of the cluster holds all its secrets"};
 
 /// The types of warnings whose cause lies in the object that the warning is about: in its
 /// configuration, or in the programs that it runs.
@@ -24,9 +22,9 @@ constexpr std::string_view workload_warning_types[]{"Application container ends 
                                                     "Application container is unhealthy",
                                                     "Application is not as its profile says",
                                                     "Failed to autostart instance",
-                                                    failover_impossible,
-                                                    failover_drill_failed,
-                                                    restore_drill_failed,
+                                                    warning_type::failover_impossible,
+                                                    warning_type::failover_drill_failed,
+                                                    warning_type::restore_drill_failed,
                                                     "Load balancer backend names no application",
                                                     "Network zones are not answered",
                                                     "Scheduled snapshot finds no name",

@@ -5,13 +5,6 @@
 /// The state machine uses `project_of_warning` for the warning's events. Does no I/O.
 namespace muster::state {
 
-/// Type of the advisory warning about a network that does not isolate the instances of restricted
-/// projects.
-inline constexpr const char* network_not_isolated = "Network is not isolated";
-inline constexpr const char* failover_impossible = "Instance cannot fail over";
-/// Type of an advisory warning.
-inline constexpr const char* too_few_voters = "Failover needs three voters";
-
 /// Returns whether warnings of this type recommend a setting and report no fault.
 bool is_advisory(std::string_view type);
 /// Returns the name of the project that a warning's object belongs to; empty for the server's own

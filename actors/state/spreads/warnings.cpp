@@ -5,6 +5,9 @@
 #include "actors/state/log_rules.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/config_key.hpp"
+#include "schemas/features.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 #include <algorithm>
 #include <cstdio>
@@ -33,6 +36,18 @@ bool is_present(const state_view& s, const row_key& about) {
                      [&](const leftover& l) { return l.of == about; });
 }
 
+/// Returns whether each occurrence gets a warning of its own, because its message names a loss.
+bool is_separate_event(std::string_view type) {
+  return values::is_one_of(type, {warning_type::failed_over, warning_type::kept_files_deleted});
+}
+
+/// Returns whether a further occurrence reopens the acknowledged warning.
+bool is_repeated_event(std::string_view type) {
+  return values::is_one_of(type, {warning_type::protection_lost, warning_type::scriptlet_failed,
+                                  warning_type::files_left_out, warning_type::templates_left_out,
+                                  warning_type::notification_rejected});
+}
+
 /// The same on every member.
 std::string uuid_of(object_id id, std::uint64_t stamp_ms) {
   char text[37];
@@ -44,7 +59,7 @@ std::string uuid_of(object_id id, std::uint64_t stamp_ms) {
 
 /// Emits the event for a warning that was raised or resolved. An offline member has its own events.
 void emit_warning_event(transaction& tx, const warning& w) {
-  if (tx.level() < levels::sixth || w.type == member_offline) return;
+  if (tx.level() < levels::sixth || w.type == warning_type::member_down) return;
   event e;
   e.source = "/1.0/warnings";
   e.project = project_of_warning(tx, w);
@@ -67,7 +82,13 @@ void emit_warning_event(transaction& tx, const warning& w) {
 }  // namespace
 
 void raise(transaction& tx, const raise_warning& what) {
+  const bool has_records = supports(tx.level(), feature::problem_records);
   auto row = find_warning(tx, what.type, what.location, what.about);
+  if (row && has_records && is_separate_event(what.type)) row.reset();
+  // An acknowledgement covers neither a further event, nor a cause that has become the operator's.
+  if (row && has_records &&
+      (is_repeated_event(what.type) || (what.needs_operator && !row->needs_operator)))
+    row->status = warning_status::resolved;
   const bool is_news = !row || row->status == warning_status::resolved ||
                        row->last_seen_ms + warning_repeats_after_ms <= tx.stamp_ms() ||
                        (what.weight == severity::high && row->message != what.message);
@@ -84,6 +105,7 @@ void raise(transaction& tx, const raise_warning& what) {
   }
   row->message = what.message.substr(0, log_rules::reason_bytes_max);
   row->weight = what.weight;
+  row->needs_operator = has_records && what.needs_operator;
   row->last_seen_ms = tx.stamp_ms();
   tx.put(*row);
   if (is_news) emit_warning_event(tx, *row);

@@ -4,6 +4,8 @@
 #include "actors/workflows/failover/assessment.hpp"
 #include "actors/workflows/failover/replica_placement.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/features.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 namespace muster::failover {
 
@@ -57,7 +59,8 @@ private:
       const auto key = key_of(row);
       const auto known = unprotected_since_.find(key);
       since[key] = known == unprotected_since_.end() ? clock::now() : known->second;
-      wanted[key] = {state::failover_impossible, {}, key, outcome.reason, severity::high};
+      wanted[key] = {warning_type::failover_impossible, {}, key, outcome.reason, severity::high,
+                     !outcome.is_misconfigured};
     }
     unprotected_since_ = std::move(since);
     return wanted;
@@ -70,9 +73,10 @@ private:
     for (const auto& [row, outcome, start] : judged) {
       if (!outcome.is_protected || known_.online.contains(row.owner)) continue;
       for (const auto& w : s.referring<warning>(by_subject(key_of(row))))
-        if (w.type == state::failover_impossible && w.status != warning_status::resolved)
-          wanted.try_emplace(w.about,
-                             raise_warning{w.type, {}, w.about, w.message, severity::high});
+        if (w.type == warning_type::failover_impossible && w.status != warning_status::resolved)
+          wanted.try_emplace(
+              w.about,
+              raise_warning{w.type, {}, w.about, w.message, severity::high, w.needs_operator});
     }
   }
 
@@ -83,7 +87,7 @@ private:
         known_.voters.size() >= voters_needed)
       return;
     wanted[{}] = {
-        state::too_few_voters,
+        warning_type::too_few_voters,
         {},
         {},
         "cluster.healing_threshold is set, but the cluster has fewer than three voters. If "
@@ -98,12 +102,14 @@ private:
     std::vector<command_body> changes;
     for (const auto& w : s.all<warning>()) {
       if (w.status == warning_status::resolved ||
-          (w.type != state::failover_impossible && w.type != state::too_few_voters))
+          (w.type != warning_type::failover_impossible && w.type != warning_type::too_few_voters))
         continue;
       const auto still = wanted.extract(w.about);
       if (!still)
         changes.emplace_back(settle_warning{w.type, w.location, w.about});
-      else if (!still.mapped().message.starts_with(w.message))  // a stored message may be truncated
+      else if (!still.mapped().message.starts_with(w.message) ||  // it may be truncated
+               (still.mapped().needs_operator != w.needs_operator &&
+                supports(s, feature::problem_records)))
         changes.emplace_back(still.mapped());
     }
     for (auto& [key, fresh] : wanted)

@@ -168,6 +168,7 @@ void choose_replica(const state_view& s, const instance& i, const outage& assume
       return;
     }
   }
+  v.is_misconfigured = request.count == 0 || !request.obstacle.empty();
   if (request.count == 0 && (v.replicas.empty() || !assumed.is_requested))
     v.reason = "it has no replicas: cluster.replicas is not set";
   else if (!request.obstacle.empty())
@@ -189,6 +190,7 @@ bool is_image_available(const state_view& s, const instance& i, const facts& kno
 
 void choose_recreation(const state_view& s, const instance& i, const facts& known,
                        const outage& assumed, verdict& v) {
+  v.is_misconfigured = true;
   if (!fence::wants_healing(s, i)) {
     v.reason = "it has snapshots, which cluster.healing=recreate would lose";
     return;
@@ -201,6 +203,7 @@ void choose_recreation(const state_view& s, const instance& i, const facts& know
     v.reason = "it has no base image to be recreated from: use cluster.healing=replica";
     return;
   }
+  v.is_misconfigured = false;
   if (!is_image_available(s, i, known, assumed)) {
     v.reason = "no other online member has its image";
     return;

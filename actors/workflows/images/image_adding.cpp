@@ -8,6 +8,7 @@
 #include "actors/workflows/vm_level.hpp"
 #include "schemas/features.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/images/left_out.hpp"
 #include "storage/images/split_image.hpp"
 
@@ -140,7 +141,8 @@ status add_image(const context& ctx, const caller& by, const image_request& w,
     for (const auto& [key, value] : more) to.field(key, value);
     h.set_metadata(to.end_object().take());
   });
-  return warn_of_left_out(ctx, files_left_out, {table::image, w.project, done->id}, left_out);
+  return warn_of_left_out(ctx, warning_type::files_left_out, {table::image, w.project, done->id},
+                          left_out);
 }
 
 }  // namespace muster::workflows

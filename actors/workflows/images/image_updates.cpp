@@ -10,6 +10,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/features.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 
 namespace muster::workflows {
@@ -186,8 +187,8 @@ result<bool> refresh_image(const context& ctx, const caller& by, const image& ol
                                        old.type == machine_type},
                                       h);
   MUSTER_TRY(newest);
-  if (state::is_raised(*view, image_update_failed, {}, key_of(old)))
-    MUSTER_TRY(ctx.submit(by, settle_warning{image_update_failed, {}, key_of(old)}));
+  if (state::is_raised(*view, warning_type::image_update_failed, {}, key_of(old)))
+    MUSTER_TRY(ctx.submit(by, settle_warning{warning_type::image_update_failed, {}, key_of(old)}));
   if (*newest == old.fingerprint) return false;
   const auto next = ctx.server().local_view()->by_name<image>(old.head.project, *newest);
   if (!next)

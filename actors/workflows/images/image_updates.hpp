@@ -5,9 +5,6 @@
 /// Image updates and their configuration.
 namespace muster::workflows {
 
-/// Type of the warning that an automatic update has failed.
-inline constexpr const char* image_update_failed = "Image could not be updated";
-
 /// Returns an image setting from the project, else from the server, else `otherwise`.
 std::string image_setting(const state_view& s, project_id where, const std::string& key,
                           const std::string& otherwise);

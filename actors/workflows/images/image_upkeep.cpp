@@ -3,6 +3,7 @@
 #include "actors/node/runtime.hpp"
 #include "actors/workflows/completion_guard.hpp"
 #include "actors/workflows/images/image_updates.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/owners/settled_clock.hpp"
 
 namespace muster::workflows {
@@ -22,9 +23,11 @@ status update(const context& ctx, const std::vector<image>& all, node::operation
     const auto text =
         "image " + i.fingerprint.substr(0, 12) + " could not be updated: " + done.error().detail;
     ctx.log("warning", text);
-    ignore_error(ctx.submit(internal_caller("image update"),
-                            raise_warning{image_update_failed, {}, key_of(i), text, severity::low}),
-                 "the log has the same text");
+    ignore_error(
+        ctx.submit(
+            internal_caller("image update"),
+            raise_warning{warning_type::image_update_failed, {}, key_of(i), text, severity::low}),
+        "the log has the same text");
   }
   return ok();
 }

@@ -27,6 +27,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
 #include "schemas/move_state.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
 #include "schemas/witnesses.hpp"
@@ -119,8 +120,8 @@ void warn_of_failed_resume(const context& ctx, const instance& i, const failure&
                     " was stopped for a move or an evacuation, and needs `incus start` because it "
                     "failed to start again: " +
                     why.detail;
-  if (!ctx.submit(internal_caller("move"),
-                  raise_warning{instances::start_failed, i.owner, key_of(i), text, severity::low}))
+  if (!ctx.submit(internal_caller("move"), raise_warning{warning_type::start_failed, i.owner,
+                                                         key_of(i), text, severity::low, true}))
     ctx.log("warning", text);
 }
 
@@ -371,8 +372,6 @@ status stop_for_move(const context& ctx, const caller& by, const instance& i, bo
 
 namespace {
 
-constexpr const char* restarted_by_move = "Virtual machine was restarted by a move";
-
 /// Returns the instance's current record, or the error that keeps the instance from moving to `to`.
 result<instance> movable_record(const context& ctx, const instance& asked, const member& to,
                                 bool is_live) {
@@ -409,15 +408,17 @@ status check_target_host(const context& ctx, const instance& i, const member& to
 void record_restart(const context& ctx, const caller& by, const instance& i, const member& to,
                     const std::string& reason) {
   for (const auto& m : ctx.server().local_view()->all<member>())
-    if (state::is_raised(*ctx.server().local_view(), restarted_by_move, m.id(), key_of(i)))
-      ignore_error(ctx.submit(by, settle_warning{restarted_by_move, m.id(), key_of(i)}),
-                   "the warning is only advice, and the next move resolves it");
+    if (state::is_raised(*ctx.server().local_view(), warning_type::vm_restarted_by_move, m.id(),
+                         key_of(i)))
+      ignore_error(
+          ctx.submit(by, settle_warning{warning_type::vm_restarted_by_move, m.id(), key_of(i)}),
+          "the warning is only advice, and the next move resolves it");
   if (reason.empty()) return;
   const auto text = i.name + " was restarted on " + to.name + " and not moved live: " + reason;
   ctx.log("warning", text);
-  ignore_error(
-      ctx.submit(by, raise_warning{restarted_by_move, to.id(), key_of(i), text, severity::low}),
-      "the log has the same text");
+  ignore_error(ctx.submit(by, raise_warning{warning_type::vm_restarted_by_move, to.id(), key_of(i),
+                                            text, severity::low}),
+               "the log has the same text");
 }
 
 /// Returns the instance's record after the change. Changes nothing without a project.

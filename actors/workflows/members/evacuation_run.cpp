@@ -7,6 +7,7 @@
 #include "actors/workflows/placement/placement.hpp"
 #include "actors/workflows/rollouts/replica_steps.hpp"
 #include "schemas/move_state.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/threads/channel.hpp"
 #include "storage/threads/shared_map.hpp"
 
@@ -193,8 +194,9 @@ private:
   }
 
   void warn(const instance& i, const std::string& why) {
-    const auto raised = ctx_.submit(by_, raise_warning{stopped_by_evacuation, self_, key_of(i),
-                                                       i.name + ": " + why, severity::moderate});
+    const auto raised =
+        ctx_.submit(by_, raise_warning{warning_type::stopped_by_evacuation, self_, key_of(i),
+                                       i.name + ": " + why, severity::moderate});
     if (!raised)
       ctx_.log("warning", "Instance " + i.name + " is stopped by the evacuation: " + why);
   }

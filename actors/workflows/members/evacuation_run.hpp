@@ -3,9 +3,6 @@
 
 namespace muster::workflows {
 
-/// Type of the warning about an instance that an evacuation has left stopped.
-constexpr const char* stopped_by_evacuation = "Instance stopped by an evacuation";
-
 struct evacuation_result {
   bool is_clear = true;   ///< no instance runs on this member any more
   status outcome = ok();  ///< names each instance that did not end as planned

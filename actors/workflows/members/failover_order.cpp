@@ -4,6 +4,7 @@
 #include "actors/instances/priorities.hpp"
 #include "actors/rpc/parallel.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/threads/tasks.hpp"
 
 #include <deque>
@@ -26,7 +27,7 @@ bool is_start_pending(const state_view& s, const running_task& one) {
   if (now->owner == before.owner) return true;
   return now->wanted != power::stopped &&
          (now->status == instance_status::creating || now->status == instance_status::stopped) &&
-         !state::is_raised(s, instances::start_failed, now->owner, key_of(*now));
+         !state::is_raised(s, warning_type::start_failed, now->owner, key_of(*now));
 }
 
 /// Waits until no start of the group is pending, or until none has ended for five seconds.

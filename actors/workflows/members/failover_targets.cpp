@@ -2,6 +2,7 @@
 
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/workflows/instances/moves.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/shared_pools.hpp"
 
@@ -10,8 +11,6 @@
 namespace muster::failover {
 
 namespace {
-
-constexpr const char* scriptlet_warning = "Placement scriptlet failed in a failover";
 
 result<planned_start> choose_start(const state_view& s, const assessed& one, start_planner& planner,
                                    prepared_targets* prepared) {
@@ -107,8 +106,8 @@ void report_scriptlet_errors(const workflows::context& ctx, const workflows::cal
     return one.start && !one.start->scriptlet_error.empty();
   };
   const auto first = std::ranges::find_if(all, has_error);
-  if (first == all.end() && !state::is_raised(s, scriptlet_warning, {}, {})) return;
-  command_body change = settle_warning{scriptlet_warning, {}, {}};
+  if (first == all.end() && !state::is_raised(s, warning_type::scriptlet_failed, {}, {})) return;
+  command_body change = settle_warning{warning_type::scriptlet_failed, {}, {}};
   if (first != all.end()) {
     const auto text = "The targets of " + std::to_string(std::ranges::count_if(all, has_error)) +
                       " instance(s) were chosen without instances.placement.scriptlet. Check the "
@@ -117,7 +116,7 @@ void report_scriptlet_errors(const workflows::context& ctx, const workflows::cal
                       project_name(s, first->row.head.project) + "/" + first->row.name +
                       " was: " + first->start->scriptlet_error;
     ctx.log("warning", text);
-    change = raise_warning{scriptlet_warning, {}, {}, text, severity::moderate};
+    change = raise_warning{warning_type::scriptlet_failed, {}, {}, text, severity::moderate};
   }
   if (const auto done = ctx.submit(by, std::move(change)); !done)
     ctx.log("warning",

@@ -12,6 +12,7 @@
 #include "actors/workflows/placement/placement.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/features.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
 
@@ -142,7 +143,8 @@ private:
   void warn(const instance& i, const failure& why) const {
     const auto text = "its failover has failed, and is retried: " + why.detail;
     const auto raised = ctx_.submit(
-        by_, raise_warning{state::failover_impossible, {}, key_of(i), text, severity::high});
+        by_, raise_warning{
+                 warning_type::failover_impossible, {}, key_of(i), text, severity::high, true});
     if (!raised) ctx_.log("warning", "Instance " + i.name + ": " + text);
   }
 

@@ -5,6 +5,7 @@
 #include "actors/workflows/placement/placement.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/features.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/instances/replica_store.hpp"
 
 #include <algorithm>
@@ -15,7 +16,6 @@ namespace {
 
 using workflows::caller;
 using workflows::context;
-constexpr const char* data_lost_warning = "Instance went on from a replica";
 
 /// Maps the uuid of each replicated volume and volume snapshot to the uuid that it has on the
 /// replica's member after the failover.
@@ -63,8 +63,12 @@ void warn_of_loss(const context& ctx, const caller& by, const state_view& s, con
   if (!awaits_promotion(i))
     text += " The files with those writes stay on " + lost +
             " for a week. To restore them as a copy, run: muster undelete";
+  // Below this level, the new failover reuses the last warning, which may be acknowledged.
+  if (!supports(s, feature::problem_records))
+    warn_on_error(ctx.submit(by, settle_warning{warning_type::failed_over, from.on, key_of(i)}),
+                  "Failed to resolve the last failover warning of instance " + i.name);
   const auto raised = ctx.submit(
-      by, raise_warning{data_lost_warning, from.on, key_of(i), text, severity::moderate});
+      by, raise_warning{warning_type::failed_over, from.on, key_of(i), text, severity::moderate});
   if (!raised)
     ctx.log("warning", "Failed to record the loss of instance " + i.name + " (" + text +
                            "): " + raised.error().detail);
@@ -152,7 +156,7 @@ std::string losses_of(const state_view& s, const instance& i) {
   std::string lines;
   if (i.lost.empty()) return lines;
   for (const auto& w : s.referring<warning>(by_subject(key_of(i))))
-    if (w.type == data_lost_warning) lines += w.type + ": " + w.message + "\n";
+    if (w.type == warning_type::failed_over) lines += w.type + ": " + w.message + "\n";
   return lines;
 }
 

@@ -9,6 +9,7 @@
 #include "actors/workflows/members/maintenance.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/move_state.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "storage/threads/waits.hpp"
 
 namespace muster::workflows {
@@ -66,7 +67,7 @@ status start_here(const context& ctx, const caller& by, const instance& i) {
 status resolve_evacuation_warnings(const context& ctx, const caller& by) {
   const auto s = ctx.server().local_view();
   for (const auto& w : s->all<warning>()) {
-    if (w.type != stopped_by_evacuation || w.location != ctx.server().self() ||
+    if (w.type != warning_type::stopped_by_evacuation || w.location != ctx.server().self() ||
         w.status == warning_status::resolved)
       continue;
     MUSTER_TRY(ctx.submit(by, settle_warning{w.type, w.location, w.about}));

@@ -1,6 +1,6 @@
 #include "actors/workflows/networks/applied_changes.hpp"
 
-#include "actors/networks/warning_types.hpp"
+#include "actors/networks/load_failure.hpp"
 #include "actors/state/instance_references.hpp"
 #include "actors/state/networks/acls.hpp"
 #include "actors/workflows/calls.hpp"
@@ -8,6 +8,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 #include "storage/threads/tasks.hpp"
 
@@ -20,8 +21,8 @@ namespace {
 /// Returns whether the warning `w` concerns the changed record. In the key of a child record of a
 /// network or zone, the parent's id takes the place of the project.
 bool is_about(const state_view& s, const warning& w, const row_key& changed) {
-  const bool is_of_rules = w.type == networks::rules_missing;
-  const bool is_of_zones = w.type == networks::zones_missing;
+  const bool is_of_rules = w.type == warning_type::network_rules_missing;
+  const bool is_of_zones = w.type == warning_type::zones_unanswered;
   const bool is_about_parent = w.about.id.value == changed.project.value;
   // A warning about a member concerns the host's firewall table, which serves all overlay networks.
   if (is_of_rules && w.about.where == table::member)
@@ -31,7 +32,8 @@ bool is_about(const state_view& s, const warning& w, const row_key& changed) {
     case table::network_forward:
     case table::load_balancer:
     case table::network_peer:
-      return (is_of_rules || w.type == networks::listeners_missing) && is_about_parent;
+      return (is_of_rules || w.type == warning_type::forward_addresses_unanswered) &&
+             is_about_parent;
     case table::network_zone:
       return is_of_zones && (w.about.where == table::member || w.about == changed);
     case table::zone_record:
@@ -43,7 +45,7 @@ bool is_about(const state_view& s, const warning& w, const row_key& changed) {
     }
     case table::instance: {
       const auto i = s.row<instance>(changed.project, changed.id);
-      return w.type == networks::routes_missing && i && i->owner == w.location;
+      return w.type == warning_type::instance_routes_missing && i && i->owner == w.location;
     }
     default:
       return (is_of_rules || is_of_zones) && w.about == changed;
@@ -135,7 +137,7 @@ void refresh_host_reports(const context& ctx) {
 status check_local_rules(const state_view& s, member_id self, const instance& row) {
   const auto devices = expand(s, row).devices;
   for (const auto& w : s.all<warning>()) {
-    if (w.type != networks::rules_missing || w.location != self ||
+    if (w.type != warning_type::network_rules_missing || w.location != self ||
         w.status == warning_status::resolved || !w.message.starts_with(networks::load_failure))
       continue;
     for (const auto& [name, device] : devices)

@@ -13,6 +13,7 @@
 #include "schemas/applications.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/relations/mac_patterns.hpp"
 #include "storage/threads/waits.hpp"
 
@@ -141,7 +142,7 @@ std::optional<status> replacement_outcome(const state_view& s, const instance& r
   if (!application || !settings)
     return fail(errc::refused, "the instance is no longer a replica of an application");
   const auto revisions = revisions_of(s, *application);
-  const auto problem = open_warning(s, application_degraded_warning, key_of(*application));
+  const auto problem = open_warning(s, warning_type::application_degraded, key_of(*application));
   // A warning about a failed rollout does not prevent the replacement, because new replicas are
   // then created from the last revision that worked.
   const bool is_about_rollout = !revisions.empty() && !revisions.back().failure.empty() &&

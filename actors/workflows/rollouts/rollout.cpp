@@ -11,6 +11,7 @@
 #include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/move_state.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -142,7 +143,7 @@ std::string why_not_serving(const state_view& s, const instance& replica) {
     return "it has not started";
   if (replica.wanted == power::stopped) return "it is stopped";
   if (value_in(replica.config, health_key) == "unhealthy") return "its health check fails";
-  if (find_open_warning(s, instances::application_ends, key_of(replica)))
+  if (find_open_warning(s, warning_type::application_exits, key_of(replica)))
     return "its program keeps exiting";
   const auto unready = value_in(replica.config, unready_key);
   return unready.empty() ? "its health check has not passed yet" : unready;
@@ -162,16 +163,20 @@ struct rollout::observation {
   rollout_policy policy{};
 };
 
-void rollout::report(const profile& p, const std::string& text) {
-  if (open_warning(*ctx_.server().local_view(), application_degraded_warning, key_of(p)) == text)
+void rollout::report(const profile& p, const std::string& text, bool needs_operator) {
+  if (open_warning(*ctx_.server().local_view(), warning_type::application_degraded, key_of(p)) ==
+      text)
     return;
   const auto by = internal_caller("application");
   ignore_error(
       text.empty()
-          ? ctx_.submit(by, settle_warning{application_degraded_warning, {}, key_of(p)})
-          : ctx_.submit(
-                by,
-                raise_warning{application_degraded_warning, {}, key_of(p), text, severity::high}),
+          ? ctx_.submit(by, settle_warning{warning_type::application_degraded, {}, key_of(p)})
+          : ctx_.submit(by, raise_warning{warning_type::application_degraded,
+                                          {},
+                                          key_of(p),
+                                          text,
+                                          severity::high,
+                                          needs_operator}),
       "the next reconciliation finds the same difference");
 }
 
@@ -180,6 +185,7 @@ void rollout::report(const profile& p, const std::string& text) {
 void rollout::finish_step(const status& done) {
   is_in_step_ = false;
   step_failure_ = done ? "" : done.error().detail;
+  step_lacks_members_ = !done && done.error().code == errc::unavailable;
   failed_steps_ = done ? 0 : failed_steps_ + 1;
   if (!done) not_before_ = clock::now() + after_a_failed_step;
   if (adds_last_good_ && failed_steps_ >= failed_steps_max) {
@@ -202,7 +208,7 @@ std::optional<application_revision> rollout::target_revision(const state_view& s
   if (!described && settings.replicas == 0) return application_revision{};
   if (!described) {
     report(p, problem);
-    lacks_image_ = !open_warning(s, application_degraded_warning, key_of(p)).empty();
+    lacks_image_ = !open_warning(s, warning_type::application_degraded, key_of(p)).empty();
     return std::nullopt;
   }
   if (!supports(s, feature::application_revisions)) return *described;
@@ -257,7 +263,7 @@ void rollout::observe_replicas(observation& seen) {
     }
     if (r.serves || r.is_member_offline || r.is_displaced) continue;
     awaited[r.id] = awaited_since_.try_emplace(r.id, now).first->second;
-    const auto exits = find_open_warning(seen.s, instances::application_ends, key_of(i));
+    const auto exits = find_open_warning(seen.s, warning_type::application_exits, key_of(i));
     r.is_overdue = now - awaited[r.id] > seen.settings.timeout ||
                    value_in(i.config, health_key) == "unhealthy" ||
                    (exits && exits->count >= exits_max) ||
@@ -396,7 +402,8 @@ void rollout::reconcile(const profile& p, const application_settings& settings) 
       seen.policy.holds_exclusive_resources ? second_writer(*s, p, seen.target, seen.rows) : "";
   for (const auto& text : {step_failure_, failed, stall, stranded, shared})
     if (problem.empty() && settings.replicas != 0) problem = text;
-  report(p, problem.empty() ? step_failure_ : problem);
+  if (problem.empty()) problem = step_failure_;
+  report(p, problem, problem == stranded || (problem == step_failure_ && step_lacks_members_));
   if (work && clock::now() >= not_before_) begin(std::move(work));
 }
 

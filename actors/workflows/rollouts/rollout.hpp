@@ -4,9 +4,6 @@
 
 namespace muster::workflows {
 
-inline constexpr const char* application_degraded_warning =
-    "Application is not as its profile says";
-
 /// Returns why a replica does not serve, or an empty text if it serves.
 std::string why_not_serving(const state_view& s, const instance& replica);
 /// Describes the failed rollout of a revision, and what to do.
@@ -28,7 +25,7 @@ public:
   /// Returns whether the rollout is idle until the cluster state changes.
   [[nodiscard]] bool waits_for_change() const { return lacks_image_; }
   /// Raises the application's warning, or resolves it if the text is empty.
-  void report(const profile& p, const std::string& text);
+  void report(const profile& p, const std::string& text, bool needs_operator = false);
 
 private:
   struct observation;
@@ -48,10 +45,11 @@ private:
   bool is_in_step_ = false;
   clock::time_point not_before_;
   std::string step_failure_;
-  std::size_t failed_steps_ = 0;  ///< number of consecutive failed steps
-  bool adds_last_good_ = false;   ///< the current step adds a replica of the last good revision
-  bool lacks_last_good_ = false;  ///< a replica of the last good revision could not be created
-  bool lacks_image_ = false;      ///< the application's image is missing, and a warning says so
+  bool step_lacks_members_ = false;  ///< the last step failed because no member could do its work
+  std::size_t failed_steps_ = 0;     ///< number of consecutive failed steps
+  bool adds_last_good_ = false;      ///< the current step adds a replica of the last good revision
+  bool lacks_last_good_ = false;     ///< a replica of the last good revision could not be created
+  bool lacks_image_ = false;         ///< the application's image is missing, and a warning says so
   /// The version hash of the revision, together with the replica count, that the failure counters
   /// and flags of this class refer to.
   std::string version_;

@@ -8,6 +8,7 @@
 #include "actors/workflows/volumes/volume_arrivals.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/basic/fault_point.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 #include "storage/driver_pools/driver_keys.hpp"
 
@@ -53,8 +54,8 @@ void release_source_files(const context& ctx, const caller& by, const volume_tra
   const row_key about{table::volume, head_of(j.what.value).project, j.of.head.id};
   const auto why =
       reported.error().detail + ". On this member the files are in " + from[0].directory();
-  warn_on_error(ctx.submit(by, raise_warning{instances::files_wait, ctx.server().self(), about, why,
-                                             severity::low}),
+  warn_on_error(ctx.submit(by, raise_warning{warning_type::moved_volume_unconfirmed,
+                                             ctx.server().self(), about, why, severity::low}),
                 "Failed to raise a warning for volume " + j.of.name + " (" + why + ")");
 }
 

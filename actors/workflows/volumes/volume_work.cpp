@@ -13,6 +13,7 @@
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/shared_pools.hpp"
 #include "schemas/witnesses.hpp"
 #include "storage/driver_volumes/volumes.hpp"
@@ -264,8 +265,8 @@ status create_volume_from_files(const context& ctx, const caller& by, const volu
     for (const auto& one : replaced)
       ignore_error(volumes::throw_replaced(one),
                    "a later cleanup removes directories that have no record");
-  return settled ? warn_of_left_out(ctx, files_left_out, old ? key_of(*old) : new_key(v, done),
-                                    left_out)
+  return settled ? warn_of_left_out(ctx, warning_type::files_left_out,
+                                    old ? key_of(*old) : new_key(v, done), left_out)
                  : settled;
 }
 

@@ -5,6 +5,7 @@
 #include "schemas/applications.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -102,7 +103,7 @@ std::pair<const char*, std::string> rollout_state(const state_view& s, const pro
   if (described && !is_stored && stores_revisions) return {"rolling-out", ""};
   if (is_stored && !revisions.back().failure.empty())
     return {"failed", workflows::failure_text(p, revisions.back())};
-  if (auto problem = workflows::open_warning(s, workflows::application_degraded_warning, key_of(p));
+  if (auto problem = workflows::open_warning(s, warning_type::application_degraded, key_of(p));
       !problem.empty())
     return {"degraded", std::move(problem)};
   std::size_t present = 0;

@@ -8,6 +8,7 @@
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/features.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 namespace muster::http {
 
@@ -83,11 +84,12 @@ std::string unused_values_message(const std::string& unused) {
 }
 
 status warn_of_unused_values(node::node& server, member_id joined, const std::string& unused) {
-  if (state::is_raised(*server.local_view(), state::unused_join_values, joined, {})) return ok();
+  if (state::is_raised(*server.local_view(), warning_type::join_values_unused, joined, {}))
+    return ok();
   const auto message = unused_values_message(unused);
   const auto stored = server.write(
-      raise_warning{state::unused_join_values, joined, {}, message, severity::moderate}, {}, "join",
-      clock::now() + limits::write_deadline);
+      raise_warning{warning_type::join_values_unused, joined, {}, message, severity::moderate}, {},
+      "join", clock::now() + limits::write_deadline);
   if (stored) return ok();
   return fail(stored.error().code,
               "Failed to store the warning \"" + message + "\": " + stored.error().detail);

@@ -18,6 +18,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 #include "schemas/relations/mac_patterns.hpp"
@@ -207,7 +208,8 @@ std::set<std::string> add_backup_templates(const std::string& file, instance& i,
 status warn_of_templates(const workflows::context& ctx, const instance& imported,
                          const std::set<std::string>& left_out) {
   const auto i = ctx.server().local_view()->by_name<instance>(imported.head.project, imported.name);
-  return i ? workflows::warn_of_left_out(ctx, workflows::templates_left_out, key_of(*i), left_out)
+  return i ? workflows::warn_of_left_out(ctx, warning_type::templates_left_out, key_of(*i),
+                                         left_out)
            : ok();
 }
 

@@ -1,5 +1,6 @@
 #include "actors/node/node.hpp"
 #include "http/resources/resources.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -11,14 +12,13 @@ namespace muster::http {
 namespace {
 
 /// Incus's numbers for the warning types that this server knows.
-constexpr std::pair<int, std::string_view> warning_types[]{
-    {0, "Undefined warning"},
-    {13, "Time skew detected between leader and local"},
-    {20, "Network unavailable"},
-    {21, "Offline cluster member"},
-    {22, "Failed to autostart instance"},
-    {24, "Storage pool unavailable"},
-    {25, "Unable to update cluster certificate"}};
+constexpr std::pair<int, std::string_view> warning_types[]{{0, warning_type::other},
+                                                           {13, warning_type::clock_skew},
+                                                           {20, warning_type::network_unavailable},
+                                                           {21, warning_type::member_down},
+                                                           {22, warning_type::start_failed},
+                                                           {24, warning_type::pool_unavailable},
+                                                           {25, warning_type::certificate_missed}};
 
 /// Incus's numbers for the entity types of warnings.
 constexpr std::pair<int, table> entity_types[]{

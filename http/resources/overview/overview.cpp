@@ -19,6 +19,7 @@
 #include "schemas/box/container.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/texts/version.hpp"
@@ -86,7 +87,8 @@ public:
     for (auto& w : state_->all<warning>())
       if (w.status != warning_status::resolved)
         open_.push_back(std::move(w));
-      else if (w.type == state::mended_network && w.last_seen_ms + mended_told_ms > wall_ms())
+      else if (w.type == warning_type::network_repaired &&
+               w.last_seen_ms + mended_told_ms > wall_ms())
         mended_.push_back(told_of(w));
   }
 
@@ -213,7 +215,8 @@ private:
   bool follows_from_outage(const warning& w) const {
     const bool has_outage =
         std::ranges::any_of(found_.members, [](const seen_member& m) { return !m.is_reachable; });
-    return w.type == state::member_offline || (has_outage && w.type == state::few_copies);
+    return w.type == warning_type::member_down ||
+           (has_outage && w.type == warning_type::image_copies_missing);
   }
 
   /// Adds the warnings that affect the cluster's health to the reasons, and lists them first.
@@ -290,7 +293,7 @@ private:
     if (s.role.empty()) s.role = "joining";
     if (m.id() == board_.raft.leader) s.role = "leader";
     s.is_reachable = online_.contains(m.id());
-    s.is_stalled = state::is_raised(*state_, state::voter_stalled, m.id(), {});
+    s.is_stalled = state::is_raised(*state_, warning_type::voter_stalled, m.id(), {});
     const auto shown = status_of(api_, *state_, m);
     s.status = shown.status;
     s.message = shown.message;

@@ -18,6 +18,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/net/network_config.hpp"
 #include "schemas/network_kinds.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/shared_pools.hpp"
 #include "schemas/tunnel_keys.hpp"
@@ -88,7 +89,7 @@ void warn(api& a, const request& r, const row_key& about, const std::string& nam
           const std::vector<member>& absent) {
   for (const auto& m : absent)
     (void)a
-        .submit(r, raise_warning{state::missing_change, m.id(), about,
+        .submit(r, raise_warning{warning_type::change_missed, m.id(), about,
                                  "The member has not applied a change of \"" + name +
                                      "\" yet: the change is applied when the member is back online",
                                  severity::low})
@@ -102,7 +103,7 @@ void wait_for_gateway(api& a, const row_key& overlay) {
     const auto uplink = state::uplink_network_of(
         *s, s->row<network>(overlay.project, overlay.id).value_or(network{}));
     return !uplink || uplink->gateway ||
-           state::is_raised(*s, state::uplink_without_gateway, {}, key_of(*uplink));
+           state::is_raised(*s, warning_type::uplink_without_gateway, {}, key_of(*uplink));
   };
   ignore_error(a.work().wait_until(clock::now() + limits::seen_deadline, "the choice of a gateway",
                                    is_decided),

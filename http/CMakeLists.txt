@@ -10,7 +10,7 @@ muster_library(muster_sql
   SOURCES resources/sql/sql_tables.cpp resources/sql/sql_query.cpp
   LINKS muster_http_server muster_state_core PkgConfig::SQLITE)
 
-muster_core(muster_overview_core SOURCES resources/overview/verdict.cpp)
+muster_core(muster_overview_core SOURCES resources/overview/verdict.cpp LINKS muster_problems_core)
 
 include(page/page.cmake)
 

@@ -14,10 +14,13 @@ struct open_problem {
   std::string subject{};
   member_id lost_member{};            ///< set if the problem is the outage of a member
   std::vector<object_id> warnings{};  ///< otherwise, the warnings that make up the problem
+  std::string kind{};                 ///< the name of a row of problems/kinds.inc
+  bool is_silent = false;             ///< the message about an outage has described the problem
   bool operator==(const open_problem&) const = default;
 };
-#define FIELDS_open_problem(F) \
-  F(name, Name), F(subject, Subject), F(lost_member, LostMember), F(warnings, Warnings)
+#define FIELDS_open_problem(F)                                                           \
+  F(name, Name), F(subject, Subject), F(lost_member, LostMember), F(warnings, Warnings), \
+      F(kind, Kind, seventh, 1), F(is_silent, IsSilent, seventh, 2)
 
 /// How far a logging target has received the event history.
 struct delivery_cursor {

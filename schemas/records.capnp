@@ -293,6 +293,7 @@ struct Warning {
   count @7 :UInt64;
   lastSeenMs @8 :UInt64;
   needsOperator @9 :Bool;
+  reopenedMs @10 :UInt64;
 }
 struct Leftover { of @0 :RowKey; ofName @1 :Text; on @2 :UInt64; reason @3 :Text; }
 
@@ -383,6 +384,8 @@ struct OpenProblem {
   subject @1 :Text;
   lostMember @2 :UInt64;
   warnings @3 :List(UInt64);
+  kind @4 :Text;
+  isSilent @5 :Bool;
 }
 struct DrillResult {
   kind @0 :UInt8;

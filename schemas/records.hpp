@@ -496,13 +496,14 @@ struct warning {
   warning_status status = warning_status::fresh;
   std::uint64_t count = 1;
   std::uint64_t last_seen_ms = 0;
-  bool needs_operator = false;  ///< the object's project cannot remove the cause by itself
+  bool needs_operator = false;    ///< the object's project cannot remove the cause by itself
+  std::uint64_t reopened_ms = 0;  ///< when the warning was last raised after its resolution
   bool operator==(const warning&) const = default;
 };
 #define FIELDS_warning(F)                                                                    \
   F(uuid, Uuid), F(type, Type), F(location, Location), F(about, About), F(message, Message), \
       F(weight, Weight), F(status, Status), F(count, Count), F(last_seen_ms, LastSeenMs),    \
-      F(needs_operator, NeedsOperator, seventh, 1)
+      F(needs_operator, NeedsOperator, seventh, 1), F(reopened_ms, ReopenedMs, seventh, 2)
 
 /// A pool or network is deleted, and this member has not said yet that its part is gone.
 struct leftover {

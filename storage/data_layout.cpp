@@ -13,7 +13,6 @@ std::string router_of(const std::string& data_dir, const std::string& network) {
   return data_dir + paths::networks + "/" + network + "/router";
 }
 
-std::string container_name(object_id id) { return "i" + std::to_string(id.value); }
 object_id container_of_name(const std::string& name) {
   const object_id id{name.empty() ? 0 : units::number(name.substr(1)).value_or(0)};
   return container_name(id) == name ? id : object_id{};

@@ -35,7 +35,7 @@ file(GLOB commands CONFIGURE_DEPENDS commands/*.cpp)  # a file each, see command
 muster_executable(muster
   SOURCES muster.cpp ${commands}
           cli/local_proxy.cpp status/replicas.cpp status/drills.cpp status/maintenance.cpp status/what_if.cpp
-          status/next_steps.cpp status/screen.cpp status/vault_screens.cpp support/masked.cpp support/support.cpp
+          status/problem_lines.cpp status/screen.cpp status/vault_screens.cpp support/masked.cpp support/support.cpp
   LINKS muster_adopt muster_doctor muster_offline PkgConfig::ARCHIVE)
 # CLI11 is compiled once for all subcommands.
 set_target_properties(muster PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_BATCH_SIZE 0)

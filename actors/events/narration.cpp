@@ -1,6 +1,7 @@
 #include "actors/events/narration.hpp"
 
 #include "schemas/basic/text_rules.hpp"
+#include "schemas/problems/problem_kinds.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -184,7 +185,10 @@ narrated_event narrate_warning(const event& e) {
     where += " for " + describe_object(url);
   if (const auto name = value_in(e.context, "member"); !name.empty())
     where += " on " + quoted_for_log(name);
-  const auto warned = "Warning " + quoted_for_log(value_in(e.context, "type"));
+  const auto type = value_in(e.context, "type");
+  const auto& row = problems::kind_of_warning(type);
+  const auto warned =
+      "Warning " + quoted_for_log(row.id == problems::kind::other ? type : row.title);
   if (e.action == "warning-resolved") return {log_level::info, warned + " resolved" + where};
   const auto message = quoted_for_log(value_in(e.context, "message"));
   return {value_in(e.context, "severity") == "high" ? log_level::error : log_level::warning,
@@ -197,6 +201,13 @@ narrated_event narrate_action(const event& e) {
   if (e.action == "problem-opened" || e.action == "problem-resolved")
     return {log_level::info, "problem " + quoted_for_log(value_in(e.context, "subject")) + " " +
                                  verb_text(e.action, "problem")};
+  if (e.action == "cluster-quorum-restored") {
+    const auto unreachable = value_in(e.context, "unreachable");
+    return {log_level::warning, "cluster member " + quoted_for_log(value_in(e.context, "member")) +
+                                    " had no quorum from " + value_in(e.context, "since") + " to " +
+                                    value_in(e.context, "until") +
+                                    (unreachable.empty() ? "" : "; unreachable: " + unreachable)};
+  }
   if (e.action == "request-denied")
     return {log_level::info,
             "request " + quoted_for_log(value_in(e.context, "request")) + " denied" +

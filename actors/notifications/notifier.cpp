@@ -73,7 +73,7 @@ std::chrono::milliseconds notifier::reconcile(bool has_quorum) {
   update_heartbeat(config, leads);
   auto alerted = *feed_.deliveries_.load();
   std::erase_if(alerted, [](const auto& one) { return !one.second->target().wants("warning"); });
-  if (const auto message = quorum_.check(has_quorum || alerted.empty()))
+  if (const auto message = quorum_.check(has_quorum))
     for (const auto& [name, one] : alerted) one->offer(entry_of(*message, server_.name()));
   if (!leads || alerted.empty()) {
     problems_ = {};

@@ -27,8 +27,12 @@ private:
 /// problems and sends the heartbeat.
 class notifier {
 public:
-  notifier(node::local_member& server, live_feed& feed, event_renderer render)
-      : server_(server), feed_(feed), render_(std::move(render)), quorum_(server) {}
+  notifier(node::local_member& server, live_feed& feed, event_renderer render,
+           problems::survey_function survey)
+      : server_(server),
+        feed_(feed),
+        render_(std::move(render)),
+        quorum_(server, std::move(survey)) {}
   ~notifier() { replace_deliveries({}); }
   notifier(const notifier&) = delete;
   notifier& operator=(const notifier&) = delete;

@@ -2,10 +2,11 @@
 
 #include "actors/events/narration.hpp"
 #include "actors/node/join_token.hpp"
+#include "actors/problems/member_steps.hpp"
+#include "actors/problems/problem_list.hpp"
 #include "actors/state/cluster/kept_events.hpp"
 #include "actors/state/healing_conditions.hpp"
 #include "actors/state/lifecycle.hpp"
-#include "actors/state/spreads/warning_scope.hpp"
 #include "actors/workflows/revisions/revisions.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
@@ -64,9 +65,25 @@ std::string server_key(const state_view& s, const char* key) {
   return value_in(s.only<server_config>().value_or(server_config{}).config, key);
 }
 
-/// Returns a warning's message as one line, in which quotes need no escapes.
-std::string message_of(const warning& w) {
-  return text_rules::is_line(w.message) ? w.message : quoted_for_log(w.message);
+/// Returns a cause as one line, in which quotes need no escapes.
+std::string as_line(const std::string& cause) {
+  return text_rules::is_line(cause) ? cause : quoted_for_log(cause);
+}
+
+/// Returns the distinct steps of the problems, with each command on a line of its own.
+std::string steps_text(const std::vector<problems::problem>& all) {
+  constexpr std::size_t steps_max = 30;
+  std::vector<problems::step> steps;
+  for (const auto& p : all)
+    for (const auto& one : p.steps)
+      if (steps.size() < steps_max && std::ranges::count(steps, one) == 0) steps.push_back(one);
+  std::string text;
+  for (std::size_t n = 0; n < steps.size(); ++n) {
+    if (n == 0 || steps[n].text != steps[n - 1].text)
+      text += (n == 0 ? "- " : "\n- ") + steps[n].text + (steps[n].command.empty() ? "." : ":");
+    if (!steps[n].command.empty()) text += "\n    " + steps[n].command;
+  }
+  return text;
 }
 
 /// Returns the latest message of each type of the instance's open warnings, which tell of lost
@@ -79,7 +96,7 @@ std::string warnings_about(const state_view& s, const instance& i, bool has_fail
         w.last_seen_ms >= latest[w.type].last_seen_ms)
       latest[w.type] = w;
   std::string text;
-  for (const auto& [type, w] : latest) text += ". " + message_of(w);
+  for (const auto& [type, w] : latest) text += ". " + as_line(w.message);
   return text;
 }
 
@@ -91,10 +108,16 @@ outage outage::of(const state_view& s, const member& down) {
   outage found;
   found.has_failover = is_lost(down) || down.state == member_state::returned;
   found.threshold_s = units::number(server_key(s, "cluster.healing_threshold")).value_or(0);
+  for (auto& w : s.referring<warning>(by_subject({})))
+    if (w.location == down.id() && w.status != warning_status::resolved &&
+        problems::explains_outage(problems::subject_of(w).of))
+      found.explanations.push_back(std::move(w));
   const auto moved = found.has_failover ? failovers_from(s, down) : std::set<std::string>{};
   for (auto& i : s.all<instance>()) {
     if (i.owner != down.id()) {
       if (moved.contains(state::path_of(s, i))) found.failed_over.push_back(std::move(i));
+    } else if (i.status == instance_status::error) {
+      found.unprotected.push_back(std::move(i));  // after a recovery, no instance fails over
     } else if (fence::wants_healing(s, i)) {
       found.waiting.push_back(std::move(i));
     } else if (workflows::application_managing(s, i)) {
@@ -116,15 +139,12 @@ problem_text describe_outage(const state_view& s, const member& down, const outa
       s.row<member_standing>({}, down.head.id).value_or(member_standing{}).silent_since_ms;
   const auto since = since_ms == 0 ? "" : " at " + node::rfc3339(since_ms).substr(0, 19) + "Z";
   const bool was_evacuated = down.state == member_state::evacuated && !instances.has_failover;
-  problem_text text{
-      name + (was_evacuated ? " is down after its evacuation" : " is down"),
-      name + " (" + down.address + ") stopped responding" + since + ".",
-      "muster places no new instances on the member.",
-      was_evacuated
-          ? "When your maintenance is done, start the server and run " + restore_command(down) + "."
-          : "Repair and start the server, which then returns to service by itself. If the server "
-            "is gone for good, run \"incus cluster remove --force " +
-                down.name + "\"."};
+  const auto is = problems::stored_outage(s, down);
+  problem_text text{name + (was_evacuated ? " is down after its evacuation" : " is down"),
+                    name + " (" + down.address + ") stopped responding" + since + ".", is.action,
+                    steps_text({is})};
+  for (const auto& w : instances.explanations)
+    text.what_happened += " Cause: " + as_line(w.message) + ".";
   const auto name_of = [&](const instance& i) { return instance_name(s, i); };
   if (!instances.failed_over.empty()) {
     text.subject += ", " + instance_count(instances.failed_over.size()) + " failed over";
@@ -148,9 +168,11 @@ problem_text describe_outage(const state_view& s, const member& down, const outa
           return instance_name(s, i) + warnings_about(s, i, false);
         });
   if (!instances.unprotected.empty())
-    text.what_to_do +=
-        "\n\nThese instances are not protected, and stay unavailable until the server is back:" +
-        bullet_list(instances.unprotected, name_of);
+    text.what_to_do += (std::ranges::all_of(instances.unprotected, problems::lacks_files)
+                            ? "\n\nThese instances stay unavailable until you act:"
+                            : "\n\nThese instances are not protected, and stay unavailable until "
+                              "the server is back:") +
+                       bullet_list(instances.unprotected, name_of);
   if (!instances.of_applications.empty())
     text.what_muster_did +=
         "\n\nThese replicas of applications are replaced on other members, unless they hold data "
@@ -199,33 +221,42 @@ problem_text describe_warnings(const state_view& s, const std::vector<warning>& 
                ? object + (object.empty() ? "member " : " on ") + quoted_member(s, w.location)
                : object;
   };
-  const auto& type = warnings.front().type;
+  std::vector<problems::problem> all;
+  for (const auto& w : warnings) all.push_back(problems::problem_of(s, w));
+  const auto& title = all.front().title;
   const auto which = warnings.size() == 1 ? subject_of(warnings.front())
                                           : std::to_string(warnings.size()) + " warnings";
-  return {which.empty() ? type : type + ": " + which,
-          type + "." +
-              bullet_list(warnings,
-                          [&](const warning& w) {
-                            const auto subject = subject_of(w);
-                            return subject + (subject.empty() ? "" : ": ") + message_of(w);
-                          }),
-          "muster has raised a warning, and reports the cluster as degraded. Another message "
-          "follows when the warning is resolved.",
-          "Remove the cause that is named above. \"muster status\" shows the current state, and "
-          "\"muster history\" shows what led to it."};
+  return {
+      which.empty() ? title : title + ": " + which,
+      title + "." +
+          bullet_list(warnings,
+                      [&](const warning& w) {
+                        const auto subject = subject_of(w);
+                        return subject + (subject.empty() ? "" : ": ") + as_line(w.message);
+                      }),
+      all.front().action +
+          " The cluster is degraded, and another message follows when this problem is resolved.",
+      steps_text(all)};
+}
+
+std::string quorum_loss_subject(const std::string& member_name) {
+  return "Cluster member " + quoted_for_log(member_name) + " has no quorum";
 }
 
 problem_text describe_quorum_loss(const std::string& member_name,
-                                  const std::vector<std::string>& unreachable) {
-  const auto name = "Cluster member " + quoted_for_log(member_name);
-  return {name + " has no quorum",
-          name +
-              " has lost contact with the majority of the voters. These members are unreachable:" +
-              bullet_list(unreachable, quoted_for_log),
-          "The members without a quorum refuse changes. If failover is enabled, they stop their "
+                                  const std::vector<problems::problem>& all) {
+  auto of_members = all;
+  std::erase_if(of_members, [](const problems::problem& p) {
+    return !p.is.location || p.is.of == problems::kind::replica_late;
+  });
+  return {
+      quorum_loss_subject(member_name),
+      quorum_loss_subject(member_name) + "." +
+          bullet_list(of_members, [](const auto& p) { return as_line(problems::summary_of(p)); }),
+      std::string(problems::row_of(problems::kind::no_quorum).action) +
+          " If failover is enabled, they stop their "
           "protected instances, so that no instance runs twice. Other instances keep running.",
-          "Start the missing servers, or repair the network. If most voters are gone for good, see "
-          "\"muster recover --help\"."};
+      steps_text(of_members)};
 }
 
 }  // namespace muster::notifications

@@ -1,5 +1,5 @@
 #pragma once
-#include "schemas/state_view.hpp"
+#include "actors/problems/problem.hpp"
 
 /// Writes the messages about problems. Does no I/O.
 namespace muster::notifications {
@@ -23,8 +23,9 @@ struct outage {
   std::vector<instance> unprotected;  ///< should run, and stay on the member
 
   std::vector<instance> of_applications;
-  std::uint64_t threshold_s = 0;  ///< `cluster.healing_threshold`
-  bool has_failover = false;      ///< the member was declared lost
+  std::vector<warning> explanations;  ///< say why the member is down
+  std::uint64_t threshold_s = 0;      ///< `cluster.healing_threshold`
+  bool has_failover = false;          ///< the member was declared lost
 
   static outage of(const state_view& s, const member& down);
   /// Returns whether all protected instances have failed over and have started.
@@ -35,7 +36,9 @@ problem_text describe_outage(const state_view& s, const member& down, const outa
 problem_text describe_return(const state_view& s, member_id was_down);
 /// @param warnings of one type
 problem_text describe_warnings(const state_view& s, const std::vector<warning>& warnings);
+std::string quorum_loss_subject(const std::string& member_name);
+/// @param all the problems that the member sees without a quorum
 problem_text describe_quorum_loss(const std::string& member_name,
-                                  const std::vector<std::string>& unreachable);
+                                  const std::vector<problems::problem>& all);
 
 }  // namespace muster::notifications

@@ -1,11 +1,9 @@
 #include "actors/notifications/problem_tracker.hpp"
 
 #include "actors/notifications/problem_texts.hpp"
-#include "actors/state/spreads/warning_scope.hpp"
-#include "actors/state/spreads/warnings.hpp"
-#include "schemas/config_key.hpp"
+#include "actors/problems/member_steps.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
-#include "schemas/problems/warning_types.hpp"
 
 namespace muster::notifications {
 
@@ -21,28 +19,33 @@ constexpr std::uint64_t awaited_threshold_max_s = 120;
 /// How long after an outage replicas and images may take to catch up.
 constexpr std::chrono::minutes recovery_time(2);
 
+/// How long the message about a member waits for a survey, which may tell why the member is down.
+constexpr std::chrono::seconds survey_time(6);
+
+using problems::outage_relation;
+
 bool is_down(const state_view& s, const member& m) {
-  return is_lost(m) || m.state == member_state::returned ||
-         s.row<member_standing>({}, m.head.id).value_or(member_standing{}).is_offline;
+  return problems::is_recorded_down(s, m) || m.state == member_state::returned;
 }
 
-/// Returns whether the message about an outage always covers warnings of this type.
-bool is_part_of_outage(std::string_view type) {
-  return values::is_one_of(type, {warning_type::member_down, "Instance went on from a replica"});
+std::string kind_name(problems::kind of) { return std::string(problems::row_of(of).name); }
+
+/// Returns whether a problem has ended. An acknowledgement ends an event, but no lasting cause.
+bool has_ended(const warning& w) {
+  return w.status == warning_status::resolved ||
+         (w.status == warning_status::acknowledged &&
+          problems::kind_of_warning(w.type).origin == problems::source::event);
 }
 
-/// Returns whether warnings of this type are to be expected for as long as a member is down.
-bool follows_from_outage(std::string_view type) {
-  return values::is_one_of(
-      type, {warning_type::image_copies_missing, warning_type::change_missed,
-             warning_type::voter_stalled, warning_type::certificate_missed,
-             "Former files of a storage volume are kept", "Networks do not reach a member"});
-}
-
-/// Returns whether the beginning of an outage is one of several causes of this type.
-bool may_follow_from_outage(std::string_view type) {
-  return values::is_one_of(
-      type, {warning_type::failover_impossible, "Application is not as its profile says"});
+/// Returns the warnings that the message about an outage describes.
+std::vector<object_id> described_warnings(const state_view& s, const outage& instances) {
+  std::vector<object_id> ids;
+  for (const auto& w : instances.explanations) ids.push_back(w.head.id);
+  for (const auto& i : instances.failed_over)
+    for (const auto& w : s.referring<warning>(by_subject(key_of(i))))
+      if (problems::subject_of(w).of == problems::kind::failed_over && !has_ended(w))
+        ids.push_back(w.head.id);
+  return ids;
 }
 
 }  // namespace
@@ -53,27 +56,40 @@ problem_tracker::clock::duration problem_tracker::age_of(const std::string& cond
          (conditions_[condition] = earlier == earlier_conditions_.end() ? now_ : earlier->second);
 }
 
-std::optional<announce_problem> problem_tracker::due_for_outage(const state_view& s,
-                                                                const member& down) {
+void problem_tracker::add_outage(const state_view& s, const member& down,
+                                 std::vector<announce_problem>& all) {
   const auto offline = "member " + std::to_string(down.head.id.value);
   const auto name =
       is_lost(down) || down.state == member_state::returned ? offline + " is lost" : offline;
   if (s.find(table::open_problem, {}, name) ||
       s.find(table::open_problem, {}, offline + " is lost"))
-    return std::nullopt;
+    return;
   const bool was_announced = s.find(table::open_problem, {}, offline).has_value();
-  if (was_announced && age_of(name) > recovery_time) return std::nullopt;
+  if (was_announced && age_of(name) > recovery_time) return;
   const auto instances = outage::of(s, down);
   // A failover after the first message gets a second message.
-  if (was_announced && instances.failed_over.empty()) return std::nullopt;
+  if (was_announced && instances.failed_over.empty()) return;
+  awaits_outage_message_ = true;
   auto timeout = failover_time;
   if (!instances.has_failover)
     timeout = settling_time + std::chrono::seconds(instances.threshold_s <= awaited_threshold_max_s
                                                        ? instances.threshold_s
                                                        : 0);
-  if (age_of(name) < timeout && !instances.is_settled()) return std::nullopt;
+  if ((age_of(name) < timeout && !instances.is_settled()) || age_of("leader") < survey_time) return;
   const auto text = describe_outage(s, down, instances);
-  return announce_problem{open_problem{{}, name, text.subject, down.id()}, text.body()};
+  all.push_back(
+      {open_problem{{}, name, text.subject, down.id(), {}, kind_name(problems::kind::member_down)},
+       text.body()});
+  if (auto ids = described_warnings(s, instances);
+      !ids.empty() && supports(s, feature::problem_records))
+    all.push_back({open_problem{{},
+                                name + " at " + std::to_string(s.applied().value),
+                                text.subject,
+                                {},
+                                std::move(ids),
+                                {},
+                                true},
+                   ""});
 }
 
 std::optional<announce_problem> problem_tracker::due_resolution(const state_view& s,
@@ -84,18 +100,21 @@ std::optional<announce_problem> problem_tracker::due_resolution(const state_view
     return announce_problem{problem, describe_return(s, problem.lost_member).body()};
   }
   bool was_deleted = false;
+  bool was_acknowledged = false;
   auto& resolved = resolved_parts_[problem.head.id];
   for (const auto id : problem.warnings) {
     const auto w = s.row<warning>({}, id);
     was_deleted = was_deleted || !w;
-    if ((!w || w->status == warning_status::resolved) &&
-        age_of("resolved " + std::to_string(id.value)) >= settling_time)
+    was_acknowledged = was_acknowledged || (w && w->status == warning_status::acknowledged);
+    if ((!w || has_ended(*w)) && age_of("resolved " + std::to_string(id.value)) >= settling_time)
       resolved.insert(id);
   }
   if (resolved.size() < problem.warnings.size()) return std::nullopt;
   return announce_problem{
       problem, was_deleted ? "Somebody has deleted the warning, or the affected object.\n"
-                           : "The cause of the warning is gone. There is nothing left to do.\n"};
+               : was_acknowledged
+                   ? "Somebody has acknowledged the warning.\n"
+                   : "The cause of the warning is gone. There is nothing left to do.\n"};
 }
 
 /// Returns the warnings that the operator has not heard of, by type.
@@ -108,14 +127,18 @@ std::map<std::string, std::vector<warning>> problem_tracker::unannounced_warning
       if (!resolved_parts_[problem.head.id].contains(id)) announced.insert(id);
   std::map<std::string, std::vector<warning>> by_type;
   for (const auto& w : s.all<warning>()) {
-    if (w.status != warning_status::fresh || announced.contains(w.head.id) ||
-        is_part_of_outage(w.type))
+    if (w.status != warning_status::fresh || announced.contains(w.head.id)) continue;
+    const auto& row = problems::kind_of_warning(w.type);
+    // Below that level, the records cannot say which warnings a message about an outage describes.
+    if (row.outage == outage_relation::part &&
+        (row.id == problems::kind::member_down || awaits_outage_message_ ||
+         !supports(s, feature::problem_records)))
       continue;
     const bool is_explained =
-        outage_age &&
-        (follows_from_outage(w.type) || (may_follow_from_outage(w.type) &&
-                                         age_of("held " + w.uuid) + recovery_time >= *outage_age));
-    if (!is_explained && state::affects_cluster_health(s, w)) by_type[w.type].push_back(w);
+        outage_age && (row.outage == outage_relation::follows ||
+                       (row.outage == outage_relation::may_follow &&
+                        age_of("held " + w.uuid) + recovery_time >= *outage_age));
+    if (!is_explained && problems::concerns_operator(s, w)) by_type[w.type].push_back(w);
   }
   return by_type;
 }
@@ -125,6 +148,8 @@ std::vector<announce_problem> problem_tracker::due(const state_view& s,
                                                    clock::time_point now) {
   now_ = now;
   earlier_conditions_ = std::exchange(conditions_, {});
+  awaits_outage_message_ = false;
+  age_of("leader");
   std::vector<announce_problem> all;
   std::erase_if(resolved_parts_,
                 [&](const auto& one) { return !s.row<open_problem>({}, one.first); });
@@ -133,12 +158,14 @@ std::vector<announce_problem> problem_tracker::due(const state_view& s,
     if (!reachable.contains(m.id()) || is_down(s, m))
       outage_age = std::min(outage_age.value_or(clock::duration::max()),
                             age_of((is_lost(m) ? "lost " : "missing ") + m.name));
+    // The member is about to be recorded as offline.
+    if (!reachable.contains(m.id()) && !is_down(s, m) &&
+        age_of("missing " + m.name) < recovery_time)
+      awaits_outage_message_ = true;
     if (!is_down(s, m)) continue;
     outage_explains_until_ = now + recovery_time;
     // A planned reboot is no outage. If the member stays away, the plan fails with a warning.
-    if (s.only<maintenance_plan>().value_or(maintenance_plan{}).works_on(m.id()) && !is_lost(m))
-      continue;
-    if (auto one = due_for_outage(s, m)) all.push_back(*std::move(one));
+    if (!problems::is_expected_down(s, m)) add_outage(s, m, all);
   }
   for (const auto& problem : s.all<open_problem>())
     if (auto one = due_resolution(s, problem)) all.push_back(*std::move(one));
@@ -154,6 +181,7 @@ std::vector<announce_problem> problem_tracker::due(const state_view& s,
     if (oldest < settling_time) continue;
     const auto text = describe_warnings(s, warnings);
     problem.subject = text.subject;
+    problem.kind = problems::kind_of_warning(type).name;
     all.push_back({problem, text.body()});
   }
   return all;

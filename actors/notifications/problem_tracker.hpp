@@ -22,7 +22,7 @@ public:
 private:
   /// Returns for how long all passes have asked about this condition.
   clock::duration age_of(const std::string& condition);
-  std::optional<announce_problem> due_for_outage(const state_view& s, const member& down);
+  void add_outage(const state_view& s, const member& down, std::vector<announce_problem>& all);
   std::optional<announce_problem> due_resolution(const state_view& s, const open_problem& problem);
   std::map<std::string, std::vector<warning>> unannounced_warnings(
       const state_view& s, std::optional<clock::duration> outage_age);
@@ -31,6 +31,8 @@ private:
   std::map<std::string, clock::time_point> conditions_;
   std::map<std::string, clock::time_point> earlier_conditions_;
   clock::time_point outage_explains_until_;
+  /// Whether the message about an outage is still to come, or is among this pass's announcements.
+  bool awaits_outage_message_ = false;
   /// For each open problem, the warnings that were resolved. If such a warning returns, it is a new
   /// problem.
   std::map<object_id, std::set<object_id>> resolved_parts_;

@@ -1,14 +1,14 @@
 #pragma once
-#include "actors/node/local_member.hpp"
 #include "actors/notifications/formats.hpp"
+#include "actors/problems/problem_monitor.hpp"
 
 namespace muster::notifications {
 
-/// Detects on each member that the quorum is lost, which no leader can announce. Of the members
-/// that still reach each other, only the oldest reports.
+/// Detects on each member that the quorum is lost, which no leader can announce, and adds the loss
+/// to the history afterwards. Of the members that still reach each other, only the oldest reports.
 class quorum_watch {
 public:
-  explicit quorum_watch(const node::local_member& server);
+  quorum_watch(node::local_member& server, problems::survey_function survey);
 
   /// Returns the notification that is due, if any.
   std::optional<notification> check(bool has_quorum);
@@ -16,9 +16,21 @@ public:
 private:
   using clock = std::chrono::steady_clock;
 
-  const node::local_member& server_;
-  clock::time_point reports_at_;
-  std::string open_id_;  ///< of the reported loss; kept on disk across restarts
+  std::optional<notification> on_quorum();
+  std::optional<notification> on_lost_quorum();
+  void write_history();
+
+  node::local_member& server_;
+  problems::survey_function survey_;
+  /// When the member last had a quorum, or else when the member started.
+  clock::time_point last_quorum_at_ = clock::now();
+  bool has_had_quorum_ = false;
+  /// The beginning of a loss that belongs into the history; 0 if there is none.
+  std::uint64_t lost_ms_ = 0;
+  std::string unreachable_;
+  std::optional<event> unwritten_;
+  /// Identifies the reported loss, and begins with its time. It is kept on disk across restarts.
+  std::string open_id_;
 };
 
 }  // namespace muster::notifications

@@ -17,8 +17,14 @@ KIND(cut_off, "", "Cluster member is cut off",
 KIND(member_down, "Offline cluster member", "Cluster member is down",
      degrades, lasting, 0, part,
      "muster places no new instances on the member, and fails its protected instances over.",
-     "Check the power, the load and the network of the server, and then run there",
+     "On {member}, check the power, the load and the network, then run",
      "systemctl status muster; muster doctor")
+KIND(member_left_out, "Cluster member was left out of a recovery", "",
+     degrades, surveyed, 0, part,
+     "muster refuses the server, and does not fail its instances over.",
+     "Do not just start {member}: with other lost servers, it could form a second cluster. Stop "
+     "musterd there, and reset the server",
+     "muster reset --yes --stop-containers")
 KIND(member_catching_up, "Cluster member does not catch up", "",
      degrades, surveyed, 120, independent,
      "The leader sends the missing records to the member.",
@@ -45,10 +51,15 @@ KIND(member_unstable, "Cluster member is unstable", "",
      "Check the server's load, swap, disk and network, and whether musterd is being paused",
      "")
 KIND(member_certificate_replaced, "Cluster member has an unknown certificate", "",
-     degrades, surveyed, 5, independent,
+     degrades, surveyed, 0, part,
      "The other members refuse its connections.",
      "Put the old server.crt and server.key back into its data directory, and restart it. If "
      "they are lost, reset the member and let it join again",
+     "muster token {member} --replace")
+KIND(member_certificate_expiring, "Certificate of a cluster member expires soon", "",
+     degrades, surveyed, 0, independent,
+     "Nothing: a member gets a new certificate only by joining again.",
+     "Evacuate the member, reset it, and let it join again",
      "muster token {member} --replace")
 KIND(disk_full, "Disk of a cluster member is full", "",
      degrades, surveyed, 5, independent,
@@ -135,6 +146,11 @@ KIND(failover_impossible, "Instance cannot fail over", "",
      "muster keeps checking. If the member fails now, the instance stays down.",
      "See which instances cannot fail over, and why",
      "muster replica list")
+KIND(failover_unknown, "Cannot tell which instances can fail over", "",
+     degrades, lasting, 0, follows,
+     "muster repeats the check.",
+     "Check whether the leader is overloaded or stuck. On the leader, run",
+     "muster doctor")
 KIND(protection_lost, "Instance has lost its protection", "",
      by_cause, event, 0, independent,
      "muster no longer fails the instance over.",

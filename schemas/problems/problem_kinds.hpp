@@ -49,7 +49,7 @@ struct kind_row {
   outage_relation outage;
   std::string_view action;  ///< what muster does about the problem
   std::string_view step;    ///< what a person does next
-  /// The command of `step`. It may contain {name}, {member}, {uuid}, and {project} for the option
+  /// The command of `step`. Both may contain {name}, {member}, {uuid}, and {project} for the option
   /// that names a project other than the default project.
   std::string_view command;
 };

@@ -8,6 +8,7 @@
 #include "actors/state/spreads/warning_scope.hpp"
 #include "schemas/keys/instance_key_table.hpp"
 #include "tests/unit/state_world.hpp"
+#include "actors/problems/problem.hpp"
 
 using namespace muster;
 
@@ -277,7 +278,7 @@ BOOST_AUTO_TEST_CASE(advisory_warnings_and_failures_of_tenants_do_not_affect_clu
     warning x;
     x.type = type;
     x.about = {table::instance, in, {999}};
-    return state::affects_cluster_health(w.state, x);
+    return problems::concerns_operator(w.state, x);
   };
   const auto common = a_profile(w, "").head.project;
   BOOST_TEST(!affects("Network is not isolated", common));

@@ -47,7 +47,7 @@ def events_of_code():
     """Returns the complete event names in the code, and the nouns and verbs from which the other names are composed."""
     state, instances = sources("actors/state"), sources("actors/instances")
     rules = re.findall(r'\.noun = "([a-z-]+)",\s*\.collection', state)
-    whole = words(r'\be\.action = "[a-z-]*";', state) | words(r'emit_cluster\(tx, who, "[a-z-]*"', state)
+    whole = words(r'\be\.action = "[a-z-]*";', state + sources("actors/notifications")) | words(r'emit_cluster\(tx, who, "[a-z-]*"', state)
     whole |= words(r'"(?:access|problem)-[a-z]+"', state + text_of("actors/state/commands/notifications.hpp"))
     acts = set(re.findall(r'"([a-z-]+)",\s+\d\}', text_of("http/routing/audited_actions.cpp")))
     acts |= words(r"\ba\.tell\([^;]*;|\be\.action = [^;]*;", sources("http"))

@@ -91,6 +91,24 @@ BOOST_FIXTURE_TEST_CASE(long_healing_threshold_does_not_delay_the_message, probl
              "problem-opened Cluster member \"n1\" is down, 1 instance unavailable\n");
 }
 
+BOOST_FIXTURE_TEST_CASE(failover_without_a_message_about_an_outage_gets_its_own, problem_world) {
+  warn(warning_type::failed_over, "a");
+  BOOST_TEST(run_for(20) == "problem-opened Instance failed over: instance \"a\"\n");
+  auto row = state.all<warning>().at(0);
+  row.status = warning_status::acknowledged;
+  must(replace_object{row, row.head.modified});
+  BOOST_TEST(run_for(20) == "problem-resolved Instance failed over: instance \"a\"\n");
+}
+
+BOOST_FIXTURE_TEST_CASE(acknowledgement_does_not_resolve_a_lasting_problem, problem_world) {
+  warn(warning_type::start_failed, "a");
+  run_for(20);
+  auto row = state.all<warning>().at(0);
+  row.status = warning_status::acknowledged;
+  must(replace_object{row, row.head.modified});
+  BOOST_TEST(run_for(60) == "");
+}
+
 BOOST_FIXTURE_TEST_CASE(command_is_refused_if_its_role_was_lowered_before_the_commit, net_world) {
   requestor ann{"ann", oidc_protocol, "", principal_kind::restricted, {}, {"default"}};
   ann.role = access_role::operator_role;

@@ -1,5 +1,6 @@
 #include "schemas/basic/limits.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "schemas/problems/problem_kinds.hpp"
 #include "tools/commands/commands.hpp"
 #include "tools/own_member.hpp"
 #include "tools/status/screen.hpp"
@@ -55,7 +56,12 @@ result<std::string> look(const std::string& data_dir) {
   json_writer w;
   w.begin_object().field("state", "cut off");
   w.field("reasons", std::vector<std::string>{json.error().detail});
-  return w.end_object().take();
+  const auto& row = problems::row_of(problems::kind::cut_off);
+  w.field("problems_open", std::uint64_t{1}).key("problems").begin_array().begin_object();
+  w.field("id", row.name).field("kind", row.name).field("title", row.title);
+  w.field("cause", json.error().detail).field("fixer", "operator").field("degrades", true);
+  w.field("action", row.action).key("steps").begin_array().end_array();
+  return w.end_object().end_array().end_object().take();
 }
 
 /// Points to `muster undelete` while the trash has something that it can restore.

@@ -19,6 +19,7 @@
 #include "actors/workflows/volumes/volume_arrivals.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "http/identity/oidc_logins.hpp"
+#include "http/resources/overview/cluster_survey.hpp"
 #include "http/resources/scriptlet/placement_scripts.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/expanded.hpp"
@@ -124,8 +125,12 @@ void daemon::spawn_outside_services() {
   spawn_periodic("oidc", [this] { return api_->logins().provider().reconcile(); });
   spawn_periodic("acme", [one = std::make_shared<acme::acme_reconciler>(
                               *node_, node_->contexts())] { return one->reconcile(); });
+  const auto survey = http::make_survey_function(*api_);
+  spawn_periodic("problems", [one = std::make_shared<problems::problem_monitor>(*node_, survey)] {
+    return one->reconcile();
+  });
   spawn_periodic("notifier", [this, one = std::make_shared<notifications::notifier>(
-                                        *node_, logging_targets_, http::render::event)] {
+                                        *node_, logging_targets_, http::render::event, survey)] {
     const auto running = node_->now();
     return one->reconcile(running && (*running)->has_leader());
   });

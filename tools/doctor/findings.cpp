@@ -18,15 +18,6 @@ int exit_code(const findings& all) {
   return has(level::warning) ? 1 : 0;
 }
 
-std::string shell_word(const std::string& text) {
-  constexpr const char* plain =
-      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:/";
-  if (!text.empty() && text.find_first_not_of(plain) == std::string::npos) return text;
-  std::string quoted = "'";
-  for (const char c : text) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return quoted + "'";
-}
-
 std::string version_in(const std::string& output) {
   const auto line = " " + output.substr(0, output.find('\n'));
   for (std::size_t at = 1; at < line.size(); ++at) {

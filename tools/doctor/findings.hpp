@@ -1,4 +1,5 @@
 #pragma once
+#include "schemas/basic/quotes.hpp"
 #include "tools/doctor/facts.hpp"
 
 /// Evaluates the facts that `muster doctor` has gathered, and turns them into findings. Does no
@@ -30,8 +31,6 @@ findings evaluate_cluster(const facts& seen);
 /// Returns the exit code for the findings: 2 with an error, else 1 with a warning, else 0.
 int exit_code(const findings& all);
 
-/// Quotes the text if necessary, so that a shell reads it as one word.
-std::string shell_word(const std::string& text);
 /// Returns the first word of a program's output that is a version number; empty if there is none.
 std::string version_in(const std::string& output);
 

@@ -2,7 +2,7 @@
 
 #include "tools/status/drills.hpp"
 #include "tools/status/maintenance.hpp"
-#include "tools/status/next_steps.hpp"
+#include "tools/status/problem_lines.hpp"
 #include "tools/status/replicas.hpp"
 #include "tools/status/vault_screens.hpp"
 
@@ -73,36 +73,6 @@ std::string work_of(const json_object& seen) {
             " is being copied, " +
             std::to_string(i.number("here") * 100 / std::max<std::int64_t>(1, i.number("size"))) +
             "%\n";
-  return text;
-}
-
-/// Returns whether the reasons at the top of the screen already state this warning.
-bool is_among_reasons(const json_object& seen, const json_object& warning) {
-  const auto reasons = seen.list("reasons").value_or(std::vector<std::string>{});
-  const auto location = warning.text("location");
-  const auto message = ": " + warning.text("last_message");
-  return std::ranges::any_of(reasons, [&](const std::string& reason) {
-    return warning.text("type") == "Offline cluster member"
-               ? reason == location + ": cannot be reached"
-               : reason.ends_with(message) &&
-                     (location.empty() || reason.find(location + ": ") != std::string::npos);
-  });
-}
-
-std::string warnings_of(const json_object& seen) {
-  std::string text;
-  const auto all = list(seen, "warnings");
-  for (const auto& w : all)
-    if (!is_among_reasons(seen, w))
-      text += "  " +
-              one_line(w.text("severity") + "  " + w.text("type") +
-                       ((w.text("location") + w.text("entity_url")).empty() ? "" : ", ") +
-                       (w.text("location").empty() ? "" : w.text("location") + " ") +
-                       w.text("entity_url") + ": " + w.text("last_message")) +
-              (w.text("status") == "acknowledged" ? " (acknowledged)\n" : "\n");
-  if (const auto more = seen.number("warnings_open") - static_cast<std::int64_t>(all.size());
-      more > 0)
-    text += "  and " + std::to_string(more) + " more: incus warning list\n";
   return text;
 }
 
@@ -245,7 +215,7 @@ std::string screen_of(const json_object& seen) {
   }
   return text + table_of(rows) + part("OUT OF SERVICE", out_of_service(seen)) +
          part("BGP SESSIONS", bgp_table(seen)) + part("ROLES", roles) +
-         part("IN PROGRESS", work_of(seen)) + part("OTHER WARNINGS", warnings_of(seen));
+         part("IN PROGRESS", work_of(seen)) + part("OTHER WARNINGS", other_problems(seen));
 }
 
 }  // namespace muster::tools

@@ -3,6 +3,7 @@
 #include "actors/state/cluster/kept_events.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "schemas/features.hpp"
 
 namespace muster::state {
 
@@ -39,6 +40,10 @@ outcome handle(transaction& tx, const requestor& who, const announce_problem& b)
   auto problem = std::get<open_problem>(b.value);
   if (tx.find(table::open_problem, {}, problem.name).value_or(object_id{}) != problem.head.id)
     return refuse(errc::changed, "Another leader has already made this announcement");
+  if (!supports(tx.level(), feature::problem_records)) {
+    problem.kind.clear();
+    problem.is_silent = false;
+  }
   event e;
   if (problem.head.id) {
     e.action = problem_resolved;
@@ -52,8 +57,9 @@ outcome handle(transaction& tx, const requestor& who, const announce_problem& b)
   e.context = {{"id", std::to_string(problem.head.id.value)},
                {"subject", problem.subject},
                {"text", b.text}};
+  if (!problem.kind.empty()) e.context["kind"] = problem.kind;
   e.who = who;
-  tx.emit(std::move(e));
+  if (!problem.is_silent) tx.emit(std::move(e));
   return done(problem.head.id);
 }
 

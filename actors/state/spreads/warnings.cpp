@@ -94,6 +94,7 @@ void raise(transaction& tx, const raise_warning& what) {
                        (what.weight == severity::high && row->message != what.message);
   if (row) {
     ++row->count;
+    if (row->status == warning_status::resolved && has_records) row->reopened_ms = tx.stamp_ms();
     if (row->status == warning_status::resolved) row->status = warning_status::fresh;
   } else {
     row.emplace();

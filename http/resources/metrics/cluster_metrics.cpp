@@ -6,6 +6,7 @@
 #include "actors/workflows/images/image_copies.hpp"
 #include "actors/workflows/members/failover_targets.hpp"
 #include "http/resources/cluster/member_status.hpp"
+#include "http/resources/overview/problem_json.hpp"
 #include "http/resources/vaults/vault_json.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/drill_keys.hpp"
@@ -228,6 +229,7 @@ void write_cluster_metrics(metric_page& page, api& a, const state_view& s,
   if (const auto r = a.server().now()) {
     write_links(page, **r, s);
     write_log(page, **r, s);
+    write_problem_metrics(page, s, (*r)->has_leader(), only_project);
   }
   page.begin({"muster_image_copies_missing", gauge,
               "Number of image copies that are missing on members."})

@@ -1,9 +1,11 @@
 #include "http/resources/overview/member_report.hpp"
 
 #include "actors/node/node.hpp"
+#include "actors/state/healing_conditions.hpp"
 #include "actors/usage/recorder.hpp"
 #include "actors/workflows/failover/replica_report.hpp"
 #include "http/resources/overview/external_links.hpp"
+#include "schemas/projects.hpp"
 #include "schemas/texts/version.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
@@ -13,17 +15,30 @@ namespace muster::http {
 
 namespace {
 
-/// Counts processes, because the records are not updated without a quorum.
+/// Counts processes, because the records are not updated without a quorum. In that case, also lists
+/// the protected instances that should run and do not.
 void write_instance_counts(json_writer& w, api& a, const std::set<std::string>& hanging) {
-  const auto own =
-      a.server().local_view()->referrers(by_id(table::member, a.server().self()), table::instance);
+  const auto s = a.server().local_view();
+  const auto own = s->referrers(by_id(table::member, a.server().self()), table::instance);
+  const auto now = a.server().now();
+  const bool has_quorum = now && (*now)->has_leader();
   auto& processes = *a.drivers().processes;
-  const std::int64_t running = std::ranges::count_if(own, [&](const row_key& key) {
-    return hanging.contains(instances::pool_of(a.server().data_dir(), key.id))
-               ? processes.has_processes(key.id)
-               : processes.pid_of(key.id) != 0;
-  });
+  std::int64_t running = 0;
+  std::vector<std::string> fenced;
+  for (const auto& key : own) {
+    const bool runs = hanging.contains(instances::pool_of(a.server().data_dir(), key.id))
+                          ? processes.has_processes(key.id)
+                          : processes.pid_of(key.id) != 0;
+    running += runs ? 1 : 0;
+    const auto i = runs || has_quorum ? std::nullopt : s->row<instance>(key.project, key.id);
+    if (!i || !fence::is_fencing_confirmed(*i) || i->wanted == power::stopped ||
+        fenced.size() == overview_items_max)
+      continue;
+    const auto in = project_name(*s, key.project);
+    fenced.push_back((in == default_project ? "" : in + "/") + i->name);
+  }
   w.field("instances", std::uint64_t{own.size()}).field("instances_running", running);
+  w.field("fenced", fenced);
 }
 
 void write_current_usage(json_writer& w, const usage::current_usage& now) {
@@ -74,7 +89,11 @@ std::string member_report(api& a) {
   }
   w.end_array().key("replicas").begin_array();
   std::size_t listed = 0;
-  for (const auto& r : workflows::local_replica_report(a.work())) {
+  auto replicas = workflows::local_replica_report(a.work());
+  if (replicas.size() > overview_instances_max)
+    std::stable_partition(replicas.begin(), replicas.end(),
+                          [](const auto& r) { return r.is_late(); });
+  for (const auto& r : replicas) {
     if (listed++ == overview_instances_max) break;
     w.begin_object()
         .field("name", r.name)

@@ -1,30 +1,22 @@
 #include "actors/node/node.hpp"
-#include "actors/raft/core/quorum.hpp"
-#include "actors/state/healing_conditions.hpp"
-#include "actors/state/restrictions/restrictions.hpp"
-#include "actors/state/spreads/warning_scope.hpp"
+#include "actors/problems/member_steps.hpp"
+#include "actors/problems/problem_list.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/workflows/members/failover_targets.hpp"
 #include "http/reports/calls.hpp"
-#include "http/resources/cluster/member_status.hpp"
 #include "http/resources/failover/drill_json.hpp"
 #include "http/resources/failover/failover_json.hpp"
 #include "http/resources/maintenance/plan_json.hpp"
+#include "http/resources/overview/cluster_survey.hpp"
 #include "http/resources/overview/external_links.hpp"
 #include "http/resources/overview/member_report.hpp"
+#include "http/resources/overview/problem_json.hpp"
 #include "http/resources/overview/verdict.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/vaults/vault_json.hpp"
-#include "schemas/basic/wall_clock.hpp"
-#include "schemas/box/container.hpp"
-#include "schemas/expanded.hpp"
-#include "schemas/intent.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
-#include "schemas/replica_policy.hpp"
 #include "schemas/texts/version.hpp"
-#include "storage/data_layout.hpp"
-#include "storage/disk/disk_room.hpp"
 #include "storage/threads/tasks.hpp"
 
 #include <algorithm>
@@ -36,35 +28,13 @@ namespace muster::http {
 namespace {
 
 constexpr auto leader_answers_within = std::chrono::seconds(3);
-constexpr std::size_t reasons_max = 20;  ///< warnings among the reasons
 constexpr std::size_t summary_rows_max = 10;
 constexpr std::uint64_t mended_told_ms = 600'000;
-
-std::int64_t days_left(const std::string& certificate) {
-  constexpr std::int64_t day_s = 86'400;
-  const auto valid = tls::validity_of(certificate);
-  const auto now_s = static_cast<std::int64_t>(wall_ms() / 1000);
-  return valid ? (valid->until_s - now_s) / day_s - (valid->until_s < now_s ? 1 : 0) : day_s;
-}
 
 struct instance_counts {
   std::int64_t all = 0;
   std::int64_t running = 0;
 };
-
-/// Ranks warnings by severity. A possible loss of data comes before others of its severity.
-int urgency_of(const warning& w) {
-  return 2 * static_cast<int>(w.weight) + (w.type == "Instance went on from a replica" ? 1 : 0);
-}
-
-/// Returns the type of a warning as the reasons show it. Stored types are part of the API, and
-/// cannot be reworded.
-std::string title_of(const warning& w) {
-  static const string_map titles{
-      {"Instance went on from a replica", "Instance failed over"},
-      {"Storage pool does not hold sizes", "Storage pool cannot enforce size limits"}};
-  return titles.contains(w.type) ? titles.at(w.type) : w.type;
-}
 
 /// As this member sees the cluster: whole on the leader, which knows who lags.
 class look {
@@ -75,41 +45,32 @@ public:
         now_(std::move(now)),
         state_(now_->view()),
         board_(now_->board()) {
-    found_.has_quorum = has_quorum;
-    online_ = a.online();
     auto judged = storage::start_task(
         "failover verdicts", [this] { judge_failover(); });  // both wait for silent members
-    for (const auto& part : a.work().query_others(*state_, reports::report_member{}))
-      add_part(part.data);
-    add_part(member_report(a));
+    auto survey = survey_members(a, *now_, *state_, has_quorum);
     judged.get();
-    for (const auto& h : now_->peers().health()) links_[h.id] = h;
+    found_ = std::move(survey.seen);
+    found_.without_files = std::move(without_files_);
+    parts_ = std::move(survey.reports);
     for (auto& w : state_->all<warning>())
-      if (w.status != warning_status::resolved)
-        open_.push_back(std::move(w));
-      else if (w.type == warning_type::network_repaired &&
-               w.last_seen_ms + mended_told_ms > wall_ms())
-        mended_.push_back(told_of(w));
+      if (w.status != warning_status::resolved) open_.push_back(std::move(w));
+    std::stable_partition(open_.begin(), open_.end(), [this](const warning& w) {
+      return problems::concerns_operator(*state_, w);
+    });
   }
 
   std::string json() {
     json_writer members;
     members.begin_array();
-    for (const auto& m : state_->all<member>()) write_member(members, m);
+    for (const auto& m : found_.members) write_member(members, m);
     members.end_array();
-    if (fence::is_failover_suspended(*state_))
-      found_.warnings.emplace_back(
-          "Failover is suspended. After the planned work, run: muster failover resume");
-    add_warnings();
-    add_late_replicas();
-    for (auto& text : idle_vaults(*state_)) found_.warnings.push_back(std::move(text));
-    found_.days_left = days_left(api_.server().shown_pair().certificate);
-    const auto judged = judge(found_);
+    const auto all = list_problems();
+    const auto judged = judge(found_, all);
     json_writer w;
     w.begin_object().field("state", judged.state).field("reasons", judged.reasons);
-    w.field("mended", mended_)
-        .field("seen_by", api_.server().name())
-        .field("version", build_version);
+    write_problems(w, all);
+    write_coverage(w);
+    w.field("seen_by", api_.server().name()).field("version", build_version);
     w.field("leader", name_of(board_.raft.leader)).field("term", board_.raft.term.value);
     w.field("commit", board_.raft.commit.value);
     w.field("level", std::uint64_t{state_->only<cluster>().value_or(cluster{}).level});
@@ -140,9 +101,24 @@ public:
   }
 
 private:
-  void add_part(const std::string& text) {
-    if (auto part = json_object::parse(text, limits::answer_bytes_max))
-      parts_.emplace(part->text("name"), *part);
+  std::vector<problems::problem> list_problems() const {
+    auto all = problems::current_problems(*state_, found_);
+    if (!unassessed_.empty() && found_.has_quorum &&
+        !state::is_raised(*state_, warning_type::failover_unknown, {}, {}))
+      all.insert(std::ranges::find(all, false, &problems::problem::degrades),
+                 problems::make_problem(*state_, {problems::kind::failover_unknown}, unassessed_))
+          ->since_ms = found_.at_ms;
+    return all;
+  }
+  /// Writes when the survey was made, which members it lacks, and what was repaired shortly before.
+  void write_coverage(json_writer& w) const {
+    w.field("observed_at", render::time(found_.at_ms)).key("unanswered").begin_array();
+    for (const auto& m : found_.members)
+      if (!m.has_answered) w.value(m.name);
+    w.end_array().key("mended").begin_array();
+    for (const auto& p : problems::repairs_since(*state_, found_.at_ms - mended_told_ms))
+      w.value(problems::summary_of(p));
+    w.end_array();
   }
   /// Counts the instances, and returns those with protection. In a large cluster, this single pass
   /// takes most of the request's time.
@@ -153,8 +129,7 @@ private:
              const auto& i = std::get<instance>(row);
              ++recorded_[i.owner].all;
              if (i.status == instance_status::running) ++recorded_[i.owner].running;
-             if (i.status == instance_status::error && !awaits_promotion(i))
-               without_files_.push_back(i);
+             if (problems::lacks_files(i)) without_files_.push_back(i.owner);
              if (has_protection(i)) guarded.push_back(i);
              return true;
            });
@@ -165,10 +140,10 @@ private:
     const auto all = survey_instances(*s);
     if (all.empty()) return;
     auto judged = failover::predict_each_member(api_.work(), *s, all);
-    is_assessed_ = judged.ok();
-    if (!judged)
-      return found_.warnings.push_back("Cannot tell which instances can fail over: " +
-                                       judged.error().detail);
+    if (!judged) {
+      unassessed_ = judged.error().detail;
+      return;
+    }
     verdicts_ = *std::move(judged);
     for (const auto& [row, outcome, start] : verdicts_)
       for (const auto& r : outcome.replicas)
@@ -190,7 +165,7 @@ private:
     const auto drills = state_->all<drill_result>();
     w.key("protection")
         .begin_object()
-        .field("assessed", is_assessed_)
+        .field("assessed", unassessed_.empty())
         .field("protected", guarded)
         .field("possible", possible);
     write_drill_totals(w, drills);
@@ -211,131 +186,8 @@ private:
     return m ? m->name : "";
   }
 
-  /// Returns whether the warning only repeats that a member cannot be reached.
-  bool follows_from_outage(const warning& w) const {
-    const bool has_outage =
-        std::ranges::any_of(found_.members, [](const seen_member& m) { return !m.is_reachable; });
-    return w.type == warning_type::member_down ||
-           (has_outage && w.type == warning_type::image_copies_missing);
-  }
-
-  /// Adds the warnings that affect the cluster's health to the reasons, and lists them first.
-  void add_warnings() {
-    const auto others = std::stable_partition(open_.begin(), open_.end(), [this](const warning& w) {
-      return state::affects_cluster_health(*state_, w);
-    });
-    std::stable_sort(open_.begin(), others, [](const warning& a, const warning& b) {
-      return urgency_of(a) > urgency_of(b);
-    });
-    std::size_t count = 0;
-    for (auto w = open_.begin(); w != others; ++w)
-      if (w->status == warning_status::fresh && !follows_from_outage(*w) && ++count <= reasons_max)
-        found_.warnings.push_back(told_of(*w));
-    if (count > reasons_max)
-      found_.warnings.push_back("and " + std::to_string(count - reasons_max) +
-                                " more warnings: incus warning list");
-  }
-
-  /// Returns whether a restricted project asks for a replica that no member can take.
-  bool is_unplaceable_for_tenant(const json_object& replica) const {
-    const auto in = state_->by_name<project>({}, replica.text("project"));
-    return replica.text("on").empty() && in && state::is_restricted(*in);
-  }
-
-  /// "c1 on n2: its replica on n3 is 95 s old: \"n3\" is offline"
-  void add_late_replicas() {
-    constexpr std::int64_t second_ms = 1000;
-    constexpr std::size_t said_max = 10;
-    std::size_t said = 0;
-    for (const auto& [name, part] : parts_)
-      for (const auto& r : part.objects("replicas").value_or(std::vector<json_object>{})) {
-        if (!r.flag("late") || is_unplaceable_for_tenant(r) || said++ >= said_max) continue;
-        const auto on = r.text("on");
-        if (std::ranges::any_of(found_.members, [&](const seen_member& m) {
-              return m.name == on && !m.is_reachable;
-            }))
-          continue;  // the reasons already name that member
-        auto text = r.text("name") + " on " + name + ": ";
-        if (on.empty())
-          text += "it has no replica";
-        else if (r.has("age_ms"))
-          text += "its replica on " + on + " is " + std::to_string(r.number("age_ms") / second_ms) +
-                  " s old";
-        else
-          text += on + " has no complete replica of the instance";
-        found_.warnings.push_back(text + (r.text("why").empty() ? "" : ": " + r.text("why")));
-      }
-  }
-
-  /// "c1 on n2: Failed to autostart instance: …"
-  std::string told_of(const warning& w) const {
-    auto where = name_of(w.location);
-    if (const auto about = state_->get(w.about)) {
-      auto name = std::string(muster::name_of(*about));
-      if (w.about.where == table::storage_pool) name = "pool " + name;
-      if (w.about.where == table::network) name = "network " + name;
-      if (w.about.where == table::image) name = "image " + name.substr(0, 12);
-      if (const auto in = state::project_of_warning(*state_, w);
-          !in.empty() && in != default_project)
-        name += " in project " + in;
-      where = name + (where.empty() ? "" : " on ") + where;
-    }
-    return (where.empty() ? "" : where + ": ") + title_of(w) + ": " + w.message;
-  }
-
-  seen_member standing_of(const member& m) const {
-    seen_member s;
-    s.name = m.name;
-    s.role = roles::role_name(board_.raft.members, m.id());
-    const auto& deciding = raft::deciding_voters(
-        board_.raft.members, [this](member_id id) { return online_.contains(id); });
-    s.is_voter = std::binary_search(deciding.begin(), deciding.end(), m.id());
-    if (s.role.empty()) s.role = "joining";
-    if (m.id() == board_.raft.leader) s.role = "leader";
-    s.is_reachable = online_.contains(m.id());
-    s.is_stalled = state::is_raised(*state_, warning_type::voter_stalled, m.id(), {});
-    const auto shown = status_of(api_, *state_, m);
-    s.status = shown.status;
-    s.message = shown.message;
-    for (const auto& p : board_.raft.progress)
-      if (p.peer == m.id()) {
-        s.lag = board_.raft.last.value - std::min(board_.raft.last.value, p.match.value);
-        s.differs = p.differs;
-        s.is_condemned = p.condemned;
-      }
-    if (const auto link = links_.find(m.id()); link != links_.end()) {
-      s.times_lost = link->second.times_lost;
-      s.has_other_certificate = !link->second.is_up && link->second.is_other;
-    }
-    if (m.id() == api_.server().self())
-      s.has_other_certificate = !api_.server().shows_known_certificate();
-    if (const auto part = parts_.find(m.name); part != parts_.end()) {
-      const auto disk = part->second.object("disk");
-      const auto total = static_cast<std::uint64_t>(disk.number("total"));
-      s.has_full_disk = total != 0 && static_cast<std::uint64_t>(disk.number("free")) <
-                                          storage::reserve_of(total);
-      s.hanging_pools = part->second.list("hanging_pools").value_or(std::vector<std::string>{});
-      s.data_dir = part->second.text("data_dir");
-      s.actual_address = part->second.text("address");
-    }
-    for (const auto& i : without_files_)
-      if (i.owner == m.id() && s.without_files++ == 0) {
-        const auto in = project_name(*state_, i.head.project);
-        s.one_without_files = i.name + (in == default_project ? "" : " --project " + in);
-        const auto pool = root_pool_of(expand(*state_, i).devices);
-        s.its_directory =
-            (pool.empty() || (pool == "default" && !has_subvolume_syncs(*state_, pool))
-                 ? ""
-                 : "storage-pools/" + pool + "/") +
-            "containers/" + instances::container_name(i.head.id);
-      }
-    s.recorded_address = m.address;
-    s.days_left = days_left(m.certificate);
-    return s;
-  }
-
-  void write_member(json_writer& w, const member& m) {
-    const auto s = standing_of(m);
+  void write_member(json_writer& w, const problems::seen_member& s) {
+    const auto m = state_->row<member>({}, {s.id.value}).value_or(member{});
     w.begin_object().field("name", m.name).field("address", m.address).field("role", s.role);
     const auto noted = state_->row<member_standing>({}, m.head.id).value_or(member_standing{});
     w.field("witness", m.is_witness).field("role_reason", noted.role_reason);
@@ -344,13 +196,7 @@ private:
     w.field("catching_up", found_.has_quorum && s.is_catching_up()).key("lag");
     s.lag ? w.value(*s.lag) : w.null();
     w.key("beat_age_ms");
-    const auto link = links_.find(m.id());
-    if (link == links_.end() || link->second.last_heard == clock::time_point{})
-      w.null();
-    else
-      w.value(std::int64_t{std::chrono::duration_cast<std::chrono::milliseconds>(
-                               clock::now() - link->second.last_heard)
-                               .count()});
+    s.silent_ms ? w.value(*s.silent_ms) : w.null();
     const auto part = parts_.find(m.name);
     w.field("version", part == parts_.end() ? "" : part->second.text("version"));
     w.field("data_dir", s.data_dir).field("listen_address", s.actual_address);
@@ -376,7 +222,6 @@ private:
                             std::count_if(open_.begin(), open_.end(),
                                           [&](const warning& x) { return x.location == m.id(); })));
     w.end_object();
-    found_.members.push_back(s);
   }
 
   /// The newest of all members.
@@ -453,18 +298,15 @@ private:
   std::shared_ptr<node::runtime> now_;
   std::unique_ptr<state_view> state_;
   raft::board_view board_;
-  std::set<member_id> online_;
   std::map<std::string, json_object> parts_;  ///< by member: what only it knows
-  std::map<member_id, link::peer_health> links_;
-  std::vector<std::string> mended_;  ///< by the members themselves, lately
   std::vector<warning> open_;
   std::vector<failover::assessed> verdicts_;
-  bool is_assessed_ = true;
+  std::string unassessed_;  ///< why there are no verdicts
   std::map<member_id, instance_counts> recorded_;
-  std::vector<instance> without_files_;
+  std::vector<member_id> without_files_;
   std::map<std::array<std::string, 3>, std::string>
       replica_problems_;  ///< by project, name, member
-  seen_cluster found_;
+  problems::seen_cluster found_;
 };
 
 /// The leader's answer, if there is one that answers.

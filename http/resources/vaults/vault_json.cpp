@@ -67,27 +67,6 @@ void write_vault_backups(json_writer& w, const state_view& s,
   w.end_array();
 }
 
-std::vector<std::string> idle_vaults(const state_view& s) {
-  std::vector<std::string> all;
-  for (const auto& v : s.all<vault>()) {
-    constexpr std::uint64_t creation_ms_max = 30'000;
-    if (is_unfinished(v) && wall_ms() > v.head.created_ms + creation_ms_max)
-      all.push_back(
-          "vault " + v.name +
-          " makes no backups, because its creation has not finished; run: muster vault run " +
-          v.name);
-    else if (is_paused(s, v) && !is_unfinished(v))
-      all.push_back("vault " + v.name +
-                    " is paused since the cluster was restored; when everything is " +
-                    "restored, run: muster vault run " + v.name);
-    else if (is_vault_late(s, v))
-      all.push_back("vault " + v.name +
-                    " has had no complete run for more than two scheduled intervals: " +
-                    "muster vault show " + v.name);
-  }
-  return all;
-}
-
 void write_vault_metrics(metric_page& page, const state_view& s) {
   using fact = std::uint64_t (*)(const state_view&, const vault&, const vault_note&);
   static const std::pair<metric_family, fact> facts[]{

@@ -15,9 +15,6 @@ void write_vault_notes(json_writer& w, const state_view& s, const vault& v);
 /// current name of the saved object.
 void write_vault_backups(json_writer& w, const state_view& s,
                          const std::vector<workflows::saved_backup>& all);
-/// Returns a message for each vault that is paused or whose backups are overdue. The cluster raises
-/// no warning for these conditions.
-std::vector<std::string> idle_vaults(const state_view& s);
 void write_vault_metrics(metric_page& page, const state_view& s);
 
 }  // namespace muster::http

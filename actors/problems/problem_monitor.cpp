@@ -1,0 +1,87 @@
+#include "actors/problems/problem_monitor.hpp"
+
+#include "actors/reconcile/member_tasks.hpp"
+#include "schemas/features.hpp"
+
+#include <ctime>
+
+namespace muster::problems {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::chrono::milliseconds least_interval = 5s;
+constexpr std::chrono::milliseconds interval_per_member = 200ms;
+/// The survey takes at most one part in this many of a core.
+constexpr int idle_factor = 50;
+/// Causes contain ages and counts. Each change of a warning is a write, and an event.
+constexpr std::uint64_t message_refresh_ms = 3'600'000;
+
+std::chrono::milliseconds thread_cpu_time() {
+  timespec used{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  return std::chrono::milliseconds(used.tv_sec * 1000 + used.tv_nsec / 1'000'000);
+}
+
+}  // namespace
+
+std::vector<command_body> problem_monitor::due_changes(const state_view& s,
+                                                       const seen_cluster& seen) {
+  std::map<subject, warning> stored;
+  for (auto& w : s.all<warning>())
+    if (w.status != warning_status::resolved && kind_of_warning(w.type).origin == source::surveyed)
+      stored.emplace(subject_of(w), std::move(w));
+  std::vector<command_body> changes;
+  const auto now = clock::now();
+  const auto earlier = std::exchange(first_seen_, {});
+  for (const auto& p : surveyed_problems(s, seen)) {
+    const auto& row = row_of(p.is.of);
+    if (row.origin != source::surveyed) continue;
+    const auto since = first_seen_[p.is] = earlier.contains(p.is) ? earlier.at(p.is) : now;
+    const auto old = stored.extract(p.is);
+    const bool needs_operator = row.effect == impact::by_cause && !p.is_for_project;
+    const bool is_due = old ? (!p.cause.starts_with(old.mapped().message) &&
+                               old.mapped().last_seen_ms + message_refresh_ms < seen.at_ms) ||
+                                  (needs_operator && !old.mapped().needs_operator &&
+                                   supports(s, feature::problem_records))
+                            : now - since >= std::chrono::seconds(row.delay_s);
+    if (is_due)
+      changes.emplace_back(raise_warning{
+          std::string(row.warning_type), p.is.location, p.is.about, p.cause,
+          p.is.of == kind::replica_late ? severity::moderate : severity::high, needs_operator});
+  }
+  // A member that has just started reports too little, so a problem ends only when two surveys in a
+  // row do not show it.
+  const auto missed_before = std::exchange(missed_, {});
+  for (const auto& [is, w] : stored) {
+    if (!would_be_seen(s, seen, is)) continue;
+    missed_.insert(is);
+    if (missed_before.contains(is))
+      changes.emplace_back(settle_warning{w.type, w.location, w.about});
+  }
+  return changes;
+}
+
+std::chrono::milliseconds problem_monitor::reconcile() {
+  const auto began = thread_cpu_time();
+  const auto seen = server_.acting() && reconcile::leads(server_) && server_.wait_readable()
+                        ? survey_(true)
+                        : std::nullopt;
+  if (!seen) {
+    first_seen_.clear();
+    missed_.clear();
+    return 1s;
+  }
+  const auto changes = due_changes(*server_.local_view(), *seen);
+  const auto used = thread_cpu_time() - began;
+  for (const auto& change : changes) {
+    const auto done = reconcile::commit(server_, change);
+    ignore_error(done, "the next survey finds the same difference");
+    if (!done && done.error().code != errc::not_found) break;
+  }
+  return std::max({least_interval, interval_per_member * static_cast<int>(seen->members.size()),
+                   std::min<std::chrono::milliseconds>(used * idle_factor, 2min)});
+}
+
+}  // namespace muster::problems

@@ -64,7 +64,7 @@ public:
     members.begin_array();
     for (const auto& m : found_.members) write_member(members, m);
     members.end_array();
-    const auto all = list_problems();
+    const auto all = problems::current_problems(*state_, found_);
     const auto judged = judge(found_, all);
     json_writer w;
     w.begin_object().field("state", judged.state).field("reasons", judged.reasons);
@@ -101,15 +101,6 @@ public:
   }
 
 private:
-  std::vector<problems::problem> list_problems() const {
-    auto all = problems::current_problems(*state_, found_);
-    if (!unassessed_.empty() && found_.has_quorum &&
-        !state::is_raised(*state_, warning_type::failover_unknown, {}, {}))
-      all.insert(std::ranges::find(all, false, &problems::problem::degrades),
-                 problems::make_problem(*state_, {problems::kind::failover_unknown}, unassessed_))
-          ->since_ms = found_.at_ms;
-    return all;
-  }
   /// Writes when the survey was made, which members it lacks, and what was repaired shortly before.
   void write_coverage(json_writer& w) const {
     w.field("observed_at", render::time(found_.at_ms)).key("unanswered").begin_array();
@@ -140,10 +131,8 @@ private:
     const auto all = survey_instances(*s);
     if (all.empty()) return;
     auto judged = failover::predict_each_member(api_.work(), *s, all);
-    if (!judged) {
-      unassessed_ = judged.error().detail;
-      return;
-    }
+    is_assessed_ = judged.ok();
+    if (!judged) return;  // this member is stopping
     verdicts_ = *std::move(judged);
     for (const auto& [row, outcome, start] : verdicts_)
       for (const auto& r : outcome.replicas)
@@ -165,7 +154,7 @@ private:
     const auto drills = state_->all<drill_result>();
     w.key("protection")
         .begin_object()
-        .field("assessed", unassessed_.empty())
+        .field("assessed", is_assessed_)
         .field("protected", guarded)
         .field("possible", possible);
     write_drill_totals(w, drills);
@@ -301,7 +290,7 @@ private:
   std::map<std::string, json_object> parts_;  ///< by member: what only it knows
   std::vector<warning> open_;
   std::vector<failover::assessed> verdicts_;
-  std::string unassessed_;  ///< why there are no verdicts
+  bool is_assessed_ = true;
   std::map<member_id, instance_counts> recorded_;
   std::vector<member_id> without_files_;
   std::map<std::array<std::string, 3>, std::string>

@@ -88,6 +88,19 @@ BOOST_AUTO_TEST_CASE(a_restore_is_one_entry_and_keeps_what_is_not_the_snapshots)
   BOOST_TEST(k.w.state.row<instance>(k.i.head.project, k.i.head.id)->tree == "tree-1");
 }
 
+BOOST_AUTO_TEST_CASE(a_restore_keeps_the_replicas_only_from_the_seventh_level_on) {
+  for (const auto level : {levels::sixth, levels::seventh}) {
+    kept_world k(level);
+    const auto s = k.snapshot("s").id;
+    auto next = k.i;
+    next.config["cluster.replicas"] = "1";
+    BOOST_REQUIRE(k.w.apply(replace_object{next, {}}).done);
+    BOOST_REQUIRE(k.w.apply(restore_instance{key_of(k.i), 1, s, "tree-1"}).done);
+    const auto now = *k.w.state.row<instance>(k.i.head.project, k.i.head.id);
+    BOOST_TEST(now.config.contains("cluster.replicas") == (level == levels::seventh));
+  }
+}
+
 /// Each entry names what it was based on, and finds it changed.
 BOOST_AUTO_TEST_CASE(late_entries_about_an_instance_are_refused) {
   kept_world k;

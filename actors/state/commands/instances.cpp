@@ -1,6 +1,7 @@
 #include "actors/state/commands/first_use.hpp"
 #include "actors/state/commands/moved_volumes.hpp"
 #include "actors/state/commands/ownership.hpp"
+#include "actors/state/commands/protection.hpp"
 #include "actors/state/device_claims.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/lifecycle.hpp"
@@ -168,6 +169,7 @@ outcome handle(transaction& tx, const requestor& who, const restore_instance& b)
     row->devices = from->was.devices;
   }
   keep_volumes_released(tx, *row);
+  keep_protection(tx, std::get<instance>(before), *row);
   row->tree = b.tree;
   row->seeded.clear();
   if (auto good = is_guarded ? check_texts(*row, false) : ok(); !good) return refuse(good.error());

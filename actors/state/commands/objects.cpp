@@ -1,6 +1,7 @@
 #include "actors/state/commands/drills.hpp"
 #include "actors/state/commands/first_use.hpp"
 #include "actors/state/commands/notifications.hpp"
+#include "actors/state/commands/protection.hpp"
 #include "actors/state/commands/removal.hpp"
 #include "actors/state/groups.hpp"
 #include "actors/state/handlers.hpp"
@@ -200,6 +201,8 @@ outcome handle(transaction& tx, const requestor& who, const replace_object& b) {
   }
   if (std::holds_alternative<project>(next)) settle_default_profile(tx, old.get(), next);
   tx.put(next);
+  if (const auto* i = std::get_if<instance>(&next))
+    warn_of_lost_protection(tx, std::get<instance>(*old), *i);
   if (const auto* p = std::get_if<profile>(&next)) record_first_use(tx, *p);
   after_network_change(tx, old.get(), next);
   if (const auto verb = verb_of(old.get(), next); !verb.empty()) emit_for(tx, who, next, verb);

@@ -1,3 +1,4 @@
+#include "actors/state/commands/protection.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/networks/network_changes.hpp"
@@ -192,6 +193,8 @@ outcome handle(transaction& tx, const requestor& who, const remake_object& b) {
     tx.put(next);
     after_network_change(tx, nullptr, next);
   }
+  if (const auto* i = std::get_if<instance>(&next))
+    warn_of_lost_protection(tx, std::get<instance>(*old), *i);
   if (b.replaces_kept || where != b.key.project) replace_snapshots(tx, next, std::move(kept));
   const std::string old_name(name_of(*old));
   if (name_of(next) == old_name || std::holds_alternative<certificate>(next))

@@ -1,5 +1,6 @@
 #include "actors/workflows/failover/protection_monitor.hpp"
 
+#include "actors/state/commands/protection.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
 #include "actors/workflows/failover/assessment.hpp"
 #include "actors/workflows/failover/replica_placement.hpp"
@@ -101,6 +102,9 @@ private:
   bool update_warnings(const state_view& s, warnings wanted) {
     std::vector<command_body> changes;
     for (const auto& w : s.all<warning>()) {
+      if (w.type == warning_type::protection_lost && w.status != warning_status::resolved &&
+          state::has_regained_protection(s, w))
+        changes.emplace_back(settle_warning{w.type, w.location, w.about});
       if (w.status == warning_status::resolved ||
           (w.type != warning_type::failover_impossible && w.type != warning_type::too_few_voters))
         continue;

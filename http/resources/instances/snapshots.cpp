@@ -3,6 +3,7 @@
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/state/commands/protection.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/released_volumes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
@@ -210,6 +211,7 @@ response restore_instance_from(api& a, const request& r, const state_view& s, co
             "\": a stateful restore, or a snapshot of another image, needs the configuration too");
   auto next = is_disk_only ? i : state::restored(i, from->was);
   state::keep_volumes_released(s, next);
+  state::keep_protection(s, i, next);
   const object now = i;
   if (auto good = state::check_dependent_disks(s, &now, next); !good)
     return error(400,

@@ -1,0 +1,16 @@
+#pragma once
+#include "actors/state/transaction.hpp"
+
+/// Keeps an instance's replicas and failover across changes that are about something else. Has no
+/// effect before the cluster has `feature::problem_records`.
+namespace muster::state {
+
+/// Gives a restored instance the keys `cluster.replicas*` and `cluster.healing` that were in effect
+/// before the restore. A value from a profile that the snapshot lacks becomes the instance's own.
+void keep_protection(const state_view& s, const instance& before, instance& restored);
+/// Raises a warning if the change has weakened the protection, without changing one of those keys.
+void warn_of_lost_protection(transaction& tx, const instance& before, const instance& after);
+/// Returns whether the instance of such a warning has its former protection again.
+bool has_regained_protection(const state_view& s, const warning& lost);
+
+}  // namespace muster::state

@@ -163,6 +163,10 @@ class Undelete(Holding):
         for name in ("left", "v"):
             client.done("DELETE", f"{VOLUMES}/{name}")
         self.cluster[1].kill()
+        self.assertIn("n2 is offline or does not answer, so its files are not listed", self.undelete())
+        missing = self.member.muster("undelete", "web-before-failover", timeout=60).stderr
+        self.assertIn("n2 is offline", missing)
+        self.assertNotIn("before-failover-before-failover", missing)
         unwarned = self.member.muster("undelete", "left-before-failover", timeout=60)
         self.assertEqual((unwarned.returncode, unwarned.stderr), (0, ""))
         warned = self.member.muster("undelete", "v", timeout=60)

@@ -47,17 +47,48 @@ bool is_superseded(const json_object& one, const std::vector<json_object>& all) 
   });
 }
 
+/// Names the members whose trash is not listed. Returns an empty text if all have answered.
+std::string coverage_note(const std::vector<std::string>& silent) {
+  std::string names;
+  for (const auto& name : silent) names += (names.empty() ? "" : ", ") + name;
+  if (silent.empty()) return {};
+  return silent.size() == 1 ? "The cluster member " + names +
+                                  " is offline or does not answer, so its files are not listed. "
+                                  "Try again when it is back"
+                            : "The cluster members " + names +
+                                  " are offline or do not answer, so their files are not listed. "
+                                  "Try again when they are back";
+}
+
+failure not_in_trash(const undelete_options& with, const std::string& coverage) {
+  const std::string suffix = "-before-failover";
+  const auto object = "\"" + with.name + "\"";
+  const auto in_project = " in the project \"" + with.project + "\"";
+  auto text = coverage.empty() ? "no " + object + " was deleted" + in_project +
+                                     " in the last hour. Run muster undelete for a list"
+                               : object + in_project + " was not found. " + coverage;
+  if (!with.name.ends_with(suffix))
+    text += ". Files kept after a failover are called " + with.name + suffix;
+  return fail(errc::not_found, text);
+}
+
 /// Restores the most recently deleted instance or volume with the given name, on any member.
 /// Without a name, lists the deleted objects.
 status undelete(const undelete_options& with) {
-  const auto json = ask_member(with.data_dir, "GET", "/internal/deleted", "");
+  const auto json =
+      ask_member(with.data_dir, "GET",
+                 with.as_json ? "/internal/deleted" : "/internal/deleted?coverage=true", "");
   MUSTER_TRY(json);
   if (with.as_json) {
     std::cout << *json << "\n";
     return ok();
   }
-  const auto answer = json_object::parse("{\"all\":" + *json + "}");
+  // A daemon of an earlier release answers with the bare list.
+  const auto answer =
+      json_object::parse(json->starts_with('[') ? "{\"all\":" + *json + "}" : *json);
   MUSTER_TRY(answer);
+  const auto coverage =
+      coverage_note(answer->list("silent_members").value_or(std::vector<std::string>{}));
   const auto all = answer->objects("all").value_or(std::vector<json_object>{});
   const json_object* newest = nullptr;
   const auto age_of = [](const json_object& one) {
@@ -71,15 +102,11 @@ status undelete(const undelete_options& with) {
     if (fits && (!newest || age_of(one) < age_of(*newest))) newest = &one;
   }
   if (with.name.empty()) {
-    if (all.empty()) std::cout << "nothing was deleted in the last hour\n";
+    if (!coverage.empty()) std::cout << coverage << ".\n";
+    if (all.empty() && coverage.empty()) std::cout << "nothing was deleted in the last hour\n";
     return ok();
   }
-  if (!newest)
-    return fail(errc::not_found, "no \"" + with.name + "\" was deleted in the project \"" +
-                                     with.project +
-                                     "\" in the last hour. Run muster undelete for a list. Files "
-                                     "kept after a failover are called " +
-                                     with.name + "-before-failover");
+  if (!newest) return not_in_trash(with, coverage);
   if (newest->flag("replica"))
     return promote_replica({.data_dir = with.data_dir,
                             .name = with.name,

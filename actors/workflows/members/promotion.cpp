@@ -61,8 +61,8 @@ void warn_of_loss(const context& ctx, const caller& by, const state_view& s, con
   auto text = "Up to " + std::to_string(loss_seconds(from.loss_ms)) + " s of writes were lost." +
               drop_missing_snapshots(ctx, by, s, i, from);
   if (!awaits_promotion(i))
-    text += " The files with those writes stay on " + lost +
-            " for a week. To restore them as a copy, run: muster undelete";
+    text += " The files with those writes stay on " + lost + " for a week. When " + lost +
+            " is back, restore them as a copy with: muster undelete";
   // Below this level, the new failover reuses the last warning, which may be acknowledged.
   if (!supports(s, feature::problem_records))
     warn_on_error(ctx.submit(by, settle_warning{warning_type::failed_over, from.on, key_of(i)}),

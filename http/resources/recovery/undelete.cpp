@@ -11,6 +11,7 @@
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <algorithm>
 #include <map>
@@ -112,14 +113,32 @@ std::string kept_list(api& a) {
   return all;
 }
 
+/// Lists the trash of all members. With `coverage`, also names the members that did not answer.
 response list_deleted(api& a, const request& r) {
   response out;
   out.body = own_list(a);
   if (!r.parameter("own").empty()) return out;
-  auto lists = a.work().query_others(*a.server().local_view(), reports::list_deleted{});
-  lists.push_back({kept_list(a)});
-  for (const auto& [more] : lists) out.body += (out.body.empty() || more.empty() ? "" : ",") + more;
-  return sync("[" + out.body + "]");
+  const auto s = a.server().local_view();
+  const auto asked = a.work().others_online(*s);
+  const auto lists = a.work().peers().query_each(
+      asked, [](const member&) { return reports::list_deleted{}; }, std::chrono::seconds(1));
+  const auto append = [&](const std::string& more) {
+    out.body += (out.body.empty() || more.empty() ? "" : ",") + more;
+  };
+  std::set<member_id> answered{a.server().self()};
+  for (std::size_t n = 0; n < asked.size(); ++n) {
+    if (!lists[n]) continue;
+    answered.insert(asked[n].id());
+    append(lists[n]->data);
+  }
+  append(kept_list(a));
+  if (r.parameter("coverage").empty()) return sync("[" + out.body + "]");
+  std::vector<std::string> silent;
+  for (const auto& m : hosting_members(*s))
+    if (!answered.contains(m.id())) silent.push_back(m.name);
+  json_writer w;
+  w.begin_object().key("all").raw("[" + out.body + "]");
+  return sync(w.field("silent_members", silent).end_object().take());
 }
 
 /// Moves a volume's files back to the trash if they got no record, so that the undelete can be

@@ -16,6 +16,7 @@
 #include "actors/workflows/instances/delivery.hpp"
 #include "actors/workflows/instances/stored_backups.hpp"
 #include "actors/workflows/instances/sync_moves.hpp"
+#include "actors/workflows/members/job_warnings.hpp"
 #include "actors/workflows/members/lost_members.hpp"
 #include "actors/workflows/members/member_return.hpp"
 #include "actors/workflows/members/rebalancing.hpp"
@@ -366,7 +367,7 @@ void daemon::ready() {
   spawn(workflows::health_checks_actor, health_changes_, reconcile::work_starter{});
   for (const auto of : {workflows::make_member_return, workflows::make_backup_cleaner,
                         failover::make_protection_monitor, drills::make_drill_schedule,
-                        maintenance::make_plan_runner})
+                        maintenance::make_plan_runner, workflows::make_job_warnings})
     reconcile::run_periodically(controller_tasks_, of(*work_, stop_member));
   controllers_.push_back(caf::actor_cast<caf::actor>(healer_));
   has_controllers_ = true;

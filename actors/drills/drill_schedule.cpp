@@ -2,9 +2,11 @@
 
 #include "actors/drills/drills.hpp"
 #include "actors/drills/sandbox.hpp"
+#include "actors/reconcile/job_failures.hpp"
 #include "actors/reconcile/member_tasks.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/drill_keys.hpp"
+#include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
 #include "storage/instances/schedule.hpp"
 #include "storage/threads/resource_lock.hpp"
@@ -79,8 +81,48 @@ status erase_obsolete_results(const workflows::context& ctx) {
   return ok();
 }
 
+/// Reports the drills that their members skip round after round, for example for lack of memory. A
+/// drill that reaches no member is explained by the problems of its instance.
+class skipped_drills {
+public:
+  void record(const state_view& s, const due_drill& due, const drill_result& outcome) {
+    constexpr auto rounds_apart_max = std::chrono::days(62);
+    const auto i = s.row<instance>(due.of.project, due.of.id);
+    if (!i) return;
+    const std::pair key{due.of, due.vault_id};
+    if (outcome.outcome != drill_outcome::skipped) {
+      if (const auto job = jobs_.extract(key)) reconcile::record_job(job.mapped(), ok());
+    } else if (outcome.on) {
+      const auto task = std::string("run the scheduled ") +
+                        (due.vault_id ? "restore" : "failover") + " drill of " +
+                        project_name(s, i->head.project) + "/" + i->name;
+      reconcile::record_job(jobs_.try_emplace(key, reconcile::job_name{task}).first->second,
+                            fail(errc::refused, outcome.reason), rounds_apart_max);
+    }
+  }
+
+  /// Forgets the drills that this member no longer schedules, and those that have run on request.
+  void prune(const state_view& s, bool is_leader) {
+    const auto config = reconcile::cluster_config(s);
+    std::erase_if(jobs_, [&](const auto& one) {
+      const auto& [of, vault_id] = one.first;
+      const auto schedule =
+          value_in(config, vault_id ? "cluster.drill.vault_schedule" : "cluster.drill.schedule");
+      const auto last = s.row<drill_result>({of.id.value}, drill_result_id(vault_id));
+      if (is_leader && !schedule.empty() && last && last->outcome == drill_outcome::skipped)
+        return false;
+      reconcile::record_job(one.second, ok());
+      return true;
+    });
+  }
+
+private:
+  std::map<std::pair<row_key, object_id>, reconcile::job_name> jobs_;
+};
+
 /// Returns whether a drill has run.
-result<bool> reconcile_drills(const workflows::context& ctx) {
+result<bool> reconcile_drills(const workflows::context& ctx, skipped_drills& skipped) {
+  skipped.prune(*ctx.server().local_view(), reconcile::leads(ctx.server()));
   if (const auto idle = storage::resource_lock::if_free(storage::lock_kind::drill_sandbox, {}))
     MUSTER_TRY(remove_sandboxes(ctx.server().data_dir()));
   if (!workflows::is_leader_with_quorum(ctx)) return false;
@@ -89,21 +131,24 @@ result<bool> reconcile_drills(const workflows::context& ctx) {
   if (!due) return false;
   const auto done =
       drill(ctx, rpc::internal_caller("drill"), due->of, due->vault_id, "", [] { return false; });
-  return done ? result<bool>(true) : done.error();
+  MUSTER_TRY(done);
+  skipped.record(*ctx.server().local_view(), *due, *done);
+  return true;
 }
 
 }  // namespace
 
 workflows::periodic_settings make_drill_schedule(const workflows::context& ctx,
                                                  raft::stop_member stop) {
-  const auto reconcile = [&ctx, last_error = std::string()]() mutable {
-    const auto has_run = reconcile_drills(ctx);
+  const auto pass = [&ctx, last_error = std::string(), skipped = skipped_drills()]() mutable {
+    const auto has_run = reconcile_drills(ctx, skipped);
+    reconcile::record_job({"run or clean up a drill"}, has_run ? ok() : status(has_run.error()));
     const auto error = has_run ? "" : has_run.error().detail;
     if (std::exchange(last_error, error) != error && !has_run)
       ctx.log("warning", "Failed to run or clean up a drill: " + error);
     return std::chrono::milliseconds(has_run && *has_run ? 100 : 10'000);
   };
-  return {"drills", reconcile, std::move(stop)};
+  return {"drills", pass, std::move(stop)};
 }
 
 }  // namespace muster::drills

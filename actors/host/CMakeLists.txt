@@ -23,4 +23,4 @@ muster_core(muster_host_instances_core
           qemu/command_line.cpp qemu/cpu_baseline.cpp)
 muster_sources(sources instance_devices limits qemu)
 muster_library(muster_host_instances SOURCES ${sources} LINKS muster_host_instances_core muster_host_net muster_instance_files muster_volume_drivers muster_json muster_sysfs
-  muster_scriptlet_helper)
+  muster_scriptlet_helper PkgConfig::SECCOMP)

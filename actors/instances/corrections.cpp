@@ -8,6 +8,7 @@
 #include "actors/instances/holding.hpp"
 #include "actors/instances/ready_state.hpp"
 #include "actors/instances/recovery/lost.hpp"
+#include "actors/instances/setting_warnings.hpp"
 #include "actors/instances/worker.hpp"
 #include "actors/state/instance_references.hpp"
 #include "schemas/applications.hpp"
@@ -123,10 +124,10 @@ private:
     // A reboot inside the container completes the restart.
     if (pid_t former = 0; init != 0 && std::ifstream(pending) >> former && former != init)
       ::unlink(pending.c_str());
-    if (auto held = hold_to_limits(with_.drivers, state_of(with_), with_.data_dir, key_of(row));
-        !held)
-      with_.log("instance " + row.name + ": " + held.error().detail);
+    const auto held = hold_to_limits(with_.drivers, state_of(with_), with_.data_dir, key_of(row));
+    if (!held) with_.log("instance " + row.name + ": " + held.error().detail);
     const auto c = container_of(*me->view, row, with_.data_dir);
+    if (!report_limits(with_, row, c, held, init)) result_.repeats_limits = true;
     result_.size_enforced = check_disk_size(c);
     if (has_current_devices(with_.drivers, *me->view, row, c)) return;
     if (what_.may_apply_devices)

@@ -158,6 +158,8 @@ void note_end(instances_state& state, const order& what, const status& how) {
     known.failing_since_ms = 0;
     known.not_before_ms = 0;
     state.logged_failures.erase(what.key.id);
+  } else if (what.is_own && orders::is_one_of<orders::snapshot, orders::maintain>(what.what)) {
+    log_own_failure(state, what, how.error());  // the upkeep retries these, and no start waits
   } else if (what.is_own) {
     const auto wait = wait_after_ms(++known.failures);
     known.not_before_ms = now_ms(*state.with) + wait;

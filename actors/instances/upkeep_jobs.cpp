@@ -6,13 +6,16 @@
 #include "actors/instances/holding.hpp"
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/recovery/record_files.hpp"
+#include "actors/instances/setting_warnings.hpp"
 #include "actors/instances/shared/root_disks.hpp"
 #include "actors/instances/size_warning.hpp"
 #include "actors/instances/snapshots/shown_names.hpp"
+#include "actors/instances/snapshots/snapshot_retries.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/instances/transfer/carrying.hpp"
 #include "actors/instances/vms/vm_warnings.hpp"
 #include "actors/instances/volume_maintenance.hpp"
+#include "actors/reconcile/job_failures.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/problems/warning_types.hpp"
@@ -26,18 +29,26 @@ namespace muster::instances {
 
 namespace {
 
-/// Returns the snapshot that the instance's schedule asks for, at most once in a minute. Raises a
-/// warning if the snapshot cannot be named.
+/// Returns the snapshot that the instance's schedule asks for, at most once in a minute, or the
+/// retry of a failed snapshot. Raises a warning if the snapshot cannot be named.
 std::optional<instance_snapshot> snapshot_due(const instances_settings& with,
                                               const acting_member& me, const idle_instance& one,
                                               volume_rounds& rounds) {
   const auto now = wall_ms();
   const auto minute = now / 60'000;
   const auto id = one.row.head.id;
-  if (const auto last = rounds.snapshot_minutes.find(id);
-      last != rounds.snapshot_minutes.end() && last->second == minute)
+  const auto last = rounds.snapshot_minutes.find(id);
+  const auto schedule = value_in(expand(*me.view, one.row).config, "snapshots.schedule");
+  const bool retries = is_snapshot_retry_due(with, me, key_of(one.row), schedule);
+  if (schedule.empty()) {
+    note(with, me, warning_type::snapshot_unnamed, key_of(one.row), ok());
     return std::nullopt;
-  auto due = scheduled_snapshot(*me.view, one.row, one.seen.is_running, rounds.began_ms, now);
+  }
+  if (!retries && last != rounds.snapshot_minutes.end() && last->second == minute)
+    return std::nullopt;
+  auto due = retries
+                 ? repeated_snapshot(*me.view, one.row, now)
+                 : scheduled_snapshot(*me.view, one.row, one.seen.is_running, rounds.began_ms, now);
   if (due && !*due) return std::nullopt;
   rounds.snapshot_minutes[id] = minute;
   note(with, me, warning_type::snapshot_unnamed, key_of(one.row), due ? ok() : status(due.error()));
@@ -80,6 +91,8 @@ void maintain_instance(const instances_settings& with, const idle_instance& one,
   if (upkeep_of(*me->view, row, with.data_dir, storage::settled_now(with.data_dir)).is_due() ||
       has_detached_disks(*me->view, with.data_dir, row))
     due.push_back({key_of(row), orders::maintain{}});
+  else
+    reconcile::record_job({instance_cleanup_task, key_of(row)}, ok());
 }
 
 void write_changed_records(const instances_settings& with, const pool_upkeep& what,
@@ -152,6 +165,7 @@ std::vector<std::string> maintain_member(const std::shared_ptr<const instances_s
   // The steps that read no pool come first. Each step that deletes files takes a new view.
   if (const auto me = with->acting()) {
     maintain_limits(*with, *me, running);
+    maintain_setting_warnings(*with, *me);
     resolved = resolve_size_warnings(*with, *me);
   }
   show_names(with->acting, with->data_dir);

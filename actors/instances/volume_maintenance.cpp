@@ -2,7 +2,9 @@
 
 #include "actors/instances/holding.hpp"
 #include "actors/instances/recovery/lost.hpp"
+#include "actors/instances/snapshots/snapshot_retries.hpp"
 #include "actors/pools/volumes/volume_upkeep.hpp"
+#include "actors/reconcile/job_failures.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -137,13 +139,13 @@ void discard_moved_files(const instances_settings& with, const std::vector<volum
     if (const auto here = now ? std::nullopt : volume_with_uuid(*me->view, one.from.uuid)) {
       // A move in progress holds the lock of the volume, but not the locks of its snapshots.
       if (try_lock_volume({one.from.data_dir, one.from.pool, here->uuid}))
-        volumes::note_move(one.from, "");
+        volumes::cancel_move(one.from);
       continue;
     }
     // The volume has been moved again, or has failed over. `remove_orphaned_volumes` keeps such
     // files for a week.
     if (!now && continued.contains(one.from.directory())) {
-      volumes::note_move(one.from, "");
+      volumes::cancel_move(one.from);
       continue;
     }
     if (!now) {
@@ -166,6 +168,20 @@ void discard_moved_files(const instances_settings& with, const std::vector<volum
   for (const auto& [id, what] : reported)
     if (const auto later = with.acting())
       note(with, *later, warning_type::moved_volume_unconfirmed, what.first, what.second);
+}
+
+void delete_expired_snapshots(const instances_settings& with, const acting_member& me,
+                              const volume& v, const storage::settled_time& now) {
+  const auto pool = state::pool_name(*me.view, v);
+  auto outcome = ok();
+  for (const auto& over : volumes::expired_snapshots(*me.view, v, now)) {
+    const auto erased = with.write(erase_object{key_of(over), over.head.modified}, {}, "schedule");
+    if (!erased && erased.error().code != errc::not_found) outcome = erased.error();
+    if (erased && !is_shared_pool(*me.view, pool))  // in a shared pool it goes as an orphan
+      ignore_error(volumes::move_to_trash({with.data_dir, pool, over.uuid}),
+                   "a later cleanup removes directories that have no record");
+  }
+  reconcile::record_job({"delete expired snapshots", key_of(v)}, outcome);
 }
 
 }  // namespace
@@ -217,7 +233,10 @@ void remove_orphaned_volumes(const instances_settings& with, const acting_member
     const auto what = describe_orphan(*me->view, place, behind);
     const auto at = rounds.left_since.find(what.seen_as);
     if (at == rounds.left_since.end() || now - at->second < what.least_ms) continue;
-    if (auto moved = volumes::move_to_trash(place); !moved) with.log(moved.error().detail);
+    const auto moved = volumes::move_to_trash(place);
+    if (!moved) with.log(moved.error().detail);
+    reconcile::record_job({"remove the orphaned volume directory " + place.directory()}, moved,
+                          std::chrono::minutes(2));
   }
 }
 
@@ -264,13 +283,12 @@ status maintain_volumes(const std::shared_ptr<const instances_settings>& with,
       if (auto held = volumes::hold_to_size(state_of(*with), with->data_dir, key_of(v));
           size_enforced)
         size_enforced = std::move(held);
-    for (const auto& over : volumes::expired_snapshots(*me.view, v, settled))
-      if (with->write(erase_object{key_of(over), over.head.modified}, {}, "schedule") &&
-          is_local)  // else it goes as an orphan
-        ignore_error(volumes::move_to_trash({with->data_dir, pool, over.uuid}),
-                     "a later cleanup removes directories that have no record");
+    delete_expired_snapshots(*with, me, v, settled);
     auto& last = rounds.snapshot_minutes[v.head.id];
-    if (last == now / minute_ms || !should_take_snapshot(*with, me, v, rounds.began_ms, now))
+    const auto schedule = value_in(v.config, "snapshots.schedule");
+    if (schedule.empty()) note(*with, me, warning_type::snapshot_unnamed, key_of(v), ok());
+    if (!is_snapshot_retry_due(*with, me, key_of(v), schedule) &&
+        (last == now / minute_ms || !should_take_snapshot(*with, me, v, rounds.began_ms, now)))
       continue;
     last = now / minute_ms;
     auto made = volumes::next_snapshot(*me.view, v, now);
@@ -278,7 +296,9 @@ status maintain_volumes(const std::shared_ptr<const instances_settings>& with,
     if (made)
       workers.run("snapshot of volume " + v.name, [with, v, made = *std::move(made), self = me.self,
                                                    owed = has_deferred_snapshot(me, v)] {
-        if (auto done = with->snapshot_volume(v, made); !done)
+        const auto done = with->snapshot_volume(v, made);
+        record_scheduled_snapshot(*with, key_of(v), done);
+        if (!done)
           with->log("Failed to create a snapshot of storage volume " + v.name + ": " +
                     done.error().detail);
         else if (owed)

@@ -10,6 +10,7 @@
 #include "actors/instances/shared/root_disks.hpp"
 #include "actors/instances/shared_orders.hpp"
 #include "actors/instances/snapshots/keeping.hpp"
+#include "actors/instances/snapshots/snapshot_retries.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/instances/snapshots/vm_memory.hpp"
 #include "actors/instances/start_failures.hpp"
@@ -17,6 +18,7 @@
 #include "actors/instances/transfer/remaking.hpp"
 #include "actors/instances/vms/vm_warnings.hpp"
 #include "actors/instances/volume_maintenance.hpp"
+#include "actors/reconcile/job_failures.hpp"
 #include "actors/state/networks/leases.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -193,7 +195,9 @@ public:
     return drivers().store->publish(box_, *how.image);
   }
   status operator()(const orders::snapshot& how) {
-    return take_snapshot(subject_, how.made, how.is_stateful);
+    auto taken = take_snapshot(subject_, how.made, how.is_stateful);
+    if (what_.is_own) record_scheduled_snapshot(with_, key_of(row_), taken);
+    return taken;
   }
   status operator()(const orders::restore& how) {
     auto restored = restore_snapshot(subject_, how);
@@ -201,7 +205,11 @@ public:
   }
   status operator()(const orders::back_up& how) { return back_up(subject_, how); }
   status operator()(const orders::delete_files& how) { return drop_kept(subject_, how.what); }
-  status operator()(const orders::maintain&) { return tend(subject_); }
+  status operator()(const orders::maintain&) {
+    auto done = tend(subject_);
+    reconcile::record_job({instance_cleanup_task, key_of(row_)}, done);
+    return done;
+  }
   status operator()(const orders::run_frozen& how) {
     std::vector<container> still;
     auto done = how.is_frozen ? freeze_all(how.others, still) : ok();
@@ -473,6 +481,7 @@ private:
     if (due && !*due) return;
     auto kept = due ? ok() : status(due.error());
     if (kept) kept = take_snapshot(subject_, **std::move(due));
+    record_scheduled_snapshot(with_, key_of(row_), kept);
     if (!kept)
       with_.log("instance " + row_.name + ": failed to create a snapshot: " + kept.error().detail);
   }

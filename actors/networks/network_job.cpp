@@ -106,12 +106,12 @@ private:
     const auto row = with_own_keys(built);
     const auto reconciler = reconciler_for(row.type);
     auto removed = reconciler ? (*reconciler)->remove(row) : ok();
+    if (removed) removed = context_.built.forget(key_);
     if (!removed) {
       access().log("Failed to remove network " + in_quotes(row.name) + ": " +
                    removed.error().detail);
       return removed;
     }
-    context_.built.forget(key_);
     reconciler_.reset();
     model_.reset();
     return removed;
@@ -334,9 +334,9 @@ status built_networks::store(const keeper::made& built) {
   return files_.keep(built);
 }
 
-void built_networks::forget(const row_key& key) {
+status built_networks::forget(const row_key& key) {
   const std::lock_guard guard(lock_);
-  files_.forget(key);
+  return files_.forget(key);
 }
 
 std::unique_ptr<job> make_network_job(const network_context& context, const row_key& key) {

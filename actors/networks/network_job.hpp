@@ -19,7 +19,7 @@ public:
   /// Returns whether another network that this member has built has the same project and name.
   [[nodiscard]] bool has_name_conflict(const network& row) const;
   status store(const keeper::made& built);
-  void forget(const row_key& key);
+  status forget(const row_key& key);
 
 private:
   mutable std::mutex lock_;

@@ -360,16 +360,15 @@ private:
                 " are kept, because a new pool has that name");
     // Containers that were put aside with their cluster lie over images in its pools.
     const bool stays = is_strange_pool && instances::has_containers_aside(with_.data_dir);
-    const auto gone = how && !stays && !has_successor ? (*how)->remove(w) : ok();
+    auto gone = how && !stays && !has_successor ? (*how)->remove(w) : ok();
+    if (gone) gone = state_.made->forget(key);
     if (!gone && is_strange_pool) {
       with_.log("the storage pool " + w.name +
                 " of an earlier cluster could not be removed: " + gone.error().detail);
-      state_.made->forget(key);
+      warn_on_error(state_.made->forget(key), "Failed to forget the storage pool " + w.name);
     } else if (!gone) {
       state_.failed[key] = 0;
       with_.log(w.name + " cannot be removed from this member: " + gone.error().detail);
-    } else {
-      state_.made->forget(key);
     }
     // A removal that only has to wait is retried, and is not reported as a failure.
     if (!gone && !is_strange_pool && gone.error().code == errc::busy) return;

@@ -1,6 +1,7 @@
 #include "actors/usage/recorder.hpp"
 
 #include "actors/host/hardware.hpp"
+#include "actors/reconcile/job_failures.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "storage/data_layout.hpp"
@@ -64,7 +65,9 @@ void recorder::finish_step(const counter_reading& host, std::uint64_t end_s, cur
   now.storage = read_local_storage(*s, server_.data_dir(), hanging);
   const auto store = [&]() -> status {
     MUSTER_TRY(storage::check_room(server_.data_dir(), points.size() * sizeof(point)));
-    return history_.append(points);
+    auto appended = history_.append(points);  // a full disk is a problem of its own
+    reconcile::record_job({"record the usage"}, appended);
+    return appended;
   };
   const auto stored = store();
   const auto problem =

@@ -99,15 +99,18 @@ bool is_kept_after_failover(const fs::path& thrown) {
   return ::access((thrown.string() + lost_name).c_str(), F_OK) == 0;
 }
 
-bool sweep(const fs::path& trash, std::uint64_t now) {
+/// @param outcome receives the error of an entry that cannot be deleted
+bool sweep(const fs::path& trash, std::uint64_t now, status& outcome) {
   bool has_removed = false;
   for (const auto& [at, path] : thrown_into(trash)) {
     const bool stays = is_kept_after_failover(path) ? at + lost_kept_s > now
                                                     : at + kept_s > now && !is_short_of_room(trash);
     if (stays) continue;
-    std::error_code ignored;
     if (!mounts_below(path.string()).empty()) continue;
-    remove_thrown(path, ignored);
+    std::error_code failed;
+    remove_thrown(path, failed);
+    if (failed && failed != std::errc::no_such_file_or_directory)
+      outcome = fail(errc::refused, "Cannot delete " + path.string() + ": " + failed.message());
     has_removed = true;
   }
   return has_removed;
@@ -283,13 +286,14 @@ status note_if_lost(const std::string& data_dir, const instance& row) {
   return is_lost ? storage::write_passing_file(directory + lost_name, "") : ok();
 }
 
-std::vector<std::string> sweep_trash(const std::string& data_dir, const std::string& pool) {
+status sweep_trash(const std::string& data_dir, const std::string& pool,
+                   std::vector<std::string>& swept) {
   if (pool.empty()) drop_old_outputs(data_dir);
   const auto now = storage::running_s(data_dir);
-  std::vector<std::string> swept;
+  auto outcome = ok();
   for (const auto& trash : trashes_of(data_dir, pool))
-    if (sweep(trash, now)) swept.push_back(trash);
-  return swept;
+    if (sweep(trash, now, outcome)) swept.push_back(trash);
+  return outcome;
 }
 
 bool is_trash_in_the_way(const std::string& data_dir, const std::string& pool) {

@@ -46,9 +46,10 @@ constexpr const char* record_name = "/record";
 status note_if_lost(const std::string& data_dir, const instance& row);
 /// What has lain there for an hour, in one pool; where a disk is nearly full, the oldest as well.
 /// Recorded output of commands goes after two days. Files with `lost_name` never go early.
-/// Returns the trash directories from which something was deleted.
 /// @param pool empty for the trash of the data directory and of the backups
-std::vector<std::string> sweep_trash(const std::string& data_dir, const std::string& pool);
+/// @param swept receives the trash directories from which something was deleted
+status sweep_trash(const std::string& data_dir, const std::string& pool,
+                   std::vector<std::string>& swept);
 /// Returns the paths in the trash that have `lost_name`, the oldest first.
 std::vector<std::string> kept_after_failover(const std::string& data_dir);
 /// Turns one of those into ordinary trash.

@@ -37,13 +37,16 @@ status made_files::keep(const made& what) {
   return stored;
 }
 
-void made_files::forget(const row_key& key) {
-  std::error_code ignored;
-  std::filesystem::remove(path_of(key), ignored);
-  std::filesystem::remove(path_of(key) + marked, ignored);
+status made_files::forget(const row_key& key) {
+  for (const auto& path : {path_of(key), path_of(key) + marked}) {
+    std::error_code failed;
+    std::filesystem::remove(path, failed);
+    if (failed) return fail(errc::refused, "Failed to delete " + path + ": " + failed.message());
+  }
   // If a power cut undid this deletion, the pool or network would be removed a second time.
-  (void)storage::sync_directory(std::filesystem::path(path_of(key)).parent_path()).ok();
+  if (all_.contains(key)) MUSTER_TRY(storage::sync_directory(folder_));
   all_.erase(key);
+  return ok();
 }
 
 void made_files::keep_only_name(const std::string& name) {
@@ -60,7 +63,8 @@ status made_files::note_mark(const row_key& key, bool is_marked) {
   if (is_marked) return storage::write_file_durably(path_of(key) + marked, {});
   std::error_code failed;
   std::filesystem::remove(path_of(key) + marked, failed);
-  return ok();
+  if (!failed) return ok();
+  return fail(errc::refused, "Failed to delete " + path_of(key) + marked + ": " + failed.message());
 }
 
 std::string made_files::path_of(const row_key& key) const {

@@ -21,7 +21,8 @@ public:
   made_files(const std::string& data_dir, table where);
   [[nodiscard]] const std::map<row_key, made>& all() const { return all_; }
   status keep(const made& what);
-  void forget(const row_key& key);
+  /// Deletes the record durably. After a failure, the object still counts as made.
+  status forget(const row_key& key);
   /// Leaves the files of all other names to other objects of this class.
   void keep_only_name(const std::string& name);
   /// Whether a pool bore its mark when it was last in its place, and can be away.

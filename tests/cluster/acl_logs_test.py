@@ -1,6 +1,7 @@
 """Tests that the packet log of an ACL follows the ACL through rename, deletion and upgrade."""
 import os
 import pathlib
+import re
 import unittest
 
 from hosts_case import HostsTest
@@ -49,6 +50,20 @@ class AclLogs(HostsTest):
         self.eventually(self.files, {"1.-"})
         self.api.done("DELETE", f"{ACLS}/web")
         self.eventually(self.files, set())
+
+    def test_lines_that_cannot_be_written_are_counted(self):
+        self.create(ACLS, {"name": "web", "ingress": LOGGED})
+        self.overlay()
+        server = self.launch("a", self.n1, "lan", {"security.acls": "web"}, [80])
+        client = self.launch("b", self.n1, "lan")
+        self.eventually(lambda: bool(client.reaches(server.address, 80) and self.files()), True)
+        [file] = self.directory.iterdir()
+        full = self.directory / "full"
+        full.symlink_to("/dev/full")
+        full.rename(file)
+        self.eventually(lambda: bool(client.reaches(server.address, 80)) and "Failed to write the packet log" in self.n1.log_text(), True)
+        file.unlink()
+        self.eventually(lambda: bool(client.reaches(server.address, 80) and re.search(r"has lost \d+ lines", self.n1.log_text())), True)
 
     def test_logs_of_older_releases_are_migrated_and_other_files_stay(self):
         for name in ("before", "recreated"):

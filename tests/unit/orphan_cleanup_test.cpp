@@ -137,7 +137,7 @@ BOOST_AUTO_TEST_CASE(files_of_a_moved_volume_are_kept_until_its_new_owner_has_th
   v.owner = {1};
   BOOST_REQUIRE(volumes::make(k.at("here"), "u").ok());
   BOOST_CHECK(k.left_volumes() == names{"here"});
-  volumes::note_move(k.at("here"), "there");
+  BOOST_TEST(volumes::note_move(k.at("here"), "there").ok());
   BOOST_CHECK(k.left_volumes().empty());
   const auto made = k.w.apply(create_object{v});
   BOOST_REQUIRE(made.done);

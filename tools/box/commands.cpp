@@ -111,11 +111,13 @@ status discard_files(const container& c) {
 }
 
 status sweep(const box::sweep_trash& r) {
-  for (const auto& trash : sweep_trash(r.data_dir, r.pool))
+  std::vector<std::string> swept;
+  auto outcome = sweep_trash(r.data_dir, r.pool, swept);
+  for (const auto& trash : swept)
     if (const auto command = storage::forget_words(trash); !command.empty())
       ignore_error(host::run_program(command, std::chrono::seconds(30)),
                    "btrfs quotas may be disabled");
-  return ok();
+  return outcome;
 }
 
 int probe(const std::string& directory) {

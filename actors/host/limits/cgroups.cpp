@@ -1,5 +1,6 @@
 #include "actors/host/limits/cgroups.hpp"
 
+#include "actors/host/limits/block_devices.hpp"
 #include "actors/host/limits/cpu_assignment.hpp"
 #include "actors/host/limits/limit_text.hpp"
 #include "actors/host/limits/rates.hpp"
@@ -16,14 +17,9 @@
 #include <filesystem>
 #include <fstream>
 #include <functional>
-#include <linux/btrfs.h>
-#include <linux/magic.h>
 #include <optional>
 #include <sstream>
-#include <sys/ioctl.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 #include <utility>
 
@@ -159,43 +155,6 @@ group_limit cpu_limit(const container& c) {
   const auto now = std::exchange(held[c.id], {});
   for (const auto& [id, cpus] : held) count(server, cpus, 1);
   return cpuset_limit(choose_cpus(c.limits.cpu, server, now), server);
-}
-
-/// Returns the device number of a disk, such as "254:0"; empty if the path has no block device.
-/// @param path a file on the disk, its device file, or its entry in /sys/dev/block
-std::string block_device_of(const std::string& path) {
-  struct stat about{};
-  if (::stat(path.c_str(), &about) != 0) return {};
-  const auto number = S_ISBLK(about.st_mode) ? about.st_rdev : about.st_dev;
-  const auto device = path.starts_with("/sys/dev/block/")
-                          ? fs::path(path).filename().string()
-                          : std::to_string(major(number)) + ":" + std::to_string(minor(number));
-  if (device.starts_with("0:")) return {};
-  const auto known = "/sys/dev/block/" + device;
-  if (!fs::exists(known + "/partition")) return device;
-  std::string whole;  // I/O limits apply to the whole disk, not to a partition
-  std::ifstream(known + "/../dev") >> whole;
-  return whole;
-}
-
-/// Returns the disks behind a path. Files on btrfs have a device number that belongs to no disk.
-std::vector<std::string> block_devices_of(const std::string& path) {
-  if (const auto disk = block_device_of(path); !disk.empty()) return {disk};
-  const storage::descriptor directory(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  struct statfs about{};
-  btrfs_ioctl_fs_info_args info{};
-  if (::fstatfs(directory.fd, &about) != 0 || about.f_type != BTRFS_SUPER_MAGIC ||
-      ::ioctl(directory.fd, BTRFS_IOC_FS_INFO, &info) != 0)
-    return {};
-  std::vector<std::string> all;
-  for (std::uint64_t id = 1; id <= info.max_id && all.size() < info.num_devices; ++id) {
-    btrfs_ioctl_dev_info_args device{};
-    device.devid = id;
-    if (::ioctl(directory.fd, BTRFS_IOC_DEV_INFO, &device) == 0)
-      all.push_back(block_device_of(reinterpret_cast<const char*>(device.path)));
-  }
-  std::erase(all, "");
-  return all;
 }
 
 /// Returns the disks for which the container's cgroup has a rate limit.

@@ -5,6 +5,7 @@
 #include "actors/host/process/box_client.hpp"
 #include "actors/instances/drivers/image_volumes.hpp"
 #include "actors/instances/drivers/settling.hpp"
+#include "actors/reconcile/job_failures.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
@@ -462,8 +463,10 @@ status directory_store::remove(const container& c) {
 }
 
 void directory_store::sweep_trash(const std::string& pool) {
-  ignore_error(box::run(box::sweep_trash{data_dir_, pool}, sweep_time_max),
-               "the next sweep tries again");
+  const auto swept = box::run(box::sweep_trash{data_dir_, pool}, sweep_time_max);
+  reconcile::record_job(
+      {pool.empty() ? "empty the trash" : "empty the trash of storage pool " + pool},
+      swept ? ok() : status(swept.error()));
 }
 
 std::shared_ptr<void> directory_store::block_file_access(object_id id) {

@@ -269,14 +269,17 @@ status tend(const subject& of) {
               : upkeep{};
   };
   const auto over = due();
+  auto erased = ok();
   for (const auto& row : over.expired)
-    (void)of.with
-        .write(erase_object{key_of(row), head_of(row).modified}, of.what.who, of.what.trace)
-        .ok();
+    if (const auto done = of.with.write(erase_object{key_of(row), head_of(row).modified},
+                                        of.what.who, of.what.trace);
+        !done && done.error().code != errc::not_found)
+      erased = done.error();
   const auto left = due();
   for (const auto& file : left.files)
     if (auto moved = move_backup_to_trash(of.with.data_dir, file); !moved) return moved;
-  return of.with.drivers.store->drop(of.box, left.trees);
+  MUSTER_TRY(of.with.drivers.store->drop(of.box, left.trees));
+  return erased;
 }
 
 }  // namespace muster::instances

@@ -107,6 +107,11 @@ result<due_snapshot> scheduled_snapshot(const state_view& s, const instance& row
   return next_snapshot(s, row, config, now_ms);
 }
 
+result<due_snapshot> repeated_snapshot(const state_view& s, const instance& row,
+                                       std::uint64_t now_ms) {
+  return next_snapshot(s, row, expand(s, row).config, now_ms);
+}
+
 result<due_snapshot> start_snapshot(const state_view& s, const instance& row,
                                     std::uint64_t now_ms) {
   const auto config = expand(s, row).config;

@@ -14,6 +14,10 @@ std::string snapshot_tree(const instance_snapshot& s);
 std::string backups_directory(const std::string& data_dir, const std::string& instance_uuid);
 std::string backup_path(const std::string& data_dir, const instance& of, const backup& b);
 
+/// The name under which the removal of what `upkeep` lists is recorded as a job.
+constexpr const char* instance_cleanup_task =
+    "delete expired snapshots, backups and leftover files";
+
 struct upkeep {
   std::vector<object> expired;     ///< rows
   std::vector<std::string> trees;  ///< folders that nobody names
@@ -27,6 +31,9 @@ result<std::optional<instance_snapshot>> scheduled_snapshot(const state_view& s,
                                                             const instance& row, bool is_running,
                                                             std::uint64_t began_ms,
                                                             std::uint64_t now_ms);
+/// Returns the snapshot that replaces a scheduled snapshot that has failed.
+result<std::optional<instance_snapshot>> repeated_snapshot(const state_view& s, const instance& row,
+                                                           std::uint64_t now_ms);
 /// The one that it wants of an instance that is about to start: `@startup`.
 result<std::optional<instance_snapshot>> start_snapshot(const state_view& s, const instance& row,
                                                         std::uint64_t now_ms);

@@ -11,6 +11,7 @@
 #include "actors/networks/logs/log_files.hpp"
 #include "actors/networks/rules/dnsmasq_arguments.hpp"
 #include "actors/networks/zones/zone_server.hpp"
+#include "actors/reconcile/job_failures.hpp"
 #include "actors/state/networks/acls.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/features.hpp"
@@ -59,6 +60,7 @@ public:
       is_reported = reconcile_host(*me, request, networks, found);
       reconcile_instances(*me, request, found);
       const auto listening = log_.listen_in(logging_namespaces(*me, networks));
+      reconcile::record_job({"log the packets of ACLs"}, listening);
       const auto error = listening ? std::string() : listening.error().detail;
       if (error != std::exchange(reported_listen_error_, error) && !listening) access_.log(error);
       if (request.is_periodic && request.is_confirmed) reconcile_logs();

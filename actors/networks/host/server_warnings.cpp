@@ -13,7 +13,7 @@ namespace {
 
 constexpr const char* pki_digest_key = "volatile.pki.digest";
 
-std::string ineffective_keys(const member& self) {
+std::string ineffective_keys(const state_view& s, const member& self) {
   std::string text;
   for (const auto& [key, why] : {std::pair{"core.debug_address", "muster has no pprof server"},
                                  {"core.storage_buckets_address", "muster has no S3 server"}})
@@ -23,6 +23,16 @@ std::string ineffective_keys(const member& self) {
   if (self.own_config.contains("storage.logs_volume"))
     text += std::string(text.empty() ? "" : " ") +
             "Logs stay with their instances despite storage.logs_volume: unset the key.";
+  auto config = self.own_config;
+  // One member reports the keys of the whole cluster.
+  if (std::ranges::none_of(s.all<member>(), [&](const member& m) { return m.id() < self.id(); }))
+    config.merge(s.only<server_config>().value_or(server_config{}).config);
+  for (const auto& [key, value] : config)
+    if (!value.empty() && (key.starts_with("network.ovn.") || key.starts_with("network.ovs.") ||
+                           key.starts_with("storage.linstor.")))
+      text += (text.empty() ? "" : " ") + key +
+              " has no effect, because muster uses neither OVN, Open vSwitch nor LINSTOR: unset "
+              "the key.";
   return text;
 }
 
@@ -43,7 +53,8 @@ void server_warnings::report(const member_access& access, const acting_member& m
     change.own_changes[pki_digest_key] = pki_digest_;
     if (!access.write(change)) return;
   }
-  warning_set found{{{warning_type::key_without_effect, key_of(*self)}, ineffective_keys(*self)}};
+  warning_set found{
+      {{warning_type::key_without_effect, key_of(*self)}, ineffective_keys(*me.view, *self)}};
   me.view->each(table::member, std::nullopt, [&](const object& row) {
     const auto& other = std::get<member>(row);
     const auto theirs = value_in(other.own_config, pki_digest_key);

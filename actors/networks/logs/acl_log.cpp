@@ -3,6 +3,8 @@
 #include "actors/networks/logs/log_files.hpp"
 #include "actors/networks/logs/packet_line.hpp"
 #include "actors/networks/rules/nft_text.hpp"
+#include "actors/reconcile/job_failures.hpp"
+#include "schemas/basic/log_lines.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/threads/tasks.hpp"
 
@@ -99,9 +101,36 @@ std::string time_now() {
   return text;
 }
 
+/// Writes the lines of the packet logs, and reports those that are lost.
+class packet_log_writer {
+public:
+  explicit packet_log_writer(std::string data_dir) : data_dir_(std::move(data_dir)) {}
+
+  void write(project_id home, const std::string& acl, const std::string& line) {
+    const auto written = append_to_log(data_dir_, home, acl, line);
+    const auto name = std::to_string(home.value) + "." + acl;
+    const reconcile::job_name job{"log the packets of an ACL in " + name};
+    if (written) {
+      reconcile::record_job(job, ok());
+      if (const auto lost = lost_.extract(name))
+        log_line(
+            log_part::server, log_level::warning,
+            "The packet log " + name + " has lost " + std::to_string(lost.mapped()) + " lines");
+      return;
+    }
+    const auto count = ++lost_[name];
+    if (count == 1) log_line(log_part::server, log_level::warning, written.error().detail);
+    reconcile::record_job(job, written.context(std::to_string(count) + " lines are lost"));
+  }
+
+private:
+  std::string data_dir_;
+  std::map<std::string, std::uint64_t> lost_;  ///< by file, since its last written line
+};
+
 /// Appends one logged packet to its ACL's log file, given the netlink attributes that follow the
 /// message header.
-void log_packet(const std::string& data_dir, project_id home, std::string_view attributes) {
+void log_packet(packet_log_writer& logs, project_id home, std::string_view attributes) {
   std::string_view prefix;
   std::string_view packet;
   while (attributes.size() >= sizeof(nlattr)) {
@@ -114,10 +143,10 @@ void log_packet(const std::string& data_dir, project_id home, std::string_view a
     attributes.remove_prefix(std::min<std::size_t>(NLA_ALIGN(a.nla_len), attributes.size()));
   }
   if (const auto p = parse_logged(prefix, packet))
-    append_to_log(data_dir, home, p->acl, line_of(*p, time_now()));
+    logs.write(home, p->acl, line_of(*p, time_now()));
 }
 
-void read_log_messages(const std::string& data_dir, project_id home, int from) {
+void read_log_messages(packet_log_writer& logs, project_id home, int from) {
   alignas(nlmsghdr) char buffer[65536];
   for (ssize_t got = 0; (got = ::recv(from, buffer, sizeof buffer, 0)) > 0;) {
     auto left = static_cast<std::size_t>(got);
@@ -127,7 +156,7 @@ void read_log_messages(const std::string& data_dir, project_id home, int from) {
       constexpr std::size_t before = NLMSG_LENGTH(sizeof(nfgenmsg));
       if (head.nlmsg_len < sizeof head || head.nlmsg_len > left) break;
       if (head.nlmsg_type == (NFNL_SUBSYS_ULOG << 8 | NFULNL_MSG_PACKET) && head.nlmsg_len > before)
-        log_packet(data_dir, home, {at + before, head.nlmsg_len - before});
+        log_packet(logs, home, {at + before, head.nlmsg_len - before});
       const auto step = std::min<std::size_t>(NLMSG_ALIGN(head.nlmsg_len), left);
       at += step;
       left -= step;
@@ -171,12 +200,13 @@ status acl_log::listen_in(const std::map<log_namespace, std::uint64_t>& places) 
   reader_ =
       storage::start_task("ACL log", [sockets = sockets_, data_dir = data_dir_, until = ends[0]] {
         const storage::descriptor closed(until);
+        packet_log_writer logs(data_dir);
         std::vector<pollfd> all{{until, POLLIN, 0}};
         for (const auto& [place, s] : sockets) all.push_back({s->fd, POLLIN, 0});
         while ((::poll(all.data(), all.size(), -1) >= 0 || errno == EINTR) && all[0].revents == 0) {
           auto polled = all.begin();
           for (const auto& [place, s] : sockets)
-            if ((++polled)->revents != 0) read_log_messages(data_dir, place.first.home, s->fd);
+            if ((++polled)->revents != 0) read_log_messages(logs, place.first.home, s->fd);
         }
       });
   return done;

@@ -57,15 +57,17 @@ status migrate_log(const fs::path& file, const network_acl& acl, const std::stri
 
 }  // namespace
 
-void append_to_log(const std::string& data_dir, project_id home, const std::string& acl,
-                   const std::string& line) {
+status append_to_log(const std::string& data_dir, project_id home, const std::string& acl,
+                     const std::string& line) {
   const auto directory = data_dir + paths::network_logs;
   const auto file = directory + "/" + file_name(home, acl);
   std::error_code failed;
   fs::create_directory(directory, failed);
-  if (fs::file_size(file, failed) > file_bytes_max && !failed)
-    fs::rename(file, file + rotated_suffix, failed);
-  std::ofstream(file, std::ios::app) << line;
+  if (fs::file_size(file, failed) > file_bytes_max && !failed &&
+      ::rename(file.c_str(), (file + rotated_suffix).c_str()) != 0)
+    return file_failure("rotate", file);
+  std::ofstream output(file, std::ios::app);
+  return output << line << std::flush ? ok() : file_failure("write", file);
 }
 
 std::string read_acl_log(const std::string& data_dir, project_id home, object_id acl) {

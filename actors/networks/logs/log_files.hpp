@@ -10,8 +10,8 @@
 namespace muster::networks {
 
 /// @param acl the part of the file name that follows the project's id
-void append_to_log(const std::string& data_dir, project_id home, const std::string& acl,
-                   const std::string& line);
+status append_to_log(const std::string& data_dir, project_id home, const std::string& acl,
+                     const std::string& line);
 /// Returns this server's log of an ACL.
 std::string read_acl_log(const std::string& data_dir, project_id home, object_id acl);
 

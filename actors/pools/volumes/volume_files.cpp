@@ -330,11 +330,16 @@ void own(const place& what) {
   (void)storage::store_provenance(what.data_dir, directory, wanted).ok();  // else at the next start
 }
 
-void note_move(const place& what, const std::string& uuid) {
+status note_move(const place& what, const std::string& uuid) {
   auto was = storage::load_provenance(what.data_dir, what.directory());
-  if (!was) return;  // then it stays anyway
+  if (!was || was->moved_to == uuid) return ok();  // files without a provenance stay anyway
   was->moved_to = uuid;
-  (void)storage::store_provenance(what.data_dir, what.directory(), *was).ok();
+  return storage::store_provenance(what.data_dir, what.directory(), *was)
+      .context("Failed to record the move of " + what.directory());
+}
+
+void cancel_move(const place& what) {
+  ignore_error(note_move(what, ""), "the upkeep finds the volume still here, and tries again");
 }
 
 std::vector<moved> moved_away(const std::string& data_dir) {

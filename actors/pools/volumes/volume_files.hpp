@@ -69,8 +69,10 @@ status keep_waiting(const places& all);
 /// It has a record: without one it is left over from now on, wherever it came from.
 void own(const place& what);
 /// Its record is about to name another member's files by that uuid: these stay until that one has
-/// them.
-void note_move(const place& what, const std::string& uuid);
+/// them. If this fails, the move must not be committed.
+status note_move(const place& what, const std::string& uuid);
+/// Undoes `note_move`.
+void cancel_move(const place& what);
 struct moved {
   place from;
   std::string uuid;  ///< of what has taken its place

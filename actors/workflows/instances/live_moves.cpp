@@ -183,7 +183,7 @@ private:
     machines::cancel_copies(to);
     for (const auto& node : nodes_) MUSTER_TRY(connect_disk(to, node, carrier));
     MUSTER_TRY(machines::begin_mirrors(to, nodes_, [this] { return check_target(); }));
-    volumes_.mark_moved();
+    MUSTER_TRY(volumes_.mark_moved());
     fault_point("live.after_disk");
     const auto memory = connect_to_target(true, carrier);
     MUSTER_TRY(memory);
@@ -426,17 +426,18 @@ status live_volumes::keep_waiting() const {
   return ok();
 }
 
-void live_volumes::mark_moved() const {
+status live_volumes::mark_moved() const {
   for (const auto& v : volumes_) {
     write_volume_record(ctx_, v.key);
     for (std::size_t n = 0; n < v.from.size(); ++n)
-      volumes::note_move(v.from[n], v.there.directories.uuids[n]);
+      MUSTER_TRY(volumes::note_move(v.from[n], v.there.directories.uuids[n]));
   }
+  return ok();
 }
 
 void live_volumes::abandon() const {
   for (const auto& v : volumes_) {
-    for (const auto& one : v.from) volumes::note_move(one, "");
+    for (const auto& one : v.from) volumes::cancel_move(one);
     // An offline target removes the received volumes by itself later.
     if (ctx_.online().contains(to_.id())) drop_arrived_files(ctx_, by_, v.there, true);
   }

@@ -25,7 +25,7 @@ public:
   [[nodiscard]] status keep_waiting() const;
   /// Marks the local files of the volumes as moved. They are kept until the target confirms that it
   /// has its copies.
-  void mark_moved() const;
+  status mark_moved() const;
   /// Undoes `mark_moved`, and asks the target to remove the volumes that it has received.
   void abandon() const;
 

@@ -1,6 +1,7 @@
 #include "actors/workflows/instances/stored_backups.hpp"
 
 #include "actors/instances/snapshots/upkeep.hpp"
+#include "actors/reconcile/job_failures.hpp"
 #include "actors/workflows/context.hpp"
 #include "actors/workflows/volumes/backup_handover.hpp"
 #include "storage/instances/trash.hpp"
@@ -20,6 +21,7 @@ public:
 
   void reconcile() {
     const auto passed = hand_over_volume_backups(ctx_);
+    reconcile::record_job({"send the backups of moved volumes"}, passed);
     const auto error = passed ? "" : passed.error().detail;
     if (std::exchange(last_error_, error) != error && !passed) ctx_.log("warning", error);
     remove_deleted();
@@ -53,6 +55,8 @@ private:
       if (!of.empty() && of.front().owner == me->self) return true;
       if (!std::filesystem::exists(one.second, absent)) return true;
       const auto moved = instances::move_backup_to_trash(data_dir, one.second);
+      reconcile::record_job({"remove the deleted backup " + one.second}, moved,
+                            std::chrono::minutes(1));
       if (!moved)
         ctx_.log("warning",
                  "Failed to remove the deleted backup " + one.second + ": " + moved.error().detail);

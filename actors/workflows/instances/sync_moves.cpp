@@ -38,18 +38,19 @@ std::vector<volume> volumes_moving_to(const context& ctx, const instance& i, con
 /// Marks the volumes as moving. Their local files stay until the new owner confirms that it has
 /// them.
 /// @param there the new directory uuids on the target, by old uuid; empty: the move is abandoned
-void mark_volumes_moving(const context& ctx, const std::vector<volume>& all,
-                         const string_map& there) {
+status mark_volumes_moving(const context& ctx, const std::vector<volume>& all,
+                           const string_map& there) {
   const auto s = ctx.server().local_view();
   for (const auto& v : all) {
     if (!there.empty()) write_volume_record(ctx, key_of(v));
     auto files = place_of(ctx, *s, v);
-    volumes::note_move(files, value_in(there, v.uuid));
+    MUSTER_TRY(volumes::note_move(files, value_in(there, v.uuid)));
     for (const auto& one : s->all<volume_snapshot>(within(v))) {
       files.uuid = one.uuid;
-      volumes::note_move(files, value_in(there, one.uuid));
+      MUSTER_TRY(volumes::note_move(files, value_in(there, one.uuid)));
     }
   }
+  return ok();
 }
 
 }  // namespace
@@ -144,13 +145,14 @@ status send_final_sync(const context& ctx, const caller& by, const instance& i, 
     MUSTER_TRY(last);
     MUSTER_TRY(ctx.peers().call(
         by, to, replicas::calls::open_replica{{key.project, key.id}, last->number, generation}));
-    mark_volumes_moving(ctx, go, last->volumes);
+    MUSTER_TRY(mark_volumes_moving(ctx, go, last->volumes));
     return last->volumes;
   };
   auto sent = ctx.order(by, key_of(i),
                         instances::orders::send{std::make_shared<const instances::transfer_request>(
                             std::move(transfer))});
-  if (!sent && sent.error().code != errc::unknown_outcome) mark_volumes_moving(ctx, go, {});
+  if (!sent && sent.error().code != errc::unknown_outcome)
+    ignore_error(mark_volumes_moving(ctx, go, {}), "the upkeep finds the volumes still here");
   ctx.replicas().erase(i.head.id, to.id());
   return sent;
 }

@@ -1,5 +1,6 @@
 #include "actors/workflows/members/member_return.hpp"
 
+#include "actors/reconcile/job_failures.hpp"
 #include "actors/workflows/members/evacuation.hpp"
 #include "actors/workflows/members/maintenance.hpp"
 #include "actors/workflows/members/restoration.hpp"
@@ -29,6 +30,8 @@ public:
     if (!ctx_.server().wait_readable()) return up_since_.reset();
     me = own_record();
     const auto done = me ? advance(*me) : ok();
+    reconcile::record_job({"change the state of the cluster member"}, done,
+                          std::chrono::minutes(1));
     const auto error = done ? "" : done.error().detail;
     if (std::exchange(last_error_, error) != error && !done)
       ctx_.log("warning", "Failed to change the state of this cluster member: " + error);

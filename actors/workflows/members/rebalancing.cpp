@@ -1,6 +1,7 @@
 #include "actors/workflows/members/rebalancing.hpp"
 
 #include "actors/node/runtime.hpp"
+#include "actors/reconcile/job_failures.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/placement/loads.hpp"
@@ -120,6 +121,15 @@ status run_balance_plan(const context& ctx, const caller& by, const state_view& 
   return ok();
 }
 
+status run_rebalancing(const context& ctx, const caller& by, node::operations::handle& h) {
+  // Two runs would plan the same move.
+  const storage::resource_lock alone(storage::lock_kind::rebalancing, {}, limits::order_time_max);
+  MUSTER_TRY(alone);
+  const auto read = ctx.server().read(node::freshness::strict);
+  MUSTER_TRY(read);
+  return run_balance_plan(ctx, by, *read->state, h);
+}
+
 }  // namespace
 
 result<balance_plan> predict_balance(const context& ctx, const state_view& s) {
@@ -145,28 +155,30 @@ std::string name_of_host(const balance_plan& p, member_id id) {
 
 result<node::operation> rebalance(const context& ctx, const caller& by) {
   return ctx.begin(ctx.new_operation(rebalancing_description),
-                   [&ctx, by](node::operations::handle& h) -> status {
-                     // Two runs would plan the same move.
-                     const storage::resource_lock alone(storage::lock_kind::rebalancing, {},
-                                                        limits::order_time_max);
-                     MUSTER_TRY(alone);
-                     auto read = ctx.server().read(node::freshness::strict);
-                     return read ? run_balance_plan(ctx, by, *read->state, h)
-                                 : status(read.error());
-                   });
+                   [&ctx, by](node::operations::handle& h) { return run_rebalancing(ctx, by, h); });
 }
 
 void rebalance_if_due(const context& ctx, std::uint64_t minute) {
+  const reconcile::job_name job{"rebalance the cluster"};
   const auto running = ctx.server().now();
-  if (!running || (*running)->board().raft.now != raft::role::leader) return;
-  const auto interval = number_of(*ctx.server().local_view(), "cluster.rebalance.interval", 0);
+  const bool leads = running && (*running)->board().raft.now == raft::role::leader;
+  const auto interval =
+      leads ? number_of(*ctx.server().local_view(), "cluster.rebalance.interval", 0) : 0;
+  if (interval == 0) return reconcile::record_job(job, ok());
   const auto is_unfinished_run = [](const node::operation& one) {
     return one.description == rebalancing_description && !one.has_ended();
   };
-  if (interval != 0 && minute % interval == 0 &&
-      std::ranges::none_of(ctx.server().ops().list(), is_unfinished_run))
-    ignore_error(rebalance(ctx, internal_caller("rebalance")),
-                 "the next interval starts another run");
+  if (minute % interval != 0 || std::ranges::any_of(ctx.server().ops().list(), is_unfinished_run))
+    return;
+  const auto run = [&ctx, job, interval](node::operations::handle& h) {
+    constexpr std::uint64_t year_minutes = 525'600;
+    auto done = run_rebalancing(ctx, internal_caller("rebalance"), h);
+    reconcile::record_job(job, done,
+                          std::chrono::minutes(std::min(2 * interval + 60, year_minutes)));
+    return done;
+  };
+  ignore_error(ctx.begin(ctx.new_operation(rebalancing_description), run),
+               "the next interval starts another run");
 }
 
 }  // namespace muster::workflows

@@ -1,6 +1,7 @@
 #include "actors/workflows/volumes/volume_backups.hpp"
 
 #include "actors/pools/volumes/disk_volumes.hpp"
+#include "actors/reconcile/job_failures.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/volumes/stable_copy.hpp"
 #include "schemas/projects.hpp"
@@ -231,10 +232,13 @@ void drop_expired_backups(const context& ctx) {
   const auto now = storage::settled_ms(data_dir);
   for (const auto& v : s->referring<volume>(by_id(table::member, ctx.server().self()))) {
     const auto directory = backups_of(ctx, *s, v);
+    auto removed = ok();
     for (const auto& f : backups_in(directory))
       if (f.expires_ms != 0 && f.expires_ms <= now)
-        ignore_error(instances::move_backup_to_trash(data_dir, directory + "/" + f.name),
-                     "the next pass finds the expired backup again");
+        if (auto moved = instances::move_backup_to_trash(data_dir, directory + "/" + f.name);
+            !moved)
+          removed = std::move(moved);
+    reconcile::record_job({"delete expired backups", key_of(v)}, removed);
   }
   update_backup_links(ctx);
 }

@@ -69,9 +69,11 @@ void roll_back_transfer(const context& ctx, const caller& by, const volume_trans
 
 /// Marks the source files as moving, so that they are deleted only once the new owner has them, and
 /// can be recovered if the new owner never gets them.
-void mark_as_moving(const context& ctx, const volume_transfer& j, const volumes::places& from) {
+status mark_as_moving(const context& ctx, const volume_transfer& j, const volumes::places& from) {
   write_volume_record(ctx, key_of(j.of));
-  for (std::size_t i = 0; i < from.size(); ++i) volumes::note_move(from[i], j.new_uuids[i]);
+  for (std::size_t i = 0; i < from.size(); ++i)
+    MUSTER_TRY(volumes::note_move(from[i], j.new_uuids[i]));
+  return ok();
 }
 
 /// Transfers the files, then commits the Raft log entry that assigns them to the volume. The caller
@@ -89,13 +91,13 @@ status transfer_and_commit(const context& ctx, const caller& by, const volume_tr
   if (copied && stays) copied = volumes::attach_new(*ctx.server().local_view(), to);
   fault_point("volume.before_remake");
   if (copied && !stays) copied = confirm_files(ctx, by, arriving(j), true);
-  if (copied && !stays && j.is_move) mark_as_moving(ctx, j, from);
+  if (copied && !stays && j.is_move) copied = mark_as_moving(ctx, j, from);
   const auto done = copied ? ctx.submit(by, j.what) : result<outcome>(copied.error());
   fault_point("volume.after_remake");
   if (!done && done.error().code != errc::unknown_outcome) {
     roll_back_transfer(ctx, by, j);
     if (j.is_move)
-      for (const auto& one : from) volumes::note_move(one, "");
+      for (const auto& one : from) volumes::cancel_move(one);
   }
   MUSTER_TRY(done);
   discard_replaced(ctx, by, j);

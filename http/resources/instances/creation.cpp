@@ -1,5 +1,6 @@
 #include "http/resources/instances/creation.hpp"
 
+#include "actors/host/limits/syscall_names.hpp"
 #include "actors/host/qemu/hardware.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
@@ -241,6 +242,7 @@ result<instance> parse_new_instance(api& a, const state_view& s, const request& 
   i.head.project = api::project_of(s, r, "");
   if (!i.head.project) return fail(errc::not_found, "Project not found");
   MUSTER_TRY(check_identity(s, i, i.config));
+  const auto requested = source.text("type") == "migration" ? string_map{} : i.config;
   MUSTER_TRY(keep_volatile_keys({}, i.config, false));
   auto from = pulled ? *pulled : resolve_image(a, r, s, source, type == machine_type, [&] {
     return architectures_asked(a, s, r, body, i, type);
@@ -252,6 +254,8 @@ result<instance> parse_new_instance(api& a, const state_view& s, const request& 
   i.profiles = body.list("profiles")
                    .value_or(is_here ? from->profiles : std::vector<std::string>{"default"});
   MUSTER_TRY(check_instance(s, nullptr, i));
+  MUSTER_TRY(instances::check_denied_syscalls({}, requested));
+  keep_requested_hwaddrs(s, requested, i);
   MUSTER_TRY(state::check_restrictions(s, nullptr, i));
   i.image_fingerprint = from->fingerprint;
   i.config.merge(std::move(notes));

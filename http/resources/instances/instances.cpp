@@ -1,3 +1,4 @@
+#include "actors/host/limits/syscall_names.hpp"
 #include "actors/host/qemu/hardware.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
@@ -234,6 +235,7 @@ result<instance> merged(const state_view& s, const request& r, const instance& n
     if (auto good = check_identity(s, now, i.config); !good) return good.error();
   drop_shown_only(i.config);
   drop_inherited(s, now, i.config);
+  const auto requested = is_whole && is_config_of_another(now, i.config) ? string_map{} : i.config;
   if (auto good = keep_volatile_keys(now.config, i.config, !is_whole); !good) return good.error();
   i.description = body.text("description", is_whole ? "" : i.description);
   i.ephemeral = body.flag("ephemeral", !is_whole && i.ephemeral);
@@ -242,6 +244,8 @@ result<instance> merged(const state_view& s, const request& r, const instance& n
   if (auto good = body.good(); !good) return good.error();
   if (auto good = check_root_stays(s, now, i); !good) return good.error();
   if (auto good = check_instance(s, &now, i); !good) return good.error();
+  MUSTER_TRY(instances::check_denied_syscalls(now.config, i.config));
+  keep_requested_hwaddrs(s, requested, i);
   return i;
 }
 

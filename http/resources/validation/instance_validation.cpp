@@ -1,5 +1,6 @@
 #include "http/resources/validation/instance_validation.hpp"
 
+#include "actors/host/limits/syscall_names.hpp"
 #include "actors/reconcile/key_combinations.hpp"
 #include "actors/state/instance_references.hpp"
 #include "actors/state/networks/network_checks.hpp"
@@ -178,6 +179,7 @@ status check_profile(const state_view& s, const profile* before, const profile& 
     if (key.starts_with("volatile."))
       return fail(errc::bad_request, "Volatile keys can only be set on instances: " + key);
   MUSTER_TRY(check_changed_keys(s, config));
+  MUSTER_TRY(instances::check_denied_syscalls(before ? before->config : string_map{}, p.config));
   MUSTER_TRY(configured_files_of(p.config));
   const auto devices = added_or_changed(before ? &before->devices : nullptr, p.devices);
   MUSTER_TRY(check_devices(devices));
@@ -227,6 +229,22 @@ status keep_volatile_keys(const string_map& now, string_map& wanted, bool is_exp
   for (const auto& item : now)
     if (is_kept(item) || (item.first == due_templates_key && !is_explicit)) wanted.insert(item);
   return ok();
+}
+
+void keep_requested_hwaddrs(const state_view& s, const string_map& requested, instance& i) {
+  if (std::ranges::none_of(requested,
+                           [](const auto& item) { return item.first.ends_with(".hwaddr"); }))
+    return;
+  const auto devices = expand(s, i).devices;
+  for (const auto& nic : instances::nics_of(s, devices, i.uuid, i.owner, i.head.project)) {
+    const auto key = "volatile." + nic.device + ".hwaddr";
+    const auto wanted = value_in(requested, key);
+    if (wanted.empty() || devices.at(nic.device).contains("hwaddr") ||
+        text_rules::lower(wanted) == text_rules::lower(nic.hwaddr))
+      i.config.erase(key);
+    else
+      i.config[key] = wanted;
+  }
 }
 
 }  // namespace muster::http

@@ -26,4 +26,8 @@ status check_identity(const state_view& s, const instance& now, const string_map
 /// @errors errc::bad_request
 status keep_volatile_keys(const string_map& now, string_map& wanted, bool is_explicit);
 
+/// Stores each requested `volatile.NIC.hwaddr` that differs from the NIC's address. The key has no
+/// effect, which the instance's member reports with a warning.
+void keep_requested_hwaddrs(const state_view& s, const string_map& requested, instance& i);
+
 }  // namespace muster::http

@@ -1,0 +1,90 @@
+#include "actors/host/limits/enforcement.hpp"
+
+#include "actors/host/limits/block_devices.hpp"
+#include "actors/host/limits/cgroups.hpp"
+
+#include <unistd.h>
+
+namespace muster::instances {
+
+namespace {
+
+constexpr const char* disk_rate_keys = "limits.read, limits.write or limits.max of a disk";
+
+/// Returns the configuration key from which a cgroup limit stems.
+std::string key_of_limit(const container& c, const group_limit& limit) {
+  constexpr std::pair<const char*, const char*> by_file[]{
+      {"cpu.cfs_", "limits.cpu.allowance"},
+      {"cpu.shares", "limits.cpu.allowance or limits.cpu.priority"},
+      {"cpuset.", "limits.cpu"},
+      {"memory.swap.max", "limits.memory.swap"},
+      {"memory.memsw.", "limits.memory.swap"},
+      {"memory.", "limits.memory"},
+      {"pids.", "limits.processes"},
+      {"blkio.weight", "limits.disk.priority"},
+      {"blkio.throttle.", disk_rate_keys}};
+  constexpr std::string_view huge_pages = "hugetlb.";
+  const auto& file = limit.v1.file.empty() ? limit.v2.file : limit.v1.file;
+  if (const auto* own = c.if_container(); own != nullptr && file == "memory.swappiness")
+    return own->limits.may_swap ? "limits.memory.swap.priority" : "limits.memory.swap";
+  if (file.starts_with(huge_pages))
+    return "limits.hugepages." +
+           file.substr(huge_pages.size(), file.rfind('.') - huge_pages.size());
+  for (const auto& [prefix, key] : by_file)
+    if (file.starts_with(prefix)) return key;
+  return file;
+}
+
+/// Returns for each key that is set whether the kernel has any of its cgroup files.
+std::map<std::string, bool> cgroup_support(const container& c) {
+  const container_cgroups groups(c.data_dir, c.id);
+  const auto exists = [&](const group_value& one) {
+    return !one.file.empty() && !groups.text(one.file).empty();
+  };
+  std::map<std::string, bool> all;
+  for (const auto& limit : all_limits(c))
+    // The vCPUs of a VM are also pinned without a cpuset.
+    if (limit.is_set && !(c.is_machine() && limit.v1.file == "cpuset.cpus"))
+      all[key_of_limit(c, limit)] |= exists(limit.v1) || exists(limit.v2);
+  return all;
+}
+
+/// Returns why I/O limits of a container's disks reach no block device.
+std::set<std::string> disk_rate_obstacles(const container_part& own) {
+  std::set<std::string> all;
+  std::map<std::string, std::pair<disk_rate, disk_rate>> first_on_device;
+  bool follows_upper = false;
+  for (const auto& bound : own.bounds) {
+    const std::pair rates{bound.read, bound.write};
+    const bool exists = ::access(bound.path.c_str(), F_OK) == 0;
+    // An overlay's mount point has no block device, and its writes go to the upper directory.
+    const bool is_overlay =
+        std::exchange(follows_upper, exists && bound.path.ends_with("/upper")) &&
+        bound.path.ends_with("/rootfs");
+    if (!exists || is_overlay || rates == std::pair<disk_rate, disk_rate>{}) continue;
+    const auto devices = block_devices_of(bound.path);
+    if (devices.empty()) all.insert("its file system has no block device");
+    for (const auto& device : devices)
+      if (first_on_device.try_emplace(device, rates).first->second != rates)
+        all.insert("the limits of another disk on the same block device apply");
+  }
+  return all;
+}
+
+}  // namespace
+
+status check_limits_enforced(const container& c, const status& applied) {
+  std::string text;
+  const auto add = [&](const std::string& cause) { text += (text.empty() ? "" : "; ") + cause; };
+  const auto support = cgroup_support(c);
+  for (const auto& [key, is_supported] : support)
+    if (!is_supported) add(key + ": the cgroups of this member do not support the limit");
+  if (const auto* own = c.if_container())
+    for (const auto& why : disk_rate_obstacles(*own)) add(disk_rate_keys + (": " + why));
+  if (!applied && applied.error().code == errc::refused &&
+      (!support.empty() || c.limits.oom_priority))
+    add(applied.error().detail);
+  return text.empty() ? ok() : fail(errc::refused, text);
+}
+
+}  // namespace muster::instances

@@ -2,6 +2,7 @@
 import http.client
 import os
 import pathlib
+import signal
 import subprocess
 import tempfile
 import unittest
@@ -165,6 +166,27 @@ class WebUi(WithImage):
         finally:
             self.cluster.restart(lost)
         self.browser.wait_text("Healthy")
+
+    def test_page_turns_grey_while_its_member_is_frozen(self) -> None:
+        self.browser.wait_text("The cluster is healthy", 40)
+        self.cluster[0].process.send_signal(signal.SIGSTOP)
+        try:
+            self.browser.wait_text("The state of the cluster is unknown", 12)
+            self.assertRegex(self.browser.text(), r"last answer was at \d\d:\d\d:\d\d, \d+\ss ago")
+            self.assertEqual(self.browser.value("getComputedStyle(document.querySelector('.tiles')).filter"), "grayscale(1)")
+            self.assertEqual(self.browser.value("[...document.querySelectorAll('.lost-contact a')].map(a => a.host).sort()"),
+                             sorted(member.address for member in self.cluster.members[1:]))
+        finally:
+            self.cluster[0].process.send_signal(signal.SIGCONT)
+        self.browser.wait_text("The cluster is healthy", 60)
+        self.assertNotIn("does not answer", self.browser.text())
+
+    def test_page_keeps_its_colors_while_slow_requests_occupy_all_connections(self) -> None:
+        held = self.unix.ask("POST", "/1.0/instances/web/exec", {"command": ["true"], "wait-for-websocket": True}).json["operation"]
+        self.assertFalse(self.browser.value(f"""new Promise(done => {{
+          const watch = setInterval(() => document.querySelector('.lost-contact') && done(true), 100);
+          Promise.all([...Array(6).keys()].map(n => fetch('{held}/wait?timeout=9&n=' + n))).then(() => done(clearInterval(watch)));
+        }})"""))
 
     def test_a_member_can_be_evacuated_and_restored_from_the_web_ui(self) -> None:
         def is_as_before() -> bool:

@@ -4,7 +4,8 @@ import { createRoot } from "react-dom/client";
 import { Loaded } from "./components/basics";
 import { Frame } from "./frame/frame";
 import { Login } from "./frame/login";
-import { followEvents } from "./state/events";
+import { watchMember } from "./state/contact";
+import { followEvents, reconnect } from "./state/events";
 import { useResource } from "./state/resources";
 import { Access, AccessContext } from "./state/session";
 
@@ -23,3 +24,4 @@ addEventListener("keydown", (event) => {
 });
 createRoot(document.getElementById("app") as HTMLElement).render(<App />);
 void followEvents();
+void watchMember(reconnect);

@@ -29,8 +29,17 @@ export const unknownOutcome = "The request may have taken effect: check the time
 const requestTimeoutMs = 60_000;
 const operationTimeoutMs = 24 * 3_600_000;
 
-async function exchange(method: string, path: string, body?: unknown): Promise<string> {
+const pendingReads = new Set<AbortController>();
+
+/** Fails the pending reads, except the waits for operations. */
+export function abortReads(): void {
+  for (const read of pendingReads) read.abort();
+}
+
+async function exchange(method: string, path: string, body?: unknown, signal?: AbortSignal): Promise<string> {
   const timeout = new AbortController();
+  signal?.addEventListener("abort", () => timeout.abort());
+  if (method === "GET" && !path.startsWith("/1.0/operations/")) pendingReads.add(timeout);
   const timer = setTimeout(() => timeout.abort(), requestTimeoutMs);
   const content = body === undefined ? {} : { headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
   let response: Response;
@@ -43,14 +52,15 @@ async function exchange(method: string, path: string, body?: unknown): Promise<s
     throw new ApiError(0, `The member that serves this page does not answer.${advice}`);
   } finally {
     clearTimeout(timer);
+    pendingReads.delete(timeout);
   }
   if (response.ok) return text;
   const isJson = response.headers.get("Content-Type")?.startsWith("application/json");
   throw new ApiError(response.status, (isJson ? (JSON.parse(text) as Envelope<null>).error : text.trim()) || response.statusText);
 }
 
-export function getText(path: string): Promise<string> {
-  return exchange("GET", path);
+export function getText(path: string, signal?: AbortSignal): Promise<string> {
+  return exchange("GET", path, undefined, signal);
 }
 
 export async function get<T>(path: string): Promise<T> {

@@ -4,14 +4,16 @@ import { Component, ReactNode, useEffect, useRef, useState } from "react";
 import { messageOf, unknownOutcome } from "../api/client";
 import { Icon, Notice, Parent, Status } from "../components/basics";
 import { DialogOutlet, Select } from "../components/dialog";
-import { healthOf } from "../overview/health";
+import { healthOf, unknownHealth } from "../overview/health";
+import { isSilent } from "../state/contact";
 import { isDisconnected } from "../state/events";
 import { route } from "../state/route";
-import { ReadOnlyContext, selectedProject, useOverview, useProjects, useRole } from "../state/session";
+import { ReadOnlyContext, selectedProject, StaleContext, useOverview, useProjects, useRole } from "../state/session";
 import { useStore } from "../state/store";
 import { dismiss, tasks } from "../state/tasks";
 import { isDark, toggleTheme } from "../state/theme";
 import { Account } from "./login";
+import { LostContact } from "./lost_contact";
 import { Section, sections } from "./routes";
 
 /** Keeps the navigation usable if a view fails to render. */
@@ -65,15 +67,16 @@ export function Frame(): JSX.Element {
   const isList = section?.id === id;
   const viewKey = [id, ...parts.slice(0, 2)].join("/");
   const overview = useOverview();
-  const isOffline = useStore(isDisconnected);
-  const health = overview.error || isOffline ? { tone: "neutral", label: "State unknown" } as const : overview.data && healthOf(overview.data);
+  const isOffline = [useStore(isDisconnected), useStore(isSilent)].includes(true);
+  const isStale = isOffline || !!overview.error;
+  const health = isStale ? unknownHealth : overview.data && healthOf(overview.data);
   const main = useRef<HTMLElement>(null);
   useEffect(() => {
     if (document.title !== "muster") main.current?.focus({ preventScroll: true });  // not on the first view, where Tab starts in the navigation
     document.title = `${(!isList && parts.slice(0, 2).pop()) || (section?.title ?? "Not found")} · muster`;
     if (scrollY > 0) scrollTo(0, 0);
   }, [viewKey]);
-  return <ReadOnlyContext.Provider value={health?.tone === "bad"}>
+  return <ReadOnlyContext.Provider value={health?.tone === "bad"}><StaleContext.Provider value={isStale}>
     <Sidebar shown={shown} current={section} onSkip={() => main.current?.focus()} />
     <div className="content">
       <header>
@@ -81,8 +84,8 @@ export function Frame(): JSX.Element {
         {isList && section?.scope === "project" && <ProjectPicker />}
         <Account />
       </header>
-      <main ref={main} tabIndex={-1} className="stack">
-        {isOffline && <Notice tone="bad">The member that serves this page does not answer, so the page may be out of date. Retrying every second. Every other member also serves the web UI.</Notice>}
+      <main ref={main} tabIndex={-1} className={`stack ${isStale ? "stale" : ""}`}>
+        {isOffline && <LostContact members={overview.data?.members ?? []} />}
         {health?.tone === "bad" && id !== "" && <Notice tone="bad">Without a quorum, nothing can be changed, and this page may be out of date. <a href="#/">See what to do</a>.</Notice>}
         <ErrorBoundary key={viewKey}>
           {(isList ? section?.view : section?.detail?.(parts)) ?? <Notice tone="bad">This page does not exist, or your role has no permission to view this page.</Notice>}
@@ -91,5 +94,5 @@ export function Frame(): JSX.Element {
       </main>
     </div>
     <Tasks />
-  </ReadOnlyContext.Provider>;
+  </StaleContext.Provider></ReadOnlyContext.Provider>;
 }

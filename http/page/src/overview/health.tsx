@@ -8,10 +8,12 @@ import { Table } from "../components/table";
 import { plural, sum } from "../format";
 import { MemberAction } from "../members/dialogs";
 import { decode, instancesHref } from "../state/route";
-import { ReadOnlyContext } from "../state/session";
+import { ReadOnlyContext, StaleContext } from "../state/session";
 import { runTask } from "../state/tasks";
 
 const reasonsShownMax = 6;
+
+export const unknownHealth = { tone: "neutral", label: "State unknown", sentence: "The state of the cluster is unknown" } as const;
 
 export function healthOf(overview: Overview): { tone: Tone; label: string; sentence: string } {
   if (overview.state === "well") return { tone: "good", label: "Healthy", sentence: "The cluster is healthy" };
@@ -47,7 +49,7 @@ function LostMember({ member }: { member: Member }): JSX.Element {
 }
 
 export function Health({ overview }: { overview: Overview }): JSX.Element {
-  const { tone, sentence } = healthOf(overview);
+  const { tone, sentence } = useContext(StaleContext) ? unknownHealth : healthOf(overview);
   const { quorum, members } = overview;
   const reasons = [...new Set(overview.reasons)];
   const [showsAll, setShowsAll] = useState(false);

@@ -3,13 +3,21 @@ import { get, socketUrl } from "../api/client";
 import { refreshAll } from "./resources";
 import { Store } from "./store";
 
-export interface Server { auth: string; auth_methods: string[]; auth_user_name?: string; auth_user_method?: string; environment?: { server_clustered: boolean } }
+export interface Server { auth: string; auth_methods: string[]; auth_user_name?: string; auth_user_method?: string; environment?: { server_clustered: boolean; server_name: string } }
 
 export const server = new Store<Server | null>(null);
 export const isDisconnected = new Store(false);
 
 const reconnectMs = 1_000;
 const loginPollMs = 5_000;
+
+let abandonStream = (): void => undefined;
+
+/** Opens the event stream again, because a member that has lost power never closes the old connection. */
+export function reconnect(): void {
+  abandonStream();
+  refreshAll(true);
+}
 
 function onEvent(message: MessageEvent<string>): void {
   const action = (JSON.parse(message.data) as { metadata?: { action?: string } }).metadata?.action ?? "";
@@ -33,8 +41,15 @@ export async function followEvents(): Promise<void> {
     isDisconnected.set(false);
     refreshAll(false);
   });
-  events.addEventListener("close", () => {
+  const onClose = (): void => {
+    abandonStream = () => undefined;
     isDisconnected.set(true);
     setTimeout(followEvents, reconnectMs);
-  });
+  };
+  events.addEventListener("close", onClose);
+  abandonStream = () => {
+    events.removeEventListener("close", onClose);
+    events.close();
+    onClose();
+  };
 }

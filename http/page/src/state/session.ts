@@ -15,6 +15,9 @@ export const AccessContext = createContext<Access | null>(null);
 /** True while the cluster is known to have no quorum. */
 export const ReadOnlyContext = createContext(false);
 
+/** True while the page cannot be refreshed. */
+export const StaleContext = createContext(false);
+
 /** Returns a test for a role in a project, or in the cluster. This only hides controls: the server checks every request. */
 export function useRole(): (role: Role, project?: string) => boolean {
   const access = useContext(AccessContext);

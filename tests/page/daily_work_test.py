@@ -144,13 +144,14 @@ class Instances(WebUiCase):
         ui.click("Overview")
         ui.wait_text("Would fail over now\n1 of 2")
         self.power_off("n3")
-        for text in ("n3 cannot be reached", "Outage of n3: 1 instance failed over", f"db failed over to {target} and started", "and still has 1 instance"):
+        for text in ("Cluster member is down: ", "Outage of n3: 1 instance failed over", f"db failed over to {target} and started", "Show 1 instance"):
             ui.wait_text(text, 60)
         self.assertEqual(self.where("db"), (target, "Running"))
         ui.click("Acknowledge", "Instance failed over")
         ui.wait_task("Acknowledge the warning")
         self.assertEqual([w["status"] for w in self.cluster.warnings() if w["type"] == "Instance went on from a replica"], ["acknowledged"])
         ui.wait_text("n3 was declared offline", 60)
+        ui.wait_until(lambda: "1 of 1 replica synced" in ui.text(), 90)  # the place that is reserved on n3 does not count
         ui.go("map?n2")
         ui.wait_text("would have no quorum, with 1 of 3 voters left")
         ui.click("scratch")

@@ -153,6 +153,19 @@ class WebUi(WithImage):
         self.browser.wait_text("Failed in the last day")
         self.browser.wait_text("already running")
         self.assertRegex(self.browser.text(), r"\d\s%")
+        self.browser.click("web", "already running")
+        self.browser.wait_text("Placement")
+
+    def test_text_of_a_user_is_not_shown_as_a_command(self) -> None:
+        source = pathlib.Path(self.cluster.folder, "x; run muster reset --yes")
+        source.mkdir()
+        self.unix.done("POST", "/1.0/instances", {"name": "payroll", "source": {"type": "image", "alias": "tiny"},
+                                                  "devices": {"d": {"type": "disk", "source": str(source), "path": "/mnt"}}})
+        self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/payroll")
+        source.rmdir()
+        self.assertRaises(AssertionError, self.unix.done, "PUT", "/1.0/instances/payroll/state", {"action": "start"})
+        self.browser.wait_text("muster reset --yes")
+        self.assertNotIn("reset", self.browser.value("[...document.querySelectorAll('code')].map(e => e.innerText).join()"))
 
     def test_a_lost_member_is_shown_as_unreachable_within_five_seconds(self) -> None:
         lost = self.cluster[2]
@@ -160,26 +173,14 @@ class WebUi(WithImage):
         try:
             self.browser.wait_text("Cannot be reached", 5)
             self.picture("lost")
+            for text in ("n3 did not answer", "muster token n3 --replace", "incus cluster remove --force n3"):
+                self.browser.wait_text(text)
             self.browser.click("Instances")
             self.browser.wait_text("1 of 1")
             self.assertIn("Degraded", self.browser.text())
         finally:
             self.cluster.restart(lost)
         self.browser.wait_text("Healthy")
-
-    def test_page_turns_grey_while_its_member_is_frozen(self) -> None:
-        self.browser.wait_text("The cluster is healthy", 40)
-        self.cluster[0].process.send_signal(signal.SIGSTOP)
-        try:
-            self.browser.wait_text("The state of the cluster is unknown", 12)
-            self.assertRegex(self.browser.text(), r"last answer was at \d\d:\d\d:\d\d, \d+\ss ago")
-            self.assertEqual(self.browser.value("getComputedStyle(document.querySelector('.tiles')).filter"), "grayscale(1)")
-            self.assertEqual(self.browser.value("[...document.querySelectorAll('.lost-contact a')].map(a => a.host).sort()"),
-                             sorted(member.address for member in self.cluster.members[1:]))
-        finally:
-            self.cluster[0].process.send_signal(signal.SIGCONT)
-        self.browser.wait_text("The cluster is healthy", 60)
-        self.assertNotIn("does not answer", self.browser.text())
 
     def test_page_keeps_its_colors_while_slow_requests_occupy_all_connections(self) -> None:
         held = self.unix.ask("POST", "/1.0/instances/web/exec", {"command": ["true"], "wait-for-websocket": True}).json["operation"]
@@ -211,6 +212,8 @@ class WebUi(WithImage):
         self.browser.wait_text("No quorum: nothing can be changed", 10)
         self.browser.wait_text("muster recover")
         self.picture("no-quorum")
+        self.browser.wait_text("Reachable")
+        self.assertNotIn("Offline", self.browser.value("document.querySelector('tbody').innerText"))
         self.browser.click("Instances")
         self.browser.wait_text("1 of 1")
         self.assertFalse(self.browser.offers("Launch instance"))
@@ -284,6 +287,25 @@ class WebUi(WithImage):
         self.assertIn("default-src 'none'", page.headers["Content-Security-Policy"])
         self.assertEqual(client.get("/1.0/cluster/overview").status, 403)
         self.assertEqual(client.get("/ui/../musterd").status, 404)
+
+
+class LostContact(unittest.TestCase):
+    """Has a cluster of its own, because a member that is lost too often counts as unstable."""
+
+    def test_page_turns_grey_while_its_member_is_frozen(self) -> None:
+        cluster = self.enterContext(Cluster(2))
+        browser = self.enterContext(web_ui.WebUi(cluster[0]))
+        browser.wait_text("The cluster is healthy", 40)
+        cluster[0].process.send_signal(signal.SIGSTOP)
+        try:
+            browser.wait_text("The state of the cluster is unknown", 12)
+            self.assertRegex(browser.text(), r"last answer was at \d\d:\d\d:\d\d, \d+\ss ago")
+            self.assertEqual(browser.value("getComputedStyle(document.querySelector('.tiles')).filter"), "grayscale(1)")
+            self.assertEqual(browser.value("[...document.querySelectorAll('.lost-contact a')].map(a => a.host)"), [cluster[1].address])
+        finally:
+            cluster[0].process.send_signal(signal.SIGCONT)
+        browser.wait_text("The cluster is healthy", 60)
+        self.assertNotIn("does not answer", browser.text())
 
 
 class IncusWebUi(unittest.TestCase):

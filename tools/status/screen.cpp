@@ -28,13 +28,15 @@ std::string quorum_sentence(const json_object& q, const std::string& state) {
   return text + (may_fail == 0 ? "no more" : std::to_string(may_fail) + " more") + " may fail";
 }
 
+/// Computes the usage like df: without the blocks that are reserved for root, and rounded up.
 std::string disk_of(const json_object& m) {
   const auto disk = m.object("disk");
-  const auto total = disk.number("total");
-  if (total <= 0) return "-";
-  return std::to_string(100 - disk.number("free") * 100 / total) + "% of " +
-         (total >> 30 == 0 ? std::to_string(total >> 20) + "MiB"
-                           : std::to_string(total >> 30) + "GiB");
+  const auto used = disk.number("used", disk.number("total") - disk.number("free"));
+  const auto size = used + disk.number("free");
+  if (size <= 0) return "-";
+  const auto shift = size >> 30 == 0 ? 20 : 30;
+  return std::to_string((used * 100 + size - 1) / size) + "% of " +
+         std::to_string(((size >> (shift - 1)) + 1) / 2) + (shift == 20 ? "MiB" : "GiB");
 }
 
 /// Without a quorum nobody is online, and some can be reached.
@@ -76,19 +78,53 @@ std::string work_of(const json_object& seen) {
   return text;
 }
 
-/// How many there are; which are late is among the reasons.
+std::string counted(std::int64_t count, const std::string& noun) {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+}
+
 std::string replicas_line(const json_object& seen) {
   constexpr std::int64_t second_ms = 1000;
-  std::int64_t count = 0;
-  std::int64_t oldest = 0;
-  for (const auto& r : list(seen, "replicas"))
-    if (r.has("age_ms")) {
-      ++count;
-      oldest = std::max(oldest, r.number("age_ms") / second_ms);
-    }
-  return count == 0 ? ""
-                    : "replicas " + std::to_string(count) + ", the oldest was synced " +
-                          std::to_string(oldest) + " s ago: muster status replicas\n";
+  const auto summary = seen.object("replica_summary");
+  if (summary.number("needed") == 0) return "";
+  auto text = "replicas " + std::to_string(summary.number("synced")) + " of " +
+              std::to_string(summary.number("needed")) + " synced";
+  if (const auto oldest = summary.object("oldest"); oldest.has("age_ms"))
+    text += ", the oldest " + std::to_string(oldest.number("age_ms") / second_ms) + " s ago";
+  if (const auto unreported = summary.number("unreported"); unreported != 0)
+    text += ", no report on " + counted(unreported, "instance");
+  return text + ": muster status replicas\n";
+}
+
+/// Says how many instances have a backup in any vault, and names the first of the others.
+std::string backups_line(const json_object& seen) {
+  constexpr std::int64_t named_max = 5;
+  const auto summary = seen.object("backup_summary");
+  const auto all = summary.number("instances");
+  const auto saved = summary.number("saved");
+  if (all == 0 || list(seen, "vaults").empty()) return "";
+  auto text =
+      "backups  " + std::to_string(saved) + " of " + counted(all, "instance") + " backed up";
+  if (saved != 0) text += ", the oldest at " + summary.text("oldest_at").substr(0, 19);
+  std::int64_t named = 0;
+  for (const auto& one : list(summary, "unsaved")) {
+    if (named == named_max) break;
+    text += (named++ == 0 ? "; without a backup: " : ", ") + one.text("project") + "/" +
+            one.text("name");
+  }
+  if (saved + named < all) text += " and " + std::to_string(all - saved - named) + " more";
+  return one_line(text) + "\n";
+}
+
+/// Says when the cluster was surveyed, and which members the totals lack.
+std::string coverage_line(const json_object& seen) {
+  if (!seen.has("observed_at")) return "";
+  std::string silent;
+  for (const auto& name : seen.list("unanswered").value_or(std::vector<std::string>{}))
+    silent += (silent.empty() ? "; " : ", ") + name;
+  if (!silent.empty()) silent += " did not answer, so the totals are incomplete";
+  return one_line("checked  " + seen.text("observed_at").substr(0, 19) + " by " +
+                  seen.text("seen_by") + silent) +
+         "\n";
 }
 
 std::string out_of_service(const json_object& seen) {
@@ -114,15 +150,19 @@ std::string bgp_table(const json_object& seen) {
 }
 
 std::string failover_line(const json_object& seen) {
-  std::size_t all = 0;
-  std::size_t possible = 0;
-  for (const auto& verdict : list(seen, "failover")) {
-    all += verdict.flag("protected") ? 1U : 0U;
-    possible += verdict.flag("possible") ? 1U : 0U;
-  }
-  return all == 0 ? ""
-                  : "failover " + std::to_string(possible) + " of " + std::to_string(all) +
-                        " protected instances can fail over: muster replica list\n";
+  const auto totals = seen.object("protection");
+  const auto all = totals.number("protected");
+  const auto unprotected = totals.number("unprotected_running");
+  // A single server has no failover that an instance could lack.
+  if (all == 0 && (unprotected == 0 || list(seen, "members").size() < 2)) return "";
+  std::string text;
+  if (all != 0)
+    text = "failover " + std::to_string(totals.number("possible")) + " of " + std::to_string(all) +
+           " protected instances can fail over: muster replica list\n";
+  if (unprotected != 0)
+    text += (all == 0 ? "failover " : "         ") + counted(unprotected, "running instance") +
+            (unprotected == 1 ? " is" : " are") + " not protected: muster protect\n";
+  return text;
 }
 
 /// Returns the line with the build and the level. During an upgrade, it lists the other members.
@@ -191,7 +231,8 @@ std::string screen_of(const json_object& seen) {
   text += "quorum   " + quorum_sentence(seen.object("quorum"), state) + "\n";
   text += "leader   " + (leader.empty() ? "none" : leader) + ", term " +
           std::to_string(seen.number("term")) + ", entry " + std::to_string(seen.number("commit")) +
-          "\n" + version_line(seen) + replicas_line(seen) + failover_line(seen) + drills_line(seen);
+          "\n" + version_line(seen) + coverage_line(seen) + replicas_line(seen) +
+          failover_line(seen) + drills_line(seen);
   if (seen.has("maintenance"))
     text += "maintain " + plan_sentence(seen.object("maintenance")) + "\n";
   for (const auto& one : list(seen, "uplinks"))
@@ -200,6 +241,7 @@ std::string screen_of(const json_object& seen) {
                                              ? ": no gateway"
                                              : ": the gateway is " + one.text("gateway"))) +
             "\n";
+  text += backups_line(seen);
   for (const auto& v : list(seen, "vaults")) text += "vault    " + vault_sentence(v) + "\n";
   text += "\n";
   std::vector<row> rows{

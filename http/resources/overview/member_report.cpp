@@ -41,6 +41,17 @@ void write_instance_counts(json_writer& w, api& a, const std::set<std::string>& 
   w.field("fenced", fenced);
 }
 
+/// Returns the name of the operation's instance; empty unless there is exactly one.
+std::string instance_of_operation(const node::operation& o) {
+  constexpr std::string_view collection = "/1.0/instances/";
+  const auto paths = o.resources.find("instances");
+  if (paths == o.resources.end() || paths->second.size() != 1 ||
+      !paths->second.front().starts_with(collection))
+    return {};
+  const auto rest = paths->second.front().substr(collection.size());
+  return rest.substr(0, rest.find_first_of("/?"));
+}
+
 void write_current_usage(json_writer& w, const usage::current_usage& now) {
   for (const auto& [name, amount] : {std::pair{"cpu", now.cpu.value_or(usage::capacity{})},
                                      {"memory", now.memory},
@@ -61,7 +72,8 @@ std::string member_report(api& a) {
   w.field("address", a.server().address()).field("data_dir", a.server().data_dir());
   w.field("version", build_version);
   const auto disk = storage::space_of(a.server().data_dir()).value_or(storage::disk_space{});
-  w.key("disk").begin_object().field("total", disk.total).field("free", disk.free).end_object();
+  w.key("disk").begin_object().field("total", disk.total).field("free", disk.free);
+  w.field("used", disk.total - disk.unused).end_object();
   if (double load = 0; ::getloadavg(&load, 1) == 1)
     w.field("load", static_cast<std::int64_t>(100 * load) / ::sysconf(_SC_NPROCESSORS_ONLN));
   write_own_sessions(w, *a.server().local_view(), a.server().self(), a.server().data_dir());
@@ -80,6 +92,7 @@ std::string member_report(api& a) {
   w.end_array().key("failures").begin_array();
   for (const auto& o : a.server().ops().failures()) {
     w.begin_object().field("description", o.description).field("error", o.error);
+    w.field("instance", instance_of_operation(o)).field("project", o.project);
     w.field("at", render::time(o.updated_ms)).end_object();
   }
   w.end_array().key("images").begin_array();

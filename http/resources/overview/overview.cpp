@@ -9,6 +9,7 @@
 #include "http/resources/maintenance/plan_json.hpp"
 #include "http/resources/overview/cluster_survey.hpp"
 #include "http/resources/overview/external_links.hpp"
+#include "http/resources/overview/instance_coverage.hpp"
 #include "http/resources/overview/member_report.hpp"
 #include "http/resources/overview/problem_json.hpp"
 #include "http/resources/overview/verdict.hpp"
@@ -44,7 +45,8 @@ public:
         api_(a),
         now_(std::move(now)),
         state_(now_->view()),
-        board_(now_->board()) {
+        board_(now_->board()),
+        coverage_(*state_, overview_items_max) {
     auto judged = storage::start_task(
         "failover verdicts", [this] { judge_failover(); });  // both wait for silent members
     auto survey = survey_members(a, *now_, *state_, has_quorum);
@@ -81,6 +83,8 @@ public:
     write_work(w);
     write_external_links(w, *state_, parts_);
     write_protection(w);
+    coverage_.write_replicas(w, parts_);
+    coverage_.write_backups(w);
     w.field("format_held", now_->facts()->holds_level).key("maintenance");
     if (const auto plan = state_->only<maintenance_plan>(); plan && !plan->has_ended()) {
       write_plan_progress(w.begin_object(), *state_, *plan);
@@ -121,7 +125,9 @@ private:
              ++recorded_[i.owner].all;
              if (i.status == instance_status::running) ++recorded_[i.owner].running;
              if (problems::lacks_files(i)) without_files_.push_back(i.owner);
-             if (has_protection(i)) guarded.push_back(i);
+             const bool is_guarded = has_protection(i);
+             if (is_guarded) guarded.push_back(i);
+             coverage_.add(s, i, is_guarded);
              return true;
            });
     return guarded;
@@ -156,7 +162,8 @@ private:
         .begin_object()
         .field("assessed", is_assessed_)
         .field("protected", guarded)
-        .field("possible", possible);
+        .field("possible", possible)
+        .field("unprotected_running", coverage_.unprotected_running());
     write_drill_totals(w, drills);
     const auto rows_max = is_summary_ ? summary_rows_max : overview_instances_max;
     verdicts_.resize(std::min(verdicts_.size(), rows_max));
@@ -195,13 +202,15 @@ private:
     w.field("failure_domain", m.failure_domain);
     write_capacities(w, part == parts_.end() ? nullptr : &part->second);
     w.key("disk");
-    if (part == parts_.end())
+    if (part == parts_.end()) {
       w.null();
-    else
-      w.begin_object()
-          .field("total", part->second.object("disk").number("total"))
-          .field("free", part->second.object("disk").number("free"))
-          .end_object();
+    } else {
+      const auto disk = part->second.object("disk");
+      const auto total = disk.number("total");
+      const auto free = disk.number("free");
+      w.begin_object().field("total", total).field("free", free);
+      w.field("used", disk.number("used", total - free)).end_object();  // an older build lacks it
+    }
     const auto counted = part == parts_.end() || !part->second.has("instances")  // an older build
                              ? recorded_[m.id()]
                              : instance_counts{part->second.number("instances"),
@@ -220,7 +229,8 @@ private:
     for (const auto& [name, part] : parts_)
       for (const auto& o : part.objects("failures").value_or(std::vector<json_object>{})) {
         auto& one = all.emplace(o.text("at"), string_map{{"member", name}})->second;
-        for (const char* field : {"description", "error", "at"}) one[field] = o.text(field);
+        for (const char* field : {"description", "error", "at", "instance", "project"})
+          one[field] = o.text(field);
         if (all.size() > failures_max) all.erase(std::prev(all.end()));
       }
     w.key("failures").begin_array();
@@ -287,6 +297,7 @@ private:
   std::shared_ptr<node::runtime> now_;
   std::unique_ptr<state_view> state_;
   raft::board_view board_;
+  instance_coverage coverage_;
   std::map<std::string, json_object> parts_;  ///< by member: what only it knows
   std::vector<warning> open_;
   std::vector<failover::assessed> verdicts_;

@@ -1,6 +1,7 @@
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
 #include "http/resources/resources.hpp"
+#include "schemas/problems/problem_kinds.hpp"
 #include "schemas/projects.hpp"
 
 /// What operators should know: /1.0/warnings.
@@ -20,7 +21,10 @@ const char* text_of(warning_status s) {
 
 }  // namespace
 
-std::string render::warning(const state_view& s, const muster::warning& x) {
+namespace {
+
+/// @param has_titles adds the kind and the title of the warning's problem, which Incus lacks
+std::string warning_json(const state_view& s, const warning& x, bool has_titles) {
   const auto where = s.row<muster::member>({}, {x.location.value});
   const auto about = s.get(x.about);
   json_writer w;
@@ -31,7 +35,18 @@ std::string render::warning(const state_view& s, const muster::warning& x) {
   w.field("first_seen_at", render::time(x.head.created_ms));
   w.field("last_seen_at", render::time(x.last_seen_ms));
   w.field("last_message", x.message).field("severity", text_of(x.weight));
+  if (has_titles) {
+    const auto& kind = problems::kind_of_warning(x.type);
+    w.field("kind", kind.name)
+        .field("title", kind.id == problems::kind::other ? std::string_view(x.type) : kind.title);
+  }
   return w.field("entity_url", about ? state::path_of(s, *about) : "").end_object().take();
+}
+
+}  // namespace
+
+std::string render::warning(const state_view& s, const muster::warning& x) {
+  return warning_json(s, x, false);
 }
 
 namespace {
@@ -45,7 +60,7 @@ response list_warnings(const request& r, const state_view& s) {
     const auto of = state::project_of_warning(s, x);
     if ((!project.empty() && of != project) || !who.sees(of)) continue;
     urls.push_back("/1.0/warnings/" + x.uuid);
-    objects.push_back(render::warning(s, x));
+    objects.push_back(warning_json(s, x, r.asks("titles")));
   }
   return list_answer(r, urls, objects);
 }

@@ -34,7 +34,7 @@ export interface Verdict extends Named {
 
 export interface Replica extends Named { member: string; on: string; age_ms: number | null; late: boolean; why: string }
 export interface Drill extends Named { kind: string; vault: string; outcome: string; summary: string; remarks: string[] }
-export interface Warning { uuid: string; status: string; type: string; last_message: string; location: string; entity_url: string }
+export interface Warning { uuid: string; status: string; kind?: string; title?: string; type: string; last_message: string; location: string; entity_url: string }
 export interface MaintenancePlan { state: string; member: string; step: string; message: string; done: string[]; pending: string[]; output?: string }
 
 export interface Vault {
@@ -55,7 +55,37 @@ export interface Protection {
   drills_failed: number;
   drills_skipped: number;
   last_drill_at: string;
+  unprotected_running?: number;
 }
+
+export interface Problem {
+  id: string;
+  kind: string;
+  title: string;
+  object: string;
+  entity_url: string;
+  project: string;
+  member: string;
+  cause: string;
+  since: string;
+  fixer: "operator" | "project";
+  degrades: boolean;
+  acknowledged: boolean;
+  /** The UUID of the problem's warning; empty if there is none. */
+  warning: string;
+  action: string;
+  steps: { text: string; command: string }[];
+}
+
+export interface ReplicaSummary {
+  needed: number;
+  synced: number;
+  late: number;
+  unreported: number;
+  oldest: Named & { on: string; age_ms: number | null } | null;
+}
+
+export interface BackupSummary { instances: number; saved: number; oldest_at: string; unsaved: Named[] }
 
 export interface Overview {
   state: string;
@@ -65,9 +95,14 @@ export interface Overview {
   quorum: { voters: number; needed: number; reachable: number; may_fail: number };
   members: Member[];
   operations: { id: string; member: string; description: string; since: string }[];
-  warnings: Warning[];
+  observed_at?: string;
+  unanswered?: string[];
+  problems?: Problem[];
+  problems_open?: number;
+  replica_summary?: ReplicaSummary;
+  backup_summary?: BackupSummary;
   mended?: string[];
-  failures?: { member: string; description: string; error: string; at: string }[];
+  failures?: { member: string; description: string; error: string; at: string; instance?: string; project?: string }[];
   protection?: Protection;
   replicas?: Replica[];
   failover?: Verdict[];

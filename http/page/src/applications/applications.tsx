@@ -1,6 +1,6 @@
 import { change, url } from "../api/client";
 import type { Application, Config, Named } from "../api/types";
-import { Action, Card, Heading, InstanceLink, Loaded, MemberLink, Message, Notice, Status, Tone } from "../components/basics";
+import { Action, Card, Heading, InstanceLink, Loaded, MemberLink, Notice, Status, Tone } from "../components/basics";
 import { openDialog } from "../components/dialog";
 import { Table } from "../components/table";
 import { capitalize, dateTime, nameOf, plural } from "../format";
@@ -49,7 +49,7 @@ export function ApplicationView(named: Named): JSX.Element {
           onClick={() => previous && openDialog(<UndoDialog application={application} revision={previous} />)}>Undo last rollout</Action>
         <Action {...role} kind="primary" onClick={() => openDialog(<UpdateDialog application={application} />)}>Update or scale</Action>
       </Heading>
-      {application.message && <Notice tone={application.state === "failed" ? "bad" : "warning"}><Message text={application.message} /></Notice>}
+      {application.message && <Notice tone={application.state === "failed" ? "bad" : "warning"}>{application.message}</Notice>}
       <Card title="Instances"><Table rows={application.instances} keyOf={(row) => row.name} pageSize={10} columns={{
         Name: (row) => <InstanceLink to={{ ...named, name: row.name }} />,
         State: (row) => <Status tone={row.serving ? "good" : "warning"}>{row.serving ? "Serving" : capitalize(row.reason)}</Status>,

@@ -1,11 +1,11 @@
 import { useState } from "react";
 
 import { change, url } from "../api/client";
-import type { Named, Overview, Vault } from "../api/types";
-import { Action, Card, Command, Facts, Heading, Loaded, Message, Notice, Status } from "../components/basics";
+import type { BackupSummary, Named, Overview, Vault } from "../api/types";
+import { Action, Card, Command, Facts, Heading, InstanceLink, Loaded, Notice, Status } from "../components/basics";
 import { openDialog } from "../components/dialog";
 import { Table } from "../components/table";
-import { ago, dateTime, isSet, nameOf, parseName } from "../format";
+import { ago, dateTime, isSet, nameOf, parseName, plural } from "../format";
 import { loadOnce, useResource } from "../state/resources";
 import { useOverview, useRole } from "../state/session";
 import { runTask } from "../state/tasks";
@@ -48,7 +48,7 @@ function VaultCard({ vault, instance }: { vault: Vault; instance?: Named }): JSX
       State: stateOf(vault), "Last complete backup": ago(vault.saved_at), "Last verified": ago(vault.restorable_at),
       Schedule: vault.config["every"] === "never" ? "Manual backups only" : `Every ${vault.config["every"] ?? "1d"}`, Location: vault.config["to"],
     }} />}
-    {[vault.error, vault.check_error].map((error, n) => error && <Notice key={n} tone="bad"><Message text={error} /></Notice>)}
+    {[vault.error, vault.check_error].map((error, n) => error && <Notice key={n} tone="bad">{error}</Notice>)}
     {useRole()("admin") && <BackupTable vault={vault} instance={instance} />}
   </Card>;
 }
@@ -65,6 +65,19 @@ export function InstanceBackups({ instance }: { instance: Named }): JSX.Element 
   return <Loaded from={useOverview()}>{(overview) => <Vaults overview={overview} instance={instance} />}</Loaded>;
 }
 
+function Unsaved({ summary: { instances, saved, unsaved } }: { summary: BackupSummary }): JSX.Element {
+  const unlisted = instances - saved - unsaved.length;
+  return <Notice tone={saved < instances ? "warning" : "good"}>
+    {saved} of {plural(instances, "instance")} backed up.
+    {unsaved.map((instance, n) => <span key={nameOf(instance)}>{n ? ", " : " Without a backup: "}<InstanceLink to={instance} /></span>)}
+    {unlisted > 0 && ` and ${unlisted} more`}
+  </Notice>;
+}
+
 export function BackupsView({ overview }: { overview: Overview }): JSX.Element {
-  return <><Heading title="Backups" note="A vault keeps encrypted backups outside the cluster." /><Vaults overview={overview} /></>;
+  return <>
+    <Heading title="Backups" note="A vault keeps encrypted backups outside the cluster." />
+    {overview.backup_summary && !!overview.vaults?.length && <Unsaved summary={overview.backup_summary} />}
+    <Vaults overview={overview} />
+  </>;
 }

@@ -71,9 +71,10 @@ export function Toggle({ label, options, value, onChange }:
     <button type="button" key={option} aria-pressed={option === value} onClick={() => onChange(option)}>{text}</button>)}</div>;
 }
 
-export function Meter({ of, detail }: { of?: Capacity | null; detail: (amount: Capacity) => string }): JSX.Element {
+export function Meter({ of, detail, round = Math.round }:
+  { of?: Capacity | null; round?: (percent: number) => number; detail: (amount: Capacity) => string }): JSX.Element {
   if (!of?.total) return <span className="muted">Unknown</span>;
-  const percent = Math.round(100 * of.used / of.total);
+  const percent = round(100 * of.used / of.total);
   return <span className="meter">
     <span><b>{percent}{"\u00a0"}%</b> <span className="muted">{detail(of)}</span></span>
     <span className="bar"><span className={percent >= 90 ? "high" : ""} style={{ width: `${percent}%` }} /></span>
@@ -86,11 +87,6 @@ export function InstanceLink({ to }: { to: Named }): JSX.Element {
 
 export function MemberLink({ name }: { name: string }): JSX.Element {
   return useRole()("viewer") && name ? <a href={url`#/member/${name}`}>{name}</a> : <>{name}</>;
-}
-
-/** Shows a message of the server, and marks up the commands in it. */
-export function Message({ text }: { text: string }): JSX.Element {
-  return <>{text.split(/(?<=[:;] |\(|run )((?:incus|muster) [a-z](?:[^():;,.]|\.\S)*)/).map((part, n) => n % 2 ? <code key={n}>{part}</code> : part)}</>;
 }
 
 export function Command({ text }: { text: string }): JSX.Element {

@@ -5,7 +5,7 @@ import { messageOf } from "../api/client";
 import { refreshAll } from "../state/resources";
 import { Store, useStore } from "../state/store";
 import { runTask } from "../state/tasks";
-import { Message, Notice, Parent } from "./basics";
+import { Notice, Parent } from "./basics";
 
 const current = new Store<JSX.Element | null>(null);
 let opened = 0;
@@ -64,7 +64,7 @@ export function Dialog({ title, verb, isDestructive, isReady = true, onSubmit, c
     <h2 id="dialog-title">{title}</h2>
     {children}
     <div className="footer">
-      {error && <Notice tone="bad"><Message text={error} /></Notice>}
+      {error && <Notice tone="bad">{error}</Notice>}
       <div className="buttons">
         <button type="button" onClick={close}>{verb && !isBusy ? "Cancel" : "Close"}</button>
         {verb && <button className={isDestructive ? "primary danger" : "primary"} disabled={!isReady} aria-disabled={isBusy}>{isBusy ? "Working…" : verb}</button>}

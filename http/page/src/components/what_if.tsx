@@ -3,7 +3,7 @@ import { url } from "../api/client";
 import type { InstanceSummary, Verdict } from "../api/types";
 import { listOf, nameOf, parseName, plural } from "../format";
 import { Loadable, useResource } from "../state/resources";
-import { InstanceLink, Message, Notice, Status } from "./basics";
+import { InstanceLink, Notice, Status } from "./basics";
 import { VerdictStatus } from "./states";
 import { Table } from "./table";
 
@@ -58,7 +58,7 @@ export function EvacuationReport({ plan }: { plan: Evacuation }): JSX.Element {
     Outcome: (step) => <>
       {step.to ? <Status tone="good">Moves to {step.to}{step.running && (step.live ? ", live if possible" : " and restarts")}</Status> : step.must_move ? <Status tone="bad">Cannot move</Status>
         : <Status tone={step.running ? "warning" : "neutral"}>{!step.running ? "Stays" : step.force ? "Is stopped by force" : "Stops"}</Status>}
-      <small><Message text={step.to ? step.why.split(";")[0] ?? "" : step.why} /></small>
+      <small>{step.to ? step.why.split(";")[0] ?? "" : step.why}</small>
     </>,
   }} />;
 }

@@ -86,7 +86,11 @@ export function Frame(): JSX.Element {
       </header>
       <main ref={main} tabIndex={-1} className={`stack ${isStale ? "stale" : ""}`}>
         {isOffline && <LostContact members={overview.data?.members ?? []} />}
-        {health?.tone === "bad" && id !== "" && <Notice tone="bad">Without a quorum, nothing can be changed, and this page may be out of date. <a href="#/">See what to do</a>.</Notice>}
+        {health?.tone === "bad" && id !== "" && <Notice tone="bad">
+          Without a quorum, nothing can be changed, and this page may be out of date. <a href="#/">See what to do</a>.
+          {overview.data?.problems?.filter(({ kind }) => kind === "instances_fenced").map(({ id: key, title, object, cause, action }) =>
+            <p key={key}>{[title, object, cause].filter(Boolean).join(": ")}. {action}</p>)}
+        </Notice>}
         <ErrorBoundary key={viewKey}>
           {(isList ? section?.view : section?.detail?.(parts)) ?? <Notice tone="bad">This page does not exist, or your role has no permission to view this page.</Notice>}
           <DialogOutlet />

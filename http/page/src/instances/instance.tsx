@@ -3,7 +3,7 @@ import { ReactNode } from "react";
 import { getText, instancePath } from "../api/client";
 import type { Instance, InstanceSummary, Named } from "../api/types";
 import { InstanceBackups } from "../backups/backups";
-import { Card, Empty, Facts, Heading, Loaded, MemberLink, Message, Notice } from "../components/basics";
+import { Card, Empty, Facts, Heading, Loaded, MemberLink, Notice } from "../components/basics";
 import { UsageCard } from "../components/graphs";
 import { InstanceStatus, typeName } from "../components/states";
 import { bytes, capitalize, dateTime, isSet } from "../format";
@@ -39,7 +39,7 @@ function stateFacts(state: State): Record<string, ReactNode> {
 
 function Problems({ summary, instance }: { summary: InstanceSummary; instance: Instance }): JSX.Element {
   const root = rootDiskOf(instance)?.[1];
-  const ofPool = useWarnings(`/1.0/storage-pools/${root?.["pool"]}`).filter((warning) => root?.["size"] || warning.type !== "Storage pool does not hold sizes");
+  const ofPool = useWarnings(`/1.0/storage-pools/${root?.["pool"]}`).filter((warning) => root?.["size"] || warning.kind !== "size_not_enforced");
   const own = useWarnings(`/1.0/instances/${summary.name}`, summary.project).filter((warning) => warning.status === "new");
   return <>
     {summary.status === "Unreachable" && <Notice tone="bad">
@@ -48,7 +48,7 @@ function Problems({ summary, instance }: { summary: InstanceSummary; instance: I
         runs <code>muster replica promote {summary.name} --project {summary.project}</code></>}
     </Notice>}
     {[...own, ...ofPool.filter((warning) => [warning.location, "none"].includes(summary.location))].map((warning) =>
-      <Notice key={warning.uuid} tone="warning">{warning.type}: <Message text={warning.last_message} /></Notice>)}
+      <Notice key={warning.uuid} tone="warning">{warning.title ?? warning.type}: {warning.last_message}</Notice>)}
   </>;
 }
 

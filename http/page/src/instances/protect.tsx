@@ -3,7 +3,7 @@ import { useState } from "react";
 
 import { begin, change, finish, get, instancePath } from "../api/client";
 import type { Config, Drill, InstanceSummary, Named, Verdict } from "../api/types";
-import { Action, Card, Loaded, Message, Notice, Status } from "../components/basics";
+import { Action, Card, Loaded, Notice, Status } from "../components/basics";
 import { Dialog, openDialog, Select } from "../components/dialog";
 import { VerdictStatus } from "../components/states";
 import { duration, listOf, nameOf, subjectOf } from "../format";
@@ -63,7 +63,7 @@ export function ProtectionCard({ instance }: { instance: InstanceSummary }): JSX
       {!verdict.possible && verdict.replicas.every((replica) => replica.age_ms === undefined) && instance.healing === "replica" && <small>
         This is normal just after you protect an instance: muster chooses a member and copies the files by itself.</small>}
       {verdict.replicas.map(({ member, age_ms: age, problem }) => <small key={member}>
-        Replica on {member}: {problem ? <Message text={problem} /> : `${duration(age ?? 0)} old`}</small>)}
+        Replica on {member}: {problem || `${duration(age ?? 0)} old`}</small>)}
     </>}</Loaded>
       : instance.application ? <Status tone="neutral">This instance belongs to an application, which decides whether a lost instance is replaced.</Status>
         : <Status tone="warning">Not protected: if {instance.location} fails, this instance is unavailable until that member returns.</Status>}

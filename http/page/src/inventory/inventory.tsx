@@ -1,7 +1,7 @@
 /** The read-only lists of networks, storage pools and images. */
 import { url } from "../api/client";
 import type { Capacity, Image, Network, Pool } from "../api/types";
-import { Card, Facts, Heading, Loaded, MemberLink, Message, Status } from "../components/basics";
+import { Card, Facts, Heading, Loaded, MemberLink, Status } from "../components/basics";
 import { BytesMeter, typeName } from "../components/states";
 import { Table } from "../components/table";
 import { bytes, dateTime, nameOf, plural } from "../format";
@@ -14,7 +14,7 @@ function ObjectState({ path, project, status }: { path: string; project?: string
   const warnings = useWarnings(path, project);
   return <>
     <Status tone={/^(Errored|Unavailable)$/.test(status) ? "bad" : status === "Pending" || warnings.length > 0 ? "warning" : "good"}>{status}</Status>
-    {warnings.slice(0, 3).map((warning) => <small key={warning.uuid}>{warning.location && `${warning.location}: `}<Message text={warning.last_message} /></small>)}
+    {warnings.slice(0, 3).map((warning) => <small key={warning.uuid}>{warning.location && `${warning.location}: `}{warning.title ?? warning.type}: {warning.last_message}</small>)}
   </>;
 }
 

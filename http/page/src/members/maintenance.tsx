@@ -2,7 +2,7 @@ import { useState } from "react";
 
 import { change } from "../api/client";
 import type { MaintenancePlan, Member } from "../api/types";
-import { Action, Card, Facts, Message, Status, Tone } from "../components/basics";
+import { Action, Card, Facts, Status, Tone } from "../components/basics";
 import { Checkbox, Dialog, Field, openDialog, Select, Values } from "../components/dialog";
 import { capitalize, listOf } from "../format";
 import { runTask } from "../state/tasks";
@@ -63,7 +63,7 @@ export function MaintenanceCard({ plan }: { plan: MaintenancePlan }): JSX.Elemen
       Finished: listOf(plan.done),
       "Not started": listOf(plan.pending),
     }} />
-    {plan.message && <p><Message text={plan.message} /></p>}
+    {plan.message && <p>{plan.message}</p>}
     {plan.output && <pre tabIndex={0}>{plan.output}</pre>}
   </Card>;
 }

@@ -5,7 +5,7 @@ import { openDialog } from "../components/dialog";
 import { UsageCard, useUsage } from "../components/graphs";
 import { BytesMeter, CpuMeter, MemberStatus, roleOf } from "../components/states";
 import { Table } from "../components/table";
-import { bytes, cpus, nameOf, plural, sum } from "../format";
+import { bytes, cpus, listOf, nameOf, sum } from "../format";
 import { useResource } from "../state/resources";
 import { instancesHref } from "../state/route";
 import { useRole } from "../state/session";
@@ -16,14 +16,14 @@ import { MaintenanceCard, MaintenanceDialog } from "./maintenance";
 export function Capacities({ members }: { members: Member[] }): JSX.Element {
   const total = (kind: "cpu" | "memory" | "storage"): Capacity =>
     ({ used: sum(members, (member) => member[kind]?.used ?? 0), total: sum(members, (member) => member[kind]?.total ?? 0) });
-  const silent = members.filter((member) => !member.memory).length;
+  const silent = members.filter((member) => !member.memory).map((member) => member.name);
   return <>
     <div className="capacities">
       <div><h3>CPU now</h3><CpuMeter of={total("cpu")} /></div>
       <div><h3>Memory now</h3><BytesMeter of={total("memory")} /></div>
       <div><h3>Local storage</h3><BytesMeter of={total("storage")} /></div>
     </div>
-    {silent > 0 && <small>Without {plural(silent, "member")} that did not report.</small>}
+    {silent.length > 0 && <small>{listOf(silent)} did not answer, so the totals are incomplete.</small>}
   </>;
 }
 

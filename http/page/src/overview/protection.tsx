@@ -1,11 +1,12 @@
 import type { Overview } from "../api/types";
-import { Card, Heading, InstanceLink, Loaded, MemberLink, Message, Status } from "../components/basics";
+import { Card, Heading, InstanceLink, Loaded, MemberLink, Status } from "../components/basics";
 import { VerdictStatus } from "../components/states";
 import { Table } from "../components/table";
 import { duration, nameOf } from "../format";
 import { DrillAction } from "../instances/protect";
 import { useResource } from "../state/resources";
 import { instancesHref } from "../state/route";
+import { Coverage } from "./health";
 import { ProtectionTiles } from "./protection_tiles";
 
 export function ProtectionView(): JSX.Element {
@@ -16,6 +17,7 @@ export function ProtectionView(): JSX.Element {
     </Heading>
     <Loaded from={useResource<Overview>("/1.0/cluster/overview", { pollMs: () => 5_000 })}>{(overview) => <>
       <ProtectionTiles overview={overview} />
+      <Coverage overview={overview} />
       <Card title="Failover"><Table rows={overview.failover ?? []} keyOf={nameOf} pageSize={15} empty="No instance is protected." columns={{
         Instance: (verdict) => <InstanceLink to={verdict} />,
         Member: (verdict) => <MemberLink name={verdict.member} />,
@@ -28,7 +30,7 @@ export function ProtectionView(): JSX.Element {
           "Replica on": (replica) => replica.on || "No member",
           Age: ({ late, age_ms: age, why }) => <>
             <Status tone={late ? "bad" : age === null || why ? "warning" : "good"}>{age === null ? "Not synced yet" : duration(age)}</Status>
-            <small><Message text={why} /></small></>,
+            <small>{why}</small></>,
         }} /></Card>
       <Card title="Drills"><Table rows={overview.drills ?? []} keyOf={(drill) => `${nameOf(drill)} ${drill.kind} ${drill.vault}`} pageSize={15}
         empty="No drill has run yet." columns={{

@@ -4,13 +4,17 @@ import { ago, duration, isSet, nameOf, plural, sum } from "../format";
 
 interface Finding { tone: Tone; value: string; detail: string }
 
+const unreported: Finding = { tone: "neutral", value: "Unknown", detail: "The leader runs an earlier release" };
+
 function failover({ state, protection, members }: Overview): Finding {
   if (state === "no quorum") return { tone: "bad", value: "None", detail: "A failover needs a quorum" };
   if (!protection?.assessed) return { tone: "neutral", value: "Unknown", detail: "The cluster did not report a verdict" };
   const all = sum(members, (member) => member.instances);
   const blocked = protection.protected - protection.possible;
-  const others = all - protection.protected;
-  const details = [blocked > 0 && `${blocked} protected but not ready`, others > 0 && `${others} unprotected, stopped or part of an application`].filter(Boolean);
+  const unprotected = protection.unprotected_running ?? 0;
+  const others = all - protection.protected - unprotected;
+  const details = [blocked > 0 && `${blocked} protected but not ready`, unprotected > 0 && `${unprotected} running without protection`,
+    others > 0 && `${others} stopped or part of an application`].filter(Boolean);
   return {
     tone: blocked > 0 ? "bad" : all > 0 && protection.protected >= Math.max(1, sum(members, (member) => member.instances_running)) ? "good" : "neutral",
     value: `${protection.possible} of ${all}`,
@@ -18,14 +22,17 @@ function failover({ state, protection, members }: Overview): Finding {
   };
 }
 
-function oldestReplica({ replicas = [], members }: Overview): Finding {
-  const [oldest] = [...replicas].sort((a, b) => (b.age_ms ?? Number.MAX_VALUE) - (a.age_ms ?? Number.MAX_VALUE));
-  if (!oldest) return { tone: "neutral", value: "None", detail: "No reachable instance has replicas" };
+function oldestReplica({ replica_summary: summary, members }: Overview): Finding {
+  if (!summary) return unreported;
+  const { oldest, needed, synced, late } = summary;
+  const lacking = summary.unreported > 0 ? `No report on ${plural(summary.unreported, "instance")}` : "";
+  if (!oldest) return lacking ? { tone: "warning", value: "Unknown", detail: lacking } : { tone: "neutral", value: "None", detail: "No instance has replicas" };
+  const isUnreachable = members.some((member) => member.name === oldest.on && !member.reachable);
   return {
-    tone: replicas.some((replica) => replica.late) ? "bad" : oldest.age_ms === null ? "warning" : "good",
+    tone: late > 0 ? "bad" : synced < needed || lacking ? "warning" : "good",
     value: oldest.age_ms === null ? "Not synced" : `${duration(oldest.age_ms)} old`,
-    detail: `Replica of ${nameOf(oldest)}${oldest.on && ` on ${oldest.on}`}`
-      + (members.some((member) => member.name === oldest.on && !member.reachable) ? ", which cannot be reached" : ""),
+    detail: [`Replica of ${nameOf(oldest)}${oldest.on && ` on ${oldest.on}`}${isUnreachable ? ", which cannot be reached" : ""}`,
+      `${synced} of ${plural(needed, "replica")} synced`, lacking].filter(Boolean).join(". "),
   };
 }
 
@@ -39,14 +46,16 @@ function lastDrill({ protection }: Overview): Finding {
   };
 }
 
-function lastVerifiedBackup({ vaults = [] }: Overview): Finding {
+function backups({ vaults = [], backup_summary: summary }: Overview): Finding {
   const [latest] = [...vaults].sort((a, b) => Date.parse(b.restorable_at) - Date.parse(a.restorable_at));
   if (!latest) return { tone: "neutral", value: "No backups", detail: "No vault is set up" };
+  if (!summary) return unreported;
   const failing = vaults.find((vault) => vault.error || vault.check_error || vault.resting);
   return {
-    tone: failing ? "bad" : isSet(latest.restorable_at) ? "good" : "warning",
-    value: ago(latest.restorable_at),
-    detail: failing ? `Vault ${failing.name} needs attention` : `Last backup to ${latest.name}: ${ago(latest.saved_at).toLowerCase()}`,
+    tone: failing ? "bad" : summary.saved === summary.instances && isSet(latest.restorable_at) ? "good" : "warning",
+    value: `${summary.saved} of ${summary.instances}`,
+    detail: failing ? `Vault ${failing.name} needs attention`
+      : `${isSet(summary.oldest_at) ? `Oldest backup: ${ago(summary.oldest_at)}. ` : ""}Last verified: ${ago(latest.restorable_at).toLowerCase()}`,
   };
 }
 
@@ -59,6 +68,6 @@ export function ProtectionTiles({ overview }: { overview: Overview }): JSX.Eleme
     <Tile title="Would fail over now" href="#/protection" finding={failover(overview)} />
     <Tile title="Oldest replica" href="#/protection" finding={oldestReplica(overview)} />
     <Tile title="Last drill" href="#/protection" finding={lastDrill(overview)} />
-    <Tile title="Last verified backup" href="#/backups" finding={lastVerifiedBackup(overview)} />
+    <Tile title="Instances with a backup" href="#/backups" finding={backups(overview)} />
   </div>;
 }

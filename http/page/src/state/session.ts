@@ -47,7 +47,7 @@ export function useInstances(projectQuery: string): Loadable<InstanceSummary[]> 
 
 /** Returns the unresolved warnings about the object at a path, which is not percent-encoded. */
 export function useWarnings(path: string, project = "default"): Warning[] {
-  return (useResource<Warning[]>("/1.0/warnings?recursion=1&all-projects=true").data ?? []).filter((warning) => {
+  return (useResource<Warning[]>("/1.0/warnings?recursion=1&all-projects=true&titles=true").data ?? []).filter((warning) => {
     const [subject = "", query] = warning.entity_url.split("?");
     return warning.status !== "resolved" && decode(subject) === path && (new URLSearchParams(query).get("project") ?? "default") === project;
   });

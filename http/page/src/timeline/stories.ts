@@ -83,7 +83,7 @@ export function groupIntoStories(events: TimelineEvent[]): (TimelineEvent | Stor
       const story: Story = { member, events: [event], failovers: new Map() };
       open = [story, ...others];
       entries.push(story);
-    } else if (!open.some((story) => extend(story, event))) {
+    } else if (event.action === "cluster-quorum-restored" || !open.some((story) => extend(story, event))) {
       entries.push(event);
     }
     if (event.action === "instance-migrated") open.forEach((story) => adoptPreparations(story, event, entries));

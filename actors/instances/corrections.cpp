@@ -1,6 +1,7 @@
 #include "actors/instances/corrections.hpp"
 
 #include "actors/host/limits/disk_size.hpp"
+#include "actors/host/limits/enforcement.hpp"
 #include "actors/instances/applications/program_exit.hpp"
 #include "actors/instances/boot_intent.hpp"
 #include "actors/instances/current_devices.hpp"
@@ -127,9 +128,12 @@ private:
     const auto held = hold_to_limits(with_.drivers, state_of(with_), with_.data_dir, key_of(row));
     if (!held) with_.log("instance " + row.name + ": " + held.error().detail);
     const auto c = container_of(*me->view, row, with_.data_dir);
-    if (!report_limits(with_, row, c, held, init)) result_.repeats_limits = true;
     result_.size_enforced = check_disk_size(c);
-    if (has_current_devices(with_.drivers, *me->view, row, c)) return;
+    const bool has_devices = has_current_devices(with_.drivers, *me->view, row, c);
+    // The rates of NICs are applied with the devices, and that order reports the limits.
+    if ((has_devices || !has_nic_rates(c)) && !report_limits(with_, row, c, held, init))
+      result_.repeats_limits = true;
+    if (has_devices) return;
     if (what_.may_apply_devices)
       order(orders::apply_devices{});
     else

@@ -1,12 +1,14 @@
 #include "actors/instances/worker.hpp"
 
 #include "actors/host/instance_devices/reservations.hpp"
+#include "actors/host/limits/enforcement.hpp"
 #include "actors/host/net/netns.hpp"
 #include "actors/instances/holding.hpp"
 #include "actors/instances/host_devices.hpp"
 #include "actors/instances/ready_state.hpp"
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/recovery/recovery_lock.hpp"
+#include "actors/instances/setting_warnings.hpp"
 #include "actors/instances/shared/root_disks.hpp"
 #include "actors/instances/shared_orders.hpp"
 #include "actors/instances/snapshots/keeping.hpp"
@@ -181,6 +183,9 @@ public:
     hold_volumes();
     if (auto has = take_addresses(); !has) return has;
     auto done = drivers().runtime_of(box_).apply_devices(box_);
+    if (what_.is_own && has_nic_rates(box_) &&
+        !report_limits(with_, row_, box_, ok(), drivers().processes->pid_of(row_.head.id)))
+      with_.log("instance " + row_.name + ": failed to update the warning about its limits");
     if (done || !what_.is_own) return done;
     with_.log("instance " + row_.name + ": " + done.error().detail);
     return ok();

@@ -88,6 +88,17 @@ class UnseenFailures(unittest.TestCase):
         self.configure(C1, {f"limits.hugepages.{size}": ""})
         self.resolved(kind)
 
+    def test_rate_of_a_nic_is_reported_unless_the_kernel_enforces_it(self):
+        kind = "Limit is not enforced"
+        nic = {"type": "nic", "nictype": "p2p", "limits.ingress": "10Mbit"}
+        self.create({"limits.hugepages.1MB": "4MiB"}, start=True, eth0={**nic, "limits.egress": "10Mbit"})
+        message = self.raised(kind)[C1]
+        interface = self.api.done("GET", C1)["config"]["volatile.eth0.host_name"]
+        filters = subprocess.check_output(["tc", "filter", "show", "dev", interface, "ingress"], text=True)
+        self.assertEqual(("limits.egress" in message, "limits.ingress" in message), ("police" not in filters, False))
+        self.api.done("PATCH", C1, {"config": {"limits.hugepages.1MB": ""}, "devices": {"eth0": nic}})
+        self.resolved(kind)
+
     def test_misspelled_system_call_is_refused(self):
         self.create({DENY: "# comment\n[all]\nmkdir errno 1\ns390_runtime_instr\nreject_force_umount"})
         for method, path, more in (("PATCH", C1, {}), ("PATCH", "/1.0/profiles/default", {}),

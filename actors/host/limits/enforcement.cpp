@@ -1,8 +1,11 @@
 #include "actors/host/limits/enforcement.hpp"
 
+#include "actors/host/instance_devices/interfaces.hpp"
 #include "actors/host/limits/block_devices.hpp"
 #include "actors/host/limits/cgroups.hpp"
+#include "actors/host/net/traffic_filters.hpp"
 
+#include <algorithm>
 #include <unistd.h>
 
 namespace muster::instances {
@@ -71,7 +74,33 @@ std::set<std::string> disk_rate_obstacles(const container_part& own) {
   return all;
 }
 
+/// Returns the rate limits of a NIC that its host-side interface lacks.
+std::vector<std::string> missing_nic_rates(const container& c, const nic& n) {
+  if (n.ingress.rate == 0 && n.egress.rate == 0) return {};
+  const auto where = host_side_of(c, n);
+  const auto index = interface_index(where, n.host_name);
+  if (index == 0) return {};  // the NIC is not attached
+  std::vector<std::string> all;
+  const auto check = [&](const char* key, const result<bool>& is_enforced) {
+    if (!is_enforced || !*is_enforced)
+      all.push_back(key + (" of " + n.device) + ": " +
+                    (is_enforced ? "the kernel of this member has rejected the tc rule"
+                                 : is_enforced.error().detail));
+  };
+  if (n.ingress.rate != 0) {
+    const auto qdiscs = host_net::qdiscs_of(where, index);
+    check("limits.ingress", qdiscs ? result<bool>(qdiscs->has_root) : qdiscs.error());
+  }
+  if (n.egress.rate != 0) check("limits.egress", host_net::has_ingress_filter(where, index));
+  return all;
+}
+
 }  // namespace
+
+bool has_nic_rates(const container& c) {
+  return std::ranges::any_of(
+      c.nics, [](const nic& n) { return n.ingress.rate != 0 || n.egress.rate != 0; });
+}
 
 status check_limits_enforced(const container& c, const status& applied) {
   std::string text;
@@ -81,6 +110,8 @@ status check_limits_enforced(const container& c, const status& applied) {
     if (!is_supported) add(key + ": the cgroups of this member do not support the limit");
   if (const auto* own = c.if_container())
     for (const auto& why : disk_rate_obstacles(*own)) add(disk_rate_keys + (": " + why));
+  for (const auto& n : c.nics)
+    for (const auto& cause : missing_nic_rates(c, n)) add(cause);
   if (!applied && applied.error().code == errc::refused &&
       (!support.empty() || c.limits.oom_priority))
     add(applied.error().detail);

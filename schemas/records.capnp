@@ -304,6 +304,7 @@ struct MemberStanding {
   roleReason @3 :Text;
   roleSinceMs @4 :UInt64;
   level @5 :UInt32;
+  isLeftOut @6 :Bool;
 }
 
 struct Vault { name @0 :Text; uuid @1 :Text; description @2 :Text; config @3 :List(Pair); secrets @4 :List(Pair); epoch @5 :UInt64; }

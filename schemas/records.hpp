@@ -446,12 +446,14 @@ struct member_standing {
   std::string role;                   ///< leader, voter, stand-by or spare
   std::string role_reason;            ///< why it has this role
   std::uint64_t role_since_ms = 0;
-  std::uint32_t level = 0;  ///< of its build, as it has told; 0: it has not
+  std::uint32_t level = 0;   ///< of its build, as it has told; 0: it has not
+  bool is_left_out = false;  ///< the cluster was recovered without the member
   bool operator==(const member_standing&) const = default;
 };
-#define FIELDS_member_standing(F)                                             \
-  F(is_offline, IsOffline), F(silent_since_ms, SilentSinceMs), F(role, Role), \
-      F(role_reason, RoleReason), F(role_since_ms, RoleSinceMs), F(level, Level)
+#define FIELDS_member_standing(F)                                                 \
+  F(is_offline, IsOffline), F(silent_since_ms, SilentSinceMs), F(role, Role),     \
+      F(role_reason, RoleReason), F(role_since_ms, RoleSinceMs), F(level, Level), \
+      F(is_left_out, IsLeftOut, seventh, 1)
 
 /// Members carry the names of their groups. An old log has no row for "default".
 struct cluster_group {

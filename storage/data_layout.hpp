@@ -1,4 +1,5 @@
 #pragma once
+#include "schemas/box/container_name.hpp"
 #include "schemas/records.hpp"
 
 #include <string>
@@ -95,8 +96,6 @@ inline std::string network(const std::string& data_dir, const std::string& local
 
 namespace muster::instances {
 
-/// Returns the name of an instance's directory, which is also its name for liblxc.
-std::string container_name(object_id id);
 /// Returns the instance that a directory name belongs to, or an unset id.
 object_id container_of_name(const std::string& name);
 std::string containers_directory(const std::string& data_dir);

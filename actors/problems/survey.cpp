@@ -50,10 +50,8 @@ private:
     return p;
   }
 
-  /// Recovery removes the lost members from Raft's configuration, but not from the records.
   [[nodiscard]] bool is_left_out(const seen_member& m) const {
-    return seen_.has_quorum && !m.is_reachable && m.role == "joining" &&
-           s_.only<cluster>().value_or(cluster{}).epoch_counter > 1;
+    return s_.row<member_standing>({}, {m.id.value}).value_or(member_standing{}).is_left_out;
   }
 
   void add_lost_quorum() {

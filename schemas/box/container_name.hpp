@@ -3,7 +3,7 @@
 
 namespace muster::instances {
 
-/// Returns the name of an instance's directory and of its container, such as "i7".
+/// Returns the name of an instance's directory, which is also its name for liblxc.
 std::string container_name(object_id id);
 
 }  // namespace muster::instances

@@ -147,14 +147,11 @@ BOOST_AUTO_TEST_CASE(advice_about_an_absent_member_depends_on_why_it_is_absent) 
   m.has_other_certificate = true;
   BOOST_TEST((has(advice(), "server.crt") && !has(advice(), "remove --force")));
   m.has_other_certificate = false;
-  auto recovered = *state.only<cluster>();
-  ++recovered.epoch_counter;
-  put(recovered);
-  m.role = "joining";
-  BOOST_TEST((has(advice(), "muster reset") && !has(advice(), "check the power")));
-  m.role = "voter";
   must(turn_member{m.id, member_state::created, member_state::evacuated});
   BOOST_TEST(advice() == "When your maintenance is done, start n3, and run: incus cluster restore n3\n");
+  must(turn_member{m.id, member_state::evacuated, member_state::created});
+  must(recover_cluster{2, 7, {1}, {m.id}});
+  BOOST_TEST((has(advice(), "muster reset") && !has(advice(), "check the power")));
 }
 
 BOOST_AUTO_TEST_CASE(maintenance_expects_silence_only_while_the_member_is_empty) {

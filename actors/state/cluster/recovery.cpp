@@ -2,6 +2,7 @@
 #include "actors/state/handlers.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 
 #include <set>
 
@@ -15,6 +16,17 @@ void skip_numbers(transaction& tx) {
   auto row = tx.only<counters>().value_or(counters{});
   row.next_object += most_lost;
   tx.put(row);
+}
+
+/// No other server can return: each has to be reset, and to join again as a new member.
+void mark_left_out(transaction& tx, member_id survivor) {
+  for (const auto& m : tx.all<member>()) {
+    if (m.id() == survivor) continue;
+    auto standing = tx.row<member_standing>({}, m.head.id).value_or(member_standing{});
+    standing.head.id = m.head.id;
+    standing.is_left_out = true;
+    tx.put(standing);
+  }
 }
 
 }  // namespace
@@ -35,6 +47,7 @@ outcome handle(transaction& tx, const requestor& who, const recover_cluster& b) 
     (void)store_maintenance_plan(tx, who,
                                  *plan);  // cannot conflict with the record that was just read
   }
+  if (supports(tx.level(), feature::problem_records)) mark_left_out(tx, b.survivor);
   std::set<row_key> lost;  // the order of what is put is part of the digest
   for (const auto dead : b.dead)
     for (const auto& key : tx.referrers(by_id(table::member, dead), table::instance))

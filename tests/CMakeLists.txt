@@ -8,7 +8,7 @@ include(${CMAKE_SOURCE_DIR}/cmake/tests.cmake)
 # The tier of the tests in each directory, unless a test names another.
 set(unit_directories checkers unit simulation fuzz)
 set(actor_directories actors)
-set(cluster_directories cluster clients machines page deploy identity notifications resilience)
+set(cluster_directories cluster clients machines page deploy identity notifications problems resilience)
 set(ci_directories lint trial)
 set(extended_directories chaos guest storage)
 set(long_directories devices platforms platforms/arm64)

@@ -1,0 +1,135 @@
+"""Provokes the problems of containers, of pools that need no guest, and of images."""
+import io
+import os
+import pathlib
+import signal
+import tarfile
+import time
+
+from archived_files_test import with_entries
+from holding import monitor_of
+from hosts import run
+from loopback import Cluster, upload_image, wait_for
+from stalled_storage_test import stalled
+from views import SETTLING_S, ProblemTest, covers
+
+
+def with_large_template(backup):
+    out, template = io.BytesIO(), tarfile.TarInfo("backup/container/templates/motd.tpl")
+    template.size = 70_000
+    with tarfile.open(fileobj=io.BytesIO(backup)) as old, tarfile.open(fileobj=out, mode="w") as new:
+        for member in old:
+            new.addfile(member, old.extractfile(member) if member.isreg() else None)
+            if member.name.endswith("/metadata.yaml"):
+                new.addfile(template, io.BytesIO(bytes(template.size)))
+    return out.getvalue()
+
+
+class WorkloadProblemTest(ProblemTest):
+    def start_with_image(self, count=1):
+        self.start(count, cluster_type=Cluster)
+        upload_image(self.api, self.cluster.folder)
+
+    def create_pool(self, name, driver="dir", **config):
+        self.api.done("POST", "/1.0/storage-pools", {"name": name, "driver": driver, "config": config})
+        return {"root": {"type": "disk", "path": "/", "pool": name}}
+
+
+class Containers(WorkloadProblemTest):
+    @covers("instance_crashed", "files_left_out", "templates_left_out")
+    def test_crash_and_incomplete_import(self):
+        self.start_with_image()
+        self.launch("web")
+        backup = self.api.ask("POST", "/1.0/instances/web/backups", {}, {"Accept": "application/octet-stream"}).body
+        self.api.done("POST", "/1.0/instances", with_large_template(with_entries(backup, "backup/container/rootfs")),
+                      headers={"Content-Type": "application/octet-stream", "X-Incus-name": "imported"})
+        os.kill(monitor_of(self.api.get("/1.0/instances/web/state").metadata["pid"]), signal.SIGKILL)
+        kinds = "instance_crashed", "files_left_out", "templates_left_out"
+        self.expect_open(*kinds)
+        self.act("web", "start")
+        self.acknowledge("files_left_out", "templates_left_out")
+        self.expect_resolved(*kinds)
+
+    @covers("start_failed")
+    def test_failed_start_of_a_tenant_reaches_the_operator_if_the_host_is_at_fault(self):
+        self.start(1)
+        share = pathlib.Path(self.cluster.folder, "share")
+        share.mkdir()
+        self.cluster.tenant("shop", {"restricted.devices.disk": "allow", "restricted.devices.disk.paths": str(share)})
+        self.launch("broken", project="shop")
+        self.api.done("DELETE", "/1.0/instances/broken/files?path=/sbin/init&project=shop")
+        self.launch("shared", project="shop", devices={"share": {"type": "disk", "source": str(share), "path": "/mnt"}})
+        self.cluster[0].power_cycle()
+        problem, = wait_for(lambda: self.problems("start_failed"), 90, 1)
+        time.sleep(SETTLING_S)
+        self.assertEqual((problem["fixer"], self.overview()["state"], self.inbox.messages), ("project", "well", {}))
+        self.api.done("DELETE", "/1.0/instances/broken?project=shop")
+        share.rmdir()
+        self.cluster[0].power_cycle()
+        self.expect_open("start_failed")
+        share.mkdir()
+        self.expect_resolved("start_failed")
+
+    @covers("stopped_by_evacuation")
+    def test_instance_that_no_other_member_can_take(self):
+        self.start_with_image(2)
+        self.launch("web", "n2", {"cluster.evacuate": "migrate"})
+        self.api.done("PATCH", "/1.0/cluster/members/n1", {"config": {"scheduler.instance": "manual"}})
+        evacuation = self.api.ask("POST", "/1.0/cluster/members/n2/state", {"action": "evacuate"})
+        self.api.get(evacuation.json["operation"] + "/wait?timeout=90")
+        self.expect_open("stopped_by_evacuation")
+        self.api.done("POST", "/1.0/cluster/members/n2/state", {"action": "restore"})
+        self.expect_resolved("stopped_by_evacuation")
+
+
+class Pools(WorkloadProblemTest):
+    @covers("pool_read_only", "size_not_enforced", "pool_hanging")
+    def test_pools_that_are_read_only_unlimited_or_hanging(self):
+        self.start_with_image()
+        for name in ("locked", "slow"):
+            self.create_pool(name, "tmpfs", size="64MiB")
+        disk = pathlib.Path(self.cluster.folder, "disk")
+        run("mount", "--mkdir", "-t", "tmpfs", "none", disk)
+        root = self.create_pool("plain", source=str(disk))["root"]
+        self.launch("sized", devices={"root": {**root, "size": "20MiB"}})
+        pools = pathlib.Path(self.member.dir, "storage-pools")
+        run("mount", "-o", "remount,ro", pools / "locked")
+        with stalled(str(pools / "slow")):
+            self.expect_open("pool_read_only", "size_not_enforced", "pool_hanging")
+        run("mount", "-o", "remount,rw", pools / "locked")
+        self.act("sized", "stop")
+        self.api.done("DELETE", "/1.0/instances/sized")
+        self.expect_resolved("pool_read_only", "size_not_enforced", "pool_hanging")
+
+    @covers("pool_unavailable")
+    def test_pool_whose_disk_is_missing(self):
+        self.start(1, cluster_type=Cluster)
+        disk = pathlib.Path(self.cluster.folder, "disk")
+        disk.mkdir()
+        self.create_pool("data", source=str(disk))
+        self.member.kill(signal.SIGTERM)
+        away = disk.rename(f"{disk}.away")
+        self.cluster.restart(self.member)
+        self.expect_open("pool_unavailable")
+        away.rename(disk)
+        self.expect_resolved("pool_unavailable")
+
+    @covers("moved_volume_unconfirmed", "image_copies_missing")
+    def test_copies_that_wait_for_a_member(self):
+        self.start_with_image(4)
+        self.configure({"cluster.images_minimal_replica": "-1"})
+        source, target = self.cluster[2], self.cluster[3]
+        source.kill(signal.SIGTERM)
+        source.start(env={"MUSTER_TEST_FAULT": "volume.after_remake"}).wait_ready().wait_for_quorum()
+        wait_for(lambda: self.overview()["state"] == "well", 60, 0.5)
+        volumes = "/1.0/storage-pools/default/volumes/custom"
+        self.api.done("POST", f"{volumes}?target=n3", {"name": "data"})
+        self.api.ask("POST", f"{volumes}/data?target=n4", {"name": "data", "migration": True, "source": {"location": "n3"}})
+        source.process.wait(60)
+        target.kill()
+        source.start().wait_ready().wait_for_quorum()
+        upload_image(self.api, self.cluster.folder, "newer", "2")
+        kinds = "moved_volume_unconfirmed", "image_copies_missing"
+        self.expect_open(*kinds, without_message=kinds)
+        self.cluster.restart(target)
+        self.expect_resolved(*kinds)

@@ -28,8 +28,14 @@ struct delivery_cursor {
   record_head head{};
   std::string name{};  ///< of the target
   std::uint64_t event_number = 0;
+  /// The notifications up to `event_number` that are not delivered yet. Maps the number of the
+  /// event to the recipients that are done with it, separated by commas.
+  string_map undelivered{};
+  std::string last_error{};  ///< why a notification is not delivered yet
   bool operator==(const delivery_cursor&) const = default;
 };
-#define FIELDS_delivery_cursor(F) F(name, Name), F(event_number, EventNumber)
+#define FIELDS_delivery_cursor(F)                                                       \
+  F(name, Name), F(event_number, EventNumber), F(undelivered, Undelivered, seventh, 1), \
+      F(last_error, LastError, seventh, 2)
 
 }  // namespace muster

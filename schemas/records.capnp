@@ -423,6 +423,8 @@ struct MaintenancePlan {
 struct DeliveryCursor {
   name @0 :Text;
   eventNumber @1 :UInt64;
+  undelivered @2 :List(Pair);
+  lastError @3 :Text;
 }
 
 struct Row {

@@ -13,4 +13,5 @@ muster_library(muster_link
   SOURCES pump.cpp basp/basp_inject.cpp basp/basp_stream.cpp inspector.cpp link_actor.cpp links.cpp message_clock.cpp probe.cpp caf_system.cpp
   LINKS muster_link_core muster_codec muster_tls CAF::core CAF::io)
 
-muster_library(muster_web SOURCES web/web_client.cpp LINKS muster_records PkgConfig::CURL)
+muster_library(muster_web SOURCES web/smtp_dialogue.cpp web/web_client.cpp
+  LINKS muster_records PkgConfig::CURL)

@@ -34,17 +34,54 @@ std::string formatted_time(std::uint64_t ms, const char* format) {
 
 bool is_printable_ascii(char c) { return c >= ' ' && c <= '~'; }
 
-/// Encodes the value of a mail header according to RFC 2047, unless it is short and plain.
-std::string header_text(std::string_view text) {
+bool continues_character(char c) { return (static_cast<unsigned char>(c) & 0xC0U) == 0x80; }
+
+/// Removes the middle of a text that is too long. The end stays, because it has the next steps.
+std::string shortened(const std::string& text, std::size_t bytes_max) {
+  if (text.size() <= bytes_max) return text;
+  const std::string gap = " [...] ";
+  auto head = (bytes_max - gap.size()) / 2;
+  auto tail = text.size() - head;
+  while (head > 0 && continues_character(text[head])) --head;
+  while (tail < text.size() && continues_character(text[tail])) ++tail;
+  return text.substr(0, head) + gap + text.substr(tail);
+}
+
+/// Returns a code block of Markdown, in which neither markup nor mentions have an effect.
+std::string code_block(std::string_view text, std::size_t bytes_max) {
+  const std::string fence = "```";
+  std::string inside;
+  for (const char c : text) {
+    if (c == '`' && inside.ends_with('`')) inside += "\u200b";  // a space without width
+    inside += c;
+  }
+  return fence + "\n" + shortened(inside, bytes_max - 2 * (fence.size() + 1)) + "\n" + fence;
+}
+
+/// Escapes the characters with which Slack encodes mentions and links.
+std::string slack_text(std::string_view text) {
+  std::string out;
+  for (const char c : text)
+    out += c == '&' ? "&amp;" : c == '<' ? "&lt;" : c == '>' ? "&gt;" : std::string(1, c);
+  return out;
+}
+
+std::string title_of(const notification& message) {
+  return (message.status == "resolved" ? "[muster] Resolved: " : "[muster] ") + message.subject;
+}
+
+/// Encodes the value of a header according to RFC 2047, unless it is short and plain.
+/// @param separator stands between the encoded words
+std::string header_text(std::string_view text, const char* separator) {
   if (text.size() < 900 && text.find("=?") == text.npos &&
       std::ranges::all_of(text, is_printable_ascii))
     return std::string(text);
   std::string words;
   while (!text.empty()) {
     auto size = std::min<std::size_t>(text.size(), 36);
-    while (size < text.size() && (static_cast<unsigned char>(text[size]) & 0xC0U) == 0x80) ++size;
-    words +=
-        (words.empty() ? "" : "\r\n ") + ("=?UTF-8?B?" + node::base64(text.substr(0, size)) + "?=");
+    while (size < text.size() && continues_character(text[size])) ++size;
+    words += (words.empty() ? "" : separator) +
+             ("=?UTF-8?B?" + node::base64(text.substr(0, size)) + "?=");
     text.remove_prefix(size);
   }
   return words;
@@ -71,7 +108,7 @@ std::string quoted_printable(std::string_view text) {
 /// Returns the fields of an event that become labels or a part of the line in Loki.
 string_map loki_fields(const json_object& metadata) {
   string_map fields;
-  for (const char* name : {"action", "source", "level", "id", "status", "text"})
+  for (const char* name : {"action", "source", "level", "id", "kind", "status", "text"})
     if (metadata.has(name)) fields[name] = metadata.text(name);
   for (const auto& [name, value] : metadata.map("context").value_or(string_map{}))
     fields["context-" + name] = value;
@@ -86,11 +123,44 @@ entry entry_of(const notification& message, const std::string& location) {
   json_writer w;
   w.begin_object().field("type", "warning").field("timestamp", node::rfc3339(message.time_ms));
   w.field("metadata", string_map{{"id", message.id},
+                                 {"kind", message.kind},
                                  {"status", message.status},
                                  {"level", message.status == "open" ? "warning" : "info"},
                                  {"subject", message.subject},
                                  {"text", message.text}});
   return {"warning", w.field("location", location).end_object().take()};
+}
+
+notification notification_in(const entry& warning) {
+  const auto e = parse_entry(warning);
+  const auto about = e.object("metadata");
+  return {about.text("id"),   about.text("status"), about.text("subject"),
+          about.text("text"), time_of(e),           about.text("kind")};
+}
+
+webhook_request webhook_request_for(const logging_target& target, const entry& one) {
+  constexpr std::size_t discord_bytes_max = 2000;
+  constexpr std::size_t text_bytes_max = 4000;  // for Slack, Mattermost and ntfy
+  constexpr std::size_t title_bytes_max = 250;
+  const std::string json = "application/json";
+  if (one.type != "warning") return {json, one.json};
+  const auto message = notification_in(one);
+  if (target.format == webhook_format::ntfy)
+    return {"text/plain; charset=utf-8",
+            shortened(message.text, text_bytes_max),
+            {"Title: " + header_text(shortened(title_of(message), title_bytes_max), " ")}};
+  const auto text = title_of(message) + "\n\n" + message.text;
+  json_writer w;
+  w.begin_object();
+  // Mattermost takes the event's field "type" for the type of the post, and refuses the request.
+  if (target.format == webhook_format::mattermost)
+    return {json, w.field("text", code_block(text, text_bytes_max)).end_object().take()};
+  w.field("text", slack_text(shortened(text, text_bytes_max))).field("mrkdwn", false);
+  w.field("content", code_block(text, discord_bytes_max));
+  w.key("allowed_mentions").raw(R"({"parse":[]})").end_object();
+  auto event = parse_entry(one).json();
+  event.back() = ',';
+  return {json, event + w.text().substr(1)};
 }
 
 std::string mail_message(const logging_target& target, const entry& warning) {
@@ -106,8 +176,7 @@ std::string mail_message(const logging_target& target, const entry& warning) {
     recipients += (recipients.empty() ? "" : ",\r\n ") + one;
   string_map headers{{"From", target.sender},
                      {"To", recipients},
-                     {"Subject", header_text((is_resolved ? "[muster] Resolved: " : "[muster] ") +
-                                             about.text("subject"))},
+                     {"Subject", header_text(title_of(notification_in(warning)), "\r\n ")},
                      {"Date", formatted_time(time_of(e), "%a, %d %b %Y %H:%M:%S +0000")},
                      {"Message-ID", message_id(about.text("status"))},
                      {"Auto-Submitted", "auto-generated"},

@@ -13,6 +13,7 @@ namespace {
 
 /// Returns whether a key below `logging.NAME.` has an effect on targets of this type.
 bool applies_to(std::string_view key, target_type type) {
+  if (key == "target.format") return type == target_type::webhook;
   if (key == "target.facility") return type == target_type::syslog;
   if (values::is_one_of(key, {"target.instance", "target.labels"}))
     return type == target_type::loki;
@@ -97,6 +98,9 @@ result<logging_target> parse_target(const string_map& config, const std::string&
   logging_target target;
   target.name = name;
   target.type = *type;
+  target.format = named_in<webhook_format>(webhook_format_names, value("target.format"))
+                      .value_or(webhook_format::event);
+  const bool is_for_people = is_mail || target.format != webhook_format::event;
   target.address = value("target.address");
   target.client = web::client_options::from(config);
   target.client.username = value("target.username");
@@ -106,7 +110,8 @@ result<logging_target> parse_target(const string_map& config, const std::string&
     target.client.timeout = std::chrono::seconds(30);  // mail servers delay their greeting
   if (const auto attempts = units::number(value("target.retry")).value_or(0); attempts != 0)
     target.attempts = attempts;
-  target.event_types = units::words(value("types", is_mail ? "warning" : "lifecycle,logging"));
+  target.event_types =
+      units::words(value("types", is_for_people ? "warning" : "lifecycle,logging"));
   target.action_prefixes = units::words(value("lifecycle.types"));
   target.projects = units::words(value("lifecycle.projects"));
   target.least_level = parse_level(value("logging.level")).value_or(log_level::info);
@@ -115,8 +120,10 @@ result<logging_target> parse_target(const string_map& config, const std::string&
   target.loki_labels = units::words(value("target.labels"));
   target.sender = value("target.from");
   target.recipients = units::words(value("target.to"));
-  if (is_mail && target.event_types != std::vector<std::string>{"warning"})
-    return fail(errc::bad_request, prefix + "types must be \"warning\" for a target of type mail");
+  if (is_for_people && target.event_types != std::vector<std::string>{"warning"})
+    return fail(errc::bad_request,
+                prefix + "types must be \"warning\" for a target of " +
+                    (is_mail ? "type mail" : "the format " + value("target.format")));
   if (target.address.empty()) return missing("target.address");
   if (type == target_type::syslog && target.address.find("://") == std::string::npos)
     target.address.insert(0, "udp://");

@@ -15,11 +15,16 @@ struct entry {
 enum class target_type : std::uint8_t { webhook, loki, syslog, mail };
 inline constexpr std::array<std::string_view, 4> target_type_names{"webhook", "loki", "syslog",
                                                                    "mail"};
+/// The body of a webhook's requests. `event` also serves Slack and Discord.
+enum class webhook_format : std::uint8_t { event, mattermost, ntfy };
+inline constexpr std::array<std::string_view, 3> webhook_format_names{"event", "mattermost",
+                                                                      "ntfy"};
 inline constexpr std::size_t targets_max = 16;
 
 struct logging_target {
   std::string name;
   target_type type = target_type::webhook;
+  webhook_format format = webhook_format::event;
   std::string address;
   web::client_options client;
   std::uint64_t attempts = 3;

@@ -23,7 +23,7 @@ void live_feed::offer_lifecycle(const event& e, const std::function<std::string(
 void notifier::replace_deliveries(const live_feed::delivery_map& next) {
   const auto before = feed_.deliveries_.exchange(std::make_shared<live_feed::delivery_map>(next));
   for (const auto& [name, one] : *before)
-    if (!next.contains(name)) one->stop();
+    if (!next.contains(name) || next.at(name) != one) one->stop();
 }
 
 void notifier::update_deliveries(const state_view& s, const string_map& config, bool leads) {
@@ -31,17 +31,17 @@ void notifier::update_deliveries(const state_view& s, const string_map& config, 
   live_feed::delivery_map next;
   for (const auto& cursor : s.all<delivery_cursor>()) {
     const auto target = parse_target(config, cursor.name);
-    if (!target) {
-      if (leads)
-        reconcile::track_warning(server_, warning_type::target_failing, target.error(),
-                                 key_of(cursor));
-      continue;
-    }
-    auto& one = next[cursor.name];
-    if (running->contains(cursor.name)) one = running->at(cursor.name);
-    if (one && one->target() == *target) continue;
-    if (one) one->stop();
-    one = std::make_shared<delivery>(server_, *target, render_);
+    if (!target && leads)
+      reconcile::track_warning(server_, warning_type::target_failing, target.error(),
+                               key_of(cursor));
+    std::shared_ptr<delivery> one;
+    for (const auto& [name, other] : *running)
+      if (other->cursor_id() == cursor.head.id) one = other;
+    // The delivery to a target that has become incomplete is stopped, and keeps its queues.
+    if (one && (!target || one->target() != *target)) one->stop();
+    if (target && (!one || one->is_stopped()))
+      one = std::make_shared<delivery>(server_, *target, cursor.head.id, render_, one.get());
+    if (one) next[cursor.name] = one;
   }
   replace_deliveries(next);
 }

@@ -9,6 +9,7 @@
 #include <cstring>
 #include <netdb.h>
 #include <poll.h>
+#include <set>
 
 namespace muster::notifications {
 
@@ -50,6 +51,48 @@ status send_syslog(const logging_target& target, std::span<const entry> entries)
     if (auto sent = send_syslog_to(*one, type, target, entries); sent || !one->ai_next) return sent;
 }
 
+receipt::kind kind_of_status(long status) {
+  using enum receipt::kind;
+  if (status / 100 == 2) return accepted;
+  if (status == 400 || status == 413 || status == 415 || status == 422) return rejected;
+  if (status < 400 || status == 401 || status == 407 || status == 408 || status == 429 ||
+      (status >= 502 && status <= 504))
+    return unavailable;
+  return status < 500 ? denied : failed;
+}
+
+/// Returns whether the text repeats a part of the URL, which may be a secret.
+bool repeats_address(std::string_view text, std::string_view address) {
+  constexpr std::size_t secret_bytes = 8;
+  for (std::size_t at = 0; at + secret_bytes <= address.size(); ++at)
+    if (text.find(address.substr(at, secret_bytes)) != text.npos) return true;
+  return false;
+}
+
+receipt receipt_of(const result<web::reply>& reply, const logging_target& target) {
+  constexpr std::chrono::seconds pause_max(3600);
+  if (!reply) return {receipt::kind::unavailable, reply.error().detail};
+  if (reply->is_success()) return {};
+  receipt out{kind_of_status(reply->status), outcome_of(reply).error().detail};
+  if (const auto text = web::excerpt_of(reply->body);
+      !text.empty() && !repeats_address(text, target.address))
+    out.error += ": " + text;
+  if (out.what == receipt::kind::unavailable)
+    out.pause = std::clamp(reply->retry_after, std::chrono::seconds(reply->status == 429 ? 1 : 0),
+                           pause_max);
+  return out;
+}
+
+receipt receipt_of(const web::mail_outcome& outcome) {
+  using enum receipt::kind;
+  constexpr int closing = 421;
+  constexpr int needs_login = 530;
+  if (outcome.error.empty()) return {};
+  if (outcome.code < 400 || outcome.code == closing || outcome.code == needs_login)
+    return {unavailable, outcome.error};
+  return {outcome.code < 500 ? deferred : rejected, outcome.error};
+}
+
 }  // namespace
 
 std::size_t batch_size(const logging_target& target) {
@@ -59,22 +102,36 @@ std::size_t batch_size(const logging_target& target) {
 status outcome_of(const result<web::reply>& reply) {
   MUSTER_TRY(reply);
   if (reply->is_success()) return ok();
-  const bool rejects_content = reply->status == 400 || reply->status == 413 || reply->status == 422;
-  return fail(rejects_content ? errc::bad_request : errc::unavailable,
-              "HTTP status " + std::to_string(reply->status));
+  return fail(errc::unavailable, "HTTP status " + std::to_string(reply->status));
 }
 
-status transmit(const logging_target& target, std::span<const entry> entries) {
-  if (target.type == target_type::syslog) return send_syslog(target, entries);
-  if (target.type == target_type::mail)
-    return web::send_mail(target.address, target.sender, target.recipients,
-                          mail_message(target, entries.front()), target.client);
-  if (target.type == target_type::webhook)
-    return outcome_of(
-        web::post(target.address, "application/json", entries.front().json, target.client));
-  return outcome_of(
+std::vector<std::string> recipients_of(const logging_target& target) {
+  return target.type == target_type::mail ? target.recipients : std::vector<std::string>{"-"};
+}
+
+std::vector<receipt> transmit(const logging_target& target, std::span<const entry> entries,
+                              const std::vector<std::string>& recipients) {
+  if (target.type == target_type::syslog) {
+    const auto sent = send_syslog(target, entries);
+    return {sent ? receipt{} : receipt{receipt::kind::unavailable, sent.error().detail}};
+  }
+  if (target.type == target_type::mail) {
+    std::vector<receipt> all;
+    for (const auto& one : web::send_mail(target.address, target.sender, recipients,
+                                          mail_message(target, entries.front()), target.client))
+      all.push_back(receipt_of(one));
+    return all;
+  }
+  if (target.type == target_type::webhook) {
+    const auto request = webhook_request_for(target, entries.front());
+    return {receipt_of(web::post(target.address, request.content_type, request.body, target.client,
+                                 request.headers),
+                       target)};
+  }
+  return {receipt_of(
       web::post(target.address + (target.address.ends_with('/') ? "" : "/") + "loki/api/v1/push",
-                "application/json", loki_push(target, entries), target.client));
+                "application/json", loki_push(target, entries), target.client),
+      target)};
 }
 
 status send_sample(const logging_target& target, const std::string& location) {
@@ -82,7 +139,13 @@ status send_sample(const logging_target& target, const std::string& location) {
       node::random_hex(8), "test", "Test message",
       "This is a test of the logging target \"" + target.name + "\". There is nothing to do.\n",
       wall_ms()};
-  return transmit(target, std::array{entry_of(sample, location)});
+  std::set<std::string> errors;
+  std::string text;
+  for (const auto& one :
+       transmit(target, std::array{entry_of(sample, location)}, recipients_of(target)))
+    if (!one.error.empty() && errors.insert(one.error).second)
+      text += (text.empty() ? "" : "; ") + one.error;
+  return text.empty() ? ok() : fail(errc::unavailable, text);
 }
 
 }  // namespace muster::notifications

@@ -47,6 +47,9 @@ bool is_facility_name(std::string_view v) { return notifications::parse_facility
 bool is_target_type_name(std::string_view v) {
   return std::ranges::count(notifications::target_type_names, v) != 0;
 }
+bool is_format_name(std::string_view v) {
+  return std::ranges::count(notifications::webhook_format_names, v) != 0;
+}
 bool is_attempt_count(std::string_view v) { return units::number(v, 100).has_value(); }
 bool is_heartbeat_seconds(std::string_view v) { return units::number(v, 86'400).value_or(0) != 0; }
 
@@ -77,6 +80,7 @@ constexpr value_kind level_name{"string", is_level_name};
 constexpr value_kind pem_certificate{"string", is_pem_certificate};
 constexpr value_kind facility_name{"string", is_facility_name};
 constexpr value_kind target_type_name{"string", is_target_type_name};
+constexpr value_kind format_name{"string", is_format_name};
 constexpr value_kind attempt_count{"integer", is_attempt_count};
 constexpr value_kind heartbeat_seconds{"integer", is_heartbeat_seconds};
 
@@ -115,6 +119,9 @@ constexpr config_key all[] = {
      "PEM certificate of the authority that has signed the target's certificate"},
     {"logging.NAME.target.facility", facility_name, acts, harmless, denied,
      "Syslog facility, such as daemon or local0", "daemon"},
+    {"logging.NAME.target.format", format_name, acts, harmless, denied,
+     "Body of a webhook's requests: event (also for Slack and Discord), mattermost or ntfy",
+     "event"},
     {"logging.NAME.target.from", mail_address, acts, harmless, denied,
      "Sender of mails, as a bare address"},
     {"logging.NAME.target.instance", short_text, acts, harmless, denied,
@@ -194,6 +201,9 @@ status check_service_keys(const state_view& s, const string_map& changes, bool r
     if (name.empty() || !muster::values::is_plain(name))
       return fail(errc::bad_request,
                   "Invalid name of a logging target: use 1 to 64 letters, digits and hyphens");
+    if (const auto key = "logging." + name + ".target.format";
+        next.contains(key) && !supports(s, feature::problem_records))
+      return fail(errc::bad_request, "Cannot set " + key + ": upgrade all cluster members first");
     if (const auto target = notifications::parse_target(next, name);
         !target && target.error().code == errc::bad_request)
       return target.error();

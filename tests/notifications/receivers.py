@@ -18,6 +18,7 @@ from loopback import free_port
 
 PASSWORD = "hunter2-smtp"
 HOOK_PATH = "/hooks/hunter2-url"
+RETRY_AFTER_S = 4
 logging.getLogger("mail.log").setLevel(logging.CRITICAL)
 
 
@@ -26,10 +27,10 @@ def target_config(name, keys):
 
 
 class MailServer:
-    """Requires STARTTLS and a password."""
+    """Requires STARTTLS and a password. Defers the recipients in `deferred`, and rejects a subject that contains `rejected`."""
 
     def __init__(self, directory, host="127.0.0.1"):
-        self.mails, port = [], free_port()
+        self.mails, self.deferred, self.rejected, port = [], set(), None, free_port()
         certificate, key = (pathlib.Path(directory, f"smtp-{port}.{end}") for end in ("crt", "key"))
         run("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=mail", "-addext", f"subjectAltName=IP:{host}",
             "-out", certificate, "-keyout", key)
@@ -45,17 +46,21 @@ class MailServer:
     async def handle_RCPT(self, server, session, envelope, address, options):
         if address.startswith("gone@"):
             return "550 No such user"
+        if address in self.deferred:
+            return "451-4.7.1 Greylisted,\r\n451 try again later"
         envelope.rcpt_tos.append(address)
         return "250 OK"
 
     async def handle_DATA(self, server, session, envelope):
         mail = email.message_from_bytes(envelope.content, policy=email.policy.default)
+        if self.rejected and self.rejected in mail["Subject"]:
+            return "554 5.7.1 Message content rejected"
         mail.recipients, mail.arrived = envelope.rcpt_tos, time.time()
         self.mails.append(mail)
         return "250 OK"
 
-    def subjects(self):
-        return [mail["Subject"] for mail in self.mails]
+    def subjects(self, recipient=None):
+        return [mail["Subject"] for mail in self.mails if recipient in (None, *mail.recipients)]
 
     def close(self):
         self.controller.stop()
@@ -65,19 +70,24 @@ class Request(typing.NamedTuple):
     path: str
     headers: object
     json: object
+    body: bytes
+    arrived: float
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
-        request = Request(self.path, self.headers, json.loads(self.rfile.read(int(self.headers.get("Content-Length", 0))) or "null"))
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        request = Request(self.path, self.headers, json.loads(body) if self.headers["Content-Type"] == "application/json" else None, body, time.monotonic())
         self.server.attempts.append(request)
-        status = self.server.status
+        status = self.server.status(request) if callable(self.server.status) else self.server.status
         if status is None:
             self.rfile.read()
             return
         if status == 200:
             self.server.accepted.append(request)
         self.send_response(status)
+        if status == 429:
+            self.send_header("Retry-After", str(RETRY_AFTER_S))
         self.end_headers()
 
     do_GET = do_POST
@@ -87,7 +97,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class WebServer(http.server.ThreadingHTTPServer):
-    status = 200  # None: requests hang until the client gives up
+    status = 200  # or a function of the request. None: requests hang until the client gives up
 
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler)

@@ -101,12 +101,51 @@ class Targets(unittest.TestCase):
             self.configure(name, {**self.mail.keys, **change})
         done = self.member.muster("notify", "test")
         self.assertEqual(done.returncode, 1)
-        self.assertRegex(done.stdout, r"good: sent\nhalf: failed: logging.half.target.to is not set\npassword: failed: Login denied.*\nuntrusted: failed: SSL")
+        self.assertRegex(done.stdout, r"good: sent\nhalf: failed: logging.half.target.to is not set\n"
+                                      r"password: failed: Login denied: 535 .*\nuntrusted: failed: SSL")
 
     def test_a_refused_recipient_is_named_and_the_others_get_the_mail(self):
         self.configure("mail", {**self.mail.keys, "target.to": "gone@example.org,ops@example.org"})
-        self.assertIn("does not accept mail for gone@example.org\n", self.member.muster("notify", "test").stdout)
+        self.assertIn("does not accept mail for gone@example.org: 550 No such user\n", self.member.muster("notify", "test").stdout)
         self.assertEqual([mail.recipients for mail in self.mail.mails], [["ops@example.org"]])
+
+    def test_the_test_command_quotes_the_reply_to_a_deferred_recipient_and_to_a_rejected_message(self):
+        self.configure("mail", self.mail.keys)
+        self.mail.deferred, self.mail.rejected = {"ops@example.org"}, "Test message"
+        self.assertEqual(self.member.muster("notify", "test").stdout,
+                         "mail: failed: the mail server does not accept mail for ops@example.org: 451 4.7.1 Greylisted, try again later; "
+                         "the mail server does not accept the message: 554 5.7.1 Message content rejected\n")
+
+    def test_an_edited_and_renamed_target_keeps_its_queues_and_its_warning(self):
+        self.web.status = 503
+        keys = {**self.web.keys, "types": "lifecycle,logging", "lifecycle.types": "profile", "logging.level": "warn", "target.retry": "100"}
+        self.configure("old", keys)
+        self.api.done("POST", "/1.0/profiles", {"name": "a"})
+        warning = wait_for(self.warnings, 40)[0]  # its log line waits in the member's memory
+        self.configure("old", {"target.username": "u"})
+        unset = target_config("old", dict.fromkeys([*keys, "target.username"], ""))
+        self.api.done("PATCH", "/1.0", {"config": {**unset, **target_config("new", keys)}})
+        wait_for(lambda: any('"new"' in one["last_message"] for one in self.warnings()), 40)
+        self.assertEqual([one["uuid"] for one in self.warnings()], [warning["uuid"]])
+        self.assertNotIn("resolved", self.member.muster("history").stdout)
+        self.web.status = 200
+        wait_for(lambda: "/1.0/profiles/a" in self.web.received("source") and not self.warnings(), 40)
+        wait_for(lambda: any(r'\"old\"' in str(message) or '"old"' in str(message) for message in self.web.received("message")))
+
+    def test_the_selection_of_projects_follows_a_rename(self):
+        self.api.done("POST", "/1.0/projects", {"name": "before"})
+        self.configure("hook", {**self.web.keys, "types": "lifecycle", "lifecycle.types": "profile", "lifecycle.projects": "before"})
+        self.api.done("POST", "/1.0/projects/before", {"name": "after"})
+        self.api.done("POST", "/1.0/profiles?project=after", {"name": "a"})
+        wait_for(lambda: "/1.0/profiles/a?project=after" in self.web.received("source"))
+
+    def test_an_event_that_keeps_failing_does_not_block_later_events(self):
+        self.web.status = lambda request: 500 if request.json["metadata"]["source"].endswith("/a") else 200
+        self.configure("hook", {**self.web.keys, "types": "lifecycle", "lifecycle.types": "profile", "target.retry": "1"})
+        for name in "abc":
+            self.api.done("POST", "/1.0/profiles", {"name": name})
+        wait_for(lambda: self.web.received("source") == ["/1.0/profiles/b", "/1.0/profiles/c"], 40)
+        wait_for(lambda: "has missed up to 1 events" in self.member.log_text(), 40)
 
     def test_a_failing_heartbeat_warns_until_it_works(self):
         self.web.status = 404

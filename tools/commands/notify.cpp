@@ -14,6 +14,17 @@ struct notify_options {
   std::string target;
 };
 
+/// Prints the notifications that wait for a target, and returns whether an error holds them back.
+bool print_backlog(const std::string& name, const json_object& backlog) {
+  const auto count = backlog.number("count");
+  if (count == 0) return false;
+  const auto why = backlog.text("last_error");
+  std::cout << name << ": " << count << (count == 1 ? " notification is" : " notifications are")
+            << " not delivered yet, the oldest for " << backlog.number("oldest_seconds") << " s"
+            << (why.empty() ? "" : ". Last error: " + why) << "\n";
+  return !why.empty();
+}
+
 ended send_test_message(const notify_options& with) {
   const auto text = ask_member_text(with.data_dir, "POST", "/1.0/notifications/test",
                                     json_writer().value(string_map{{"name", with.target}}).take(),
@@ -35,6 +46,7 @@ ended send_test_message(const notify_options& with) {
                               ".types")
                 << "\n";
     }
+    if (print_backlog(name, one.object("backlog"))) exit_code = 1;
   }
   return exit_code;
 }

@@ -1,5 +1,6 @@
 #include "actors/link/web/web_client.hpp"
 
+#include "actors/link/web/smtp_dialogue.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/net/address.hpp"
 
@@ -38,21 +39,10 @@ int check_stop(void* stop, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   return static_cast<const std::stop_token*>(stop)->stop_requested() ? 1 : 0;
 }
 
-struct recipient_watch {
-  std::string asked;  ///< the recipient whose answer is awaited
-  std::string refused;
-};
-
-/// Follows the SMTP dialogue, because libcurl does not tell which recipients the server has
-/// refused.
-int watch_recipients(CURL*, curl_infotype type, char* data, std::size_t size, void* state) {
-  auto& watch = *static_cast<recipient_watch*>(state);
-  const std::string_view line(data, size);
-  if (type == CURLINFO_HEADER_OUT && line.starts_with("RCPT TO:<"))
-    watch.asked = line.substr(line.find('<') + 1, line.find('>') - line.find('<') - 1);
-  if (type == CURLINFO_HEADER_IN)
-    if (const auto asked = std::exchange(watch.asked, {}); !asked.empty() && !line.starts_with('2'))
-      watch.refused += (watch.refused.empty() ? "" : ", ") + asked;
+int watch_dialogue(CURL*, curl_infotype type, char* data, std::size_t size, void* state) {
+  auto& dialogue = *static_cast<smtp_dialogue*>(state);
+  if (type == CURLINFO_HEADER_OUT) dialogue.on_command({data, size});
+  if (type == CURLINFO_HEADER_IN) dialogue.on_reply_line({data, size});
   return 0;
 }
 
@@ -99,12 +89,14 @@ result<reply> perform(CURL* handle, const char* protocols, const std::string& ad
   if (curl_header* tag = nullptr;
       curl_easy_header(handle, "ETag", 0, CURLH_HEADER, -1, &tag) == CURLHE_OK)
     received.etag = tag->value;
+  if (curl_off_t seconds = 0; curl_easy_getinfo(handle, CURLINFO_RETRY_AFTER, &seconds) == CURLE_OK)
+    received.retry_after = std::chrono::seconds(seconds);
   curl_easy_reset(handle);
   if (code == CURLE_OK) return received;
-  return fail(
-      errc::unavailable,
-      curl_easy_strerror(code) +
-          (received.status < 400 ? "" : " (status " + std::to_string(received.status) + ")"));
+  return fail(errc::unavailable, curl_easy_strerror(code) +
+                                     (received.status < 400 || !where.is_http()
+                                          ? ""
+                                          : " (status " + std::to_string(received.status) + ")"));
 }
 
 }  // namespace
@@ -142,10 +134,12 @@ result<reply> get(const std::string& address, const client_options& with) {
 }
 
 result<reply> post(const std::string& address, const std::string& content_type,
-                   const std::string& body, const client_options& with) {
+                   const std::string& body, const client_options& with,
+                   std::vector<std::string> headers) {
   auto* const handle = handle_of_thread();
-  const auto headers = list_of({"Content-Type: " + content_type, "Expect:"});
-  curl_easy_setopt(handle, CURLOPT_HTTPHEADER, headers.get());
+  headers.insert(headers.end(), {"Content-Type: " + content_type, "Expect:"});
+  const auto list = list_of(headers);
+  curl_easy_setopt(handle, CURLOPT_HTTPHEADER, list.get());
   curl_easy_setopt(handle, CURLOPT_POSTFIELDSIZE, static_cast<long>(body.size()));
   curl_easy_setopt(handle, CURLOPT_POSTFIELDS, body.c_str());
   return perform(handle, "http,https", address, with);
@@ -173,18 +167,18 @@ std::string encode_form(const string_map& fields) {
   return form;
 }
 
-status send_mail(const std::string& address, const std::string& sender,
-                 const std::vector<std::string>& recipients, const std::string& message,
-                 const client_options& with) {
+std::vector<mail_outcome> send_mail(const std::string& address, const std::string& sender,
+                                    const std::vector<std::string>& recipients,
+                                    const std::string& message, const client_options& with) {
   auto* const handle = handle_of_thread();
   const auto list = list_of(recipients);
   std::string_view rest = message;
   curl_easy_setopt(handle, CURLOPT_MAIL_FROM, sender.c_str());
   curl_easy_setopt(handle, CURLOPT_MAIL_RCPT, list.get());
-  recipient_watch watch;
+  smtp_dialogue dialogue;
   curl_easy_setopt(handle, CURLOPT_MAIL_RCPT_ALLLOWFAILS, 1L);
-  curl_easy_setopt(handle, CURLOPT_DEBUGFUNCTION, watch_recipients);
-  curl_easy_setopt(handle, CURLOPT_DEBUGDATA, &watch);
+  curl_easy_setopt(handle, CURLOPT_DEBUGFUNCTION, watch_dialogue);
+  curl_easy_setopt(handle, CURLOPT_DEBUGDATA, &dialogue);
   curl_easy_setopt(handle, CURLOPT_VERBOSE, 1L);
   curl_easy_setopt(handle, CURLOPT_UPLOAD, 1L);
   curl_easy_setopt(handle, CURLOPT_READFUNCTION, read_message);
@@ -194,10 +188,22 @@ status send_mail(const std::string& address, const std::string& sender,
   if (!with.username.empty() || !with.ca_certificate.empty())
     curl_easy_setopt(handle, CURLOPT_USE_SSL, static_cast<long>(CURLUSESSL_ALL));
   const auto sent = perform(handle, "smtp,smtps", address, with);
-  if (!watch.refused.empty())
-    return fail(sent ? errc::refused : errc::unavailable,
-                "the mail server does not accept mail for " + watch.refused);
-  return sent ? ok() : sent.error();
+  return dialogue.outcomes(recipients,
+                           sent ? "the mail server did not confirm the mail" : sent.error().detail);
+}
+
+std::string excerpt_of(std::string_view reply) {
+  constexpr std::size_t bytes_max = 300;
+  std::string line;
+  for (const char c : reply.substr(0, bytes_max)) {
+    const bool is_space = c == ' ' || c == '\t' || c == '\r' || c == '\n';
+    if (!is_space)
+      line += c > ' ' && c <= '~' ? c : '?';
+    else if (!line.empty() && line.back() != ' ')
+      line += ' ';
+  }
+  if (line.ends_with(' ')) line.pop_back();
+  return reply.size() > bytes_max ? line + "..." : line;
 }
 
 }  // namespace muster::web

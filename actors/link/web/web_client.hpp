@@ -45,6 +45,7 @@ struct reply {
   long status = 0;
   std::string body{};  ///< at most 256 KiB
   std::string etag{};
+  std::chrono::seconds retry_after{};  ///< zero without the header Retry-After
 
   [[nodiscard]] bool is_success() const { return status / 100 == 2; }
 };
@@ -53,7 +54,8 @@ struct reply {
 /// @errors errc::unavailable
 result<reply> get(const std::string& address, const client_options& with);
 result<reply> post(const std::string& address, const std::string& content_type,
-                   const std::string& body, const client_options& with);
+                   const std::string& body, const client_options& with,
+                   std::vector<std::string> headers = {});
 /// Sends an S3 request, signed with the username and password of `with`.
 /// @param address its query must be in canonical form, because libcurl before 8.3 signs it as it is
 result<reply> send_signed(const char* method, const std::string& address, const std::string& region,
@@ -62,10 +64,20 @@ result<reply> send_signed(const char* method, const std::string& address, const 
 /// Encodes the fields as a query, or as the body of a form. Empty fields are left out.
 std::string encode_form(const string_map& fields);
 
-/// Sends a complete message. With credentials or a CA certificate, `smtp://` requires STARTTLS.
-/// @errors errc::refused if only some recipients have got the message; errc::unavailable
-status send_mail(const std::string& address, const std::string& sender,
-                 const std::vector<std::string>& recipients, const std::string& message,
-                 const client_options& with);
+/// What became of a mail for one recipient.
+struct mail_outcome {
+  /// The server's reply to the recipient or to the message. Zero if the session has failed before
+  /// that reply, for example at the login.
+  int code = 0;
+  std::string error{};  ///< empty if the server has accepted the mail
+};
+/// Sends a complete message, and returns one outcome for each recipient. With credentials or a CA
+/// certificate, `smtp://` requires STARTTLS.
+std::vector<mail_outcome> send_mail(const std::string& address, const std::string& sender,
+                                    const std::vector<std::string>& recipients,
+                                    const std::string& message, const client_options& with);
+
+/// Returns the beginning of a server's reply as one line of printable ASCII, for an error message.
+std::string excerpt_of(std::string_view reply);
 
 }  // namespace muster::web

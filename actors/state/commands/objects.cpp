@@ -306,7 +306,10 @@ outcome handle(transaction& tx, const requestor& who, const rename_object& b) {
     rename_in_disk_devices(tx, *v, b.name);
   tx.put(row);
   if (std::holds_alternative<cluster_group>(row)) rename_in_members(tx, old_name, b.name);
-  if (std::holds_alternative<project>(row)) rename_project(tx, old_name, b.name);
+  if (std::holds_alternative<project>(row)) {
+    rename_project(tx, old_name, b.name);
+    rename_project_in_targets(tx, old_name, b.name);
+  }
   if (const auto* p = std::get_if<profile>(&row)) rename_profile(tx, *p, old_name);
   follow_rename(tx, *old, row);
   emit_for(tx, who, row, "renamed", {{"old_name", old_name}});
@@ -367,11 +370,12 @@ outcome handle(transaction& tx, const requestor& who, const set_config& b) {
     change(owner->own_config, b.own_changes);
     tx.put(*owner);
   }
+  const auto before = row.config;
   change(row.config, b.changes);
   tx.put(row);
   if (tx.level() >= levels::sixth && is_bookkeeping(b)) return done(row.head.id);
   if (tx.level() >= levels::sixth && !logging_target_names(b.changes).empty())
-    update_delivery_cursors(tx, row.config);
+    update_delivery_cursors(tx, before, row.config);
   event e;
   e.action = "config-updated";
   e.source = "/1.0";

@@ -1,13 +1,36 @@
 #include "actors/state/commands/notifications.hpp"
 
+#include "actors/notifications/backlog.hpp"
 #include "actors/notifications/transports.hpp"
+#include "actors/reconcile/member_tasks.hpp"
 #include "actors/rpc/parallel.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 namespace muster::http {
 
 namespace {
+
+/// Sends a sample to one target, and returns the outcome and the target's backlog as JSON.
+std::string test_target(node::local_member& server, const state_view& s, const std::string& name) {
+  const auto target = notifications::parse_target(reconcile::cluster_config(s), name);
+  const auto sent = target ? notifications::send_sample(*target, server.name()) : target.error();
+  const bool notifies = target && target->wants("warning");
+  const auto cursor = s.by_name<delivery_cursor>({}, name);
+  const auto waiting =
+      notifies && cursor ? notifications::backlog_of(s, *cursor) : notifications::backlog{};
+  // A repaired target may have nothing else to receive that would resolve its warning.
+  if (sent && cursor && waiting.count == 0)
+    reconcile::track_warning(server, warning_type::target_failing, ok(), key_of(*cursor));
+  const auto now_ms = wall_ms();
+  json_writer w;
+  w.begin_object().field("name", name).field("error", sent ? "" : sent.error().detail);
+  w.field("notifies", notifies).key("backlog").begin_object().field("count", waiting.count);
+  w.field("oldest_seconds", (now_ms - std::min(now_ms, waiting.oldest_ms.value_or(now_ms))) / 1000);
+  return w.field("last_error", waiting.last_error).end_object().end_object().take();
+}
 
 /// Sends a sample from this member to one or all logging targets, and returns each outcome.
 response test_logging_targets(api& a, const request& r) {
@@ -27,18 +50,8 @@ response test_logging_targets(api& a, const request& r) {
                           ": see the server keys logging.NAME.target.*");
   std::vector<std::string> outcomes(names.size());
   rpc::run_in_parallel("test of logging targets", names.size(), notifications::targets_max, [&] {
-    return [&](std::size_t i) {
-      const auto target = notifications::parse_target(config, names[i]);
-      const auto sent =
-          target ? notifications::send_sample(*target, a.work().server().name()) : target.error();
-      outcomes[i] = json_writer()
-                        .begin_object()
-                        .field("name", names[i])
-                        .field("error", sent ? "" : sent.error().detail)
-                        .field("notifies", target && target->wants("warning"))
-                        .end_object()
-                        .take();
-    };
+    return
+        [&](std::size_t i) { outcomes[i] = test_target(a.work().server(), *now->state, names[i]); };
   });
   json_writer w;
   w.begin_object().key("targets").begin_array();

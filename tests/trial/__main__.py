@@ -22,7 +22,7 @@ from loopback import BIN, ROOT
 
 from .coverage import Coverage
 from .images import Images
-from .plan import FEATURES, draw_plan, parse, shrink
+from .plan import FEATURES, draw_plan, ordinary_plan, parse, shrink
 
 # Each process and mount of a run ends with the run. tini passes Ctrl-C on to the run, and reaps orphans.
 ISOLATED = ["setpriv", "--pdeathsig=KILL", "unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "tini", "--"]
@@ -61,6 +61,7 @@ def parse_options():
     add("--jobs", type=between(1, 32), metavar="N", help="run this many clusters at once (default: 1)")
     add("--steps", type=between(1, 10_000), metavar="N", help=f"draw this many steps from each seed (default: {DEFAULT_STEPS})")
     add("--features", nargs="*", choices=FEATURES, metavar="NAME", help=f"enable these features instead of a random subset of: {', '.join(FEATURES)}")
+    add("--ordinary", action="store_true", default=None, help="do ordinary work and a rolling maintenance without faults, and accept no message")
     add("--upgrade-from", type=program_directory, metavar="DIR", help="start the members with the release in this directory, and upgrade them")
     add("--replay", type=stored_plan, metavar="FILE", help="run the steps in this file")
     add("--deadline", type=between(1, 3600), default=DEADLINE_S, metavar="S", help=f"give the cluster this many seconds to settle (default: {DEADLINE_S})")
@@ -68,9 +69,11 @@ def parse_options():
     add("--shrink-minutes", type=between(0, 100_000), default=15, metavar="N", help="shrink the steps of the first failure for this long (default: 15)")
     add("--output", type=pathlib.Path, default=pathlib.Path(ROOT, "build/trial"), metavar="DIR", help="store the logs here (default: build/trial)")
     options = parser.parse_args()
-    for name in ("minutes", "seed", "jobs", "steps", "features"):
+    for name in ("minutes", "seed", "jobs", "steps", "features", "ordinary"):
         if options.replay and getattr(options, name) is not None:
             parser.error(f"--{name} cannot be combined with --replay")
+    if options.ordinary and options.upgrade_from:
+        parser.error("--ordinary cannot be combined with --upgrade-from")
     if os.geteuid() != 0:
         parser.error("the trial creates namespaces and needs root")
     try:
@@ -133,11 +136,12 @@ class Campaign:
         options = self.options
         while True:
             seed = next(self.seeds)
-            plan = options.replay or draw_plan(seed, options.steps or DEFAULT_STEPS, options.features, bool(options.upgrade_from))
+            drawn = (seed, options.steps or DEFAULT_STEPS, options.features)
+            plan = options.replay or (ordinary_plan(*drawn) if options.ordinary else draw_plan(*drawn, bool(options.upgrade_from)))
             result = self.run(plan, "replay" if options.replay else f"seed {seed}", self.end_time)
             self.results.append(result)
             outcome = "".join(f"\n  FAILED {text}" for _, text in result["failures"]) or (
-                f" passed with {result['instances']} instances, {result['records']} records and {result['failovers']} failovers")
+                f" passed with {result['instances']} instances, {result['records']} records, {result['failovers']} failovers and {result['messages']} messages")
             print(f"{result['name']}: {result['step_count']} steps in {result['seconds']:.0f} s{outcome}", flush=True)
             if not options.minutes or time.time() > self.end_time or (self.failed() and not options.keep_going):
                 return

@@ -18,6 +18,7 @@ class Fault(typing.NamedTuple):
     causes_failover: bool = False  # the fault lasts until the protected instances run elsewhere
     is_planned: bool = False  # the fault may outlast the failover threshold, but must not cause a failover
     server_count: int = 1
+    reported_as: tuple = ()  # the fault lasts until a message of one of these kinds names the server
 
 
 def fault(name, **properties):
@@ -29,6 +30,7 @@ def fault(name, **properties):
 
 @fault("power-cycle")
 @fault("power-loss", causes_failover=True)
+@fault("long-power-loss", causes_failover=True, reported_as=("member_down",))
 @fault("double-power-loss", causes_failover=True, server_count=2)
 def cut_power(cluster, random, *servers):
     for server in servers:
@@ -78,6 +80,7 @@ def slow_down_link(cluster, random, server):
 
 
 @fault("full-disk")
+@fault("long-full-disk", reported_as=("disk_full",))
 def fill_disk(cluster, random, server):
     filler = os.open(server.dir, os.O_TMPFILE | os.O_WRONLY)
     size, increment = 0, DISK_GIB << 30

@@ -2,7 +2,7 @@
 import contextlib
 
 from . import uplink
-from .checks import failover, instances, leftovers
+from .checks import failover, instances, leftovers, messages
 from .objects import KINDS, TENANTS, is_application, is_vm, key_of
 from .operations import applications, cluster, common, vaults
 from .user import NotApplicable, User
@@ -76,6 +76,8 @@ def finish(trial):
     trial.failovers.step_starts()
     trial.check_cluster(True)
     trial.expect("failover verdicts", lambda: failover.unreported_risks(trial))
+    trial.expect("messages", trial.refreshing(lambda trial: trial.messages.unreported_harm(0)))
+    trial.expect("agreement", trial.messages.disagreements, messages.AFTERMATH_S)
     user = User(trial, 0, 0)
     for tenant in TENANTS:
         trial.perform_alone(user.update(key_of("project", "", tenant), {"config": {"restricted.cluster.groups": None, "limits.instances": None}}))
@@ -95,4 +97,7 @@ def finish(trial):
         succeeds(trial, "members", lambda: server in trial.evacuated and user.do(cluster.restore(user, server)))
     trial.expect("leftovers", lambda: leftovers.leftovers(trial))
     trial.expect("leftovers", lambda: leftovers.late_files(trial), leftovers.LATE_FILE_DEADLINE_S)
+    trial.expect("messages", trial.messages.unresolved)
+    trial.expect("agreement", trial.messages.disagreements)
+    trial.expect("messages", trial.messages.unexplained, 0)
     trial.expect("exclusive activity", trial.watch.check, 0)

@@ -1,8 +1,10 @@
 """Tests the parts of the trial that need no cluster, above all that the model rejects wrong results."""
+import pathlib
 import unittest
 
-from trial import coverage, model, plan
+from trial import coverage, harms, model, plan
 from trial.checks.reachability import Endpoint, may_connect
+from trial.faults import FAULTS
 from trial.objects import key_of
 from trial.user import OPERATIONS
 
@@ -84,6 +86,19 @@ class Plans(unittest.TestCase):
         for seed in range(20):
             self.assertEqual(plan.parse(str(plan.draw_plan(seed, 50)).replace("\n", "\r\n")), plan.draw_plan(seed, 50))
             self.assertNotEqual(plan.draw_plan(seed, 50), plan.draw_plan(seed + 1, 50))
+
+    def test_an_ordinary_plan_has_one_maintenance_and_no_fault(self):
+        for seed in range(20):
+            drawn = plan.parse(str(plan.ordinary_plan(seed, 30)))
+            names = [draw.name for step in drawn.steps for draw in step]
+            self.assertEqual((drawn.is_ordinary, len(drawn.steps), names.count("member-maintain"), FAULTS.keys() & names), (True, 30, 1, set()))
+
+    def test_the_harms_name_every_fault_and_only_existing_operations_and_kinds(self):
+        self.assertEqual(harms.FAULT_HARMS.keys(), FAULTS.keys())
+        self.assertLessEqual(harms.OPERATION_HARMS.keys(), OPERATIONS.keys())
+        table = pathlib.Path(__file__).resolve().parents[2].joinpath("schemas/problems/kinds.inc").read_text(encoding="utf-8")
+        named = harms.CRASHING_APPLICATION.union(*harms.FAULT_HARMS.values(), *harms.OPERATION_HARMS.values(), *harms.FEATURE_HARMS.values())
+        self.assertEqual([kind for kind in named if f"KIND({kind}," not in table], [])
 
     def test_an_unknown_operation_is_named_in_the_error(self):
         with self.assertRaisesRegex(ValueError, "instance-fly:1:2"):

@@ -5,11 +5,13 @@ import typing
 
 from . import operations  # noqa: F401
 from .faults import FAULTS
+from .harms import FEATURE_HARMS, OPERATION_HARMS
 from .pool_drivers import PREPARED_DRIVERS
 from .user import OPERATIONS
 
 SETTINGS = {"five-voters", "host-names", "recreation"}  # features that have no operations of their own
 FEATURES = sorted({feature for operation in OPERATIONS.values() for feature in operation.features} | SETTINGS)
+ORDINARY = "ordinary"  # marks a run without faults and harmful operations, which must send no message
 FEATURE_PROBABILITIES = {"networks": 0.8, "replicas": 0.75, "volumes": 0.75, "vms": 0.25, "vaults": 0.4, "host-names": 0.3, "recreation": 0.3}
 
 
@@ -29,6 +31,10 @@ class Plan:
     features: list
     steps: list  # each step is a list of draws that run concurrently, with at most one fault
 
+    @property
+    def is_ordinary(self):
+        return ORDINARY in self.features
+
     def __str__(self):
         lines = [f"members {self.members}", " ".join(["features", *self.features]), *(" ".join(map(str, step)) for step in self.steps)]
         return "\n".join(lines) + "\n"
@@ -38,7 +44,7 @@ def parse(text):
     lines = [line.split() for line in text.splitlines() if line.strip()]
     if [words[0] for words in lines[:2]] != ["members", "features"] or lines[0][1:] not in (["3"], ["4"], ["5"]):
         raise ValueError('the first lines must be "members N" with N from 3 to 5, and "features NAME ..."')
-    for feature in set(lines[1][1:]) - {*FEATURES, *PREPARED_DRIVERS}:
+    for feature in set(lines[1][1:]) - {*FEATURES, *PREPARED_DRIVERS, ORDINARY}:
         raise ValueError(f'"{feature}" is not a feature')
     steps = [[parse_draw(word) for word in words] for words in lines[2:]]
     for step in steps:
@@ -88,6 +94,16 @@ def draw_plan(seed, step_count, features=None, upgrades=False):
         plan.steps += filter(None, [[draw for draw in draws if not is_exclusive(draw)], *([draw] for draw in draws if is_exclusive(draw))])
     del plan.steps[step_count:]
     return plan
+
+
+def ordinary_plan(seed, step_count, features=None):
+    """Draws a plan without faults and harmful operations, with a rolling maintenance of all members in its middle."""
+    drawn = draw_plan(seed, 1, features).features
+    plan = draw_plan(seed, 3 * step_count, sorted({*drawn, "members"} - FEATURE_HARMS.keys()))
+    steps = [[draw for draw in step if draw.name not in {*FAULTS, *OPERATION_HARMS, "member-maintain"}][:3] for step in plan.steps]
+    steps = list(filter(None, steps))[:step_count - 1]
+    steps.insert((len(steps) + 1) // 2, [Draw("member-maintain", seed % 100_000, 0)])
+    return Plan(plan.members, [*plan.features, ORDINARY], steps)
 
 
 def shrink(plan, still_fails):

@@ -6,8 +6,9 @@ import time
 
 from loopback import BIN
 
-from . import model
+from . import harms, model
 from .checks import failover, instances, reachability, references
+from .checks.messages import Messages
 from .checks.processes import ProcessWatch
 from .cluster import HEALING_THRESHOLD_S
 from .faults import FAULTS
@@ -45,6 +46,7 @@ class Trial:
         self.recreatable = set()  # the instances whose users have allowed a failover that starts from the image
         self.dns_servers, self.pending_side_effects, self.incomplete_vms = set(), set(), set()
         self.has_had_faults, self.probed_endpoints, self.breach_limit_s = False, [], BREACH_S
+        self.messages = Messages(self)
         self.state = model.State(model.adopt([], model.definitions_of(self.read_inventory()), time.time()))
 
     def log(self, text):
@@ -54,6 +56,7 @@ class Trial:
         self.inventory = Inventory(self.cluster[self.step_number % len(self.cluster.members)].client(), "tenants" in self.plan.features)
         self.cluster.follow_renames(self.inventory)
         self.recreatable |= {key for key, shown in self.inventory.of("instance").items() if shown["expanded_config"].get("cluster.healing") == "recreate"}
+        self.messages.observe(self.inventory)
         return self.inventory
 
     def expect(self, name, check, deadline_s=None):
@@ -86,6 +89,7 @@ class Trial:
         self.reserved_names, self.promised, self.recreatable = set(), {}, self.recreatable & self.inventory.keys()
         self.failovers.step_starts()
         self.log(f"step {self.step_number}: {' '.join(map(str, draws))}")
+        self.messages.step_starts(draws)
         fault = next((draw for draw in draws if draw.name in FAULTS), None)
         self.breach_limit_s = BREACH_AFTER_FAULT_S if fault else BREACH_S
         actions = self.prepare([draw for draw in draws if draw is not fault])
@@ -107,6 +111,9 @@ class Trial:
         if any(key.kind == "member" for key in roots):
             self.expect("failover verdicts", lambda: failover.unreported_risks(self))
         self.check_cluster(bool(fault) or self.step_number % FULL_CHECK_INTERVAL == 0, any(key.kind in NETWORK_KINDS for key in roots))
+        self.messages.step_ends()
+        self.expect("messages", self.messages.unexplained, 0)
+        self.expect("messages", self.refreshing(lambda trial: trial.messages.unreported_harm(self.deadline_s)))
 
     def with_volumes(self, keys):
         known = keys & self.inventory.keys() & self.state.keys()
@@ -173,11 +180,14 @@ class Trial:
             started = self.start(actions, [0.5 + rng.choice((-0.5, -0.1, -0.02, 1.5)) * rng.random() for _ in actions])
             time.sleep(0.5)
             self.failovers.fault_starts(*servers)
+            self.messages.outage_starts(harms.FAULT_HARMS[draw.name], *servers)
             self.log(f"  {draw.name} on {' and '.join(lost.name for lost in servers)}; promised failovers: {', '.join(map(str, self.promised)) or 'none'}")
             with fault.inject(self.cluster, rng, *servers):
                 time.sleep(rng.uniform(2, 5) + (HEALING_THRESHOLD_S if (fault.causes_failover or fault.is_planned) and rng.random() < 0.5 else 0))
                 if self.promised:
                     self.expect("failover", lambda: failover.missing_failovers(self, servers, self.promised, may_change_verdicts))
+                if fault.reported_as:
+                    self.expect("messages", lambda: self.messages.unreported_fault(fault.reported_as, server))
             self.log(f"  {draw.name} has ended")
             self.finish(started)
         if fault.is_planned:
@@ -241,7 +251,7 @@ class Trial:
                 action.afterwards()
 
     def apply_failovers(self, state):
-        for instance, _, lost_since in self.failovers.recent:
+        for instance, _, lost_since, _ in self.failovers.recent:
             if lost_since is not None:
                 attached = volumes_of(instance.project, self.inventory.get(instance, {}).get("expanded_devices", {}))
                 state.lose_writes(instance, max(lost_since, self.promised.get(instance, 0)), attached)

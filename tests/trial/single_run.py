@@ -62,7 +62,8 @@ def main():
                 save_evidence(trial, options.directory)
             (options.directory / "result.json").write_text(json.dumps({
                 "failures": [[failure.check, str(failure)] for failure in trial.failures], "step_count": trial.step_number, "steps": trial.history,
-                "records": trial.workload.acknowledged, "failovers": trial.failovers.count, "instances": len(trial.watch.seen_instances)}))
+                "records": trial.workload.acknowledged, "failovers": trial.failovers.count, "instances": len(trial.watch.seen_instances),
+                "messages": len(trial.messages.inbox.messages) if trial.messages.inbox else 0}))
 
 
 if __name__ == "__main__":

@@ -22,6 +22,7 @@ class Failover(typing.NamedTuple):
     instance: tuple
     source: str  # the name of the lost member
     lost_since: float | None  # later writes may be missing; None if the instance was recreated from its image
+    time: float
 
 
 class Failovers:
@@ -51,11 +52,12 @@ class Failovers:
         context = details.get("context") or {}
         if details.get("action") == "instance-migrated" and "from" in context:
             # An overloaded member can lose its lease without an injected fault.
-            lease_start = datetime.datetime.fromisoformat(event["timestamp"]).timestamp() - 2 * HEALING_THRESHOLD_S
+            happened = datetime.datetime.fromisoformat(event["timestamp"]).timestamp()
+            lease_start = happened - 2 * HEALING_THRESHOLD_S
             silent_since = next((at for server, at in self.fault_times.items() if context["from"] in server.names), lease_start)
             instance = key_of("instance", event["project"], details["source"].partition("?")[0].rpartition("/")[2])
             lost_since = silent_since - int(context["lost_seconds"]) - CLOCK_MARGIN_S if "lost_seconds" in context else None
-            self.recent.append(Failover(instance, context["from"], lost_since))
+            self.recent.append(Failover(instance, context["from"], lost_since, happened))
             self.count += 1
             print(f"  {instance} failed over{' WITHOUT AN INJECTED FAULT' * (silent_since == lease_start)}: {context}", flush=True)
 
@@ -123,4 +125,5 @@ def missing_failovers(trial, lost, promised, may_have_changed):
 
 def failovers_despite_shutdown(trial, server):
     trial.failovers.poll()
-    return [f"{instance} failed over from {source}, which was shut down on purpose" for instance, source, _ in trial.failovers.recent if source in server.names]
+    return [f"{instance} failed over from {source}, which was shut down on purpose"
+            for instance, source, *_ in trial.failovers.recent if source in server.names]

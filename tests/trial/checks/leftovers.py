@@ -87,5 +87,6 @@ def leftovers(trial):
         yield from (f"{server.name} keeps the {item}" for item in sorted(now - server.empty_footprint))
         yield from (f"{server.name} has lost its {item}" for item in server.empty_footprint - now if item.startswith(("route ", "address ")))
     inventory = trial.read_inventory()
-    yield from (f"the warning \"{warning['type']}: {warning['last_message']}\" remains" for warning in inventory.warnings)
+    yield from (f"the warning \"{warning['type']}: {warning['last_message']}\" remains" for warning in inventory.warnings
+                if warning["type"] != "Cluster member is unstable" or warning["location"] not in trial.messages.unstable_names())
     yield from (f"{key} remains {member['status']}" for key, member in inventory.of("member").items() if member["status"] != "Online")

@@ -67,7 +67,7 @@ def scale(user):
 
 @operation("application-update", "applications", f"PUT {PROFILE}", weight=2)
 def update(user, key=None):
-    version = CRASHING_VERSION if user.chance(0.25) else str(user.random.randrange(10_000))
+    version = CRASHING_VERSION if user.chance(0.25) and not user.trial.plan.is_ordinary else str(user.random.randrange(10_000))
     return user.update(key or application(user), {"config": {"environment.VERSION": version}})
 
 

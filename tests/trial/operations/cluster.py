@@ -4,7 +4,7 @@ import hashlib
 
 from clients import der_of, make_certificate
 
-from .. import model
+from .. import harms, model
 from ..checks import failover, leftovers
 from ..objects import TENANTS, key_of, volumes_of
 from ..requests import REFUSED, SUCCEEDED, Result, read, send
@@ -123,6 +123,7 @@ def lose(user):
 
     def perform():
         trial.failovers.fault_starts(server)
+        trial.messages.outage_starts(harms.OUTAGE, server)
         server.power_off()
         trial.cluster.members.remove(server)
         trial.expect("members", lambda: [f"{key} is not shown as offline"] if read(client, key.url())["status"] not in ("Offline", "Evacuated") else [])

@@ -5,7 +5,7 @@ import time
 from hosts import Host, run
 from reboots import power_on_all, rebooting
 
-from .. import model
+from .. import harms, model
 from ..checks import failover
 from ..cluster import HEALING_THRESHOLD_S
 from ..requests import FAILED, SUCCEEDED, Result, read, send
@@ -60,18 +60,21 @@ def maintain(user):
     require_current_release(user)
     trial, server = user.trial, cluster.server_with_instance(user)
     other = user.server(other_than=server.name)
+    members = [] if trial.plan.is_ordinary else ["--members", server.name]
 
     def perform():
+        started = time.time()
         with rebooting(trial.cluster) as (options, _):
-            done = other.muster("maintain", "--run", "true", "--members", server.name, "--timeout", "90", "--json", *options, timeout=700)
+            done = other.muster("maintain", "--run", "true", *members, "--timeout", "90", "--json", *options, timeout=700)
         if done.returncode == 0:
             return Result(SUCCEEDED)
-        assert other.command("maintain", "cancel"), done
+        assert not trial.plan.is_ordinary and other.command("maintain", "cancel"), done
+        trial.messages.allow(harms.EVACUATION | {"maintenance_failed"}, since=started)
         trial.expect("members", trial.busy_members)
         if read(other.client(), cluster.member_key(server).url())["status"] != "Online":
             trial.evacuated.add(server)
         return Result(FAILED, json.loads(done.stdout)["message"])
-    return Action(f"muster maintain --reboot --members {server.name}", perform, unfreezes_all(user), side_effects=("location",), may_stop_halfway=True)
+    return Action(" ".join(["muster maintain --reboot", *members]), perform, unfreezes_all(user), side_effects=("location",), may_stop_halfway=True)
 
 
 @operation("cluster-shutdown", "members", is_exclusive=True)
@@ -101,6 +104,7 @@ def suspend_failover(user):
 
     def perform():
         if result := server.command("failover", "suspend"):
+            user.trial.messages.outage_starts(harms.OUTAGE, server)
             run("ip", "link", "set", server.link, "nomaster")
             time.sleep(HEALING_THRESHOLD_S + 3)
             run("ip", "link", "set", server.link, "master", "hub")

@@ -28,7 +28,7 @@ OPERATION_HARMS = {
     **dict.fromkeys(("profile-assign", "instance-move-to-project"), {"protection_lost"}),
     "volume-resize": {"size_not_enforced"},
     "vault-cancel": {"backup_failed"},
-    "server-speak-bgp": {"bgp_session_down"}}
+    "server-speak-bgp": {"bgp_session_down", "bgp_not_applied"}}  # the only peer has no IPv6 address
 FEATURE_HARMS = {
     "vms": {"vms_emulated", "vm_copy_not_frozen", "vm_changes_not_applied", "vm_restarted_by_move", "size_not_enforced", "failover_impossible"},
     "proxies": {"failover_impossible", "start_failed", "stopped_by_evacuation", "application_degraded"}}

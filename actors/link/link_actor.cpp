@@ -33,8 +33,9 @@ bool in_background(std::function<void()> work) {
 using steady = std::chrono::steady_clock;
 using namespace std::chrono_literals;
 
-constexpr auto tick_every = 200ms;      // while there is no session
-constexpr auto look_every = 500ms;      // while there is one
+constexpr auto tick_every = 200ms;  // while there is no session
+constexpr auto look_every = 500ms;  // while there is one
+constexpr auto simultaneous_within = 3s;
 constexpr auto held_up_after = 1000ms;  // a look that comes so late says that this process stood
 constexpr auto knock_after = 2000ms;
 /// Failed dials are not logged for so long: a member that joins or starts is not known everywhere.
@@ -127,6 +128,10 @@ void link_driver::on_tick(steady::time_point due) {
   const auto now = steady::now();
   if (now - due > held_up_after && held_up_ < moment_of(with_.board->last_heard)) held_up_ = now;
   while (!lost_at_.empty() && now - lost_at_.front() > losses_told_for) lost_at_.pop_front();
+  // A member that stalls or is cut off loses all its peers at once, which is not their fault.
+  std::erase_if(lost_at_, [isolated = moment_of(with_.board->isolated)](steady::time_point at) {
+    return at <= isolated && isolated - at < simultaneous_within;
+  });
   with_.board->times_lost = static_cast<std::uint32_t>(lost_at_.size());
   if (session_) {
     with_.board->has_fallen_silent = is_silent(now);

@@ -24,7 +24,9 @@ struct link_board {
   std::atomic<bool> has_fallen_silent{false};  ///< so the last session has ended
   std::atomic<std::chrono::steady_clock::rep> last_heard{0};
   std::atomic<std::chrono::steady_clock::rep> closed{0};  ///< the last session
-  std::atomic<std::uint32_t> times_lost{0};               ///< within `losses_told_for`
+  /// When this member last had no session with any of its peers.
+  std::atomic<std::chrono::steady_clock::rep> isolated{0};
+  std::atomic<std::uint32_t> times_lost{0};  ///< within `losses_told_for`
   std::atomic<std::int64_t> skew_ms{0};
   std::atomic<std::uint32_t> level{0};
   std::atomic<std::uint64_t> run{0};         ///< the member's incarnation in the last session

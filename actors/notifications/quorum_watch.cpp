@@ -24,6 +24,10 @@ constexpr std::chrono::seconds boot_delay(120);
 
 std::string time_in_seconds(std::uint64_t ms) { return node::rfc3339(ms).substr(0, 19) + "Z"; }
 
+std::string no_quorum_name() {
+  return std::string(problems::row_of(problems::kind::no_quorum).name);
+}
+
 }  // namespace
 
 quorum_watch::quorum_watch(node::local_member& server, problems::survey_function survey)
@@ -56,10 +60,13 @@ std::optional<notification> quorum_watch::on_quorum() {
   if (open_id_.empty()) return std::nullopt;
   ::unlink((server_.data_dir() + paths::quorum_alert).c_str());
   return notification{
-      std::exchange(open_id_, {}), "resolved", quorum_loss_subject(server_.name()),
+      std::exchange(open_id_, {}),
+      "resolved",
+      quorum_loss_subject(server_.name()),
       "The member had lost contact with the majority of the voters, and now has a quorum again. "
       "Check \"muster status\" for members that are still down.\n",
-      wall_ms()};
+      wall_ms(),
+      no_quorum_name()};
 }
 
 std::optional<notification> quorum_watch::on_lost_quorum() {
@@ -84,7 +91,7 @@ std::optional<notification> quorum_watch::on_lost_quorum() {
     log_line(log_part::server, log_level::warning,
              "Failed to record the loss of the quorum: " + stored.error().detail);
   const auto text = describe_quorum_loss(server_.name(), problems::surveyed_problems(*s, *seen));
-  return notification{open_id_, "open", text.subject, text.body(), wall_ms()};
+  return notification{open_id_, "open", text.subject, text.body(), wall_ms(), no_quorum_name()};
 }
 
 std::optional<notification> quorum_watch::check(bool has_quorum) {

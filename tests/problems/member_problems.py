@@ -231,6 +231,16 @@ class Replication(MemberProblemTest):
             self.expect_open("member_catching_up", deadline_s=240)
         self.expect_resolved("member_catching_up", "member_down")
 
+    def test_leader_that_was_cut_off_does_not_blame_its_peers(self):
+        self.start(3)
+        for _ in range(3):
+            run("ip", "link", "set", self.member.link, "down")
+            wait_for(lambda: not any(one["reachable"] for one in self.member.status()["members"] if one["name"] != "n1"))
+            alone = {one["kind"] for one in self.overview()["problems"]}
+            run("ip", "link", "set", self.member.link, "up")
+            wait_for(lambda: all(one["reachable"] for one in self.member.status()["members"]))
+        self.assertEqual(alone, {"no_quorum", "member_down"})
+
     @covers("member_outdated")
     def test_member_with_an_earlier_build(self):
         self.start(3, cluster_type=Cluster)

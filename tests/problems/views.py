@@ -52,12 +52,13 @@ def covers(*kinds):
 
 class Inbox(http.server.ThreadingHTTPServer):
     """A webhook that keeps the notifications."""
+    status = 200
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_POST(self):
             message = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["metadata"]
             self.server.messages[message["id"], message["status"]] = message  # a new leader may repeat a message
-            self.send_response(200)
+            self.send_response(self.server.status)
             self.end_headers()
 
         def log_message(self, *_):
@@ -71,7 +72,7 @@ class Inbox(http.server.ThreadingHTTPServer):
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def of(self, kind, status="open"):
-        return [message for message in list(self.messages.values()) if (message.get("kind") or next((k for k, v in KINDS.items() if message["subject"].split(":")[0] == v.title), "no_quorum" if "no quorum" in message["subject"] else "member_down"), message["status"]) == (kind, status)]
+        return [message for message in list(self.messages.values()) if (message.get("kind"), message["status"]) == (kind, status)]
 
     def close(self):
         self.shutdown()

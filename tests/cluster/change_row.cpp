@@ -1,3 +1,4 @@
+#include "schemas/problems/warning_types.hpp"
 #include "storage/rows/state_store.hpp"
 #include "storage/snapshots/snapshot_files.hpp"
 
@@ -25,6 +26,56 @@ bool erase_instance(const state_view& view, row_changes& changes, const std::str
     return true;
   }
   return false;
+}
+
+/// Sets a key of each record of a type without validating it. An empty value unsets the key.
+template <class Row>
+void set_key_of_all(const state_view& view, row_changes& changes, const std::string& key,
+                    const std::string& value) {
+  for (auto row : view.all<Row>()) {
+    row.config[key] = value;
+    if (value.empty()) row.config.erase(key);
+    changes.rows[key_of(row)] = std::make_shared<const object>(row);
+  }
+}
+
+bool set_level(const state_view& view, row_changes& changes, int level) {
+  auto row = view.only<cluster>();
+  if (!row) return false;
+  row->level = static_cast<std::uint32_t>(level);
+  changes.rows[key_of(*row)] = std::make_shared<const object>(*row);
+  return true;
+}
+
+/// Adds the warning with which earlier releases postponed a volume's scheduled snapshot.
+bool defer_snapshot(const state_view& view, row_changes& changes, const std::string& name) {
+  const auto volumes = view.all<volume>();
+  const auto about = std::ranges::find(volumes, name, &volume::name);
+  auto numbers = view.only<counters>();
+  if (about == volumes.end() || !numbers) return false;
+  warning row;
+  row.head.id = {numbers->next_object++};
+  row.head.created_ms = row.last_seen_ms = about->head.created_ms;
+  row.uuid = about->uuid;
+  row.type = warning_type::volume_snapshot_deferred;
+  row.location = about->owner;
+  row.about = key_of(*about);
+  row.message = "The snapshot of " + name + " waits until no running instance uses the volume";
+  changes.rows[key_of(row)] = std::make_shared<const object>(row);
+  changes.rows[key_of(*numbers)] = std::make_shared<const object>(*numbers);
+  return true;
+}
+
+bool collect_changes(const state_view& view, row_changes& changes, const std::string& what,
+                     char** more, int count) {
+  if (count == 2 && what == "--instance-key")
+    set_key_of_all<instance>(view, changes, more[0], more[1]);
+  if (count == 2 && what == "--vault-key") set_key_of_all<vault>(view, changes, more[0], more[1]);
+  if (count != 1) return !changes.rows.empty();
+  if (what == "--erase-instance") return erase_instance(view, changes, more[0]);
+  if (what == "--level") return set_level(view, changes, std::atoi(more[0]));
+  if (what == "--defer-snapshot") return defer_snapshot(view, changes, more[0]);
+  return set_key(view, changes, what.c_str(), more[0]);
 }
 
 constexpr int records_at_once = 50'000;
@@ -62,12 +113,8 @@ bool change(storage::state_store& store, const std::string& what, char** more, i
   if (what == "--add-instances" && count == 3)
     return add_instances(store, "c", 0, std::atoi(more[0]),
                          {static_cast<std::uint64_t>(std::atoi(more[1]))}, more[2]);
-  if (count != 1) return false;
   row_changes changes;
-  const auto view = store.view();
-  if (what == "--erase-instance" ? !erase_instance(*view, changes, more[0])
-                                 : !set_key(*view, changes, what.c_str(), more[0]))
-    return false;
+  if (!collect_changes(*store.view(), changes, what, more, count)) return false;
   store.write(changes, store.meta());
   return store.flush().ok();
 }
@@ -77,6 +124,8 @@ bool change(storage::state_store& store, const std::string& what, char** more, i
 /// muster-change-row DATA-DIR KEY VALUE: sets a server key in the state of a member that is
 /// stopped, behind the back of its log; DATA-DIR --erase-instance NAME takes an instance out of it,
 /// DATA-DIR --add-instances COUNT OWNER PROJECT makes c0, c1 and so on.
+/// These options produce the data of earlier releases: --level LEVEL, --defer-snapshot VOLUME,
+/// --instance-key KEY VALUE and --vault-key KEY VALUE.
 int main(int argc, char** argv) {
   if (argc < 4) return 2;
   auto store = storage::state_store::open(storage::state_directory(argv[1]), nullptr);

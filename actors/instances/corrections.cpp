@@ -83,6 +83,10 @@ private:
     const auto cause =
         crash_cause(container_directory(with_.data_dir, row.head.id), row, is_protected);
     const bool crashed = !cause.empty();
+    // The kernel kills an init that exceeds the container's own memory limit.
+    const bool needs_operator =
+        crashed && (!config.contains("limits.memory") ||
+                    has_crashed(container_directory(with_.data_dir, row.head.id)));
     if (crashed) with_.log("instance " + row.name + " has crashed: " + cause);
     const bool restarts =
         units::flag(value_in(config, "boot.autorestart")).value_or(crashed && is_protected);
@@ -94,7 +98,7 @@ private:
     if (awaits_output_reader(row)) return;
     if (me && crashed)
       note(with_, *me, warning_type::instance_crashed, key_of(row),
-           fail(errc::unavailable, cause + ": run incus start"));
+           fail(errc::unavailable, cause + ": run incus start"), needs_operator);
     if (!with_.write(want_instance{key_of(row), power::stopped, {}}, {}, "reconcile")) return;
     if (!row.ephemeral) return report(instance_status::stopped, "shutdown");
     note_last_record(with_, row);

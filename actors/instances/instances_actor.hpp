@@ -125,6 +125,7 @@ struct instances_state {
   bool is_maintaining_member = false;
   shared_pool_jobs shared_pools;
   std::set<std::string> unheld;  ///< pools on which something has a size that nobody holds it to
+  std::vector<row_key> limit_warnings;  ///< this member's warnings about limits and sizes
   time_point trash_checked_at{};
   /// By the pool's name. The empty name stands for the data directory.
   std::map<std::string, trash_job> trash_jobs;

@@ -107,6 +107,23 @@ void warn_of_size(actor_pointer self, const std::string& pool, const status& enf
       });
 }
 
+/// Limits are checked only when they change. If somebody has deleted a warning about them, has them
+/// checked again, so that the warning returns while its cause lasts.
+void recheck_deleted_limit_warnings(instances_state& state) {
+  const auto me = state.with->acting();
+  if (!me) return;
+  const bool was_deleted = std::ranges::any_of(
+      state.limit_warnings, [&](const row_key& key) { return !me->view->get(key); });
+  state.limit_warnings.clear();
+  for (const auto& w : me->view->all<warning>())
+    if (w.location == me->self && w.status != warning_status::resolved &&
+        (w.type == warning_type::limit_not_enforced || w.type == warning_type::size_not_enforced))
+      state.limit_warnings.push_back(key_of(w));
+  if (!was_deleted) return;
+  state.unheld.clear();
+  for (auto& [id, known] : state.known) known.limited = {};
+}
+
 void take_orders_of(actor_pointer self, const correction& what) {
   for (const auto one : what.steps)
     if (auto order = order_for_step(one, what.row))
@@ -450,6 +467,7 @@ void on_pool_maintained(actor_pointer self, const pool_maintained& m) {
 void on_member_maintained(actor_pointer self, const member_maintained& m) {
   self->state.is_maintaining_member = false;
   for (const auto& pool : m.pools_without_sizes) self->state.unheld.erase(pool);
+  recheck_deleted_limit_warnings(self->state);
 }
 
 void on_trash_checked(actor_pointer self, const trash_checked& m) {

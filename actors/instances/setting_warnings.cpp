@@ -4,6 +4,7 @@
 #include "actors/host/limits/syscall_names.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/config_key.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/problems/warning_types.hpp"
 
@@ -53,8 +54,13 @@ status check_settings_have_effect(const state_view& s, const instance& row) {
 bool is_outdated_warning(const acting_member& me, const warning& w) {
   const bool is_about_limit =
       w.type == warning_type::limit_not_enforced || w.type == warning_type::soft_limit_not_enforced;
-  if (!is_about_limit && w.type != warning_type::setting_without_effect &&
-      w.type != warning_type::snapshot_failed && w.type != warning_type::snapshot_unnamed)
+  if (!is_about_limit &&
+      !values::is_one_of(w.type,
+                         {warning_type::setting_without_effect, warning_type::snapshot_failed,
+                          warning_type::snapshot_unnamed, warning_type::volume_snapshot_deferred,
+                          warning_type::vm_changes_not_applied, warning_type::vm_copy_not_frozen,
+                          warning_type::vm_cpu_outdated, warning_type::application_exits,
+                          warning_type::application_unhealthy}))
     return false;
   const auto row = me.view->get(w.about);
   if (const auto* v = row ? std::get_if<volume>(&*row) : nullptr) return v->owner != me.self;

@@ -2,8 +2,12 @@
 
 #include "actors/notifications/problem_texts.hpp"
 #include "actors/problems/member_steps.hpp"
+#include "actors/state/restrictions/restrictions.hpp"
+#include "actors/state/spreads/warning_scope.hpp"
+#include "actors/state/spreads/warnings.hpp"
 #include "schemas/features.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/problems/warning_types.hpp"
 
 namespace muster::notifications {
 
@@ -22,6 +26,12 @@ constexpr std::chrono::minutes recovery_time(2);
 /// How long the message about a member waits for a survey, which may tell why the member is down.
 constexpr std::chrono::seconds survey_time(6);
 
+/// After this many messages of one kind about restricted projects within the window, a further
+/// problem of that kind must last for the delay.
+constexpr std::size_t prompt_openings_max = 2;
+constexpr std::chrono::hours repetition_window(1);
+constexpr std::chrono::seconds repetition_delay(600);
+
 using problems::outage_relation;
 
 bool is_down(const state_view& s, const member& m) {
@@ -30,11 +40,33 @@ bool is_down(const state_view& s, const member& m) {
 
 std::string kind_name(problems::kind of) { return std::string(problems::row_of(of).name); }
 
+/// Returns whether a problem has only become a worse problem of another kind.
+bool has_successor(const state_view& s, const warning& w) {
+  const char* const worse = w.type == warning_type::certificate_expiring
+                                ? warning_type::certificate_expired
+                            : w.type == warning_type::backup_overdue ? warning_type::vault_paused
+                                                                     : nullptr;
+  return worse != nullptr && state::is_raised(s, worse, w.location, w.about);
+}
+
 /// Returns whether a problem has ended. An acknowledgement ends an event, but no lasting cause.
-bool has_ended(const warning& w) {
-  return w.status == warning_status::resolved ||
-         (w.status == warning_status::acknowledged &&
-          problems::kind_of_warning(w.type).origin == problems::source::event);
+bool has_ended(const state_view& s, const warning& w) {
+  if (w.status == warning_status::resolved) return !has_successor(s, w);
+  return w.status == warning_status::acknowledged &&
+         problems::kind_of_warning(w.type).origin == problems::source::event;
+}
+
+/// Returns whether a rolling maintenance has stopped the instance, and will start it again.
+bool is_stopped_by_plan(const state_view& s, const warning& w) {
+  return w.type == warning_type::stopped_by_evacuation &&
+         s.only<maintenance_plan>().value_or(maintenance_plan{}).works_on(w.location);
+}
+
+/// Returns whether a restricted project may be able to make the problem come and go.
+bool may_be_of_tenant(const state_view& s, const warning& w) {
+  if (problems::kind_of_warning(w.type).effect != problems::impact::by_cause) return false;
+  const auto in = s.by_name<project>({}, state::project_of_warning(s, w));
+  return !in || state::is_restricted(*in);
 }
 
 /// Returns the warnings that the message about an outage describes.
@@ -43,7 +75,7 @@ std::vector<object_id> described_warnings(const state_view& s, const outage& ins
   for (const auto& w : instances.explanations) ids.push_back(w.head.id);
   for (const auto& i : instances.failed_over)
     for (const auto& w : s.referring<warning>(by_subject(key_of(i))))
-      if (problems::subject_of(w).of == problems::kind::failed_over && !has_ended(w))
+      if (problems::subject_of(w).of == problems::kind::failed_over && !has_ended(s, w))
         ids.push_back(w.head.id);
   return ids;
 }
@@ -106,7 +138,7 @@ std::optional<announce_problem> problem_tracker::due_resolution(const state_view
     const auto w = s.row<warning>({}, id);
     was_deleted = was_deleted || !w;
     was_acknowledged = was_acknowledged || (w && w->status == warning_status::acknowledged);
-    if ((!w || has_ended(*w)) && age_of("resolved " + std::to_string(id.value)) >= settling_time)
+    if ((!w || has_ended(s, *w)) && age_of("resolved " + std::to_string(id.value)) >= settling_time)
       resolved.insert(id);
   }
   if (resolved.size() < problem.warnings.size()) return std::nullopt;
@@ -127,7 +159,9 @@ std::map<std::string, std::vector<warning>> problem_tracker::unannounced_warning
       if (!resolved_parts_[problem.head.id].contains(id)) announced.insert(id);
   std::map<std::string, std::vector<warning>> by_type;
   for (const auto& w : s.all<warning>()) {
-    if (w.status != warning_status::fresh || announced.contains(w.head.id)) continue;
+    if (w.status != warning_status::fresh || announced.contains(w.head.id) ||
+        is_stopped_by_plan(s, w))
+      continue;
     const auto& row = problems::kind_of_warning(w.type);
     // Below that level, the records cannot say which warnings a message about an outage describes.
     if (row.outage == outage_relation::part &&
@@ -178,7 +212,14 @@ std::vector<announce_problem> problem_tracker::due(const state_view& s,
       oldest = std::max(oldest, age_of(w.uuid));
       problem.warnings.push_back(w.head.id);
     }
-    if (oldest < settling_time) continue;
+    const bool is_of_tenants =
+        std::ranges::all_of(warnings, [&](const warning& w) { return may_be_of_tenant(s, w); });
+    auto& recent = openings_of_tenants_[type];
+    std::erase_if(recent, [&](const auto& one) { return now - one.second > repetition_window; });
+    if (oldest <
+        (is_of_tenants && recent.size() >= prompt_openings_max ? repetition_delay : settling_time))
+      continue;
+    if (is_of_tenants) recent.try_emplace(problem.name, now);
     const auto text = describe_warnings(s, warnings);
     problem.subject = text.subject;
     problem.kind = problems::kind_of_warning(type).name;

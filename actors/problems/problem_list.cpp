@@ -31,7 +31,8 @@ void discount_missing_copies(std::vector<problem>& all) {
 int urgency_of(const problem& p) {
   if (!p.degrades) return 0;
   if (p.is_surveyed && p.is.location && !p.is.about.id) return 8;
-  if (p.is.of == kind::member_down || p.is.of == kind::pool_hanging) return 8;
+  if (p.is.of == kind::member_down || (p.is_surveyed && p.is.about.where == table::storage_pool))
+    return 8;
   if (p.is_surveyed) return 1;
   return 2 + 2 * static_cast<int>(p.weight) + (p.is.of == kind::failed_over ? 1 : 0);
 }

@@ -2,6 +2,8 @@
 
 #include "actors/reconcile/member_tasks.hpp"
 #include "schemas/features.hpp"
+#include "schemas/problems/warning_types.hpp"
+#include "schemas/spread.hpp"
 
 #include <ctime>
 
@@ -24,15 +26,44 @@ std::chrono::milliseconds thread_cpu_time() {
   return std::chrono::milliseconds(used.tv_sec * 1000 + used.tv_nsec / 1'000'000);
 }
 
+/// Raises the deleted warnings of pools and networks that are still unavailable. Their members
+/// report only changes.
+template <class Row>
+void restore_deleted_warnings(const state_view& s, const char* type,
+                              std::vector<command_body>& changes) {
+  for (const auto& row : s.all<Row>())
+    for (const auto& [on, part] : row.across.parts)
+      if (part.state == part_state::errored && !state::is_raised(s, type, on, key_of(row)))
+        changes.emplace_back(raise_warning{type, on, key_of(row), part.reason, severity::high});
+}
+
+/// Resolves a warning that `restore_deleted_warnings` has raised just after the end of its cause.
+void resolve_outrun_warning(const state_view& s, const warning& w,
+                            std::vector<command_body>& changes) {
+  const auto row = w.location && (w.type == warning_type::pool_unavailable ||
+                                  w.type == warning_type::network_unavailable)
+                       ? s.get(w.about)
+                       : nullptr;
+  const auto* across = row ? spread_of(*row) : nullptr;
+  if (across && across->parts.contains(w.location) &&
+      across->parts.at(w.location).state != part_state::errored)
+    changes.emplace_back(settle_warning{w.type, w.location, w.about});
+}
+
 }  // namespace
 
 std::vector<command_body> problem_monitor::due_changes(const state_view& s,
                                                        const seen_cluster& seen) {
   std::map<subject, warning> stored;
-  for (auto& w : s.all<warning>())
-    if (w.status != warning_status::resolved && kind_of_warning(w.type).origin == source::surveyed)
-      stored.emplace(subject_of(w), std::move(w));
   std::vector<command_body> changes;
+  restore_deleted_warnings<storage_pool>(s, warning_type::pool_unavailable, changes);
+  restore_deleted_warnings<network>(s, warning_type::network_unavailable, changes);
+  for (auto& w : s.all<warning>()) {
+    if (w.status == warning_status::resolved) continue;
+    resolve_outrun_warning(s, w, changes);
+    if (kind_of_warning(w.type).origin == source::surveyed)
+      stored.emplace(subject_of(w), std::move(w));
+  }
   const auto now = clock::now();
   const auto earlier = std::exchange(first_seen_, {});
   for (const auto& p : surveyed_problems(s, seen)) {

@@ -16,6 +16,7 @@ constexpr unsigned usual_losses = 2;  ///< in ten minutes, as by restarts
 constexpr std::uint64_t vault_creation_ms_max = 30'000;
 
 std::string expiry_text(std::int64_t days) {
+  if (days == 0) return " expires within a day";
   return days < 0 ? " has expired" : " expires in " + std::to_string(days) + " days";
 }
 
@@ -129,6 +130,11 @@ private:
       if (const auto pool = s_.by_name<storage_pool>({}, name))
         add({kind::pool_hanging, m.id, key_of(*pool)},
             "the storage pool " + in_quotes(name) + " does not answer");
+    for (const auto& name : m.full_pools)
+      if (const auto pool = s_.by_name<storage_pool>({}, name))
+        add({kind::pool_full, m.id, key_of(*pool)},
+            "the storage pool " + in_quotes(name) +
+                " has less free space than its reserve, so writes of its instances may fail");
     if (m.times_lost > usual_losses)
       add({kind::member_unstable, m.id},
           "was lost " + std::to_string(m.times_lost) +
@@ -202,6 +208,7 @@ std::vector<problem> surveyed_problems(const state_view& s, const seen_cluster& 
 bool would_be_seen(const state_view& s, const seen_cluster& seen, const subject& is) {
   const auto* on = seen.find(is.location);
   if (!on || is.of == kind::instance_files_missing) return true;
+  if (is.of == kind::pool_full && !on->hanging_pools.empty()) return false;
   if (is.of != kind::replica_late) return on->has_answered && seen.has_quorum;
   const auto i = s.row<instance>(is.about.project, is.about.id);
   if (!i || i->owner != is.location) return true;

@@ -36,6 +36,7 @@ struct seen_member {
   std::string data_dir{};
   std::string actual_address{};  ///< the address that it listens on
   std::vector<std::string> hanging_pools{};
+  std::vector<std::string> full_pools{};
   std::vector<late_replica> late_replicas{};
   std::vector<std::string> fenced_instances{};  ///< protected, and stopped for lack of a quorum
 

@@ -109,4 +109,19 @@ capacity read_local_storage(const state_view& s, const std::string& data_dir,
   return sum;
 }
 
+std::vector<std::string> find_full_pools(const state_view& s, const std::string& data_dir,
+                                         const std::set<std::string>& skipped_pools) {
+  std::vector<std::string> full;
+  const auto own = storage::space_of(data_dir).value_or(storage::disk_space{});
+  for (const auto& pool : s.all<storage_pool>()) {
+    if (is_shared_driver(pool.driver) || skipped_pools.contains(pool.name)) continue;
+    const auto space = storage::space_of(keeper::pool_place(data_dir, pool.name));
+    // Subvolumes of one btrfs differ in their device numbers, so the sizes are compared.
+    if (space && space->free < space->reserve &&
+        (space->total != own.total || own.free >= own.reserve))
+      full.push_back(pool.name);
+  }
+  return full;
+}
+
 }  // namespace muster::usage

@@ -26,6 +26,8 @@ std::chrono::milliseconds recorder::reconcile() {
   }
   last_reading_ = reading;
   now.memory = {reading.totals.memory, host::look_at_memory().total};
+  now.full_pools = find_full_pools(*server_.local_view(), server_.data_dir(),
+                                   storage::hanging_pools(server_.data_dir()));
   if (const auto start_s = wall_ms() / 1000 / hour.step_s * hour.step_s; start_s != step_start_s_) {
     finish_step(reading, start_s, now);
     step_start_s_ = start_s;

@@ -10,6 +10,7 @@ struct current_usage {
   std::optional<capacity> cpu{};  ///< in millionths of a CPU; known from the second reading on
   capacity memory{};
   capacity storage{};
+  std::vector<std::string> full_pools{};
   std::map<row_key, point> instances{};  ///< the last step of each running instance
   std::string problem{};                 ///< why the last step was not stored
 };

@@ -48,7 +48,7 @@ KIND(member_disagrees, "Cluster member's state differs from the leader's", "",
      "muster token {member} --replace")
 KIND(member_unstable, "Cluster member is unstable", "",
      degrades, surveyed, 0, independent,
-     "muster takes the member back each time.",
+     "muster takes the member back each time. The problem ends ten minutes after the losses.",
      "Check the server's load, swap, disk and network, and whether musterd is being paused",
      "")
 KIND(member_certificate_replaced, "Cluster member has an unknown certificate", "",
@@ -64,9 +64,9 @@ KIND(member_certificate_expiring, "Certificate of a cluster member expires soon"
      "muster token {member} --replace")
 KIND(disk_full, "Disk of a cluster member is full", "",
      degrades, surveyed, 5, independent,
-     "muster places no new instances on the member. The member resumes by itself when there is "
-     "space.",
-     "Free some space on that file system, but delete nothing in the data directory",
+     "muster places no new instances on the member. On a completely full disk, musterd may stop.",
+     "Free some space on that file system, but delete none of muster's files. Start musterd if it "
+     "has stopped",
      "")
 KIND(certificate_expiring, "Cluster certificate expires soon", "",
      degrades, surveyed, 0, independent,
@@ -89,7 +89,7 @@ KIND(clock_skew, "Time skew detected between leader and local", "",
      "Correct the clock. On that server, run",
      "timedatectl set-ntp true")
 KIND(voter_stalled, "Cluster member does not accept log entries", "",
-     degrades, lasting, 0, follows,
+     degrades, lasting, 0, may_follow,
      "muster does not count the member as a healthy voter.",
      "Check the member's disk and its log. On that server, run",
      "muster doctor")
@@ -211,9 +211,8 @@ KIND(start_failed, "Failed to autostart instance", "",
      "Remove the cause of the failed start. For details, run",
      "incus info --show-log {name}{project}")
 KIND(instance_crashed, "Instance crashed", "",
-     degrades, lasting, 0, independent,
-     "muster leaves the instance stopped, because it has neither cluster.healing nor "
-     "boot.autorestart, or crashes too often.",
+     by_cause, lasting, 0, independent,
+     "muster leaves the instance stopped: it is not set to restart, or crashes too often.",
      "Check the member's memory and kernel log, and start the instance",
      "incus start {name}{project}")
 KIND(instance_files_missing, "Files of instances are missing", "",
@@ -240,7 +239,7 @@ KIND(setting_without_effect, "Instance setting has no effect", "",
      by_cause, lasting, 0, independent,
      "muster stores the setting, and does not act on it.",
      "Correct or unset the setting",
-     "")
+     "incus config edit {name}{project}")
 KIND(snapshot_failed, "Scheduled snapshot failed", "",
      by_cause, lasting, 0, independent,
      "muster retries the snapshot.",
@@ -315,6 +314,11 @@ KIND(pool_unavailable, "Storage pool unavailable", "",
      "muster retries. The pool and its instances start by themselves when the cause is gone.",
      "Mount the disk of the unavailable storage pool, or correct its keys",
      "incus storage set {name} KEY=VALUE --target {member}")
+KIND(pool_full, "Storage pool is full", "",
+     degrades, surveyed, 5, independent,
+     "muster empties its trash in the pool, and stores nothing new there.",
+     "Enlarge the pool, delete snapshots or images, or move instances away. For its usage, run",
+     "incus storage info {name} --target {member}")
 KIND(pool_hanging, "Storage pool does not answer", "",
      degrades, surveyed, 5, independent,
      "Requests for the pool's instances and volumes fail or wait. The other pools keep working.",
@@ -328,22 +332,22 @@ KIND(pool_read_only, "Storage pool is read-only", "",
 KIND(pool_degraded, "Storage pool is degraded", "",
      degrades, lasting, 0, independent,
      "muster places no instances and replicas in the pool.",
-     "Replace the disk that is missing or has errors",
+     "Repair or replace the disk, as the cause says",
      "")
 KIND(pool_maintenance_failed, "Storage pool maintenance failed", "",
      degrades, lasting, 0, independent,
      "muster retries.",
-     "Remove the cause, which is often a snapshot of another tool",
+     "Remove the cause. On ZFS, that is often a snapshot of another tool",
      "")
 KIND(shared_storage_outdated, "Shared storage is not up to date", "",
      degrades, lasting, 0, independent,
      "The member retries every 10 s.",
-     "Check the member's connection to the storage cluster",
+     "Check the member's connection to the storage cluster, and its rights there",
      "")
 KIND(size_not_enforced, "Storage pool does not hold sizes",
      "Storage pool cannot enforce size limits",
      by_cause, lasting, 0, independent,
-     "The instances and volumes can grow beyond their size.",
+     "muster lets the instances and volumes run, although they can grow beyond their size.",
      "Unset the size limits in that storage pool, or move the instances and volumes to a pool "
      "with quotas, such as btrfs",
      "")
@@ -404,7 +408,7 @@ KIND(vault_holds_secrets, "Vault for part of the cluster holds all its secrets",
      advisory, lasting, 0, independent,
      "Each run saves all the cluster's records to the vault.",
      "Give the vault's key only to administrators, or stop saving the records there",
-     "muster vault show {name}")
+     "muster vault set {name} records=false")
 
 SECTION("Networks")
 KIND(network_unavailable, "Network unavailable", "",
@@ -430,7 +434,7 @@ KIND(network_traffic_dropped, "Network traffic is dropped by a firewall", "",
 KIND(network_value_invalid, "Network has an invalid stored value", "",
      degrades, lasting, 0, independent,
      "muster ignores the value.",
-     "Correct the value that the cause names",
+     "Correct the network or the instance, as the cause says",
      "")
 KIND(network_not_isolated, "Network is not isolated", "",
      advisory, lasting, 0, independent,
@@ -443,7 +447,7 @@ KIND(network_repaired, "Network was not as it should be", "",
      "",
      "")
 KIND(member_networks_unreachable, "Networks do not reach a member", "",
-     degrades, lasting, 0, follows,
+     degrades, lasting, 0, may_follow,
      "muster retries.",
      "Check the addresses and the firewalls between the two members. On each, run",
      "muster doctor")

@@ -27,6 +27,15 @@ class KeptProtection(unittest.TestCase):
         return [one["last_message"] for one in self.api.get("/1.0/warnings?recursion=1&all-projects=true").metadata
                 if one["type"] == "Instance has lost its protection" and one["status"] != "resolved" and f"/instances/{name}" in one["entity_url"]]
 
+    def test_a_refresh_keeps_the_protection_and_brings_no_address_of_the_source(self):
+        nic = {"eth0": {"type": "nic", "nictype": "p2p"}}
+        source, target = self.create("source"), self.create("target", config=PROTECTED)
+        self.api.done("PATCH", source, {"devices": nic})
+        sent = self.api.get(source).metadata
+        self.api.done("PUT", target, {**sent, "config": {**sent["config"], "volatile.eth0.hwaddr": "02:00:00:00:00:01"}})
+        self.assertEqual(self.protection(target), PROTECTED)
+        self.assertNotEqual(self.api.get(target).metadata["config"].get("volatile.eth0.hwaddr"), "02:00:00:00:00:01")
+
     def test_a_restore_keeps_the_protection_that_was_in_effect(self):
         for name, at_snapshot, later, expected in (
                 ("own", {}, {"config": PROTECTED}, PROTECTED), ("inherited", {}, {"profiles": ["default", "safe"]}, PROTECTED),

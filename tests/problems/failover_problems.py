@@ -31,7 +31,8 @@ class FailoverProblemTest(ProblemTest):
         for host in self.cluster.members:
             disks[host.name] = host.add_disk(f"{self.cluster.folder}/disk-of-{host.name}", "ext4", size, "-m0")
             os.mkdir(f"{disks[host.name]}/pool")
-            self.api.done("POST", f"/1.0/storage-pools?target={host.name}", {"name": "small", "driver": "dir", "config": {"source": f"{disks[host.name]}/pool"}})
+            self.api.done("POST", f"/1.0/storage-pools?target={host.name}",
+                          {"name": "small", "driver": "dir", "config": {"source": f"{disks[host.name]}/pool"}})
         self.api.done("POST", "/1.0/storage-pools", {"name": "small", "driver": "dir"})
         return disks
 

@@ -150,6 +150,9 @@ class Outages(MemberProblemTest):
         for member in lost:
             member.kill()
         self.expect_open("no_quorum")
+        self.cluster.restart(self.member)
+        time.sleep(5)
+        self.assertEqual(self.inbox.of("no_quorum", "resolved"), [])
         self.member.kill(signal.SIGTERM)
         self.muster("recover", "--confirm-dead", ",".join(member.name for member in lost), "--yes")
         self.cluster.restart(self.member)

@@ -75,7 +75,8 @@ class Services(ProblemTest):
         services = {"notify.heartbeat.url": f"http://{closed}/", "notify.heartbeat.interval": "1",
                     "oidc.issuer": f"https://{closed}/", "oidc.client.id": "muster",
                     "acme.ca_url": f"https://{closed}/", "acme.domain": "cluster.example.org", "acme.email": "ops@example.org", "acme.agree_tos": "true"}
-        self.configure({**services, "logging.other.target.type": "webhook", "logging.other.target.address": f"http://{closed}/", "logging.other.types": "warning"})
+        self.configure({**services, "logging.other.target.type": "webhook", "logging.other.target.address": f"http://{closed}/",
+                        "logging.other.types": "warning"})
         kinds = "target_failing", "heartbeat_failing", "oidc_unavailable", "acme_failing"
         self.expect_open(*kinds)
         other = Inbox("127.0.0.1")

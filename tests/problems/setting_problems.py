@@ -28,6 +28,7 @@ class Settings(ProblemTest):
         self.launch("ignored", config={"volatile.eth0.hwaddr": "02:00:00:00:00:01"}, devices={"eth0": {"type": "nic", "nictype": "p2p"}}, start=False)
         kinds = "limit_not_enforced", "setting_without_effect", "soft_limit_not_enforced"
         self.expect_open(*kinds)
+        self.delete_warning("limit_not_enforced")
         self.change("limited", devices={"data": disk})
         self.change("soft", config={"limits.memory.enforce": ""})
         self.change("ignored", config={"volatile.eth0.hwaddr": ""})

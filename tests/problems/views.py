@@ -27,8 +27,8 @@ class Kind(typing.NamedTuple):
 
 
 def documented_kinds():
-    kinds = {}
-    for name, title, notes, views in re.findall(r"(?m)^\| `(\w+)` \| `([^`]+)`([^|]*) \| ([a-z, ]+) \|", pathlib.Path(ROOT, "docs/reference/problems.md").read_text()):
+    kinds, page = {}, pathlib.Path(ROOT, "docs/reference/problems.md").read_text()
+    for name, title, notes, views in re.findall(r"(?m)^\| `(\w+)` \| `([^`]+)`([^|]*) \| ([a-z, ]+) \|", page):
         other_type = re.search("its warning is `([^`]+)`", notes)
         kinds[name] = Kind(title, other_type[1] if other_type else title, set(views.split(", ")), "held back" in notes)
     return kinds
@@ -122,6 +122,12 @@ class ProblemTest(unittest.TestCase):
         for problem in self.overview()["problems"]:
             if problem["kind"] in kinds:
                 self.api.done("PUT", f"/1.0/warnings/{problem['warning']}", {"status": "acknowledged"})
+
+    def delete_warning(self, kind):
+        """Checks that the warning of a lasting cause returns after its deletion."""
+        problem, = self.problems(kind)
+        self.api.done("DELETE", f"/1.0/warnings/{problem['warning']}")
+        wait_for(lambda: self.problems(kind), DEADLINE_S, 1)
 
     def views(self, kinds):
         """Returns the views in which each kind is open now. An acknowledged problem does not count."""

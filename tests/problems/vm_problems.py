@@ -69,21 +69,22 @@ class Processors(ProblemTest):
 
 class Guests(ProblemTest):
     @covers("vm_copy_not_frozen", "vm_restarted_by_move")
-    def test_evacuation_with_a_restart_and_snapshot_with_a_hung_agent(self):
+    def test_snapshot_with_a_hung_agent_and_evacuation_with_a_restart(self):
         cluster = self.start(2, cluster_type=VmCluster)
         incus = cluster.incus
         incus("network", "create", "lan", "--type=ovn", "ipv4.address=10.92.0.1/24", "ipv6.address=none")
         cluster.launch("vm", *BIOS, "-c", "migration.stateful=true", "-n", "lan", "--target", "n2")
+        self.api.ask("POST", "/1.0/instances/vm/exec", {"command": ["sh", "-c", "killall -STOP incus-agent && echo agent is stopped >/dev/ttyS0"]})
+        wait_for(lambda: "agent is stopped" in incus("console", "vm", "--show-log"), 120, 1)
+        incus("snapshot", "create", "vm", "hung")
+        self.expect_open("vm_copy_not_frozen")
+        self.act("vm", "restart")
+        cluster.wait_agent("vm")
         incus("config", "device", "set", "vm", "eth0", "hwaddr=02:00:00:00:00:42")  # a pending change prevents a live move
         evacuation = incus.run("cluster", "evacuate", "n2", "--force", timeout=600)
         self.assertEqual(evacuation.returncode, 0, evacuation.stderr)
         cluster.wait_agent("vm")
-        self.api.ask("POST", "/1.0/instances/vm/exec", {"command": ["sh", "-c", "killall -STOP incus-agent && echo agent is stopped >/dev/ttyS0"]})
-        wait_for(lambda: "agent is stopped" in incus("console", "vm", "--show-log"), 120, 1)
-        incus("snapshot", "create", "vm", "hung")
-        self.expect_open("vm_copy_not_frozen", "vm_restarted_by_move")
-        self.act("vm", "restart")
-        cluster.wait_agent("vm")
         incus("snapshot", "create", "vm", "frozen")
+        self.expect_open("vm_restarted_by_move")
         self.acknowledge("vm_restarted_by_move")
         self.expect_resolved("vm_copy_not_frozen", "vm_restarted_by_move")

@@ -96,6 +96,7 @@ class Pools(WorkloadProblemTest):
         run("mount", "-o", "remount,ro", pools / "locked")
         with stalled(str(pools / "slow")):
             self.expect_open("pool_read_only", "size_not_enforced", "pool_hanging")
+        self.delete_warning("size_not_enforced")
         run("mount", "-o", "remount,rw", pools / "locked")
         self.act("sized", "stop")
         self.api.done("DELETE", "/1.0/instances/sized")
@@ -111,8 +112,20 @@ class Pools(WorkloadProblemTest):
         away = disk.rename(f"{disk}.away")
         self.cluster.restart(self.member)
         self.expect_open("pool_unavailable")
+        self.delete_warning("pool_unavailable")
         away.rename(disk)
         self.expect_resolved("pool_unavailable")
+
+    @covers("pool_full")
+    def test_pool_whose_disk_is_full(self):
+        self.start(1, cluster_type=Cluster)
+        disk = pathlib.Path(self.cluster.folder, "disk")
+        run("mount", "--mkdir", "-t", "tmpfs", "-o", "size=50m", "none", disk)
+        self.create_pool("data", source=str(disk))
+        run("fallocate", "-l", "48M", disk / "filler")
+        self.expect_open("pool_full")
+        (disk / "filler").unlink()
+        self.expect_resolved("pool_full")
 
     @covers("moved_volume_unconfirmed", "image_copies_missing")
     def test_copies_that_wait_for_a_member(self):

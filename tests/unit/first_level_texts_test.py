@@ -15,7 +15,8 @@ def read(path: str) -> str:
 
 class FirstLevelTexts(unittest.TestCase):
     def test_state_machine_still_contains_each_text_of_the_first_release(self) -> None:
-        paths = [path for top in ("actors/state", "schemas") for path in glob.glob(f"{ROOT}/{top}/**/*.[ch]pp", recursive=True)]
+        paths = [path for top in ("actors/state", "schemas") for end in ("[ch]pp", "inc")
+                 for path in glob.glob(f"{ROOT}/{top}/**/*.{end}", recursive=True)]
         source = re.sub(r'"\s*\n\s*"', "", "".join(map(read, paths)))
         texts = read(f"{ROOT}/tests/unit/golden/first_level_texts.txt").splitlines()
         self.assertGreater(len(texts), 50)

@@ -109,6 +109,27 @@ BOOST_FIXTURE_TEST_CASE(acknowledgement_does_not_resolve_a_lasting_problem, prob
   BOOST_TEST(run_for(60) == "");
 }
 
+BOOST_FIXTURE_TEST_CASE(expiry_does_not_resolve_the_notice_of_the_expiry, problem_world) {
+  must(raise_warning{warning_type::certificate_expiring, {}, {}, "soon"});
+  run_for(20);
+  must(raise_warning{warning_type::certificate_expired, {}, {}, "now"});
+  must(settle_warning{warning_type::certificate_expiring, {}, {}});
+  BOOST_TEST(run_for(60) == "problem-opened Cluster certificate has expired\n");
+}
+
+BOOST_FIXTURE_TEST_CASE(problem_that_a_tenant_repeats_sends_few_messages, problem_world) {
+  std::string messages;
+  for (int round = 0; round < 20; ++round) {
+    must(raise_warning{warning_type::size_not_enforced, {}, {}, "no quotas"});
+    messages += run_for(15);
+    must(settle_warning{warning_type::size_not_enforced, {}, {}});
+    messages += run_for(15);
+  }
+  BOOST_TEST(std::ranges::count(messages, '\n') == 4);
+  must(raise_warning{warning_type::size_not_enforced, {}, {}, "no quotas"});
+  BOOST_TEST(run_for(610) == "problem-opened Storage pool cannot enforce size limits\n");
+}
+
 BOOST_FIXTURE_TEST_CASE(command_is_refused_if_its_role_was_lowered_before_the_commit, net_world) {
   requestor ann{"ann", oidc_protocol, "", principal_kind::restricted, {}, {"default"}};
   ann.role = access_role::operator_role;

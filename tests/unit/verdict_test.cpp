@@ -361,4 +361,18 @@ BOOST_FIXTURE_TEST_CASE(shared_disks_survive_the_forced_removal_of_their_member,
   check_owner(second_member, power::stopped);
 }
 
+BOOST_AUTO_TEST_CASE(verdict_says_whether_the_instance_itself_is_the_obstacle) {
+  const std::pair<string_map, bool> cases[]{
+      {{{"cluster.replicas.interval", "1H"}, {"cluster.replicas.oldest", "1S"}}, true},
+      {{{"limits.memory", "900GiB"}}, true},
+      {{{"cluster.replicas.interval", "1S"}, {"cluster.replicas.oldest", "1S"}}, false}};
+  for (const auto& [keys, is_own] : cases) {
+    protected_world w;
+    for (auto& [id, host] : w.known.members) host.memory_total = 1ULL << 34;
+    w.row.config.insert(keys.begin(), keys.end());
+    const auto v = failover::judge(w.state, w.row, w.known, {});
+    BOOST_TEST((!v.is_possible() && v.is_misconfigured == is_own));
+  }
+}
+
 BOOST_AUTO_TEST_SUITE_END()

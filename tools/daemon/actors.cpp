@@ -132,7 +132,8 @@ void daemon::spawn_outside_services() {
   spawn_periodic("notifier", [this, one = std::make_shared<notifications::notifier>(
                                         *node_, logging_targets_, http::render::event, survey)] {
     const auto running = node_->now();
-    return one->reconcile(running && (*running)->has_leader());
+    // `has_leader` alone is also true just after a start.
+    return one->reconcile(running && (*running)->has_leader() && node_->leader());
   });
 }
 

@@ -45,6 +45,11 @@ void keep_protection(const state_view& s, const instance& before, instance& rest
   }
 }
 
+void add_protection_keys(const string_map& from, string_map& to) {
+  for (const auto* key : protection_keys)
+    if (from.contains(key)) to.try_emplace(key, from.at(key));
+}
+
 void warn_of_lost_protection(transaction& tx, const instance& before, const instance& after) {
   const bool names_keys = std::ranges::any_of(protection_keys, [&](const char* key) {
     return value_in(before.config, key) != value_in(after.config, key);

@@ -156,6 +156,14 @@ std::string why_not_fenced(const state_view& s, const instance& i) {
                                     : owner.name + " has not confirmed that it fences the instance";
 }
 
+/// Returns whether the instance asks for more memory than any of the reporting members has.
+bool exceeds_all_members(const state_view& s, const instance& i, const facts& known) {
+  const auto limit = units::bytes(value_in(expand(s, i).config, "limits.memory")).value_or(0);
+  std::uint64_t most = 0;
+  for (const auto& [id, host] : known.members) most = std::max(most, host.memory_total);
+  return most != 0 && limit > most;
+}
+
 void choose_replica(const state_view& s, const instance& i, const outage& assumed, verdict& v) {
   const auto request = replica_policy_of(s, i);
   if (!v.replicas.empty()) {
@@ -168,7 +176,8 @@ void choose_replica(const state_view& s, const instance& i, const outage& assume
       return;
     }
   }
-  v.is_misconfigured = request.count == 0 || !request.obstacle.empty();
+  v.is_misconfigured =
+      request.count == 0 || !request.obstacle.empty() || request.oldest_ms < request.interval_ms;
   if (request.count == 0 && (v.replicas.empty() || !assumed.is_requested))
     v.reason = "it has no replicas: cluster.replicas is not set";
   else if (!request.obstacle.empty())
@@ -262,6 +271,7 @@ verdict judge(const state_view& s, const instance& i, const facts& known, const 
     choose_shared_target(s, i, known, assumed, v);
   else
     choose_replica(s, i, assumed, v);
+  if (!v.target && exceeds_all_members(s, i, known)) v.is_misconfigured = true;
   if (v.target && !assumed.is_requested) v.reason = why_not_fenced(s, i);
   if (!v.reason.empty()) v.target = {};
   return v;

@@ -255,7 +255,9 @@ result<instance> parse_new_instance(api& a, const state_view& s, const request& 
                    .value_or(is_here ? from->profiles : std::vector<std::string>{"default"});
   MUSTER_TRY(check_instance(s, nullptr, i));
   MUSTER_TRY(instances::check_denied_syscalls({}, requested));
-  keep_requested_hwaddrs(s, requested, i);
+  // The configuration of another instance contains that instance's addresses, which nobody has set.
+  if (!body.map("config").value_or(string_map{}).contains("volatile.uuid.generation"))
+    keep_requested_hwaddrs(s, requested, i);
   MUSTER_TRY(state::check_restrictions(s, nullptr, i));
   i.image_fingerprint = from->fingerprint;
   i.config.merge(std::move(notes));

@@ -5,6 +5,7 @@
 #include "actors/reconcile/vm_spec.hpp"
 #include "actors/rpc/parallel.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
+#include "actors/state/commands/protection.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/state/volumes.hpp"
@@ -231,11 +232,13 @@ result<instance> merged(const state_view& s, const request& r, const instance& n
   if (is_whole) i.devices.clear();
   for (auto& [key, device] : devices.value_or(device_map{})) i.devices[key] = device;
   std::erase_if(i.config, [](const auto& item) { return item.second.empty(); });
-  if (!is_whole || !is_config_of_another(now, i.config))
+  const bool is_of_another = is_whole && is_config_of_another(now, i.config);
+  if (is_of_another) state::add_protection_keys(now.config, i.config);
+  if (!is_of_another)
     if (auto good = check_identity(s, now, i.config); !good) return good.error();
   drop_shown_only(i.config);
   drop_inherited(s, now, i.config);
-  const auto requested = is_whole && is_config_of_another(now, i.config) ? string_map{} : i.config;
+  const auto requested = is_of_another ? string_map{} : i.config;
   if (auto good = keep_volatile_keys(now.config, i.config, !is_whole); !good) return good.error();
   i.description = body.text("description", is_whole ? "" : i.description);
   i.ephemeral = body.flag("ephemeral", !is_whole && i.ephemeral);

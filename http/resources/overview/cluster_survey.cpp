@@ -34,6 +34,7 @@ void read_report(const state_view& s, const json_object& report, problems::seen_
   m.data_dir = report.text("data_dir");
   m.actual_address = report.text("address");
   m.hanging_pools = report.list("hanging_pools").value_or(std::vector<std::string>{});
+  m.full_pools = report.list("full_pools").value_or(std::vector<std::string>{});
   m.fenced_instances = report.list("fenced").value_or(std::vector<std::string>{});
   for (const auto& r : report.objects("replicas").value_or(std::vector<json_object>{})) {
     const auto in = r.flag("late") ? s.find(table::project, {}, r.text("project")) : std::nullopt;

@@ -53,6 +53,7 @@ std::string instance_of_operation(const node::operation& o) {
 }
 
 void write_current_usage(json_writer& w, const usage::current_usage& now) {
+  w.field("full_pools", now.full_pools);
   for (const auto& [name, amount] : {std::pair{"cpu", now.cpu.value_or(usage::capacity{})},
                                      {"memory", now.memory},
                                      {"storage", now.storage}})

@@ -116,13 +116,11 @@ outage outage::of(const state_view& s, const member& down) {
   for (auto& i : s.all<instance>()) {
     if (i.owner != down.id()) {
       if (moved.contains(state::path_of(s, i))) found.failed_over.push_back(std::move(i));
-    } else if (i.status == instance_status::error) {
-      found.unprotected.push_back(std::move(i));  // after a recovery, no instance fails over
-    } else if (fence::wants_healing(s, i)) {
+    } else if (fence::wants_healing(s, i) && i.status != instance_status::error) {
       found.waiting.push_back(std::move(i));
     } else if (workflows::application_managing(s, i)) {
       found.of_applications.push_back(std::move(i));
-    } else if (intent_of(i) != power::stopped) {
+    } else if (intent_of(i) != power::stopped || i.status == instance_status::error) {
       found.unprotected.push_back(std::move(i));
     }
   }

@@ -80,8 +80,7 @@ private:
     const auto config = me ? expand(*me->view, row).config : string_map{};
     auto& known = result_.after_exit.emplace(what_.known);
     const bool is_protected = me && !replica_policy_of(*me->view, row).healing.empty();
-    const auto cause =
-        crash_cause(container_directory(with_.data_dir, row.head.id), row, is_protected);
+    const auto cause = crash_cause(container_directory(with_.data_dir, row.head.id), row);
     const bool crashed = !cause.empty();
     // The kernel kills an init that exceeds the container's own memory limit.
     const bool needs_operator =

@@ -9,6 +9,7 @@
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/disk_sources.hpp"
+#include "schemas/features.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/shared_pools.hpp"
 #include "storage/identity.hpp"
@@ -188,7 +189,13 @@ void delete_expired_snapshots(const instances_settings& with, const acting_membe
 
 void note(const instances_settings& with, const acting_member& me, const char* type,
           const row_key& about, const status& how, bool needs_operator) {
-  if (how.ok() != state::is_raised(*me.view, type, me.self, about)) return;
+  const bool has_become_the_operators =
+      !how && needs_operator && supports(*me.view, feature::problem_records) &&
+      std::ranges::any_of(me.view->referring<warning>(by_subject(about)), [&](const warning& w) {
+        return w.type == type && w.location == me.self && !w.needs_operator;
+      });
+  if (how.ok() != state::is_raised(*me.view, type, me.self, about) && !has_become_the_operators)
+    return;
   command_body what = settle_warning{type, me.self, about};
   if (!how)
     what =

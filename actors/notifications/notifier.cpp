@@ -81,7 +81,9 @@ std::chrono::milliseconds notifier::reconcile(bool has_quorum) {
   }
   for (auto& one :
        problems_.due(*server_.local_view(), server_.online(), problem_tracker::clock::now()))
-    if (!reconcile::commit(server_, std::move(one))) break;  // the next pass repeats the rest
+    if (const auto done = reconcile::commit(server_, std::move(one));
+        !done && done.error().code != errc::changed)
+      break;  // the next pass repeats the rest
   return interval;
 }
 

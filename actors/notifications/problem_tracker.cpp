@@ -4,7 +4,6 @@
 #include "actors/problems/member_steps.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
-#include "actors/state/spreads/warnings.hpp"
 #include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/problems/warning_types.hpp"
@@ -41,19 +40,22 @@ bool is_down(const state_view& s, const member& m) {
 std::string kind_name(problems::kind of) { return std::string(problems::row_of(of).name); }
 
 /// Returns whether a problem has only become a worse problem of another kind.
-bool has_successor(const state_view& s, const warning& w) {
-  const char* const worse = w.type == warning_type::certificate_expiring
-                                ? warning_type::certificate_expired
-                            : w.type == warning_type::backup_overdue ? warning_type::vault_paused
-                                                                     : nullptr;
-  return worse != nullptr && state::is_raised(s, worse, w.location, w.about);
+bool has_successor(const state_view& s, const open_problem& problem) {
+  using problems::kind;
+  const char* const worse =
+      problem.kind == kind_name(kind::certificate_expiring) ? warning_type::certificate_expired
+      : problem.kind == kind_name(kind::backup_overdue)     ? warning_type::vault_paused
+                                                            : nullptr;
+  return worse != nullptr && std::ranges::any_of(s.all<warning>(), [&](const warning& w) {
+           return w.type == worse && w.status != warning_status::resolved;
+         });
 }
 
 /// Returns whether a problem has ended. An acknowledgement ends an event, but no lasting cause.
-bool has_ended(const state_view& s, const warning& w) {
-  if (w.status == warning_status::resolved) return !has_successor(s, w);
-  return w.status == warning_status::acknowledged &&
-         problems::kind_of_warning(w.type).origin == problems::source::event;
+bool has_ended(const warning& w) {
+  return w.status == warning_status::resolved ||
+         (w.status == warning_status::acknowledged &&
+          problems::kind_of_warning(w.type).origin == problems::source::event);
 }
 
 /// Returns whether a rolling maintenance has stopped the instance, and will start it again.
@@ -75,7 +77,7 @@ std::vector<object_id> described_warnings(const state_view& s, const outage& ins
   for (const auto& w : instances.explanations) ids.push_back(w.head.id);
   for (const auto& i : instances.failed_over)
     for (const auto& w : s.referring<warning>(by_subject(key_of(i))))
-      if (problems::subject_of(w).of == problems::kind::failed_over && !has_ended(s, w))
+      if (problems::subject_of(w).of == problems::kind::failed_over && !has_ended(w))
         ids.push_back(w.head.id);
   return ids;
 }
@@ -138,15 +140,15 @@ std::optional<announce_problem> problem_tracker::due_resolution(const state_view
     const auto w = s.row<warning>({}, id);
     was_deleted = was_deleted || !w;
     was_acknowledged = was_acknowledged || (w && w->status == warning_status::acknowledged);
-    if ((!w || has_ended(s, *w)) && age_of("resolved " + std::to_string(id.value)) >= settling_time)
+    if ((!w || has_ended(*w)) && age_of("resolved " + std::to_string(id.value)) >= settling_time)
       resolved.insert(id);
   }
-  if (resolved.size() < problem.warnings.size()) return std::nullopt;
+  if (resolved.size() < problem.warnings.size() || has_successor(s, problem)) return std::nullopt;
   return announce_problem{
-      problem, was_deleted ? "Somebody has deleted the warning, or the affected object.\n"
-               : was_acknowledged
-                   ? "Somebody has acknowledged the warning.\n"
-                   : "The cause of the warning is gone. There is nothing left to do.\n"};
+      problem,
+      was_deleted ? "The problem has ended, or somebody has deleted its warning or its object.\n"
+      : was_acknowledged ? "Somebody has acknowledged the warning.\n"
+                         : "The cause of the warning is gone. There is nothing left to do.\n"};
 }
 
 /// Returns the warnings that the operator has not heard of, by type.
@@ -205,8 +207,9 @@ std::vector<announce_problem> problem_tracker::due(const state_view& s,
     if (auto one = due_resolution(s, problem)) all.push_back(*std::move(one));
   if (!outage_age && now < outage_explains_until_) outage_age.emplace();
   for (const auto& [type, warnings] : unannounced_warnings(s, outage_age)) {
-    open_problem problem{
-        {}, "warning " + warnings.front().uuid + " " + std::to_string(warnings.front().count)};
+    open_problem problem{{},
+                         "warning " + warnings.front().uuid + " " +
+                             std::to_string(warnings.front().head.modified.value)};
     clock::duration oldest{};
     for (const auto& w : warnings) {
       oldest = std::max(oldest, age_of(w.uuid));

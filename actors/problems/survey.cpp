@@ -134,7 +134,7 @@ private:
       if (const auto pool = s_.by_name<storage_pool>({}, name))
         add({kind::pool_full, m.id, key_of(*pool)},
             "the storage pool " + in_quotes(name) +
-                " has less free space than its reserve, so writes of its instances may fail");
+                " has little space or few inodes left, so writes of its instances may fail");
     if (m.times_lost > usual_losses)
       add({kind::member_unstable, m.id},
           "was lost " + std::to_string(m.times_lost) +

@@ -115,10 +115,11 @@ std::vector<std::string> find_full_pools(const state_view& s, const std::string&
   const auto own = storage::space_of(data_dir).value_or(storage::disk_space{});
   for (const auto& pool : s.all<storage_pool>()) {
     if (is_shared_driver(pool.driver) || skipped_pools.contains(pool.name)) continue;
-    const auto space = storage::space_of(keeper::pool_place(data_dir, pool.name));
+    const auto directory = keeper::pool_place(data_dir, pool.name);
+    if (storage::check_room(directory, 0)) continue;
     // Subvolumes of one btrfs differ in their device numbers, so the sizes are compared.
-    if (space && space->free < space->reserve &&
-        (space->total != own.total || own.free >= own.reserve))
+    if (storage::check_room(data_dir, 0) ||
+        storage::space_of(directory).value_or(own).total != own.total)
       full.push_back(pool.name);
   }
   return full;

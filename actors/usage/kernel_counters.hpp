@@ -20,7 +20,7 @@ counter_reading read_instance_counters(const state_view& s, const instance& i,
 /// Adds up the file systems of the data directory and of the pools that are not shared.
 capacity read_local_storage(const state_view& s, const std::string& data_dir,
                             const std::set<std::string>& skipped_pools);
-/// Returns the local pools with less free space than their reserve, except those on the data
+/// Returns the local pools that are short of space or inodes, except those on the data
 /// directory's file system.
 std::vector<std::string> find_full_pools(const state_view& s, const std::string& data_dir,
                                          const std::set<std::string>& skipped_pools);

@@ -75,9 +75,9 @@ bool has_crashed(const std::string& directory, int wait_ms) {
   return monitor > 0 && !mark_of(monitor) && ::access(file.c_str(), F_OK) == 0;
 }
 
-std::string crash_cause(const std::string& directory, const instance& row, bool is_protected) {
+std::string crash_cause(const std::string& directory, const instance& row) {
   // The monitor learns why QEMU or a container's init has exited only after that exit.
-  const int monitor_wait_ms = is_machine(row) || is_protected ? 2000 : 0;
+  constexpr int monitor_wait_ms = 2000;
   if (has_crashed(directory, monitor_wait_ms))
     return is_machine(row) ? "QEMU has failed, or QEMU or its monitor was killed"
                            : "The container's LXC monitor process was killed";

@@ -32,6 +32,6 @@ result<std::string> lxc_log_tail(const std::string& directory);
 status trim_lxc_log(const std::string& directory);
 
 /// Returns why an instance that has exited by itself crashed, or an empty text after a poweroff.
-std::string crash_cause(const std::string& directory, const instance& row, bool is_protected);
+std::string crash_cause(const std::string& directory, const instance& row);
 
 }  // namespace muster::instances

@@ -50,6 +50,18 @@ class Containers(WorkloadProblemTest):
         self.acknowledge("files_left_out", "templates_left_out")
         self.expect_resolved(*kinds)
 
+    def test_killed_init_is_reported_although_the_last_crash_was_acknowledged_late(self):
+        self.start_with_image()
+        self.launch("web")
+        for _ in range(2):
+            os.kill(self.api.get("/1.0/instances/web/state").metadata["pid"], signal.SIGKILL)
+            problem, = wait_for(lambda: self.problems("instance_crashed"), 60, 0.5)
+            self.assertTrue(problem["degrades"] and "init process was killed" in problem["cause"], problem)
+            wait_for(lambda: self.api.get("/1.0/instances/web").metadata["status"] == "Stopped")
+            self.act("web", "start")
+            wait_for(lambda: not self.problems("instance_crashed"), 60, 0.5)
+            self.api.done("PUT", f"/1.0/warnings/{problem['warning']}", {"status": "acknowledged"})
+
     @covers("start_failed")
     def test_failed_start_of_a_tenant_reaches_the_operator_if_the_host_is_at_fault(self):
         self.start(1)
@@ -126,6 +138,8 @@ class Pools(WorkloadProblemTest):
         self.expect_open("pool_full")
         (disk / "filler").unlink()
         self.expect_resolved("pool_full")
+        run("mount", "-o", "remount,nr_inodes=500", disk)
+        self.expect_open("pool_full")
 
     @covers("moved_volume_unconfirmed", "image_copies_missing")
     def test_copies_that_wait_for_a_member(self):

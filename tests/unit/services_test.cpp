@@ -115,6 +115,8 @@ BOOST_FIXTURE_TEST_CASE(expiry_does_not_resolve_the_notice_of_the_expiry, proble
   must(raise_warning{warning_type::certificate_expired, {}, {}, "now"});
   must(settle_warning{warning_type::certificate_expiring, {}, {}});
   BOOST_TEST(run_for(60) == "problem-opened Cluster certificate has expired\n");
+  must(erase_object{key_of(state.all<warning>().at(0)), {}});  // as a day after it was raised
+  BOOST_TEST(run_for(60) == "");
 }
 
 BOOST_FIXTURE_TEST_CASE(problem_that_a_tenant_repeats_sends_few_messages, problem_world) {
@@ -128,6 +130,20 @@ BOOST_FIXTURE_TEST_CASE(problem_that_a_tenant_repeats_sends_few_messages, proble
   BOOST_TEST(std::ranges::count(messages, '\n') == 4);
   must(raise_warning{warning_type::size_not_enforced, {}, {}, "no quotas"});
   BOOST_TEST(run_for(610) == "problem-opened Storage pool cannot enforce size limits\n");
+}
+
+BOOST_FIXTURE_TEST_CASE(withdrawn_acknowledgement_is_announced_while_its_group_is_open, problem_world) {
+  warn(warning_type::protection_lost, "a");
+  warn(warning_type::protection_lost, "b");
+  run_for(20);
+  std::string messages;
+  for (const auto status : {warning_status::acknowledged, warning_status::fresh}) {
+    auto row = state.all<warning>().at(0);
+    row.status = status;
+    must(replace_object{row, row.head.modified});
+    messages += run_for(20);
+  }
+  BOOST_TEST(messages == "problem-opened Instance has lost its protection: instance \"a\"\n");
 }
 
 BOOST_FIXTURE_TEST_CASE(command_is_refused_if_its_role_was_lowered_before_the_commit, net_world) {

@@ -29,8 +29,10 @@ void read_report(const state_view& s, const json_object& report, problems::seen_
   const auto disk = report.object("disk");
   const auto total = static_cast<std::uint64_t>(disk.number("total"));
   m.has_answered = true;
+  // Earlier builds report only the sizes.
   m.has_full_disk =
-      total != 0 && static_cast<std::uint64_t>(disk.number("free")) < storage::reserve_of(total);
+      disk.flag("full") ||
+      (total != 0 && static_cast<std::uint64_t>(disk.number("free")) < storage::reserve_of(total));
   m.data_dir = report.text("data_dir");
   m.actual_address = report.text("address");
   m.hanging_pools = report.list("hanging_pools").value_or(std::vector<std::string>{});

@@ -74,7 +74,8 @@ std::string member_report(api& a) {
   w.field("version", build_version);
   const auto disk = storage::space_of(a.server().data_dir()).value_or(storage::disk_space{});
   w.key("disk").begin_object().field("total", disk.total).field("free", disk.free);
-  w.field("used", disk.total - disk.unused).end_object();
+  w.field("used", disk.total - disk.unused);
+  w.field("full", !storage::check_room(a.server().data_dir(), 0).ok()).end_object();
   if (double load = 0; ::getloadavg(&load, 1) == 1)
     w.field("load", static_cast<std::int64_t>(100 * load) / ::sysconf(_SC_NPROCESSORS_ONLN));
   write_own_sessions(w, *a.server().local_view(), a.server().self(), a.server().data_dir());

@@ -76,6 +76,8 @@ response change_warning(api& a, const request& r) {
     const auto wanted = (*body)->text("status");
     if (wanted != "new" && wanted != "acknowledged")
       return error(400, "Status may only be set to \"acknowledge\" or \"new\"");
+    // An acknowledged warning counts as open, and would hide the next occurrence.
+    if (wanted == "acknowledged" && x->status == warning_status::resolved) return empty_sync();
     x->status = wanted == "new" ? warning_status::fresh : warning_status::acknowledged;
     return {replace_object{*std::move(x), seen}, empty_sync()};
   });

@@ -310,8 +310,7 @@ status configure(lxc_container* lxc, const container& c, layout how) {
     to.set("lxc.proc.oom_score_adj", std::to_string(*priority));
   // liblxc logs how a container's init has ended only at the level INFO. Only the monitor gets this
   // level; if it were in the file, each `incus exec` would log several kilobytes.
-  if (is_application(c.config) || !value_in(c.config, "cluster.healing").empty())
-    to.set("lxc.log.level", "INFO");
+  to.set("lxc.log.level", "INFO");
   return to.result();
 }
 

@@ -107,8 +107,8 @@ void warn_of_size(actor_pointer self, const std::string& pool, const status& enf
       });
 }
 
-/// Limits are checked only when they change. If somebody has deleted a warning about them, has them
-/// checked again, so that the warning returns while its cause lasts.
+/// Schedules a new check of all limits if a warning about a limit was deleted. Otherwise limits are
+/// checked only when they change, and the warning would not return.
 void recheck_deleted_limit_warnings(instances_state& state) {
   const auto me = state.with->acting();
   if (!me) return;

@@ -39,7 +39,7 @@ bool is_down(const state_view& s, const member& m) {
 
 std::string kind_name(problems::kind of) { return std::string(problems::row_of(of).name); }
 
-/// Returns whether a problem has only become a worse problem of another kind.
+/// Returns whether a worse problem of another kind has replaced the problem.
 bool has_successor(const state_view& s, const open_problem& problem) {
   using problems::kind;
   const char* const worse =
@@ -165,7 +165,7 @@ std::map<std::string, std::vector<warning>> problem_tracker::unannounced_warning
         is_stopped_by_plan(s, w))
       continue;
     const auto& row = problems::kind_of_warning(w.type);
-    // Below that level, the records cannot say which warnings a message about an outage describes.
+    // Below level 12, nothing records which warnings the message about an outage has described.
     if (row.outage == outage_relation::part &&
         (row.id == problems::kind::member_down || awaits_outage_message_ ||
          !supports(s, feature::problem_records)))

@@ -36,7 +36,7 @@ private:
   /// For each open problem, the warnings that were resolved. If such a warning returns, it is a new
   /// problem.
   std::map<object_id, std::set<object_id>> resolved_parts_;
-  /// By the type of their warnings, and by their names.
+  /// When recent problems of restricted projects were announced, by warning type and problem name.
   std::map<std::string, std::map<std::string, clock::time_point>> openings_of_tenants_;
 };
 

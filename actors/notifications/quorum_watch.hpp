@@ -25,7 +25,7 @@ private:
   /// When the member last had a quorum, or else when the member started.
   clock::time_point last_quorum_at_ = clock::now();
   bool has_had_quorum_ = false;
-  /// The beginning of a loss that belongs into the history; 0 if there is none.
+  /// When the quorum was lost, if the history has yet to record that loss; otherwise 0.
   std::uint64_t lost_ms_ = 0;
   std::string unreachable_;
   std::optional<event> unwritten_;

@@ -15,9 +15,9 @@ using namespace std::chrono_literals;
 
 constexpr std::chrono::milliseconds least_interval = 5s;
 constexpr std::chrono::milliseconds interval_per_member = 200ms;
-/// The survey takes at most one part in this many of a core.
+/// The pause between two surveys is this multiple of a survey's CPU time, up to two minutes.
 constexpr int idle_factor = 50;
-/// Causes contain ages and counts. Each change of a warning is a write, and an event.
+/// Causes contain ages that keep changing, so a warning's message is updated only this often.
 constexpr std::uint64_t message_refresh_ms = 3'600'000;
 
 std::chrono::milliseconds thread_cpu_time() {

@@ -17,7 +17,7 @@ enum class impact : std::uint8_t {
 enum class source : std::uint8_t {
   lasting,   ///< a component raises a warning, and resolves the warning when the cause is gone
   event,     ///< something has happened; the problem ends when its warning is acknowledged
-  repair,    ///< muster has removed the cause at once, so the warning is born resolved
+  repair,    ///< muster has already removed the cause, and resolves the warning at once
   surveyed,  ///< seen in a survey of the cluster, and stored as a warning after the kind's delay
   unstored,  ///< lasts only while nothing can be stored
 };

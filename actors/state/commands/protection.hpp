@@ -1,8 +1,8 @@
 #pragma once
 #include "actors/state/transaction.hpp"
 
-/// Keeps an instance's replicas and failover across changes that are about something else. Has no
-/// effect before the cluster has `feature::problem_records`.
+/// Keeps an instance's replicas and failover across changes that are about something else. Except
+/// for `add_protection_keys`, the functions need `feature::problem_records` to have an effect.
 namespace muster::state {
 
 /// Gives a restored instance the keys `cluster.replicas*` and `cluster.healing` that were in effect

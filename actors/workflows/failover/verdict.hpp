@@ -50,7 +50,7 @@ struct verdict {
   std::uint64_t loss_ms = 0;
   std::string reason{};                    ///< why the instance cannot fail over
   std::vector<replica_status> replicas{};  ///< the instance's replicas, the best first
-  bool is_misconfigured = false;           ///< `reason` lies in the instance's own keys and devices
+  bool is_misconfigured = false;           ///< the instance's own configuration prevents a failover
   [[nodiscard]] bool is_possible() const { return static_cast<bool>(target); }
 };
 

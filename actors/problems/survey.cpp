@@ -153,6 +153,11 @@ private:
               (m.data_dir.empty() ? "" : "; its data directory is " + m.data_dir));
   }
 
+  [[nodiscard]] bool has_been_seeded(const row_key& of, member_id on) const {
+    const auto i = s_.row<instance>(of.project, of.id);
+    return i && std::ranges::count(i->seeded, on) != 0;
+  }
+
   void add_late_replicas(const seen_member& m) {
     std::map<row_key, std::pair<std::string, bool>> causes;
     for (const auto& r : m.late_replicas) {
@@ -164,6 +169,8 @@ private:
         text += "it has no replica";
       else if (r.age_ms)
         text += "its replica on " + r.on + " is " + std::to_string(*r.age_ms / 1000) + " s old";
+      else if (on != seen_.members.end() && has_been_seeded(r.instance, on->id))
+        text += "the age of its replica on " + r.on + " is unknown";
       else
         text += r.on + " has no complete replica of the instance";
       text += r.why.empty() ? "" : ": " + r.why;

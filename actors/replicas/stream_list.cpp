@@ -85,7 +85,8 @@ void stream_list::update_streams(const replicated_instance& of) {
                              return there.volumes.contains(uuid);
                            });
     const bool is_online = online_.contains(id);
-    const auto failures = is_blocked || !is_online ? lasting_failure : there.failures;
+    // Checking an obstacle is cheap, and after each boot the pools are an obstacle for a moment.
+    const auto failures = !is_online ? lasting_failure : is_blocked ? 1 : there.failures;
     const bool is_idle = there.idle && is_usable && failures == 0;
     streams_.at(index++) = {of.key,
                             id,

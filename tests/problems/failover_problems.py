@@ -10,6 +10,7 @@ import time
 from hosts import run
 from loopback import wait_for
 from protected import PROTECTED
+from reboots import power_on_all
 from views import SETTLING_S, ProblemTest, covers
 
 FAILOVER = {"cluster.healing_threshold": "6"}
@@ -119,6 +120,26 @@ class Protection(FailoverProblemTest):
         self.expect_open("replica_late", deadline_s=300)
         os.remove(f"{disks['n2']}/filler")
         self.expect_resolved("replica_late")
+
+    def test_replica_is_synced_soon_after_a_shutdown_of_the_cluster(self):
+        """The first sync after a boot may find the pool not mounted yet."""
+        self.start(3)
+        for host in self.cluster.members:
+            self.api.done("POST", f"/1.0/storage-pools?target={host.name}", {"name": "fast", "driver": "btrfs", "config": {"size": "512MiB"}})
+        self.api.done("POST", "/1.0/storage-pools", {"name": "fast", "driver": "btrfs"})
+        for host in self.cluster.members:
+            self.launch(f"db-{host.name}", host.name, {"cluster.replicas": "1", "cluster.replicas.interval": "10M"},
+                        devices={"root": {"type": "disk", "path": "/", "pool": "fast"}})
+
+        def are_synced():
+            return sum(one["age_ms"] is not None for one in self.overview()["replicas"]) == 3
+        wait_for(are_synced, 120, 0.5)
+        self.muster("shutdown", "--cluster")
+        for host in self.cluster.members:
+            host.power_off()
+        power_on_all(self.cluster.members)
+        wait_for(are_synced, 120, 0.5)
+        self.assertEqual([one for one in self.api.get("/1.0/warnings?recursion=1").metadata if one["type"] == "Replica is late"], [])
 
     @covers("failover_drill_failed")
     def test_damaged_replica_of_a_tenant_reaches_the_operator(self):

@@ -99,7 +99,8 @@ def draw_plan(seed, step_count, features=None, upgrades=False):
 def ordinary_plan(seed, step_count, features=None):
     """Draws a plan without faults and harmful operations, with a rolling maintenance of all members in its middle."""
     drawn = draw_plan(seed, 1, features).features
-    plan = draw_plan(seed, 3 * step_count, sorted({*drawn, "members"} - FEATURE_HARMS.keys()))
+    harmful = {*FEATURE_HARMS, *(["recreation"] if "volumes" in drawn else [])}  # an instance with a local volume cannot be recreated
+    plan = draw_plan(seed, 3 * step_count, sorted({*drawn, "members"} - harmful))
     steps = [[draw for draw in step if draw.name not in {*FAULTS, *OPERATION_HARMS, "member-maintain"}][:3] for step in plan.steps]
     steps = list(filter(None, steps))[:step_count - 1]
     steps.insert((len(steps) + 1) // 2, [Draw("member-maintain", seed % 100_000, 0)])

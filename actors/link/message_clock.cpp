@@ -91,13 +91,13 @@ private:
     caf::mailbox_element_ptr content;
   };
 
-  /// Needs the lock. `steady_clock` is CLOCK_MONOTONIC.
+  /// Needs the lock. Sets a delay instead of a time, which libfaketime would shift.
   void wake_at(time_point at) {
     wakes_at_ = at;
-    const auto seconds = std::chrono::floor<std::chrono::seconds>(at.time_since_epoch());
-    const std::chrono::nanoseconds rest = at.time_since_epoch() - seconds;
-    const itimerspec setting{{}, {seconds.count(), rest.count()}};
-    MUSTER_ENSURE(::timerfd_settime(timer_.fd, TFD_TIMER_ABSTIME, &setting, nullptr) == 0,
+    const auto delay = std::max(at - now(), std::chrono::nanoseconds(1));  // 0 disarms the timer
+    const auto seconds = std::chrono::floor<std::chrono::seconds>(delay);
+    const itimerspec setting{{}, {seconds.count(), (delay - seconds).count()}};
+    MUSTER_ENSURE(::timerfd_settime(timer_.fd, 0, &setting, nullptr) == 0,
                   "the timer of the actor system can be set");
   }
 

@@ -2,6 +2,7 @@
 
 #include "actors/host/limits/disk_size.hpp"
 #include "actors/host/limits/enforcement.hpp"
+#include "actors/host/limits/oom_kills.hpp"
 #include "actors/instances/applications/program_exit.hpp"
 #include "actors/instances/boot_intent.hpp"
 #include "actors/instances/current_devices.hpp"
@@ -71,6 +72,13 @@ private:
       with_.log(stopped.error().detail);
   }
 
+  /// Returns whether a crash has another cause than the instance's own memory limit.
+  [[nodiscard]] bool is_killed_by_host(const instance& row, const string_map& config) const {
+    return has_crashed(container_directory(with_.data_dir, row.head.id)) ||
+           !has_exceeded_memory_limit(with_.data_dir, row.head.id)
+                .value_or(config.contains("limits.memory"));
+  }
+
   /// Restarts an instance that has exited by itself, or records it as stopped. An ephemeral
   /// instance is deleted.
   void handle_exit(const instance& row) {
@@ -82,10 +90,6 @@ private:
     const bool is_protected = me && !replica_policy_of(*me->view, row).healing.empty();
     const auto cause = crash_cause(container_directory(with_.data_dir, row.head.id), row);
     const bool crashed = !cause.empty();
-    // The kernel kills an init that exceeds the container's own memory limit.
-    const bool needs_operator =
-        crashed && (!config.contains("limits.memory") ||
-                    has_crashed(container_directory(with_.data_dir, row.head.id)));
     if (crashed) with_.log("instance " + row.name + " has crashed: " + cause);
     const bool restarts =
         units::flag(value_in(config, "boot.autorestart")).value_or(crashed && is_protected);
@@ -97,7 +101,7 @@ private:
     if (awaits_output_reader(row)) return;
     if (me && crashed)
       note(with_, *me, warning_type::instance_crashed, key_of(row),
-           fail(errc::unavailable, cause + ": run incus start"), needs_operator);
+           fail(errc::unavailable, cause + ": run incus start"), is_killed_by_host(row, config));
     if (!with_.write(want_instance{key_of(row), power::stopped, {}}, {}, "reconcile")) return;
     if (!row.ephemeral) return report(instance_status::stopped, "shutdown");
     note_last_record(with_, row);
@@ -136,7 +140,10 @@ private:
     // The rates of NICs are applied with the devices, and that order reports the limits.
     if ((has_devices || !has_nic_rates(c)) && !report_limits(with_, row, c, held, init))
       result_.repeats_limits = true;
-    if (has_devices) return;
+    if (has_devices) {
+      if (!report_devices(with_, row, ok())) result_.repeats_limits = true;
+      return;
+    }
     if (what_.may_apply_devices)
       order(orders::apply_devices{});
     else

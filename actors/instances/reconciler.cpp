@@ -107,8 +107,8 @@ void warn_of_size(actor_pointer self, const std::string& pool, const status& enf
       });
 }
 
-/// Schedules a new check of all limits if a warning about a limit was deleted. Otherwise limits are
-/// checked only when they change, and the warning would not return.
+/// Schedules a new check of all limits if a warning about a limit or a device was deleted.
+/// Otherwise these are checked only when they change, and the warning would not return.
 void recheck_deleted_limit_warnings(instances_state& state) {
   const auto me = state.with->acting();
   if (!me) return;
@@ -117,7 +117,8 @@ void recheck_deleted_limit_warnings(instances_state& state) {
   state.limit_warnings.clear();
   for (const auto& w : me->view->all<warning>())
     if (w.location == me->self && w.status != warning_status::resolved &&
-        (w.type == warning_type::limit_not_enforced || w.type == warning_type::size_not_enforced))
+        (w.type == warning_type::limit_not_enforced || w.type == warning_type::size_not_enforced ||
+         w.type == warning_type::devices_not_applied))
       state.limit_warnings.push_back(key_of(w));
   if (!was_deleted) return;
   state.unheld.clear();

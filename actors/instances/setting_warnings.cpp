@@ -14,7 +14,8 @@ namespace {
 
 /// Makes this member's warning about an instance agree with `outcome`, including its message.
 bool update_instance_warning(const instances_settings& with, const acting_member& me,
-                             const char* type, const instance& row, const status& outcome) {
+                             const char* type, const instance& row, const status& outcome,
+                             bool needs_operator = false) {
   constexpr std::size_t compared_bytes = 200;  // the state machine shortens long messages
   std::string open;
   for (const auto& w : me.view->referring<warning>(by_subject(key_of(row))))
@@ -23,7 +24,8 @@ bool update_instance_warning(const instances_settings& with, const acting_member
   if (open == (outcome ? "" : outcome.error().detail.substr(0, compared_bytes))) return true;
   command_body change = settle_warning{type, me.self, key_of(row)};
   if (!outcome)
-    change = raise_warning{type, me.self, key_of(row), outcome.error().detail, severity::moderate};
+    change = raise_warning{
+        type, me.self, key_of(row), outcome.error().detail, severity::moderate, needs_operator};
   return with.write(std::move(change), {}, "reconcile").ok();
 }
 
@@ -52,9 +54,10 @@ status check_settings_have_effect(const state_view& s, const instance& row) {
 
 /// Returns whether a warning of this member is about work that the member no longer does.
 bool is_outdated_warning(const acting_member& me, const warning& w) {
-  const bool is_about_limit =
-      w.type == warning_type::limit_not_enforced || w.type == warning_type::soft_limit_not_enforced;
-  if (!is_about_limit &&
+  const bool ends_with_stop = values::is_one_of(
+      w.type, {warning_type::limit_not_enforced, warning_type::soft_limit_not_enforced,
+               warning_type::devices_not_applied});
+  if (!ends_with_stop &&
       !values::is_one_of(w.type,
                          {warning_type::setting_without_effect, warning_type::snapshot_failed,
                           warning_type::snapshot_unnamed, warning_type::volume_snapshot_deferred,
@@ -65,7 +68,7 @@ bool is_outdated_warning(const acting_member& me, const warning& w) {
   const auto row = me.view->get(w.about);
   if (const auto* v = row ? std::get_if<volume>(&*row) : nullptr) return v->owner != me.self;
   const auto* i = row ? std::get_if<instance>(&*row) : nullptr;
-  return i != nullptr && (i->owner != me.self || (is_about_limit && i->wanted == power::stopped &&
+  return i != nullptr && (i->owner != me.self || (ends_with_stop && i->wanted == power::stopped &&
                                                   i->status == instance_status::stopped));
 }
 
@@ -77,7 +80,14 @@ bool report_limits(const instances_settings& with, const instance& row, const co
   // The cgroups of an instance that has ended or rebooted meanwhile say nothing about its limits.
   if (init == 0 || with.drivers.processes->pid_of(row.head.id) != init) return true;
   const auto me = with.acting();
-  return me && update_instance_warning(with, *me, warning_type::limit_not_enforced, row, enforced);
+  return me && update_instance_warning(with, *me, warning_type::limit_not_enforced, row, enforced,
+                                       !enforced && lacks_basic_controller(c));
+}
+
+bool report_devices(const instances_settings& with, const instance& row, const status& applied) {
+  if (is_machine(row)) return true;  // `update_vm_warnings` covers all settings of a VM
+  const auto me = with.acting();
+  return me && update_instance_warning(with, *me, warning_type::devices_not_applied, row, applied);
 }
 
 void maintain_setting_warnings(const instances_settings& with, const acting_member& me) {

@@ -177,16 +177,21 @@ public:
     return report(on ? instance_status::frozen : instance_status::running,
                   on ? "paused" : "resumed");
   }
-  /// Of its own, it is tried once for each change: what cannot be waits for the next start.
-  status operator()(const orders::apply_devices&) {
-    if (auto acquired = acquire_host_devices(with_, row_, true); !acquired) return acquired;
+  status prepare_devices() {
+    MUSTER_TRY(acquire_host_devices(with_, row_, true));
     hold_volumes();
-    if (auto has = take_addresses(); !has) return has;
-    auto done = drivers().runtime_of(box_).apply_devices(box_);
-    if (what_.is_own && has_nic_rates(box_) &&
-        !report_limits(with_, row_, box_, ok(), drivers().processes->pid_of(row_.head.id)))
-      with_.log("instance " + row_.name + ": failed to update the warning about its limits");
-    if (done || !what_.is_own) return done;
+    return take_addresses();
+  }
+  /// Without a request, this is tried once for each change, and a failure becomes a warning.
+  status operator()(const orders::apply_devices&) {
+    const auto prepared = prepare_devices();
+    auto done = prepared ? drivers().runtime_of(box_).apply_devices(box_) : prepared;
+    if (!what_.is_own && !done) return done;
+    const auto init = drivers().processes->pid_of(row_.head.id);
+    if (!report_devices(with_, row_, init == 0 ? ok() : done) ||
+        (what_.is_own && has_nic_rates(box_) && !report_limits(with_, row_, box_, ok(), init)))
+      with_.log("instance " + row_.name + ": failed to update the warnings about its settings");
+    if (done || !prepared) return done;
     with_.log("instance " + row_.name + ": " + done.error().detail);
     return ok();
   }

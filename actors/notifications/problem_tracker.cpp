@@ -14,6 +14,8 @@ namespace {
 
 /// How long a warning must stay open, or stay resolved, before that is announced.
 constexpr std::chrono::seconds settling_time(10);
+/// How long a deleted warning has to return before its problem counts as resolved.
+constexpr std::chrono::seconds return_time(30);
 /// How long the message about a lost member waits for its instances to start elsewhere.
 constexpr std::chrono::seconds failover_time(20);
 /// Up to this `cluster.healing_threshold`, the message about an offline member waits for the
@@ -126,6 +128,21 @@ void problem_tracker::add_outage(const state_view& s, const member& down,
                    ""});
 }
 
+std::optional<warning> problem_tracker::current_warning(const state_view& s, object_id id) {
+  auto w = s.row<warning>({}, id);
+  if (w && problems::kind_of_warning(w->type).origin != problems::source::event)
+    lasting_warnings_[id] = *w;
+  const auto earlier = earlier_lasting_warnings_.find(id);
+  if (w || earlier == earlier_lasting_warnings_.end()) return w;
+  const auto& deleted = earlier->second;
+  if (deleted.status == warning_status::resolved || (deleted.about.id && !s.get(deleted.about)))
+    return std::nullopt;
+  lasting_warnings_[id] = deleted;
+  for (auto& other : s.referring<warning>(by_subject(deleted.about)))
+    if (other.type == deleted.type && other.location == deleted.location) return std::move(other);
+  return std::nullopt;
+}
+
 std::optional<announce_problem> problem_tracker::due_resolution(const state_view& s,
                                                                 const open_problem& problem) {
   if (problem.lost_member) {
@@ -137,10 +154,11 @@ std::optional<announce_problem> problem_tracker::due_resolution(const state_view
   bool was_acknowledged = false;
   auto& resolved = resolved_parts_[problem.head.id];
   for (const auto id : problem.warnings) {
-    const auto w = s.row<warning>({}, id);
+    const auto w = current_warning(s, id);
+    const auto wait = !w && lasting_warnings_.contains(id) ? return_time : settling_time;
     was_deleted = was_deleted || !w;
     was_acknowledged = was_acknowledged || (w && w->status == warning_status::acknowledged);
-    if ((!w || has_ended(*w)) && age_of("resolved " + std::to_string(id.value)) >= settling_time)
+    if ((!w || has_ended(*w)) && age_of("resolved " + std::to_string(id.value)) >= wait)
       resolved.insert(id);
   }
   if (resolved.size() < problem.warnings.size() || has_successor(s, problem)) return std::nullopt;
@@ -158,7 +176,9 @@ std::map<std::string, std::vector<warning>> problem_tracker::unannounced_warning
   std::set<object_id> announced;
   for (const auto& problem : s.all<open_problem>())
     for (const auto id : problem.warnings)
-      if (!resolved_parts_[problem.head.id].contains(id)) announced.insert(id);
+      if (const auto w = current_warning(s, id);
+          w && !resolved_parts_[problem.head.id].contains(id))
+        announced.insert(w->head.id);
   std::map<std::string, std::vector<warning>> by_type;
   for (const auto& w : s.all<warning>()) {
     if (w.status != warning_status::fresh || announced.contains(w.head.id) ||
@@ -184,6 +204,7 @@ std::vector<announce_problem> problem_tracker::due(const state_view& s,
                                                    clock::time_point now) {
   now_ = now;
   earlier_conditions_ = std::exchange(conditions_, {});
+  earlier_lasting_warnings_ = std::exchange(lasting_warnings_, {});
   awaits_outage_message_ = false;
   age_of("leader");
   std::vector<announce_problem> all;

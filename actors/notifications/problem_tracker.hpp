@@ -23,6 +23,9 @@ private:
   /// Returns for how long all passes have asked about this condition.
   clock::duration age_of(const std::string& condition);
   void add_outage(const state_view& s, const member& down, std::vector<announce_problem>& all);
+  /// Returns an announced warning, or the warning that its lasting cause has raised after somebody
+  /// deleted it.
+  std::optional<warning> current_warning(const state_view& s, object_id id);
   std::optional<announce_problem> due_resolution(const state_view& s, const open_problem& problem);
   std::map<std::string, std::vector<warning>> unannounced_warnings(
       const state_view& s, std::optional<clock::duration> outage_age);
@@ -30,6 +33,9 @@ private:
   clock::time_point now_;
   std::map<std::string, clock::time_point> conditions_;
   std::map<std::string, clock::time_point> earlier_conditions_;
+  /// The announced warnings that may return after a deletion, as this pass and the last saw them.
+  std::map<object_id, warning> lasting_warnings_;
+  std::map<object_id, warning> earlier_lasting_warnings_;
   clock::time_point outage_explains_until_;
   /// Whether the message about an outage is still to come, or is among this pass's announcements.
   bool awaits_outage_message_ = false;

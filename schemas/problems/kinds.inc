@@ -240,6 +240,11 @@ KIND(setting_without_effect, "Instance setting has no effect", "",
      "muster stores the setting, and does not act on it.",
      "Correct or unset the setting",
      "incus config edit {name}{project}")
+KIND(devices_not_applied, "Container lacks configured devices", "",
+     by_cause, lasting, 0, independent,
+     "The container keeps running without the change of these devices.",
+     "Correct the device in the profile, or remove the cause and restart the container",
+     "incus restart {name}{project}")
 KIND(snapshot_failed, "Scheduled snapshot failed", "",
      by_cause, lasting, 0, independent,
      "muster retries the snapshot.",

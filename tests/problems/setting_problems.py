@@ -2,11 +2,13 @@
 import glob
 import os
 import pathlib
+import socket
+import time
 
 from hosts import run
 from loopback import Cluster, upload_image
 from unseen_failures_test import immutable
-from views import Inbox, ProblemTest, covers
+from views import SETTLING_S, Inbox, ProblemTest, covers
 
 
 class Settings(ProblemTest):
@@ -33,6 +35,21 @@ class Settings(ProblemTest):
         self.change("soft", config={"limits.memory.enforce": ""})
         self.change("ignored", config={"volatile.eth0.hwaddr": ""})
         self.expect_resolved(*kinds)
+
+    @covers("devices_not_applied")
+    def test_device_of_a_profile_that_cannot_be_attached(self):
+        self.start_with_image()
+        self.api.done("POST", "/1.0/profiles", {"name": "web"})
+        self.launch("web", profiles=["default", "web"])
+        with socket.create_server(("127.0.0.1", 0)) as taken:
+            proxy = {"type": "proxy", "listen": f"tcp:127.0.0.1:{taken.getsockname()[1]}", "connect": "tcp:127.0.0.1:80"}
+            self.api.ask("PUT", "/1.0/profiles/web", {"devices": {"http": proxy}})
+            self.expect_open("devices_not_applied")
+            self.delete_warning("devices_not_applied")
+            time.sleep(SETTLING_S)
+            self.assertEqual([status for _, status in self.inbox.messages], ["open"])
+            self.api.done("PUT", "/1.0/profiles/web", {"devices": {}})
+        self.expect_resolved("devices_not_applied")
 
     @covers("snapshot_failed", "job_failing")
     def test_snapshots_that_cannot_be_made_or_deleted(self):

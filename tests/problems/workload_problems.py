@@ -62,6 +62,19 @@ class Containers(WorkloadProblemTest):
             wait_for(lambda: not self.problems("instance_crashed"), 60, 0.5)
             self.api.done("PUT", f"/1.0/warnings/{problem['warning']}", {"status": "acknowledged"})
 
+    def test_crash_of_a_tenant_reaches_the_operator_unless_its_own_memory_limit_is_the_cause(self):
+        self.start_with_image()
+        self.api.done("POST", "/1.0/projects", {"name": "shop", "config": {"restricted": "true", "features.images": "false", "features.profiles": "false"}})
+        for name in ("greedy", "killed"):
+            self.launch(name, project="shop", config={"limits.memory": "32MiB"})
+        os.kill(self.api.get("/1.0/instances/killed/state?project=shop").metadata["pid"], signal.SIGKILL)
+        self.api.done("DELETE", "/1.0/instances/greedy/files?path=/sbin/init&project=shop")
+        self.api.done("POST", "/1.0/instances/greedy/files?path=/sbin/init&project=shop",
+                      b"#!/bin/sh\nsleep 3; text=x; while :; do text=$text$text; done\n", headers={"X-Incus-mode": "0755"})
+        self.act("greedy", "restart", "shop")
+        wait_for(lambda: len(self.problems("instance_crashed")) == 2, 60, 0.5)
+        self.assertEqual({one["object"].split()[0]: one["fixer"] for one in self.problems("instance_crashed")}, {"greedy": "project", "killed": "operator"})
+
     @covers("start_failed")
     def test_failed_start_of_a_tenant_reaches_the_operator_if_the_host_is_at_fault(self):
         self.start(1)

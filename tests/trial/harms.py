@@ -31,5 +31,5 @@ OPERATION_HARMS = {
     "server-speak-bgp": {"bgp_session_down", "bgp_not_applied"}}  # the only peer has no IPv6 address
 FEATURE_HARMS = {
     "vms": {"vms_emulated", "vm_copy_not_frozen", "vm_changes_not_applied", "vm_restarted_by_move", "size_not_enforced", "failover_impossible"},
-    "proxies": {"failover_impossible", "start_failed", "stopped_by_evacuation", "application_degraded"}}
+    "proxies": {"devices_not_applied", "failover_impossible", "start_failed", "stopped_by_evacuation", "application_degraded"}}
 CRASHING_APPLICATION = {"application_degraded", "application_exits", "application_unhealthy"}

@@ -119,6 +119,20 @@ BOOST_FIXTURE_TEST_CASE(expiry_does_not_resolve_the_notice_of_the_expiry, proble
   BOOST_TEST(run_for(60) == "");
 }
 
+BOOST_FIXTURE_TEST_CASE(deleting_the_warning_of_a_lasting_cause_sends_no_message, problem_world) {
+  const raise_warning suspended{warning_type::failover_suspended, {}, {}, "text"};
+  must(suspended);
+  BOOST_TEST(run_for(20) == "problem-opened Failover is suspended\n");
+  for (int round = 0; round < 2; ++round) {
+    must(erase_object{key_of(state.all<warning>().at(0)), {}});
+    BOOST_TEST(run_for(20) == "");
+    must(suspended);
+    BOOST_TEST(run_for(60) == "");
+  }
+  must(settle_warning{suspended.type, {}, {}});
+  BOOST_TEST(run_for(20) == "problem-resolved Failover is suspended\n");
+}
+
 BOOST_FIXTURE_TEST_CASE(problem_that_a_tenant_repeats_sends_few_messages, problem_world) {
   std::string messages;
   for (int round = 0; round < 20; ++round) {

@@ -102,6 +102,13 @@ bool has_nic_rates(const container& c) {
       c.nics, [](const nic& n) { return n.ingress.rate != 0 || n.egress.rate != 0; });
 }
 
+bool lacks_basic_controller(const container& c) {
+  return std::ranges::any_of(cgroup_support(c), [](const auto& one) {
+    return !one.second && (one.first == "limits.memory" || one.first == "limits.cpu" ||
+                           one.first == "limits.processes");
+  });
+}
+
 status check_limits_enforced(const container& c, const status& applied) {
   std::string text;
   const auto add = [&](const std::string& cause) { text += (text.empty() ? "" : "; ") + cause; };

@@ -86,6 +86,11 @@ private:
   }
 
   void raise(const acting_member& me, const row_key& about, const object_failures& failures) {
+    // An acknowledgement does not cover a further job, so the warning is opened anew.
+    if (reported_.contains(about) && !std::ranges::includes(reported_[about], failures.tasks) &&
+        !reconcile::commit(ctx_.server(),
+                           settle_warning{warning_type::job_failing, me.self, about}))
+      return;  // the next pass tries again
     const auto raised =
         reconcile::commit(ctx_.server(), raise_warning{warning_type::job_failing, me.self, about,
                                                        failures.message, severity::moderate});

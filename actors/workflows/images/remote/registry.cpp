@@ -4,6 +4,7 @@
 #include "actors/node/join_token.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/reconcile/job_failures.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/images/remote/registry_logins.hpp"
 #include "actors/workflows/images/remote/runtime_config.hpp"
@@ -501,7 +502,13 @@ result<image> pull_for_instance(const context& ctx, const caller& by, const imag
 
 void drop_unused_layers(const context& ctx) {
   namespace fs = std::filesystem;
-  std::error_code none;
+  std::error_code none;  // a directory that does not exist has no layers
+  auto outcome = ok();
+  const auto drop = [&](const fs::path& path) {
+    std::error_code why;
+    fs::remove_all(path, why);
+    if (why) outcome = fail(errc::refused, path.string() + ": " + why.message());
+  };
   for (const auto& of :
        fs::directory_iterator(layer_cache_directory(ctx.server().data_dir()), none)) {
     std::set<std::string> used;
@@ -512,11 +519,12 @@ void drop_unused_layers(const context& ctx) {
     for (const auto& i : ctx.server().local_view()->all<image>(where))
       for (auto& layer : units::words(value_in(i.properties, "oci.layers")))
         used.insert(std::move(layer));
-    if (used.empty()) fs::remove_all(of.path(), none);
+    if (used.empty()) drop(of.path());
     for (const auto& blob : fs::directory_iterator(of.path() / "sha256", none))
       if (!used.contains(blob.path().filename().string().substr(0, layer_digits)))
-        fs::remove(blob.path(), none);
+        drop(blob.path());
   }
+  reconcile::record_job({"delete unused layers of OCI images"}, outcome);
 }
 
 }  // namespace muster::workflows

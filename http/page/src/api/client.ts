@@ -76,7 +76,7 @@ export async function begin<T = unknown>(path: string, body: unknown): Promise<O
 export async function finish<T>(operation: Operation<T>): Promise<T> {
   for (const deadline = Date.now() + operationTimeoutMs; Date.now() < deadline;) {
     const now = await get<Operation<T>>(url`/1.0/operations/${operation.id}/wait?timeout=2`).catch((error: unknown) => {
-      const isLost = error instanceof ApiError && (error.status === 0 || /^Operation not found|does not answer at/.test(error.message));
+      const isLost = error instanceof ApiError && [0, 404, 503].includes(error.status);
       throw isLost ? new Error(`${unknownOutcome} ${error.message}`) : error;
     });
     if (now.status_code === 200) return now.metadata;

@@ -2,6 +2,7 @@
 import contextlib
 import glob
 import os
+import socket
 import subprocess
 import unittest
 
@@ -98,6 +99,14 @@ class UnseenFailures(unittest.TestCase):
         self.assertEqual(("limits.egress" in message, "limits.ingress" in message), ("police" not in filters, False))
         self.api.done("PATCH", C1, {"config": {"limits.hugepages.1MB": ""}, "devices": {"eth0": nic}})
         self.resolved(kind)
+
+    def test_nic_keeps_its_named_interface_if_the_kernel_rejects_its_rate(self):
+        nic = {"type": "nic", "nictype": "p2p", "limits.egress": "10Mbit"}
+        self.create({"limits.hugepages.1MB": "4MiB"}, start=True, eth0={**nic, "host_name": "rated0"})
+        self.raised("Limit is not enforced")
+        added = self.api.ask("PATCH", C1, {"devices": {"eth1": {**nic, "host_name": "rated1"}}})
+        names = {name for _, name in socket.if_nameindex()}
+        self.assertEqual(("rated0" in names, "rated1" in names), (True, added.status == 200))
 
     def test_misspelled_system_call_is_refused(self):
         self.create({DENY: "# comment\n[all]\nmkdir errno 1\ns390_runtime_instr\nreject_force_umount"})

@@ -209,12 +209,20 @@ status plug(const container& c, const nic& n, pid_t init) {
   const bool is_usual = !n.mtu && !n.queue && n.ingress.rate == 0 && n.egress.rate == 0 &&
                         n.filter.empty() && n.qdisc.empty() && n.is_connected &&
                         (n.type != nic_type::physical || n.hwaddr.empty());
-  return run_steps({[&] { return prepare_vlan(n); }, [&] { return probe_neighbours(n); },
-                    [&] { return has_host_rules(n) ? apply_filter(c, n) : ok(); },
-                    [&] { return make(c, n, init); },
-                    [&] { return is_usual ? ok() : tune(c, n, n, init); },
-                    [&] { return host_net::set_link(netns::of_process(init), n.name, {"up"}); },
-                    [&] { return is_routed_nic(n) ? ok() : give_address(n, init); }});
+  MUSTER_TRY(run_steps({[&] { return prepare_vlan(n); }, [&] { return probe_neighbours(n); },
+                        [&] { return has_host_rules(n) ? apply_filter(c, n) : ok(); },
+                        [&] { return make(c, n, init); }}));
+  auto made = n;
+  auto done =
+      run_steps({[&] { return is_usual ? ok() : tune(c, made, n, init); },
+                 [&] { return host_net::set_link(netns::of_process(init), n.name, {"up"}); },
+                 [&] { return is_routed_nic(n) ? ok() : give_address(n, init); }});
+  // No record has the interface, so nothing else would remove it.
+  if (const auto removed = done ? ok() : unplug(c, n, init); !removed)
+    return fail(done.error().code,
+                done.error().detail +
+                    "; the interface stays until the next restart: " + removed.error().detail);
+  return done;
 }
 
 status unplug(const container& c, const nic& n, pid_t init) {
@@ -262,7 +270,8 @@ nic as_begun(const container& c, nic n) {
   return n;
 }
 
-status tune(const container& c, const nic& was, const nic& n, pid_t init) {
+status tune(const container& c, nic& has, const nic& n, pid_t init) {
+  const nic was = has;
   if (has_host_rules(n) && !owns_host_interface(c.uuid, was))
     return fail(errc::refused,
                 "the NIC's host-side interface no longer exists: restart the instance");
@@ -272,6 +281,7 @@ status tune(const container& c, const nic& was, const nic& n, pid_t init) {
     if (auto held = apply_filter(c, n, was.host_name); !held) return held;
   if (is_renamed) {
     if (auto named = rename_host_interface(c.uuid, was, n); !named) return named;
+    has.host_name = n.host_name;
     if (auto held = apply_filter(c, n); !held) return held;
   }
   if (auto set = set_carrier(c, n); !set) return set;

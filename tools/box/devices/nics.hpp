@@ -17,9 +17,10 @@ status unplug(const container& c, const nic& n, pid_t init);
 /// moment, or until somebody lets go of it. Only an end that is surely its own is touched: a
 /// macvlan has none, and one that is named by its address may be another's.
 void cut_off(const container& c, const nic& n);
-/// Its sizes, its rates and its name on the server, after a start or a change. @param was what it
-/// is now. @errors errc::refused: the kernel has no such bound, or the name is taken
-status tune(const container& c, const nic& was, const nic& n, pid_t init);
+/// Applies the sizes, the rates and the host-side name of a NIC, after a start or a change.
+/// @param has the NIC as it is now; gets the new host-side name even if a later step fails
+/// @errors errc::refused: the kernel does not support a limit, or the name is taken
+status tune(const container& c, nic& has, const nic& n, pid_t init);
 /// Sets the state of a container's host-side interface according to `is_connected`.
 status set_carrier(const container& c, const nic& n);
 /// Applies the rate limits and the queuing discipline. @errors errc::refused

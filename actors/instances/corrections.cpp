@@ -12,7 +12,9 @@
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/setting_warnings.hpp"
 #include "actors/instances/worker.hpp"
+#include "actors/reconcile/job_failures.hpp"
 #include "actors/state/instance_references.hpp"
+#include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
@@ -72,11 +74,22 @@ private:
       with_.log(stopped.error().detail);
   }
 
-  /// Returns whether a crash has another cause than the instance's own memory limit.
+  /// Returns whether a crash has another cause than a failed init or the instance's own memory
+  /// limit.
   [[nodiscard]] bool is_killed_by_host(const instance& row, const string_map& config) const {
-    return has_crashed(container_directory(with_.data_dir, row.head.id)) ||
-           !has_exceeded_memory_limit(with_.data_dir, row.head.id)
-                .value_or(config.contains("limits.memory"));
+    const auto directory = container_directory(with_.data_dir, row.head.id);
+    return has_crashed(directory) ||
+           (!init_error_code(directory) && !has_exceeded_memory_limit(with_.data_dir, row.head.id)
+                                                .value_or(config.contains("limits.memory")));
+  }
+
+  /// Counts a crash that a restart follows, because that start resolves the crash's own warning.
+  void record_restarted_crash(const state_view& s, const instance& row,
+                              const std::string& cause) const {
+    const auto in = s.row<project>({}, {row.head.project.value});
+    if ((in && !state::is_restricted(*in)) || is_killed_by_host(row, expand(s, row).config))
+      reconcile::record_job({"keep the instance running", key_of(row)}, fail(errc::refused, cause),
+                            std::chrono::minutes(10));
   }
 
   /// Restarts an instance that has exited by itself, or records it as stopped. An ephemeral
@@ -95,6 +108,7 @@ private:
         units::flag(value_in(config, "boot.autorestart")).value_or(crashed && is_protected);
     if (me && is_application(row.config) ? schedule_restart(with_, *me, row, known, what_.now_ms)
                                          : restarts && may_restart(known, what_.now_ms)) {
+      if (me && crashed) record_restarted_crash(*me->view, row, cause);
       if (known.rests_until_ms <= what_.now_ms) order(orders::start{});
       return;
     }

@@ -29,6 +29,29 @@ bool reports_rejection(const notification& message) {
          message.subject.find(warning_type::notification_rejected) != std::string::npos;
 }
 
+/// Gives a mail server the time that RFC 5321, 4.5.3.2, asks for, but starts with less, so that a
+/// server that hangs is noticed soon.
+logging_target with_mail_timeouts(logging_target to, std::uint64_t failures) {
+  using namespace std::chrono_literals;
+  if (failures >= failures_before_warning) to.client.timeout = 5min;
+  to.client.mail_session_timeout = 30min;
+  return to;
+}
+
+std::vector<receipt> transmit_queued(const logging_target& to, const outbox::message& one,
+                                     const std::vector<std::string>& recipients) {
+  auto all = transmit(to.type == target_type::mail ? with_mail_timeouts(to, one.failures) : to,
+                      one.entries, recipients);
+  // The report of a rejection is not given up before somebody has it.
+  const bool is_unheard =
+      one.done.empty() && std::ranges::count(all, receipt::kind::accepted, &receipt::what) == 0;
+  if (is_unheard && one.is_notification() &&
+      reports_rejection(notification_in(one.entries.front())))
+    for (auto& answer : all)
+      if (answer.what == receipt::kind::rejected) answer.what = receipt::kind::deferred;
+  return all;
+}
+
 std::string joined(const std::set<std::string>& recipients) {
   std::string list;
   for (const auto& one : recipients) list += (list.empty() ? "" : ",") + one;
@@ -48,8 +71,9 @@ delivery::delivery(node::local_member& server, logging_target target, object_id 
               [this](const std::stop_token& stop) { run(stop); }) {}
 
 void delivery::offer(entry one) {
-  auto& queue = one.type == "warning" ? queues_->alerts : queues_->lines;
-  if (queue.push(std::move(one)) == 0) ++queues_->dropped;
+  const bool is_alert = one.type == "warning";
+  if ((is_alert ? queues_->alerts : queues_->lines).push(std::move(one)) == 0) ++queues_->dropped;
+  if (is_alert) ++queues_->alerts_offered;
 }
 
 void delivery::stop() {
@@ -195,7 +219,7 @@ outbox::progress delivery::send_lines(const logging_target& to) {
 outbox::progress delivery::send_all(const logging_target& to) {
   const auto send = [&](const outbox::message& one, const std::vector<std::string>& recipients) {
     queues_->has_unstored_progress |= one.event_number != 0;
-    return transmit(to, one.entries, recipients);
+    return transmit_queued(to, one, recipients);
   };
   auto all = queues_->notifications.flush(to, send, outbox::clock::now());
   const auto may_send = [&] { return !all.failure || all.failure->pause.count() == 0; };
@@ -306,8 +330,11 @@ void delivery::run(const std::stop_token& stop) {
       if (q.has_cursor) has_more = read_notifications(*view);
       if (q.has_cursor) has_more = read_events(*view) || has_more;
     }
+    const auto alerts = q.alerts_offered.load();
     take_alerts();
     const auto made = send_all(to);
+    if (std::ranges::count(q.notifications.waiting, 0U, &outbox::message::event_number) == 0)
+      q.alerts_sent = alerts;
     if (report_abandoned()) store_cursor();
     if (stop.stop_requested()) return;
     q.failures = made.failure ? q.failures + 1 : made.has_delivered ? 0 : q.failures;

@@ -23,6 +23,10 @@ public:
   [[nodiscard]] object_id cursor_id() const { return cursor_id_; }
   /// Queues an entry that is not in the event history. Does not block.
   void offer(entry one);
+  /// Returns whether all notifications that were offered have been delivered or given up.
+  [[nodiscard]] bool are_alerts_sent() const {
+    return queues_->alerts_sent == queues_->alerts_offered;
+  }
   /// Ends the thread and waits for it.
   void stop();
   [[nodiscard]] bool is_stopped() const { return is_stopped_; }
@@ -35,6 +39,8 @@ private:
     storage::channel<entry> lines{queued_entries_max};
     storage::channel<entry> alerts{outbox::entries_max};  ///< never displaced by log lines
     std::atomic<std::uint64_t> dropped = 0;
+    std::atomic<std::uint64_t> alerts_offered = 0;
+    std::atomic<std::uint64_t> alerts_sent = 0;
     // For the thread only.
     std::vector<entry> unsent_lines;
     outbox notifications;

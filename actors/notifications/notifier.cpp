@@ -73,7 +73,9 @@ std::chrono::milliseconds notifier::reconcile(bool has_quorum) {
   update_heartbeat(config, leads);
   auto alerted = *feed_.deliveries_.load();
   std::erase_if(alerted, [](const auto& one) { return !one.second->target().wants("warning"); });
-  if (const auto message = quorum_.check(has_quorum))
+  const bool are_alerts_sent =
+      std::ranges::all_of(alerted, [](const auto& one) { return one.second->are_alerts_sent(); });
+  if (const auto message = quorum_.check(has_quorum, are_alerts_sent))
     for (const auto& [name, one] : alerted) one->offer(entry_of(*message, server_.name()));
   if (!leads || alerted.empty()) {
     problems_ = {};

@@ -176,11 +176,9 @@ problem_text describe_outage(const state_view& s, const member& down, const outa
         "\n\nThese replicas of applications are replaced on other members, unless they hold data "
         "or a fixed address; see \"muster app status\":" +
         bullet_list(instances.of_applications, name_of);
-  if (!instances.waiting.empty() && !instances.has_failover && instances.threshold_s != 0)
-    text.what_muster_did +=
-        "\n\nUnless the member was stopped in order, the failover begins when the member has been "
-        "silent for " +
-        std::to_string(instances.threshold_s) + " s.";
+  if (!instances.waiting.empty() && !instances.has_failover && problems::will_fail_over(s, down))
+    text.what_muster_did += "\n\nThe failover begins when the member has been silent for " +
+                            std::to_string(instances.threshold_s) + " s.";
   return text;
 }
 

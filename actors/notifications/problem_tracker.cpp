@@ -4,6 +4,7 @@
 #include "actors/problems/member_steps.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
+#include "schemas/basic/quotes.hpp"
 #include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/problems/warning_types.hpp"
@@ -23,11 +24,13 @@ constexpr std::chrono::seconds failover_time(20);
 constexpr std::uint64_t awaited_threshold_max_s = 120;
 /// How long after an outage replicas and images may take to catch up.
 constexpr std::chrono::minutes recovery_time(2);
+/// How long an outage holds back a problem between the members that remain.
+constexpr std::chrono::minutes transient_time_max(10);
 
 /// How long the message about a member waits for a survey, which may tell why the member is down.
 constexpr std::chrono::seconds survey_time(6);
 
-/// After this many messages of one kind about restricted projects within the window, a further
+/// After this many messages of one kind about a restricted project within the window, a further
 /// problem of that kind must last for the delay.
 constexpr std::size_t prompt_openings_max = 2;
 constexpr std::chrono::hours repetition_window(1);
@@ -49,7 +52,10 @@ bool has_successor(const state_view& s, const open_problem& problem) {
       : problem.kind == kind_name(kind::backup_overdue)     ? warning_type::vault_paused
                                                             : nullptr;
   return worse != nullptr && std::ranges::any_of(s.all<warning>(), [&](const warning& w) {
-           return w.type == worse && w.status != warning_status::resolved;
+           return w.type == worse && w.status != warning_status::resolved &&
+                  std::ranges::any_of(problem.warnings, [&](object_id id) {
+                    return s.row<warning>({}, id).value_or(w).about == w.about;  // it may be purged
+                  });
          });
 }
 
@@ -60,17 +66,37 @@ bool has_ended(const warning& w) {
           problems::kind_of_warning(w.type).origin == problems::source::event);
 }
 
+/// Returns whether the event of a warning has happened again since the problem was announced.
+bool has_recurred(const warning& w, const open_problem& problem) {
+  return problems::kind_of_warning(w.type).origin == problems::source::event &&
+         w.reopened_ms > problem.head.created_ms;
+}
+
+/// Returns what the operator has left to do after a problem has ended.
+std::string remaining_work(const state_view& s, const open_problem& problem) {
+  std::string text;
+  if (problem.kind == kind_name(problems::kind::maintenance_failed) &&
+      s.only<maintenance_plan>().value_or(maintenance_plan{}).has_ended())
+    for (const auto& m : s.all<member>())
+      if (m.state == member_state::evacuated)
+        text +=
+            "A member is still evacuated. Run: incus cluster restore " + shell_word(m.name) + "\n";
+  return text.empty() ? "There is nothing left to do.\n" : text;
+}
+
 /// Returns whether a rolling maintenance has stopped the instance, and will start it again.
 bool is_stopped_by_plan(const state_view& s, const warning& w) {
   return w.type == warning_type::stopped_by_evacuation &&
          s.only<maintenance_plan>().value_or(maintenance_plan{}).works_on(w.location);
 }
 
-/// Returns whether a restricted project may be able to make the problem come and go.
-bool may_be_of_tenant(const state_view& s, const warning& w) {
-  if (problems::kind_of_warning(w.type).effect != problems::impact::by_cause) return false;
-  const auto in = s.by_name<project>({}, state::project_of_warning(s, w));
-  return !in || state::is_restricted(*in);
+/// Returns the restricted project that may be able to make the problem come and go, if any. An
+/// empty name stands for all projects.
+std::optional<std::string> tenant_of(const state_view& s, const warning& w) {
+  if (problems::kind_of_warning(w.type).effect != problems::impact::by_cause) return std::nullopt;
+  const auto name = state::project_of_warning(s, w);
+  const auto in = s.by_name<project>({}, name);
+  return !in || state::is_restricted(*in) ? std::optional(name) : std::nullopt;
 }
 
 /// Returns the warnings that the message about an outage describes.
@@ -152,21 +178,37 @@ std::optional<announce_problem> problem_tracker::due_resolution(const state_view
   }
   bool was_deleted = false;
   bool was_acknowledged = false;
+  bool has_returned = false;
   auto& resolved = resolved_parts_[problem.head.id];
   for (const auto id : problem.warnings) {
     const auto w = current_warning(s, id);
     const auto wait = !w && lasting_warnings_.contains(id) ? return_time : settling_time;
     was_deleted = was_deleted || !w;
     was_acknowledged = was_acknowledged || (w && w->status == warning_status::acknowledged);
+    has_returned = has_returned || (w && !has_ended(*w));
     if ((!w || has_ended(*w)) && age_of("resolved " + std::to_string(id.value)) >= wait)
       resolved.insert(id);
   }
   if (resolved.size() < problem.warnings.size() || has_successor(s, problem)) return std::nullopt;
-  return announce_problem{
-      problem,
-      was_deleted ? "The problem has ended, or somebody has deleted its warning or its object.\n"
-      : was_acknowledged ? "Somebody has acknowledged the warning.\n"
-                         : "The cause of the warning is gone. There is nothing left to do.\n"};
+  if (has_returned)
+    return announce_problem{problem,
+                            "Each of these problems has ended, but some have returned, and are "
+                            "reported separately. See \"muster status\".\n"};
+  if (was_deleted)
+    return announce_problem{
+        problem, "The problem has ended, or somebody has deleted its warning or its object.\n"};
+  return announce_problem{problem, was_acknowledged ? "Somebody has acknowledged the warning.\n"
+                                                    : "The cause of the warning is gone. " +
+                                                          remaining_work(s, problem)};
+}
+
+bool problem_tracker::is_explained_by_outage(const warning& w, clock::duration outage_age) {
+  const auto relation = problems::kind_of_warning(w.type).outage;
+  if (relation != outage_relation::may_follow && relation != outage_relation::transient)
+    return relation == outage_relation::follows;
+  const auto held = age_of("held " + w.uuid);
+  return held + recovery_time >= outage_age &&
+         (relation == outage_relation::may_follow || held < transient_time_max);
 }
 
 /// Returns the warnings that the operator has not heard of, by type.
@@ -177,7 +219,7 @@ std::map<std::string, std::vector<warning>> problem_tracker::unannounced_warning
   for (const auto& problem : s.all<open_problem>())
     for (const auto id : problem.warnings)
       if (const auto w = current_warning(s, id);
-          w && !resolved_parts_[problem.head.id].contains(id))
+          w && !resolved_parts_[problem.head.id].contains(id) && !has_recurred(*w, problem))
         announced.insert(w->head.id);
   std::map<std::string, std::vector<warning>> by_type;
   for (const auto& w : s.all<warning>()) {
@@ -190,13 +232,22 @@ std::map<std::string, std::vector<warning>> problem_tracker::unannounced_warning
         (row.id == problems::kind::member_down || awaits_outage_message_ ||
          !supports(s, feature::problem_records)))
       continue;
-    const bool is_explained =
-        outage_age && (row.outage == outage_relation::follows ||
-                       (row.outage == outage_relation::may_follow &&
-                        age_of("held " + w.uuid) + recovery_time >= *outage_age));
+    const bool is_explained = outage_age && is_explained_by_outage(w, *outage_age);
     if (!is_explained && problems::concerns_operator(s, w)) by_type[w.type].push_back(w);
   }
   return by_type;
+}
+
+bool problem_tracker::is_repetition(const state_view& s, const std::vector<warning>& warnings) {
+  for (auto& [key, recent] : openings_of_tenants_)
+    std::erase_if(recent, [&](const auto& one) { return now_ - one.second > repetition_window; });
+  std::erase_if(openings_of_tenants_, [](const auto& one) { return one.second.empty(); });
+  return std::ranges::all_of(warnings, [&](const warning& w) {
+    const auto tenant = tenant_of(s, w);
+    const auto recent =
+        tenant ? openings_of_tenants_.find({w.type, *tenant}) : openings_of_tenants_.end();
+    return recent != openings_of_tenants_.end() && recent->second.size() >= prompt_openings_max;
+  });
 }
 
 std::vector<announce_problem> problem_tracker::due(const state_view& s,
@@ -236,14 +287,10 @@ std::vector<announce_problem> problem_tracker::due(const state_view& s,
       oldest = std::max(oldest, age_of(w.uuid));
       problem.warnings.push_back(w.head.id);
     }
-    const bool is_of_tenants =
-        std::ranges::all_of(warnings, [&](const warning& w) { return may_be_of_tenant(s, w); });
-    auto& recent = openings_of_tenants_[type];
-    std::erase_if(recent, [&](const auto& one) { return now - one.second > repetition_window; });
-    if (oldest <
-        (is_of_tenants && recent.size() >= prompt_openings_max ? repetition_delay : settling_time))
-      continue;
-    if (is_of_tenants) recent.try_emplace(problem.name, now);
+    if (oldest < (is_repetition(s, warnings) ? repetition_delay : settling_time)) continue;
+    for (const auto& w : warnings)
+      if (const auto tenant = tenant_of(s, w))
+        openings_of_tenants_[{type, *tenant}].try_emplace(problem.name, now);
     const auto text = describe_warnings(s, warnings);
     problem.subject = text.subject;
     problem.kind = problems::kind_of_warning(type).name;

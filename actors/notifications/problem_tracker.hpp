@@ -27,6 +27,9 @@ private:
   /// deleted it.
   std::optional<warning> current_warning(const state_view& s, object_id id);
   std::optional<announce_problem> due_resolution(const state_view& s, const open_problem& problem);
+  /// Returns whether the projects of all these warnings have recently caused several such messages.
+  bool is_repetition(const state_view& s, const std::vector<warning>& warnings);
+  bool is_explained_by_outage(const warning& w, clock::duration outage_age);
   std::map<std::string, std::vector<warning>> unannounced_warnings(
       const state_view& s, std::optional<clock::duration> outage_age);
 
@@ -42,8 +45,9 @@ private:
   /// For each open problem, the warnings that were resolved. If such a warning returns, it is a new
   /// problem.
   std::map<object_id, std::set<object_id>> resolved_parts_;
-  /// When recent problems of restricted projects were announced, by warning type and problem name.
-  std::map<std::string, std::map<std::string, clock::time_point>> openings_of_tenants_;
+  /// When recent problems were announced: by warning type and restricted project, and problem name.
+  std::map<std::pair<std::string, std::string>, std::map<std::string, clock::time_point>>
+      openings_of_tenants_;
 };
 
 }  // namespace muster::notifications

@@ -21,6 +21,8 @@ constexpr std::chrono::seconds election_time(5);
 constexpr std::chrono::seconds quorum_loss_delay(15);
 /// After a power failure, the other servers may take longer to boot than this server.
 constexpr std::chrono::seconds boot_delay(120);
+/// Follows the id in the stored file until all targets have the message.
+constexpr std::string_view unsent_mark = " unsent";
 
 std::string time_in_seconds(std::uint64_t ms) { return node::rfc3339(ms).substr(0, 19) + "Z"; }
 
@@ -33,8 +35,20 @@ std::string no_quorum_name() {
 quorum_watch::quorum_watch(node::local_member& server, problems::survey_function survey)
     : server_(server), survey_(std::move(survey)) {
   if (const auto id = storage::read_file(server.data_dir() + paths::quorum_alert)) open_id_ = *id;
+  repeats_opening_ = is_stored_as_unsent_ = open_id_.ends_with(unsent_mark);
+  if (repeats_opening_) open_id_.resize(open_id_.size() - unsent_mark.size());
   if (const auto end = open_id_.find('-'); end != std::string::npos)
     lost_ms_ = units::number(open_id_.substr(0, end)).value_or(0);
+}
+
+void quorum_watch::store_alert(bool is_unsent) {
+  is_stored_as_unsent_ = is_unsent;
+  const auto stored =
+      storage::write_file_durably(server_.data_dir() + paths::quorum_alert,
+                                  open_id_ + std::string(is_unsent ? unsent_mark : ""));
+  if (!stored)
+    log_line(log_part::server, log_level::warning,
+             "Failed to record the loss of the quorum: " + stored.error().detail);
 }
 
 void quorum_watch::write_history() {
@@ -58,6 +72,7 @@ std::optional<notification> quorum_watch::on_quorum() {
   has_had_quorum_ = true;
   last_quorum_at_ = clock::now();
   if (open_id_.empty()) return std::nullopt;
+  repeats_opening_ = is_stored_as_unsent_ = false;
   ::unlink((server_.data_dir() + paths::quorum_alert).c_str());
   return notification{
       std::exchange(open_id_, {}),
@@ -73,8 +88,9 @@ std::optional<notification> quorum_watch::on_lost_quorum() {
   const auto lasted =
       std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - last_quorum_at_);
   const auto reachable = server_.online();
-  if (!open_id_.empty() || lasted < (has_had_quorum_ ? election_time : boot_delay) ||
-      reachable.empty() || *reachable.begin() != server_.self())
+  if (!repeats_opening_ &&
+      (!open_id_.empty() || lasted < (has_had_quorum_ ? election_time : boot_delay) ||
+       reachable.empty() || *reachable.begin() != server_.self()))
     return std::nullopt;
   const auto s = server_.local_view();
   if (lost_ms_ == 0) {
@@ -84,17 +100,15 @@ std::optional<notification> quorum_watch::on_lost_quorum() {
   }
   const auto seen = lasted < quorum_loss_delay ? std::nullopt : survey_(false);
   if (!seen) return std::nullopt;
-  open_id_ = std::to_string(lost_ms_) + "-" + node::random_hex(8);
-  if (const auto stored =
-          storage::write_file_durably(server_.data_dir() + paths::quorum_alert, open_id_);
-      !stored)
-    log_line(log_part::server, log_level::warning,
-             "Failed to record the loss of the quorum: " + stored.error().detail);
+  if (!std::exchange(repeats_opening_, false))
+    open_id_ = std::to_string(lost_ms_) + "-" + node::random_hex(8);
+  store_alert(true);
   const auto text = describe_quorum_loss(server_.name(), problems::surveyed_problems(*s, *seen));
   return notification{open_id_, "open", text.subject, text.body(), wall_ms(), no_quorum_name()};
 }
 
-std::optional<notification> quorum_watch::check(bool has_quorum) {
+std::optional<notification> quorum_watch::check(bool has_quorum, bool are_alerts_sent) {
+  if (is_stored_as_unsent_ && !repeats_opening_ && are_alerts_sent) store_alert(false);
   return has_quorum ? on_quorum() : on_lost_quorum();
 }
 

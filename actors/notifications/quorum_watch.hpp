@@ -11,7 +11,8 @@ public:
   quorum_watch(node::local_member& server, problems::survey_function survey);
 
   /// Returns the notification that is due, if any.
-  std::optional<notification> check(bool has_quorum);
+  /// @param are_alerts_sent whether all targets have the notifications that were returned earlier
+  std::optional<notification> check(bool has_quorum, bool are_alerts_sent);
 
 private:
   using clock = std::chrono::steady_clock;
@@ -19,6 +20,7 @@ private:
   std::optional<notification> on_quorum();
   std::optional<notification> on_lost_quorum();
   void write_history();
+  void store_alert(bool is_unsent);
 
   node::local_member& server_;
   problems::survey_function survey_;
@@ -31,6 +33,9 @@ private:
   std::optional<event> unwritten_;
   /// Identifies the reported loss, and begins with its time. It is kept on disk across restarts.
   std::string open_id_;
+  bool is_stored_as_unsent_ = false;
+  bool repeats_opening_ =
+      false;  ///< the former process has ended before all targets had the message
 };
 
 }  // namespace muster::notifications

@@ -1,5 +1,6 @@
 #include "actors/problems/member_steps.hpp"
 
+#include "actors/state/healing_conditions.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/box/container_name.hpp"
 #include "schemas/expanded.hpp"
@@ -25,8 +26,15 @@ std::string arguments_for(const state_view& s, const instance& i) {
   return shell_word(i.name) + (in == default_project ? "" : " --project " + shell_word(in));
 }
 
-void add_rejoin_steps(const state_view& s, problem& p) {
+void add_promotion_steps(const state_view& s, problem& p, const std::string& text) {
   constexpr std::size_t promotions_max = 20;
+  std::size_t promotions = 0;
+  for (const auto& i : s.referring<instance>(by_id(table::member, p.is.location)))
+    if (i.owner == p.is.location && !i.holders.empty() && ++promotions <= promotions_max)
+      p.steps.push_back({text, "muster replica promote " + arguments_for(s, i)});
+}
+
+void add_rejoin_steps(const state_view& s, problem& p) {
   const auto name = shell_word(p.member);
   p.steps.push_back(
       {"Then start musterd there, and pass this token to muster join. Afterwards, incus admin "
@@ -34,11 +42,8 @@ void add_rejoin_steps(const state_view& s, problem& p) {
            name + " finds its instances",
        "muster token " + name + " --replace"});
   p.steps.push_back(removal_step(name));
-  std::size_t promotions = 0;
-  for (const auto& i : s.referring<instance>(by_id(table::member, p.is.location)))
-    if (!i.holders.empty() && ++promotions <= promotions_max)
-      p.steps.push_back({"To run an instance of " + name + " from its replica, promote the replica",
-                         "muster replica promote " + arguments_for(s, i)});
+  add_promotion_steps(s, p,
+                      "To run an instance of " + name + " from its replica, promote the replica");
 }
 
 void add_file_steps(const state_view& s, problem& p) {
@@ -71,6 +76,11 @@ bool is_expected_down(const state_view& s, const member& m) {
          plan.turn.step <= maintenance_step::health;
 }
 
+bool will_fail_over(const state_view& s, const member& down) {
+  return is_lost(down) || down.state == member_state::returned ||
+         (!value_in(down.own_config, fence::lease_key).empty() && !fence::is_failover_suspended(s));
+}
+
 problem member_down_problem(const state_view& s, const member& down, const problem* explanation,
                             bool has_quorum) {
   auto p = make_problem(s, {kind::member_down, down.id(), key_of(down)}, "cannot be reached");
@@ -91,6 +101,17 @@ problem member_down_problem(const state_view& s, const member& down, const probl
     p.steps = {{"When your maintenance is done, start " + name + ", and run",
                 "incus cluster restore " + name}};
   } else {
+    if (!will_fail_over(s, down)) {
+      if (std::ranges::any_of(s.referring<instance>(by_id(table::member, down.id())),
+                              [&](const instance& i) {
+                                return i.owner == down.id() && fence::wants_healing(s, i);
+                              }))
+        p.action =
+            "muster does not fail the member's instances over: the member was stopped in order, or "
+            "failover is off or was suspended.";
+      add_promotion_steps(
+          s, p, "To run an instance from its replica, make sure that " + name + " is off, and run");
+    }
     p.action += " When the server is repaired, it returns to service by itself.";
     p.steps.push_back(
         {"If " + name + " has lost its disk, let an empty server take its place with this token",

@@ -22,4 +22,7 @@ void add_member_steps(const state_view& s, problem& p);
 /// Returns whether the instance's files are lost, and no replica waits for its promotion.
 bool lacks_files(const instance& i);
 
+/// Returns whether the protected instances of a member that is down have failed over, or will.
+bool will_fail_over(const state_view& s, const member& down);
+
 }  // namespace muster::problems

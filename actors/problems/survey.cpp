@@ -125,7 +125,9 @@ private:
     if (m.has_full_disk)
       add({kind::disk_full, m.id},
           "its disk is full, so it gets no new instances" +
-              (m.data_dir.empty() ? "" : "; that is the file system of " + m.data_dir));
+              (m.data_dir.empty() ? ""
+                                  : "; that is the file system of " + m.data_dir +
+                                        ", which is short of space or inodes"));
     for (const auto& name : m.hanging_pools)
       if (const auto pool = s_.by_name<storage_pool>({}, name))
         add({kind::pool_hanging, m.id, key_of(*pool)},

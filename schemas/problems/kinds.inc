@@ -89,7 +89,7 @@ KIND(clock_skew, "Time skew detected between leader and local", "",
      "Correct the clock. On that server, run",
      "timedatectl set-ntp true")
 KIND(voter_stalled, "Cluster member does not accept log entries", "",
-     degrades, lasting, 0, may_follow,
+     degrades, lasting, 0, transient,
      "muster does not count the member as a healthy voter.",
      "Check the member's disk and its log. On that server, run",
      "muster doctor")
@@ -153,7 +153,7 @@ KIND(protection_lost, "Instance has lost its protection", "",
      "If that is not intended, protect the instance again",
      "muster protect {name}{project}")
 KIND(replica_late, "Replica is late", "",
-     by_cause, surveyed, 10, may_follow,
+     by_cause, surveyed, 10, transient,
      "muster retries the sync. A failover would lose the writes since the last sync.",
      "Remove the cause. For all replicas and their ages, run",
      "muster status replicas")
@@ -226,7 +226,7 @@ KIND(stopped_by_evacuation, "Instance stopped by an evacuation", "",
      "When the work on the member is done, run",
      "incus cluster restore {member}")
 KIND(soft_limit_not_enforced, "Soft limit of memory does not hold", "",
-     degrades, lasting, 0, independent,
+     by_cause, lasting, 0, independent,
      "The container runs, and can use all memory.",
      "Boot the server with cgroup v2, or unset the key",
      "incus config unset {name} limits.memory.enforce{project}")

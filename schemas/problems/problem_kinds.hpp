@@ -28,6 +28,7 @@ enum class outage_relation : std::uint8_t {
   part,        ///< that message describes the problem
   follows,     ///< the problem is to be expected for as long as a member is down
   may_follow,  ///< the beginning of an outage is one of several causes
+  transient,   ///< an outage explains the problem only for a short time
 };
 
 enum class kind : std::uint8_t {

@@ -49,12 +49,15 @@ status check_room(const std::string& path, std::uint64_t bytes) {
   if (!measure_disk(path, disk)) return ok();  // whoever writes there finds out
   const auto free = std::uint64_t{disk.f_bavail} * disk.f_frsize;
   const auto reserve = reserve_of(std::uint64_t{disk.f_blocks} * disk.f_frsize);
-  if (free >= reserve && free - reserve >= bytes && (disk.f_files == 0 || disk.f_favail > 1000))
-    return ok();
+  if (disk.f_files != 0 && disk.f_favail <= 1000)
+    return fail(errc::unavailable, "No space left on the disk of " + path + ": only " +
+                                       std::to_string(disk.f_favail) +
+                                       " inodes are free; delete some files and try again");
+  if (free >= reserve && free - reserve >= bytes) return ok();
   return fail(errc::unavailable,
               "No space left on the disk of " + path + ": " + std::to_string(free >> 20) +
                   " MiB are free, of which " + std::to_string(reserve >> 20) +
-                  " MiB are reserved for the cluster's Raft log; free some space and try again");
+                  " MiB are reserved for muster's own records; free some space and try again");
 }
 
 std::optional<disk_space> space_of(const std::string& path) {

@@ -1,6 +1,7 @@
 #include "storage/instances/exit_causes.hpp"
 
 #include "schemas/applications.hpp"
+#include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
 
 #include <algorithm>
@@ -35,6 +36,15 @@ bool was_init_killed(const std::string& directory) {
 }
 
 }  // namespace
+
+std::optional<std::uint64_t> init_error_code(const std::string& directory) {
+  constexpr std::string_view before = "> ended on error (";
+  const auto tail = lxc_log_tail(directory);
+  const auto found = tail ? tail->rfind(before) : std::string::npos;
+  if (found == std::string::npos) return std::nullopt;
+  const auto code = found + before.size();
+  return units::number(tail->substr(code, tail->find(')', code) - code));
+}
 
 result<std::string> lxc_log_tail(const std::string& directory) {
   const auto path = lxc_log_file(directory);
@@ -81,9 +91,10 @@ std::string crash_cause(const std::string& directory, const instance& row) {
   if (has_crashed(directory, monitor_wait_ms))
     return is_machine(row) ? "QEMU has failed, or QEMU or its monitor was killed"
                            : "The container's LXC monitor process was killed";
-  return !is_machine(row) && !is_application(row.config) && was_init_killed(directory)
-             ? "The container's init process was killed"
-             : "";
+  if (is_machine(row) || is_application(row.config)) return "";
+  if (const auto code = init_error_code(directory))
+    return "The container's init process has failed with the exit code " + std::to_string(*code);
+  return was_init_killed(directory) ? "The container's init process was killed" : "";
 }
 
 }  // namespace muster::instances

@@ -31,6 +31,9 @@ result<std::string> lxc_log_tail(const std::string& directory);
 /// reboot from inside the container, and liblxc has no limit of its own.
 status trim_lxc_log(const std::string& directory);
 
+/// Returns the exit code of the container's last init, if that init has exited with an error.
+std::optional<std::uint64_t> init_error_code(const std::string& directory);
+
 /// Returns why an instance that has exited by itself crashed, or an empty text after a poweroff.
 std::string crash_cause(const std::string& directory, const instance& row);
 

@@ -1,6 +1,7 @@
 """Tests that notifications arrive although servers defer, reject or limit them, and that chat services accept them."""
 import email.header
 import re
+import time
 import unittest
 
 from loopback import Cluster, wait_for
@@ -41,6 +42,31 @@ class Arrival(unittest.TestCase):
 
     def warnings(self, kind):
         return [one for one in self.api.get("/1.0/warnings?recursion=1").metadata if one["type"] == kind]
+
+    def test_slow_confirmation_and_too_many_recipients_give_each_recipient_one_mail(self):
+        self.start(1)
+        self.mail.confirmation_delay_s = 35
+        self.configure("mail", {**self.mail.keys, "target.to": f"{OPS},surplus@example.org"})
+        self.raise_example()
+        wait_for(self.mail.subjects, 60)
+        time.sleep(1)
+        self.mail.confirmation_delay_s = 0
+        wait_for(lambda: self.mail.subjects("surplus@example.org"), 90)
+        self.assertEqual([mail.recipients for mail in self.mail.mails], [[OPS], ["surplus@example.org"]])
+
+    def test_each_rejection_is_reported_although_the_first_report_was_rejected_too(self):
+        self.start(1)
+        self.mail.rejected = "[muster]"
+        self.configure("mail", self.mail.keys)
+        self.raise_example()
+        wait_for(lambda: any(REJECTION in subject for subject in self.mail.refusals), 90)
+        self.mail.rejected = "Undefined warning"
+
+        def reports():
+            return sum(REJECTION in subject for subject in self.mail.subjects())
+        wait_for(reports, 90)
+        self.api.done("DELETE", "/1.0/warnings/" + self.warnings("Undefined warning")[0]["uuid"])
+        wait_for(lambda: reports() == 2, 120)
 
     def test_deferred_and_rejected_messages_hold_back_neither_other_recipients_nor_later_messages(self):
         self.start(1)

@@ -10,6 +10,21 @@ from receivers import MailServer, WebServer, target_config
 
 
 class LostLeader(unittest.TestCase):
+    def test_lost_quorum_is_reported_although_the_member_restarts_before_the_target_works(self):
+        web = WebServer()
+        self.addCleanup(web.close)
+        web.status = 503
+        with Cluster(3) as cluster:
+            cluster.wait_voters(3)
+            cluster[0].unix().done("PATCH", "/1.0", {"config": target_config("hook", {**web.keys, "types": "warning"})})
+            for member in cluster.members[1:]:
+                member.kill()
+            first = wait_for(lambda: [one.json["metadata"] for one in web.attempts if one.json["metadata"].get("kind") == "no_quorum"], 90)[0]
+            cluster[0].kill()
+            web.status = 200
+            cluster[0].start()
+            wait_for(lambda: first["id"] in web.received("id"), 90)
+
     def test_the_next_leader_delivers_and_the_last_member_reports_the_lost_quorum(self):
         web, hanging, heartbeat = servers = [WebServer() for _ in range(3)]
         for server in servers:

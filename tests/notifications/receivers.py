@@ -1,4 +1,5 @@
 """Mail and HTTP servers that keep what they receive."""
+import asyncio
 import email
 import email.policy
 import http.server
@@ -28,9 +29,10 @@ def target_config(name, keys):
 
 class MailServer:
     """Requires STARTTLS and a password. Defers the recipients in `deferred`, and rejects a subject that contains `rejected`."""
+    confirmation_delay_s = 0
 
     def __init__(self, directory, host="127.0.0.1"):
-        self.mails, self.deferred, self.rejected, port = [], set(), None, free_port()
+        self.mails, self.refusals, self.deferred, self.rejected, port = [], [], set(), None, free_port()
         certificate, key = (pathlib.Path(directory, f"smtp-{port}.{end}") for end in ("crt", "key"))
         run("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=mail", "-addext", f"subjectAltName=IP:{host}",
             "-out", certificate, "-keyout", key)
@@ -46,6 +48,8 @@ class MailServer:
     async def handle_RCPT(self, server, session, envelope, address, options):
         if address.startswith("gone@"):
             return "550 No such user"
+        if address.startswith("surplus@") and envelope.rcpt_tos:
+            return "552 Too many recipients"
         if address in self.deferred:
             return "451-4.7.1 Greylisted,\r\n451 try again later"
         envelope.rcpt_tos.append(address)
@@ -54,9 +58,11 @@ class MailServer:
     async def handle_DATA(self, server, session, envelope):
         mail = email.message_from_bytes(envelope.content, policy=email.policy.default)
         if self.rejected and self.rejected in mail["Subject"]:
+            self.refusals.append(mail["Subject"])
             return "554 5.7.1 Message content rejected"
         mail.recipients, mail.arrived = envelope.rcpt_tos, time.time()
         self.mails.append(mail)
+        await asyncio.sleep(self.confirmation_delay_s)
         return "250 OK"
 
     def subjects(self, recipient=None):

@@ -66,6 +66,18 @@ class Failovers(FailoverProblemTest):
             self.api.done("POST", "/1.0/cluster/members/n3/state", {"action": "restore"})
         self.assertEqual(len(warnings), 2)
 
+    def test_member_that_dies_while_failover_is_suspended_gets_the_advice_to_promote(self):
+        self.start(3, FAILOVER)
+        self.launch("db", "n3", PROTECTED)
+        self.wait_protected("db")
+        self.muster("failover", "suspend")
+        self.cluster[2].power_off()
+        message, = wait_for(lambda: self.inbox.of("member_down"), 120, 1)
+        self.assertIn("muster replica promote db", message["text"])
+        self.assertNotRegex(message["text"], "fails its protected|failover begins")
+        self.muster("failover", "resume")
+        self.assertIn("does not fail", self.problems("member_down")[0]["action"])
+
     @covers("promotion_awaited", "instance_files_missing")
     def test_replaced_member_leaves_instances_without_files(self):
         self.start(3)

@@ -36,6 +36,20 @@ class WorkloadProblemTest(ProblemTest):
 
 
 class Containers(WorkloadProblemTest):
+    def replace_init(self, name, script, project="default"):
+        path = f"/1.0/instances/{name}/files?path=/sbin/init&project={project}"
+        self.api.done("DELETE", path)
+        self.api.done("POST", path, f"#!/bin/sh\nsleep 8; {script}\n".encode(), headers={"X-Incus-mode": "0755"})
+        self.act(name, "restart", project)
+
+    def test_instance_that_keeps_crashing_is_reported_although_it_restarts(self):
+        self.start(1, cluster_type=Cluster, env={"MUSTER_TEST_NO_JOB_GRACE": "1"})
+        upload_image(self.api, self.cluster.folder)
+        self.launch("web", config={"boot.autorestart": "true"})
+        self.replace_init("web", "exit 3")
+        message, = wait_for(lambda: self.inbox.of("job_failing"), 120, 1)
+        self.assertIn("exit code 3", message["text"])
+
     @covers("instance_crashed", "files_left_out", "templates_left_out")
     def test_crash_and_incomplete_import(self):
         self.start_with_image()
@@ -62,18 +76,17 @@ class Containers(WorkloadProblemTest):
             wait_for(lambda: not self.problems("instance_crashed"), 60, 0.5)
             self.api.done("PUT", f"/1.0/warnings/{problem['warning']}", {"status": "acknowledged"})
 
-    def test_crash_of_a_tenant_reaches_the_operator_unless_its_own_memory_limit_is_the_cause(self):
+    def test_crash_of_a_tenant_reaches_the_operator_only_if_the_host_is_the_cause(self):
         self.start_with_image()
         self.api.done("POST", "/1.0/projects", {"name": "shop", "config": {"restricted": "true", "features.images": "false", "features.profiles": "false"}})
-        for name in ("greedy", "killed"):
+        for name in ("greedy", "failing", "killed"):
             self.launch(name, project="shop", config={"limits.memory": "32MiB"})
         os.kill(self.api.get("/1.0/instances/killed/state?project=shop").metadata["pid"], signal.SIGKILL)
-        self.api.done("DELETE", "/1.0/instances/greedy/files?path=/sbin/init&project=shop")
-        self.api.done("POST", "/1.0/instances/greedy/files?path=/sbin/init&project=shop",
-                      b"#!/bin/sh\nsleep 3; text=x; while :; do text=$text$text; done\n", headers={"X-Incus-mode": "0755"})
-        self.act("greedy", "restart", "shop")
-        wait_for(lambda: len(self.problems("instance_crashed")) == 2, 60, 0.5)
-        self.assertEqual({one["object"].split()[0]: one["fixer"] for one in self.problems("instance_crashed")}, {"greedy": "project", "killed": "operator"})
+        self.replace_init("greedy", "text=x; while :; do text=$text$text; done", "shop")
+        self.replace_init("failing", "exit 255", "shop")
+        wait_for(lambda: len(self.problems("instance_crashed")) == 3, 60, 0.5)
+        self.assertEqual({one["object"].split()[0]: one["fixer"] for one in self.problems("instance_crashed")},
+                         {"greedy": "project", "failing": "project", "killed": "operator"})
 
     @covers("start_failed")
     def test_failed_start_of_a_tenant_reaches_the_operator_if_the_host_is_at_fault(self):

@@ -33,7 +33,7 @@ std::string table_row(const kind_row& row) {
   if (row.effect != impact::degrades) notes += row.effect == impact::advisory ? "; advisory" : "; workload";
   if (row.origin == source::event) notes += "; event";
   if (row.origin == source::surveyed) notes += "; surveyed" + (row.delay_s == 0 ? "" : ", " + std::to_string(row.delay_s) + " s");
-  if (row.outage == outage_relation::follows || row.outage == outage_relation::may_follow) notes += "; held back";
+  if (row.outage != outage_relation::independent && row.outage != outage_relation::part) notes += "; held back";
   const auto step = row.step.empty() ? "Nothing" : with_placeholders(row.step);
   return "| `" + std::string(row.name) + "` | `" + std::string(row.title) + "`" + notes + " | " + views_of(row) + " | " +
          std::string(row.action) + " | " + step + (row.command.empty() ? "" : ": `" + with_placeholders(row.command) + "`") + " |\n";

@@ -63,6 +63,13 @@ BOOST_FIXTURE_TEST_CASE(outage_holds_back_only_its_own_consequences, problem_wor
   BOOST_TEST(run_for(100) == "problem-opened Instance cannot fail over: instance \"a\"\n");
 }
 
+BOOST_FIXTURE_TEST_CASE(long_outage_does_not_hide_a_late_replica, problem_world) {
+  set_offline(true);
+  warn(warning_type::replica_late, "a");
+  BOOST_TEST(run_for(590) == "problem-opened Cluster member \"n1\" is down\n");
+  BOOST_TEST(run_for(30) == "problem-opened Replica is late: instance \"a\"\n");
+}
+
 BOOST_FIXTURE_TEST_CASE(warning_that_returns_while_its_group_is_open_is_announced, problem_world) {
   const auto first = warn("Broken", "a");
   warn("Broken", "b");
@@ -131,6 +138,14 @@ BOOST_FIXTURE_TEST_CASE(deleting_the_warning_of_a_lasting_cause_sends_no_message
   }
   must(settle_warning{suspended.type, {}, {}});
   BOOST_TEST(run_for(20) == "problem-resolved Failover is suspended\n");
+}
+
+BOOST_FIXTURE_TEST_CASE(paused_vault_does_not_hold_back_the_resolution_of_another_vault, problem_world) {
+  const auto overdue = warn(warning_type::backup_overdue, "a");
+  warn(warning_type::vault_paused, "b");
+  run_for(20);
+  must(settle_warning{warning_type::backup_overdue, {}, overdue});
+  BOOST_TEST(run_for(20).starts_with("problem-resolved Backup to a vault is overdue"));
 }
 
 BOOST_FIXTURE_TEST_CASE(problem_that_a_tenant_repeats_sends_few_messages, problem_world) {

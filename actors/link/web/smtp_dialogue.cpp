@@ -27,12 +27,22 @@ void smtp_dialogue::on_reply_line(std::string_view line) {
   unfinished_.clear();
 }
 
+std::chrono::seconds smtp_dialogue::reply_timeout() const {
+  using namespace std::chrono_literals;
+  constexpr int send_the_message = 354;
+  if (stage_ == stage::quit) return 5s;
+  // The server may already have stored the mail, so a retry would duplicate it.
+  return to_message_.code == send_the_message ? 600s : usual_timeout_;
+}
+
 std::vector<mail_outcome> smtp_dialogue::outcomes(const std::vector<std::string>& recipients,
                                                   const std::string& session_error) const {
   constexpr int first_error = 400;
   std::vector<mail_outcome> all;
   for (std::size_t n = 0; n < recipients.size(); ++n) {
-    const auto own = n < to_recipients_.size() ? to_recipients_[n] : smtp_reply{};
+    auto own = n < to_recipients_.size() ? to_recipients_[n] : smtp_reply{};
+    if (own.code == 552)
+      own.code = 452;  // "too many recipients" is temporary: RFC 5321, 4.5.3.1.10
     if (own.code >= first_error)
       all.push_back({own.code, "the mail server does not accept mail for " + recipients[n] + ": " +
                                    own.text});

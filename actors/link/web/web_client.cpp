@@ -39,10 +39,11 @@ int check_stop(void* stop, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   return static_cast<const std::stop_token*>(stop)->stop_requested() ? 1 : 0;
 }
 
-int watch_dialogue(CURL*, curl_infotype type, char* data, std::size_t size, void* state) {
+int watch_dialogue(CURL* handle, curl_infotype type, char* data, std::size_t size, void* state) {
   auto& dialogue = *static_cast<smtp_dialogue*>(state);
   if (type == CURLINFO_HEADER_OUT) dialogue.on_command({data, size});
   if (type == CURLINFO_HEADER_IN) dialogue.on_reply_line({data, size});
+  curl_easy_setopt(handle, CURLOPT_SERVER_RESPONSE_TIMEOUT, dialogue.reply_timeout().count());
   return 0;
 }
 
@@ -64,7 +65,9 @@ result<reply> perform(CURL* handle, const char* protocols, const std::string& ad
   curl_easy_setopt(handle, CURLOPT_USERAGENT, "muster");
   curl_easy_setopt(handle, CURLOPT_NOSIGNAL, 1L);
   curl_easy_setopt(handle, CURLOPT_QUICK_EXIT, 1L);  // the timeout also covers name resolution
-  curl_easy_setopt(handle, CURLOPT_TIMEOUT, with.timeout.count());
+  curl_easy_setopt(handle, CURLOPT_CONNECTTIMEOUT, with.timeout.count());
+  curl_easy_setopt(handle, CURLOPT_TIMEOUT,
+                   std::max(with.timeout, with.mail_session_timeout).count());
   const auto& proxy = where.scheme == "https" ? with.proxy : with.http_proxy;
   curl_easy_setopt(handle, CURLOPT_PROXY,
                    where.is_http() && !where.is_loopback() ? proxy.c_str() : "");
@@ -175,7 +178,7 @@ std::vector<mail_outcome> send_mail(const std::string& address, const std::strin
   std::string_view rest = message;
   curl_easy_setopt(handle, CURLOPT_MAIL_FROM, sender.c_str());
   curl_easy_setopt(handle, CURLOPT_MAIL_RCPT, list.get());
-  smtp_dialogue dialogue;
+  smtp_dialogue dialogue(with.timeout);
   curl_easy_setopt(handle, CURLOPT_MAIL_RCPT_ALLLOWFAILS, 1L);
   curl_easy_setopt(handle, CURLOPT_DEBUGFUNCTION, watch_dialogue);
   curl_easy_setopt(handle, CURLOPT_DEBUGDATA, &dialogue);
@@ -184,7 +187,7 @@ std::vector<mail_outcome> send_mail(const std::string& address, const std::strin
   curl_easy_setopt(handle, CURLOPT_READFUNCTION, read_message);
   curl_easy_setopt(handle, CURLOPT_READDATA, &rest);
   curl_easy_setopt(handle, CURLOPT_FORBID_REUSE, 1L);
-  curl_easy_setopt(handle, CURLOPT_SERVER_RESPONSE_TIMEOUT, with.timeout.count());  // also for QUIT
+  curl_easy_setopt(handle, CURLOPT_SERVER_RESPONSE_TIMEOUT, with.timeout.count());
   if (!with.username.empty() || !with.ca_certificate.empty())
     curl_easy_setopt(handle, CURLOPT_USE_SSL, static_cast<long>(CURLUSESSL_ALL));
   const auto sent = perform(handle, "smtp,smtps", address, with);

@@ -35,6 +35,8 @@ struct client_options {
   std::chrono::seconds timeout{10};
   std::stop_token stop{};
   std::string http_proxy{};
+  /// If set, limits a whole SMTP session, and `timeout` limits only the wait for each reply.
+  std::chrono::seconds mail_session_timeout{};
 
   bool operator==(const client_options&) const = default;
   /// Returns the options that the `core.proxy_*` keys of the server ask for.

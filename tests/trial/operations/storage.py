@@ -45,7 +45,7 @@ def unused_volume(user):
 def attach(user):
     instance = user.instance()
     shown = user.inventory[instance]
-    pool = shown["expanded_devices"]["root"]["pool"] if user.chance(0.8) or user.trial.plan.is_ordinary else user.pool()
+    pool = shown["expanded_devices"]["root"]["pool"] if user.chance(0.8) else user.pool()
     wanted = (pool, shown["location"], "block" if is_vm(shown) else "filesystem")
     volume = user.need("volume", lambda key, found: not found["used_by"] and (key.pool, found["location"], found["content_type"]) == wanted,
                        pool=pool, target=wanted[1], content_type=wanted[2])

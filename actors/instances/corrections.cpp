@@ -30,6 +30,8 @@ namespace muster::instances {
 
 namespace {
 
+constexpr const char* restart_task = "keep the instance running";
+
 class corrector {
 public:
   corrector(const instances_settings& with, const correction& what)
@@ -79,8 +81,9 @@ private:
   [[nodiscard]] bool is_killed_by_host(const instance& row, const string_map& config) const {
     const auto directory = container_directory(with_.data_dir, row.head.id);
     return has_crashed(directory) ||
-           (!init_error_code(directory) && !has_exceeded_memory_limit(with_.data_dir, row.head.id)
-                                                .value_or(config.contains("limits.memory")));
+           (!init_error_code(directory) &&
+            !has_exceeded_memory_limit(with_.data_dir, row.head.id, what_.known.init)
+                 .value_or(config.contains("limits.memory")));
   }
 
   /// Counts a crash that a restart follows, because that start resolves the crash's own warning.
@@ -88,8 +91,8 @@ private:
                               const std::string& cause) const {
     const auto in = s.row<project>({}, {row.head.project.value});
     if ((in && !state::is_restricted(*in)) || is_killed_by_host(row, expand(s, row).config))
-      reconcile::record_job({"keep the instance running", key_of(row)}, fail(errc::refused, cause),
-                            std::chrono::minutes(10));
+      reconcile::record_job({restart_task, key_of(row)}, fail(errc::refused, cause),
+                            std::chrono::minutes(3));
   }
 
   /// Restarts an instance that has exited by itself, or records it as stopped. An ephemeral
@@ -113,6 +116,7 @@ private:
       return;
     }
     if (awaits_output_reader(row)) return;
+    reconcile::record_job({restart_task, key_of(row)}, ok());
     if (me && crashed)
       note(with_, *me, warning_type::instance_crashed, key_of(row),
            fail(errc::unavailable, cause + ": run incus start"), is_killed_by_host(row, config));
@@ -155,7 +159,7 @@ private:
     if ((has_devices || !has_nic_rates(c)) && !report_limits(with_, row, c, held, init))
       result_.repeats_limits = true;
     if (has_devices) {
-      if (!report_devices(with_, row, ok())) result_.repeats_limits = true;
+      if (!report_devices(with_, row, c, ok())) result_.repeats_limits = true;
       return;
     }
     if (what_.may_apply_devices)

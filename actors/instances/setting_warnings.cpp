@@ -2,6 +2,7 @@
 
 #include "actors/host/limits/enforcement.hpp"
 #include "actors/host/limits/syscall_names.hpp"
+#include "actors/instances/start_failures.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/config_key.hpp"
@@ -68,8 +69,9 @@ bool is_outdated_warning(const acting_member& me, const warning& w) {
   const auto row = me.view->get(w.about);
   if (const auto* v = row ? std::get_if<volume>(&*row) : nullptr) return v->owner != me.self;
   const auto* i = row ? std::get_if<instance>(&*row) : nullptr;
-  return i != nullptr && (i->owner != me.self || (ends_with_stop && i->wanted == power::stopped &&
-                                                  i->status == instance_status::stopped));
+  if (i == nullptr || i->owner != me.self) return i != nullptr;
+  return ends_with_stop && i->status == instance_status::stopped &&
+         (i->wanted == power::stopped || w.type == warning_type::devices_not_applied);
 }
 
 }  // namespace
@@ -84,10 +86,12 @@ bool report_limits(const instances_settings& with, const instance& row, const co
                                        !enforced && lacks_basic_controller(c));
 }
 
-bool report_devices(const instances_settings& with, const instance& row, const status& applied) {
+bool report_devices(const instances_settings& with, const instance& row, const container& c,
+                    const status& applied) {
   if (is_machine(row)) return true;  // `update_vm_warnings` covers all settings of a VM
   const auto me = with.acting();
-  return me && update_instance_warning(with, *me, warning_type::devices_not_applied, row, applied);
+  return me && update_instance_warning(with, *me, warning_type::devices_not_applied, row, applied,
+                                       !applied && is_fault_of_host(c, applied.error()));
 }
 
 void maintain_setting_warnings(const instances_settings& with, const acting_member& me) {

@@ -13,7 +13,8 @@ bool report_limits(const instances_settings& with, const instance& row, const co
 
 /// Raises, updates or resolves the warning about the devices that a running container lacks.
 /// Returns false if the caller must try again.
-bool report_devices(const instances_settings& with, const instance& row, const status& applied);
+bool report_devices(const instances_settings& with, const instance& row, const container& c,
+                    const status& applied);
 
 /// Reports the settings without effect of this member's instances. Resolves the warnings about
 /// objects that have left the member, and about the limits and devices of stopped instances.

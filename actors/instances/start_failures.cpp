@@ -5,6 +5,7 @@
 #include "storage/instances/container_files.hpp"
 
 #include <algorithm>
+#include <net/if.h>
 #include <unistd.h>
 
 namespace muster::instances {
@@ -17,6 +18,13 @@ bool is_fault_of_host(const container& c, const failure& why) {
   // The instance's own directory may have a quota, which only its project can exceed.
   if (!identity || !check_container_identity(*identity, c) ||
       !storage::check_room(directory + "/..", 0))
+    return true;
+  // The interface of a physical NIC leaves the host while the instance runs.
+  if (std::ranges::any_of(c.nics, [](const nic& n) {
+        return (n.type == nic_type::veth || n.type == nic_type::macvlan ||
+                n.type == nic_type::ipvlan) &&
+               !n.link.empty() && ::if_nametoindex(n.link.c_str()) == 0;
+      }))
     return true;
   return std::ranges::any_of(c.disks, [](const disk& d) {
     return !d.host_path.empty() && ::access(d.host_path.c_str(), F_OK) != 0;

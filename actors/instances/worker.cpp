@@ -188,7 +188,7 @@ public:
     auto done = prepared ? drivers().runtime_of(box_).apply_devices(box_) : prepared;
     if (!what_.is_own && !done) return done;
     const auto init = drivers().processes->pid_of(row_.head.id);
-    if (!report_devices(with_, row_, init == 0 ? ok() : done) ||
+    if (!report_devices(with_, row_, box_, init == 0 ? ok() : done) ||
         (what_.is_own && has_nic_rates(box_) && !report_limits(with_, row_, box_, ok(), init)))
       with_.log("instance " + row_.name + ": failed to update the warnings about its settings");
     if (done || !prepared) return done;

@@ -38,7 +38,14 @@ logging_target with_mail_timeouts(logging_target to, std::uint64_t failures) {
   return to;
 }
 
-std::vector<receipt> transmit_queued(const logging_target& to, const outbox::message& one,
+bool has_unseen_rejection(const state_view& s) {
+  return std::ranges::any_of(s.all<warning>(), [](const warning& w) {
+    return w.type == warning_type::notification_rejected && w.status == warning_status::fresh;
+  });
+}
+
+std::vector<receipt> transmit_queued(const node::local_member& server, const logging_target& to,
+                                     const outbox::message& one,
                                      const std::vector<std::string>& recipients) {
   auto all = transmit(to.type == target_type::mail ? with_mail_timeouts(to, one.failures) : to,
                       one.entries, recipients);
@@ -46,7 +53,8 @@ std::vector<receipt> transmit_queued(const logging_target& to, const outbox::mes
   const bool is_unheard =
       one.done.empty() && std::ranges::count(all, receipt::kind::accepted, &receipt::what) == 0;
   if (is_unheard && one.is_notification() &&
-      reports_rejection(notification_in(one.entries.front())))
+      reports_rejection(notification_in(one.entries.front())) &&
+      has_unseen_rejection(*server.local_view()))
     for (auto& answer : all)
       if (answer.what == receipt::kind::rejected) answer.what = receipt::kind::deferred;
   return all;
@@ -219,7 +227,7 @@ outbox::progress delivery::send_lines(const logging_target& to) {
 outbox::progress delivery::send_all(const logging_target& to) {
   const auto send = [&](const outbox::message& one, const std::vector<std::string>& recipients) {
     queues_->has_unstored_progress |= one.event_number != 0;
-    return transmit_queued(to, one, recipients);
+    return transmit_queued(server_, to, one, recipients);
   };
   auto all = queues_->notifications.flush(to, send, outbox::clock::now());
   const auto may_send = [&] { return !all.failure || all.failure->pause.count() == 0; };

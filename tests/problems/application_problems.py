@@ -10,6 +10,7 @@ from views import ProblemTest, covers
 
 class Applications(ProblemTest):
     def setUp(self):
+        super().setUp()
         self.registry = Registry(tempfile.mktemp(prefix="registry."))
         self.addCleanup(self.registry.close)
         self.enterContext(mock.patch.dict(os.environ, SSL_CERT_FILE=self.registry.certificate))

@@ -39,6 +39,17 @@ class Bridges(NetworkProblemTest):
         self.api.done("DELETE", f"{records}/@")
         self.expect_resolved(*kinds)
 
+    def test_missing_parent_of_a_tenants_nic_reaches_the_operator(self):
+        host, = self.start(1).members
+        self.cluster.tenant("shop", {"restricted.devices.nic": "allow"})
+        host.run("ip", "link", "add", "up0", "type", "veth")
+        self.api.done("POST", "/1.0/networks", {"name": "lan", "type": "macvlan", "config": {"parent": "up0"}})
+        self.api.done("POST", "/1.0/profiles?project=shop", {"name": "lan"})
+        self.launch("web", project="shop", profiles=["default", "lan"])
+        host.run("ip", "link", "delete", "up0")
+        self.api.ask("PUT", "/1.0/profiles/lan?project=shop", {"devices": {"eth1": {"type": "nic", "nictype": "macvlan", "parent": "up0"}}})
+        self.expect_open("devices_not_applied", "network_unavailable")
+
     @covers("network_repaired", "network_rules_missing")
     def test_deleted_bridge_is_repaired_and_deleted_rules_are_missing_while_nft_fails(self):
         host, = self.start(1).members

@@ -42,7 +42,6 @@ def covers(*kinds):
     def decorate(test):
         @functools.wraps(test)
         def checked(self):
-            self.seen_open, self.seen_resolved = set(), set()
             test(self)
             self.assertEqual((set(kinds) - self.seen_open, set(kinds) - self.seen_resolved), (set(), set()))
         checked.kinds = kinds
@@ -81,6 +80,9 @@ class Inbox(http.server.ThreadingHTTPServer):
 
 class ProblemTest(unittest.TestCase):
     """Each test starts its own cluster. `self.member` is the member whose views are read."""
+
+    def setUp(self):
+        self.seen_open, self.seen_resolved = set(), set()
 
     def start(self, count, config=None, cluster_type=Hosts, **options):
         self.cluster = self.enterContext(cluster_type(count, **options))

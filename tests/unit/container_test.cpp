@@ -15,6 +15,7 @@
 #include "storage/data_layout.hpp"
 #include "storage/instances/device_record.hpp"
 #include "storage/instances/schedule.hpp"
+#include "actors/host/limits/oom_kills.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -441,4 +442,14 @@ BOOST_AUTO_TEST_CASE(files_that_lie_by_other_ids) {
   BOOST_TEST(shifting_with_root(shared, own) == "1000000 1065536 65536\n0 0 1\n");
   BOOST_TEST(shifting_with_root({}, own) == "0 1065536 65536\n65536 0 1\n");
   BOOST_TEST(shifting_with_root(shared, {}) == "1000000 0 400000\n0 400000 1\n");
+}
+
+BOOST_AUTO_TEST_CASE(oom_kill_counts_only_for_its_own_cgroup_and_victim) {
+  const std::string record =
+      "6,901,21487374006,-;oom-kill:constraint=CONSTRAINT_MEMCG,nodemask=(null),cpuset=container,mems_allowed=0,"
+      "oom_memcg=/muster/n1/i91/container,task_memcg=/muster/n1/i91/container,task=sh,pid=7,pid=583,uid=1000000\n";
+  BOOST_TEST(muster::instances::is_oom_kill(record, "muster/n1/i91", 583));
+  BOOST_TEST(muster::instances::is_oom_kill(record, "muster/n1/i91", 0));
+  BOOST_TEST(!muster::instances::is_oom_kill(record, "muster/n1/i91", 7));
+  BOOST_TEST(!muster::instances::is_oom_kill(record, "muster/n1/i9", 583));
 }

@@ -4,10 +4,12 @@
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <chrono>
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 namespace muster::instances {
@@ -32,12 +34,28 @@ bool is_recent(std::string_view record) {
                        std::chrono::steady_clock::now().time_since_epoch();
 }
 
+bool has_pids_of_host() {
+  constexpr ino_t initial_pid_namespace = 0xEFFFFFFC;  // PROC_PID_INIT_INO
+  struct stat about{};
+  return ::stat("/proc/self/ns/pid", &about) == 0 && about.st_ino == initial_pid_namespace;
+}
+
 }  // namespace
 
-std::optional<bool> has_exceeded_memory_limit(const std::string& data_dir, object_id id) {
+bool is_oom_kill(std::string_view record, const std::string& tree, int victim) {
+  // The cgroup whose limit was reached.
+  const auto cgroup = std::string(field_after(record, ",oom_memcg=")) + "/";
+  if (cgroup.find("/" + tree + "/") == std::string::npos) return false;
+  // The name of the process comes before its pid, and may contain anything.
+  const auto pid = record.substr(std::min(record.rfind(",pid="), record.size()));
+  return victim == 0 || field_after(pid, ",pid=") == std::to_string(victim);
+}
+
+std::optional<bool> has_exceeded_memory_limit(const std::string& data_dir, object_id id, int init) {
   const storage::descriptor log(::open("/dev/kmsg", O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   if (log.fd < 0) return std::nullopt;
-  const auto tree = "/" + cgroup_tree(data_dir, id) + "/";
+  const auto tree = cgroup_tree(data_dir, id);
+  const int victim = has_pids_of_host() ? init : 0;
   std::array<char, 8192> buffer{};
   while (true) {
     const auto size = ::read(log.fd, buffer.data(), buffer.size());
@@ -45,9 +63,7 @@ std::optional<bool> has_exceeded_memory_limit(const std::string& data_dir, objec
       continue;  // EPIPE: records were overwritten
     if (size <= 0) return errno == EAGAIN ? std::optional(false) : std::nullopt;
     const std::string_view record(buffer.data(), static_cast<std::size_t>(size));
-    // The cgroup whose limit was reached.
-    const auto cgroup = std::string(field_after(record, ",oom_memcg=")) + "/";
-    if (cgroup.find(tree) != std::string::npos && is_recent(record)) return true;
+    if (is_oom_kill(record, tree, victim) && is_recent(record)) return true;
   }
 }
 

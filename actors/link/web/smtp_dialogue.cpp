@@ -32,7 +32,7 @@ std::chrono::seconds smtp_dialogue::reply_timeout() const {
   constexpr int send_the_message = 354;
   if (stage_ == stage::quit) return 5s;
   // The server may already have stored the mail, so a retry would duplicate it.
-  return to_message_.code == send_the_message ? 600s : usual_timeout_;
+  return to_message_.code == send_the_message ? std::min(4 * usual_timeout_, 600s) : usual_timeout_;
 }
 
 std::vector<mail_outcome> smtp_dialogue::outcomes(const std::vector<std::string>& recipients,

@@ -17,11 +17,11 @@ public:
   [[nodiscard]] bool exists(const network&) const override { return false; }
   status remove(const network&) override { return ok(); }
 
-  /// Checks that the parent interface exists. After a success, the check is skipped until the
-  /// network changes, because a running instance may have taken the parent away.
+  /// Checks that the parent interface exists. After a success, a physical network is not checked
+  /// until the network changes, because a running instance may have taken the parent away.
   network_outcome reconcile(const network_task& task) override {
     const auto& row = task.model.row;
-    if (checked_version_ == row.across.version) return {};
+    if (row.type == "physical" && checked_version_ == row.across.version) return {};
     const auto own = row.across.parts.find(task.model.self);
     auto parent = own == row.across.parts.end() ? "" : value_in(own->second.config, "parent");
     if (parent.empty()) parent = value_in(row.config, "parent");

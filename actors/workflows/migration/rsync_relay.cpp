@@ -15,7 +15,8 @@ namespace {
 
 /// Relays from the WebSocket to rsync until a text message marks the end. Data for an rsync that
 /// has exited is dropped.
-status relay_to_rsync(blocking_websocket& line, int to, clock::time_point deadline,
+status relay_to_rsync(blocking_websocket& line, int to,
+                      std::chrono::steady_clock::time_point deadline,
                       const std::function<void(std::size_t)>& count) {
   bool is_open = true;
   for (;;) {
@@ -34,7 +35,7 @@ status relay_to_rsync(blocking_websocket& line, int to, clock::time_point deadli
 status relay_rsync(blocking_websocket& line, int to, int from,
                    const std::function<void(std::size_t)>& count) {
   constexpr std::size_t part_bytes = 32u << 10;
-  const auto deadline = clock::now() + limits::order_time_max;
+  const auto deadline = std::chrono::steady_clock::now() + limits::order_time_max;
   auto taken = storage::start_task("relay to rsync",
                                    [&] { return relay_to_rsync(line, to, deadline, count); });
   std::string part(part_bytes, '\0');
@@ -54,7 +55,7 @@ status relay_rsync(blocking_websocket& line, int to, int from,
   }
   if (!given) line.close();  // otherwise the receiving side would wait forever
   auto done = taken.get();
-  if (!(given && done) && clock::now() >= deadline)
+  if (!(given && done) && std::chrono::steady_clock::now() >= deadline)
     return fail(errc::timed_out, "The transfer has reached the limit of " +
                                      std::to_string(limits::order_time_max.count()) +
                                      " minutes: use an export and an import instead");

@@ -75,6 +75,9 @@ def set_failure_domain(user):
 def join(user):
     cluster = user.trial.cluster
     if len(cluster.members) >= MEMBERS_MAX:
+        if user.trial.plan.is_ordinary:
+            raise NotApplicable("the cluster is full, and a removal may stop instances")
+        user.trial.messages.allow(harms.OPERATION_HARMS["member-remove"])
         user.do(remove(user))
 
     def perform():

@@ -28,6 +28,7 @@ class Messages:
         self.trial, self.inbox = trial, None
         self.causes = []  # the kinds, the servers that were hit, and the start and the end of the time in which these kinds may be reported
         self.failovers, self.stopped_since = [], {}
+        self.rebooted = []  # by a maintenance; muster counts these reboots among a member's losses
         for feature in trial.plan.features:
             self.allow(harms.FEATURE_HARMS.get(feature, set()))
 
@@ -77,6 +78,7 @@ class Messages:
 
     def unstable_names(self):
         outages = collections.Counter(server for cause in self.causes if cause["kinds"] >= harms.OUTAGE for server in cause["servers"])
+        outages.update(self.rebooted)
         return {name for server, count in outages.items() if count >= UNSTABLE_OUTAGES for name in server.names}
 
     def has_cause(self, message):

@@ -64,8 +64,9 @@ def maintain(user):
 
     def perform():
         started = time.time()
-        with rebooting(trial.cluster) as (options, _):
+        with rebooting(trial.cluster) as (options, rebooted):
             done = other.muster("maintain", "--run", "true", *members, "--timeout", "90", "--json", *options, timeout=700)
+        trial.messages.rebooted += [one for one in trial.cluster.members if one.name in rebooted]
         if done.returncode == 0:
             return Result(SUCCEEDED)
         assert not trial.plan.is_ordinary and other.command("maintain", "cancel"), done

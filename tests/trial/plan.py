@@ -99,7 +99,7 @@ def draw_plan(seed, step_count, features=None, upgrades=False):
 def ordinary_plan(seed, step_count, features=None):
     """Draws a plan without faults and harmful operations, with a rolling maintenance of all members in its middle."""
     drawn = draw_plan(seed, 1, features).features
-    harmful = set(FEATURE_HARMS)
+    harmful = {*FEATURE_HARMS, *(["recreation"] if "snapshots" in drawn else [])}  # an instance with snapshots is not recreated
     if {"replicas", "volumes"} <= set(drawn):  # a volume that a copy shares, or that is in another pool, ends an instance's protection
         harmful.add("volumes" if seed % 2 else "replicas")
     plan = draw_plan(seed, 3 * step_count, sorted({*drawn, "members"} - harmful))

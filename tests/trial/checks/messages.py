@@ -73,6 +73,8 @@ class Messages:
         for key, shown in inventory.of("instance").items():
             if "cluster.healing" in shown["expanded_config"] and any(volumes_of(key.project, shown["expanded_devices"])):
                 kinds.add("failover_impossible")  # the volume may be shared, or in another pool
+            if shown["expanded_config"].get("cluster.healing") == "recreate" and "snapshots" in self.trial.plan.features:
+                kinds.add("failover_impossible")  # an instance with snapshots is not recreated
         if kinds - allowed:
             self.allow(kinds)
 

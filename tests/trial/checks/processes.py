@@ -27,7 +27,8 @@ class Activity(typing.NamedTuple):
         try:
             if self.qemu_directory:
                 sockets = glob.glob(f"/proc/{self.pid}/root{self.qemu_directory}/*machine/screen")
-                return any(ask_qemu(os.path.dirname(path), "query-status")["running"] for path in sockets)
+                # A generator would turn the StopIteration of a QEMU that has just exited into a RuntimeError.
+                return True in [ask_qemu(os.path.dirname(path), "query-status")["running"] for path in sockets]
             return bool(os.readlink(f"/proc/{self.pid}/exe"))
         except (OSError, StopIteration):
             return False

@@ -182,7 +182,7 @@ public:
     hold_volumes();
     return take_addresses();
   }
-  /// Without a request, this is tried once for each change, and a failure becomes a warning.
+  /// If the reconciler has issued the order, a failure raises a warning.
   status operator()(const orders::apply_devices&) {
     const auto prepared = prepare_devices();
     auto done = prepared ? drivers().runtime_of(box_).apply_devices(box_) : prepared;

@@ -49,7 +49,7 @@ std::vector<receipt> transmit_queued(const node::local_member& server, const log
                                      const std::vector<std::string>& recipients) {
   auto all = transmit(to.type == target_type::mail ? with_mail_timeouts(to, one.failures) : to,
                       one.entries, recipients);
-  // The report of a rejection is not given up before somebody has it.
+  // Retry the report of a rejection until a recipient accepts it, or it is acknowledged.
   const bool is_unheard =
       one.done.empty() && std::ranges::count(all, receipt::kind::accepted, &receipt::what) == 0;
   if (is_unheard && one.is_notification() &&

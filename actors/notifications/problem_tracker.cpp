@@ -15,7 +15,7 @@ namespace {
 
 /// How long a warning must stay open, or stay resolved, before that is announced.
 constexpr std::chrono::seconds settling_time(10);
-/// How long a deleted warning has to return before its problem counts as resolved.
+/// A deleted warning counts as resolved if it is not raised again within this time.
 constexpr std::chrono::seconds return_time(30);
 /// How long the message about a lost member waits for its instances to start elsewhere.
 constexpr std::chrono::seconds failover_time(20);
@@ -24,7 +24,7 @@ constexpr std::chrono::seconds failover_time(20);
 constexpr std::uint64_t awaited_threshold_max_s = 120;
 /// How long after an outage replicas and images may take to catch up.
 constexpr std::chrono::minutes recovery_time(2);
-/// How long an outage holds back a problem between the members that remain.
+/// How long an outage can delay the message about a late replica or a stalled voter.
 constexpr std::chrono::minutes transient_time_max(10);
 
 /// How long the message about a member waits for a survey, which may tell why the member is down.
@@ -54,7 +54,8 @@ bool has_successor(const state_view& s, const open_problem& problem) {
   return worse != nullptr && std::ranges::any_of(s.all<warning>(), [&](const warning& w) {
            return w.type == worse && w.status != warning_status::resolved &&
                   std::ranges::any_of(problem.warnings, [&](object_id id) {
-                    return s.row<warning>({}, id).value_or(w).about == w.about;  // it may be purged
+                    // A warning that was purged matches any object.
+                    return s.row<warning>({}, id).value_or(w).about == w.about;
                   });
          });
 }
@@ -90,8 +91,8 @@ bool is_stopped_by_plan(const state_view& s, const warning& w) {
          s.only<maintenance_plan>().value_or(maintenance_plan{}).works_on(w.location);
 }
 
-/// Returns the restricted project that may be able to make the problem come and go, if any. An
-/// empty name stands for all projects.
+/// Returns the restricted project whose users could cause the warning repeatedly, if any. The name
+/// is empty if the warning has no project.
 std::optional<std::string> tenant_of(const state_view& s, const warning& w) {
   if (problems::kind_of_warning(w.type).effect != problems::impact::by_cause) return std::nullopt;
   const auto name = state::project_of_warning(s, w);

@@ -34,8 +34,8 @@ private:
   /// Identifies the reported loss, and begins with its time. It is kept on disk across restarts.
   std::string open_id_;
   bool is_stored_as_unsent_ = false;
-  bool repeats_opening_ =
-      false;  ///< the former process has ended before all targets had the message
+  /// Whether musterd was restarted before all targets had received the message.
+  bool repeats_opening_ = false;
 };
 
 }  // namespace muster::notifications

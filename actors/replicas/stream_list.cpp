@@ -85,7 +85,7 @@ void stream_list::update_streams(const replicated_instance& of) {
                              return there.volumes.contains(uuid);
                            });
     const bool is_online = online_.contains(id);
-    // Checking an obstacle is cheap, and after each boot the pools are an obstacle for a moment.
+    // Retry a blocked sync soon: the check is cheap, and pools mount shortly after a boot.
     const auto failures = !is_online ? lasting_failure : is_blocked ? 1 : there.failures;
     const bool is_idle = there.idle && is_usable && failures == 0;
     streams_.at(index++) = {of.key,

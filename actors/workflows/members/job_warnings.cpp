@@ -86,7 +86,7 @@ private:
   }
 
   void raise(const acting_member& me, const row_key& about, const object_failures& failures) {
-    // An acknowledgement does not cover a further job, so the warning is opened anew.
+    // When another job starts to fail, reopen the warning, because it may be acknowledged.
     if (reported_.contains(about) && !std::ranges::includes(reported_[about], failures.tasks) &&
         !reconcile::commit(ctx_.server(),
                            settle_warning{warning_type::job_failing, me.self, about}))

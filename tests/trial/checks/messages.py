@@ -28,7 +28,7 @@ class Messages:
         self.trial, self.inbox = trial, None
         self.causes = []  # the kinds, the servers that were hit, and the start and the end of the time in which these kinds may be reported
         self.failovers, self.stopped_since = [], {}
-        self.rebooted = []  # by a maintenance; muster counts these reboots among a member's losses
+        self.rebooted = []  # the servers that a maintenance has rebooted; each reboot counts towards member_unstable
         for feature in trial.plan.features:
             self.allow(harms.FEATURE_HARMS.get(feature, set()))
 

@@ -104,6 +104,8 @@ class Messages:
             opened.add(message.id)
 
     def unreported_fault(self, kinds, server):
+        if not server.is_running():  # musterd exits on a completely full disk, possibly before a survey has seen that disk
+            kinds = {*kinds, "member_down"}
         if self.inbox and not any(message.kind in kinds and message.names(*server.names) for message in self.inbox.unresolved()):
             yield f"no open message of the kind {' or '.join(sorted(kinds))} names {server.name}"
 

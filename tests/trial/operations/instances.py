@@ -199,7 +199,10 @@ def move_to_project(user):
     should_run = key in user.trial.state and user.trial.state[key].power != {"Stopped"}
     waits_for_restore = "volatile.evacuate.power" in user.inventory[key]["config"]
     effects = [model.powers(key, "Stopped")] if should_run and not waits_for_restore else []
-    return user.request("POST", key.url(), {"migration": True, "name": new.name, "project": new.project}, *effects, model.renames(key, new))
+    # The instance also moves to another member if the project may not use the current member.
+    is_restricted = "project-restrict-to-group" in {draw.name for step in user.trial.plan.steps[:user.trial.step_number] for draw in step}
+    return user.request("POST", key.url(), {"migration": True, "name": new.name, "project": new.project}, *effects, model.renames(key, new),
+                        side_effects=("location",) * is_restricted)
 
 
 @operation("instance-rebuild", "images", f"POST {INSTANCE}/rebuild")

@@ -5,7 +5,7 @@ OUTAGE = {"member_down", "no_quorum", "voter_stalled", "failed_over", "failover_
           "start_failed", "application_degraded", "application_unhealthy", "backup_failed", "vault_unfinished", "failover_drill_failed",
           "restore_drill_failed", "bgp_session_down", "uplink_without_gateway"}
 FULL_DISK = OUTAGE | {"disk_full", "pool_full", "kept_files_at_risk", "kept_files_deleted", "instance_crashed", "job_failing",
-                      "network_unavailable", "devices_not_applied", "snapshot_failed"}
+                      "network_unavailable", "pool_unavailable", "devices_not_applied", "snapshot_failed"}
 FAULT_HARMS = {
     **dict.fromkeys(("power-cycle", "power-loss", "double-power-loss", "long-power-loss", "shutdown", "daemon-pause", "daemon-kill", "partition",
                      "slow-link", "upgrade"), OUTAGE),

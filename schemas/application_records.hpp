@@ -30,6 +30,8 @@ struct application_revision {
   /// entries come last. A replacement replica is placed where that data is.
   std::vector<std::uint64_t> data_volumes;
   std::vector<member_id> data_members;
+  /// The `volume_origin` of each of `data_volumes`, by id. Other clusters use the same ids.
+  string_map data_origins{};
 
   [[nodiscard]] std::uint64_t number() const { return head.id.value; }
   bool operator==(const application_revision&) const = default;
@@ -38,6 +40,6 @@ struct application_revision {
   F(home, Home), F(version, Version), F(image, Image), F(config, Config), F(devices, Devices), \
       F(profile_config, ProfileConfig), F(profile_devices, ProfileDevices),                    \
       F(has_served, HasServed), F(failure, Failure), F(data_volumes, DataVolumes),             \
-      F(data_members, DataMembers)
+      F(data_members, DataMembers), F(data_origins, DataOrigins, seventh, 1)
 
 }  // namespace muster

@@ -16,6 +16,9 @@ inline constexpr const char* replica_version_key = "volatile.application.version
 /// revision's settings in its own configuration, so that changes of profiles do not affect it.
 inline constexpr const char* replica_revision_key = "volatile.application.revision";
 inline constexpr const char* replica_leaves_key = "volatile.application.leaves";
+/// Instance key of a replica that leaves: the number of the revision with which the same instance
+/// record continues. Without this key, the replica is deleted.
+inline constexpr const char* replica_successor_key = "volatile.application.successor";
 /// Instance key that says why the replica gets no requests from load balancers.
 inline constexpr const char* unready_key = "volatile.application.unready";
 /// Instance key that lists the load balancer ports on which the replica does not answer, although

@@ -1,8 +1,11 @@
 #include "schemas/attached_volumes.hpp"
 
+#include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/move_state.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/shared_pools.hpp"
 
@@ -101,6 +104,31 @@ bool has_volume_with_same_name(const state_view& s, const volume& v, member_id o
   const auto in = s.row<storage_pool>({}, v.pool);
   const auto all = volumes_with_same_name(s, v.head.project, in ? in->name : std::string{}, v.name);
   return std::any_of(all.begin(), all.end(), [&](const volume& one) { return one.owner == on; });
+}
+
+std::string volume_swap_obstacle(const state_view& s, const instance& i, member_id to) {
+  // A copy that is on its way to its first member has not written to any volume.
+  if (!supports(s, feature::volume_identities) || !i.head.id || to == i.owner ||
+      i.config.contains(destination_key))
+    return {};
+  const auto devices = expand(s, i).devices;
+  const auto is_marked = [](const volume& v) {
+    return units::is_true(value_in(v.config, interchangeable_key));
+  };
+  for (const auto& v : volumes_of(s, i)) {
+    const auto writes = [&](const auto& named) {
+      const auto& device = named.second;
+      return value_in(device, "pool") == v.pool && !units::is_true(value_in(device, "readonly")) &&
+             volume_in(value_in(device, "source")) == v.row.name;
+    };
+    if (v.row.content == "iso" || std::ranges::none_of(devices, writes)) continue;
+    for (const auto& other : volumes_with_same_name(s, v.row.head.project, v.pool, v.row.name))
+      if (other.owner == to && !(is_marked(v.row) && is_marked(other)))
+        return "it has another storage volume named " + in_quotes(v.row.name) +
+               ", without the instance's data: rename one of the two, or set " +
+               interchangeable_key + "=true on both";
+  }
+  return {};
 }
 
 bool is_dependent_disk(const string_map& device) {

@@ -31,6 +31,13 @@ std::string volume_move_obstacle(const attached_volume& v, const std::string& ro
 /// Returns whether the member `on` has a volume with the same project, pool and name as `v`.
 bool has_volume_with_same_name(const state_view& s, const volume& v, member_id on);
 
+/// The volume key that allows an instance to use another member's volume of the same name after a
+/// move or a failover. Both volumes need the key.
+constexpr const char* interchangeable_key = "cluster.interchangeable";
+/// Returns why the instance must not go to the member `to`, where one of its devices would name
+/// another volume than the volume that it writes to now; empty if there is no such device.
+std::string volume_swap_obstacle(const state_view& s, const instance& i, member_id to);
+
 /// The key of a disk device that ties its volume to the instance. A volume's record never has the
 /// key: the API derives it from the device.
 constexpr const char* dependent_key = "dependent";

@@ -114,7 +114,7 @@ struct BeginSync { store @0 :Text; directory @1 :Text; isRunning @2 :Bool; manif
 struct SendSync { store @0 :Text; directory @1 :Text; manifest @2 :Text; remoteParts @3 :List(Records.Pair); isFull @4 :Bool; }
 struct ReceiveSync { store @0 :Text; receivedMs @1 :UInt64; }
 struct OpenSync { store @0 :Text; directory @1 :Text; number @2 :UInt64; }
-struct DropParts { store @0 :Text; names @1 :List(Text); }
+struct DropParts { store @0 :Text; names @1 :List(Text); dropsUnfinished @2 :Bool; }
 struct CopyReplica { store @0 :Text; to @1 :Text; }
 struct EndFileSessions { directory @0 :Text; }
 struct SendChanges { store @0 :Text; directory @1 :Text; list @2 :Text; manifest @3 :Text; isAtRest @4 :Bool; }
@@ -126,6 +126,8 @@ struct ExtendList { list @0 :Text; answer @1 :Text; }
 struct OpenMirror { store @0 :Text; directory @1 :Text; number @2 :UInt64; }
 struct PromoteMirror { directory @0 :Text; }
 struct PromoteVolumes { store @0 :Text; directory @1 :Text; }
+struct DetachVolumes { store @0 :Text; ids @1 :List(Text); }
+struct PromoteKeptVolume { store @0 :Text; dataDir @1 :Text; }
 struct OfferTrees { directory @0 :Text; trees @1 :List(Records.Pair); }
 struct SendTreeChanges { directory @0 :Text; list @1 :Text; trees @2 :List(Records.Pair); }
 struct ReceiveTreeChanges { directory @0 :Text; }
@@ -150,6 +152,6 @@ struct Request {
     openMirror @60 :OpenMirror; promoteMirror @61 :PromoteMirror; promoteVolumes @62 :PromoteVolumes; offerTrees @63 :OfferTrees;
     sendTreeChanges @64 :SendTreeChanges; receiveTreeChanges @65 :ReceiveTreeChanges; stopStateful @66 :OnInstance;
     startStateful @67 :OnInstance; stageDiskParts @68 :StageDiskParts; probeCpu @69 :ProbeCpu;
-    checkSavedState @70 :OnInstance;
+    checkSavedState @70 :OnInstance; detachVolumes @71 :DetachVolumes; promoteKeptVolume @72 :PromoteKeptVolume;
   }
 }

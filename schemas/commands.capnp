@@ -61,7 +61,7 @@ struct Command {
     redeemToken :group { secretHash @24 :Text; value @25 :Row; }
     joinMember :group { secretHash @26 :Text; value @27 :Row; config @63 :List(MemberKey); }
     moveInstance :group { key @28 :RowKey; owner @29 :UInt64; lostGeneration @82 :UInt64; }
-    wantInstance :group { key @30 :RowKey; wanted @31 :UInt8; action @32 :Text; resume @100 :UInt8; }
+    wantInstance :group { key @30 :RowKey; wanted @31 :UInt8; action @32 :Text; resume @100 :UInt8; config @119 :List(Pair); }
     reportInstance :group { key @33 :RowKey; generation @34 :UInt64; status @35 :UInt8; action @36 :Text; }
     locateImage :group { key @37 :RowKey; member @38 :UInt64; present @39 :Bool; }
     dropOutdated @40 :Void;
@@ -103,9 +103,10 @@ struct Command {
       value @79 :Row;
       replacesKept @80 :Bool;
       kept @81 :List(Row);
+      replaces @120 :RowKey;
     }
     placeReplicas :group { replicated @84 :RowKey; generation @85 :UInt64; holders @86 :List(UInt64); }
-    seedReplica :group { seeded @87 :RowKey; generation @88 :UInt64; tree @89 :Text; holder @90 :UInt64; }
+    seedReplica :group { seeded @87 :RowKey; generation @88 :UInt64; tree @89 :Text; holder @90 :UInt64; volumes @121 :List(UInt64); }
     healInstance :group {
       healed @91 :RowKey;
       to @92 :UInt64;
@@ -115,6 +116,9 @@ struct Command {
       isRequested @101 :Bool;
       wanted @102 :UInt8;
       tree @103 :Text;
+      hasEarlierRoot @122 :Bool;
+      image @123 :Text;
+      claim @124 :Text;
     }
     leaseAddresses :group { holder @95 :RowKey; }
     noteVault @98 :Row;
@@ -127,5 +131,7 @@ struct Command {
     recordEvents :group { events @115 :List(Row); }
     storeProgress @116 :Row;
     announceProblem :group { problem @117 :Row; text @118 :Text; }
+    noteVolumeReplica :group { volume @125 :UInt64; holder @126 :UInt64; keptMs @127 :UInt64; isDropped @128 :Bool; }
+    promoteVolume :group { promoted @129 :RowKey; unchangedSince @130 :UInt64; to @131 :UInt64; pool @132 :UInt64; uuids @133 :List(Pair); }
   }
 }

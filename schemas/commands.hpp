@@ -131,10 +131,12 @@ struct seed_replica {
   std::uint64_t generation = 0;
   std::string tree;
   member_id on;
+  std::vector<std::uint64_t> volumes{};  ///< the ids of the custom volumes in that replica
   bool operator==(const seed_replica&) const = default;
 };
-#define FIELDS_seed_replica(F) \
-  F(key, Seeded), F(generation, Generation), F(tree, Tree), F(on, Holder)
+#define FIELDS_seed_replica(F)                                             \
+  F(key, Seeded), F(generation, Generation), F(tree, Tree), F(on, Holder), \
+      F(volumes, Volumes, seventh, 1)
 /// Its member is lost, and it goes on from the replica of `owner`, which lies there as if it had
 /// been carried. Holds only for this generation, while its owner is out of service and it is wanted
 /// running.
@@ -149,12 +151,19 @@ struct heal_instance {
   bool is_requested = false;
   power wanted = power::stopped;
   std::string tree{};  ///< of the replica, which may be older than a snapshot restore
+  /// The replica has an earlier root disk than the instance: `tree`, based on `image` unless that
+  /// is empty. Without a request, only an application's replica continues from such a root disk.
+  bool has_earlier_root = false;
+  std::string image{};
+  std::string claim{};  ///< if set, the instance's `promotion_claim_key` must have this value
   bool operator==(const heal_instance&) const = default;
 };
 #define FIELDS_heal_instance(F)                                                         \
   F(key, Healed), F(owner, To), F(lost_generation, LostGeneration), F(lost_ms, LostMs), \
       F(volumes, Volumes, fourth, 1), F(is_requested, IsRequested, sixth, 2),           \
-      F(wanted, Wanted, sixth, 3), F(tree, Tree, sixth, 4)
+      F(wanted, Wanted, sixth, 3), F(tree, Tree, sixth, 4),                             \
+      F(has_earlier_root, HasEarlierRoot, seventh, 5), F(image, Image, seventh, 6),     \
+      F(claim, Claim, seventh, 7)
 /// An instance or volume becomes `value`, whose files are on the disk of its owner: in another
 /// project or pool, from another image, or as another one is. It is still as it was when that was
 /// begun: `expected` is the record's `modified`. An instance keeps its owner; if its generation is
@@ -165,11 +174,14 @@ struct remake_object {
   object value;
   bool replaces_kept = false;
   std::vector<object> kept{};  ///< its snapshots from then on; those with an id are changed
+  /// For a new object: a record without files that the same log entry deletes, if that record is
+  /// unchanged since `expected`.
+  row_key replaces{};
   bool operator==(const remake_object&) const = default;
 };
 #define FIELDS_remake_object(F)                                                                 \
   F(key, Remade), F(expected, UnchangedSince), F(value, Value), F(replaces_kept, ReplacesKept), \
-      F(kept, Kept)
+      F(kept, Kept), F(replaces, Replaces, seventh, 1)
 /// A member is taken out of service, or comes back. Refused if it is not `from` any more.
 struct turn_member {
   member_id who;
@@ -183,10 +195,12 @@ struct want_instance {
   power wanted = power::stopped;
   std::string action;  ///< start, stop, restart, freeze, unfreeze: for the lifecycle event
   power resume = power::stopped;  ///< of a temporary stop: see instance::resume
+  string_map config{};            ///< keys that are set together with the power state
   bool operator==(const want_instance&) const = default;
 };
-#define FIELDS_want_instance(F) \
-  F(key, Key), F(wanted, Wanted), F(action, Action), F(resume, Resume, sixth, 1)
+#define FIELDS_want_instance(F)                                                   \
+  F(key, Key), F(wanted, Wanted), F(action, Action), F(resume, Resume, sixth, 1), \
+      F(config, Config, seventh, 2)
 /// What the owner saw. An older generation is dropped.
 struct report_instance {
   row_key key;
@@ -437,6 +451,30 @@ struct announce_problem {
 };
 #define FIELDS_announce_problem(F) F(value, Problem), F(text, Text)
 
+/// Records the age of a `volume_replica`, or deletes that record.
+struct note_volume_replica {
+  object_id of;
+  member_id on;
+  std::uint64_t kept_ms = 0;
+  bool is_dropped = false;
+  bool operator==(const note_volume_replica&) const = default;
+};
+#define FIELDS_note_volume_replica(F) \
+  F(of, Volume), F(on, Holder), F(kept_ms, KeptMs), F(is_dropped, IsDropped)
+
+/// Makes the replica on the member `owner` the custom volume, after the volume's member was lost.
+struct promote_volume {
+  row_key key;
+  log_index expected;
+  member_id owner;
+  object_id pool;
+  /// The new uuids of the volume and its snapshots, by old uuid. Other snapshots are deleted.
+  string_map uuids;
+  bool operator==(const promote_volume&) const = default;
+};
+#define FIELDS_promote_volume(F) \
+  F(key, Promoted), F(expected, UnchangedSince), F(owner, To), F(pool, Pool), F(uuids, Uuids)
+
 /// All commands, in the order of commands.capnp: name, name there, first format that has it. V: its
 /// one field stands there in place of a group; N: it has none.
 #define ALL_COMMANDS(C, V, N)                              \
@@ -484,7 +522,9 @@ struct announce_problem {
   C(set_role, SetRole, sixth)                              \
   C(record_events, RecordEvents, sixth)                    \
   V(store_progress, StoreProgress, sixth)                  \
-  C(announce_problem, AnnounceProblem, sixth)
+  C(announce_problem, AnnounceProblem, sixth)              \
+  C(note_volume_replica, NoteVolumeReplica, seventh)       \
+  C(promote_volume, PromoteVolume, seventh)
 using command_body = one_of_many<void ALL_COMMANDS(AS_TYPE, AS_TYPE, AS_TYPE)>;
 
 struct command {

@@ -92,6 +92,16 @@
   X(peer_address_checks, seventh, "Peered networks cannot take the addresses of another object")   \
   X(problem_records, seventh,                                                                      \
     "Warnings say who can remove their cause, and each failover has a warning of its own")         \
+  X(volume_replicas, seventh,                                                                      \
+    "Volumes record their replicas, which outlive the replicas of instances")                      \
+  X(volume_identities, seventh,                                                                    \
+    "Moves and snapshot restores never replace a volume by another of the same name")              \
+  X(lasting_replicas, seventh,                                                                     \
+    "Replicas stay usable through rebuilds, rollouts and the recovery of an instance")             \
+  X(vault_selections, seventh, "Vaults follow the renaming of what they select")                   \
+  X(confirmed_backups, seventh, "A backup counts only after its attempt was recorded as complete") \
+  X(default_pool_storage, seventh, "A new pool named default stores its own instances")            \
+  X(atomic_stateful_stops, seventh, "One log entry stops a VM and orders its memory to be saved")  \
   X(event_hubs, seventh, "Members publish events, and event hubs relay them")
 // clang-format on
 

@@ -15,6 +15,10 @@ constexpr const char* origin_key = "volatile.evacuate.origin";
 /// to service, until an operator restores or evacuates the member.
 constexpr const char* lost_key = "volatile.healing.lost";
 
+/// The instance key with which a promotion announces that it is about to open a replica. Opening
+/// replaces the files that an earlier promotion has prepared, so only the last claim may commit.
+constexpr const char* promotion_claim_key = "volatile.healing.claim";
+
 /// Returns the power state that the instance has when no restart or move is under way.
 inline power intent_of(const instance& i) {
   return i.wanted == power::stopped ? i.resume : i.wanted;

@@ -78,6 +78,7 @@ struct StoragePool {
   description @2 :Text;
   config @3 :List(Pair);
   across @4 :Spread;
+  storesOwnInstances @5 :Bool;
 }
 struct Network {
   name @0 :Text;
@@ -145,6 +146,7 @@ struct InstanceSnapshot {
   was @3 :Instance;
   home @4 :UInt64;
   expiresAs @5 :Text;
+  volumes @6 :List(UInt64);
 }
 struct Backup { name @0 :Text; uuid @1 :Text; expiresMs @2 :UInt64; instanceOnly @3 :Bool; home @4 :UInt64; storedOn @5 :UInt64; }
 struct Volume {
@@ -156,6 +158,7 @@ struct Volume {
   config @5 :List(Pair);
   content @6 :Text;
 }
+struct VolumeReplica { keptMs @0 :UInt64; standsIn @1 :Bool; }
 struct VolumeSnapshot {
   name @0 :Text;
   uuid @1 :Text;
@@ -270,6 +273,7 @@ struct ApplicationRevision {
   failure @8 :Text;
   dataVolumes @9 :List(UInt64);
   dataMembers @10 :List(UInt64);
+  dataOrigins @11 :List(Pair);
 }
 struct EventShare { bytes @0 :UInt64; reservedBytes @1 :UInt64; completeAfter @2 :UInt64; }
 struct ClusterGroup { name @0 :Text; description @1 :Text; config @2 :List(Pair); }
@@ -477,5 +481,6 @@ struct Row {
     deliveryCursor @45 :DeliveryCursor;
     drillResult @46 :DrillResult;
     maintenancePlan @47 :MaintenancePlan;
+    volumeReplica @48 :VolumeReplica;
   }
 }

@@ -103,6 +103,7 @@ bool is_named(table t) {
     case table::acme_state:
     case table::drill_result:
     case table::maintenance_plan:
+    case table::volume_replica:
     case table::evacuation_plan:
     case table::application_revision:
     case table::volume:  // another member may have one of that name

@@ -9,6 +9,7 @@
 #include "schemas/maintenance_records.hpp"
 #include "schemas/network_records.hpp"
 #include "schemas/notification_records.hpp"
+#include "schemas/replica_records.hpp"
 #include "schemas/requestor.hpp"
 #include "schemas/spread_records.hpp"
 #include "schemas/tables.hpp"
@@ -314,11 +315,13 @@ struct instance_snapshot {
   std::uint64_t expires_ms = 0;  ///< 0: never
   instance was;                  ///< without its head
   std::string expires_as{};      ///< that time as somebody has written it, if it says more
+  /// The ids of the custom volumes that the devices in `was` named when the record was created.
+  std::vector<std::uint64_t> volumes{};
   bool operator==(const instance_snapshot&) const = default;
 };
 #define FIELDS_instance_snapshot(F)                                                   \
   F(home, Home), F(name, Name), F(uuid, Uuid), F(expires_ms, ExpiresMs), F(was, Was), \
-      F(expires_as, ExpiresAs, fourth, 1)
+      F(expires_as, ExpiresAs, fourth, 1), F(volumes, Volumes, seventh, 2)
 
 /// A tarball of an instance, on the disk of its owner: backups/instances/UUID of the instance/UUID.
 struct backup {
@@ -572,7 +575,8 @@ struct leftover {
   R(open_problem, OpenProblem, sixth)                 \
   R(delivery_cursor, DeliveryCursor, sixth)           \
   R(drill_result, DrillResult, sixth)                 \
-  R(maintenance_plan, MaintenancePlan, sixth)
+  R(maintenance_plan, MaintenancePlan, sixth)         \
+  R(volume_replica, VolumeReplica, seventh)
 using object = one_of_many<void ALL_RECORDS(AS_TYPE)>;
 using row_ptr = std::shared_ptr<const object>;  ///< a row that many share; null: there is none
 

@@ -49,10 +49,16 @@ std::string pool_sync_obstacle(const state_view& s, const std::string& pool) {
   return {};
 }
 
+bool is_stored_in_data_dir(const storage_pool& pool, bool has_source) {
+  if (pool.name != "default") return false;
+  if (pool.driver == "dir") return !pool.stores_own_instances || !has_source;
+  return !pool.stores_own_instances && (pool.driver == "btrfs" || pool.driver == "tmpfs");
+}
+
 bool has_subvolume_syncs(const state_view& s, const std::string& pool) {
   const auto row = s.by_name<storage_pool>({}, pool);
   if (!row || row->driver == "dir" || row->driver == "tmpfs") return false;
-  return row->driver != "btrfs" || pool != "default";
+  return !is_stored_in_data_dir(*row, true);
 }
 
 std::optional<std::uint64_t> replica_interval_ms(std::string_view text) {

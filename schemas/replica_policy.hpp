@@ -18,9 +18,10 @@ replica_policy replica_policy_of(const state_view& s, const instance& i);
 /// Returns why replicas cannot be synced from this pool, for example because changed files cannot
 /// be detected. Returns an empty string if they can be synced.
 std::string pool_sync_obstacle(const state_view& s, const std::string& pool);
+/// Returns whether the pool's instances are in a member's data directory instead of in the pool.
+/// @param has_source whether the user gave that member a directory for a `dir` pool
+bool is_stored_in_data_dir(const storage_pool& pool, bool has_source);
 /// Returns whether replicas of this pool are synced with snapshots, rather than by comparing files.
-/// A btrfs pool named `default` does not qualify, because its instances are stored in the data
-/// directory.
 bool has_subvolume_syncs(const state_view& s, const std::string& pool);
 
 constexpr std::uint64_t replicas_max = 5;

@@ -52,11 +52,14 @@ struct storage_pool {
   std::string description;
   string_map config;  ///< the configuration keys that are the same on all members
   spread across{};
+  /// Set by the state machine for a new pool named `default`. Without this flag, such a pool of the
+  /// driver `dir`, `btrfs` or `tmpfs` stores its instances in the data directory.
+  bool stores_own_instances = false;
   bool operator==(const storage_pool&) const = default;
 };
 #define FIELDS_storage_pool(F)                                                      \
   F(name, Name), F(driver, Driver), F(description, Description), F(config, Config), \
-      F(across, Across)
+      F(across, Across), F(stores_own_instances, StoresOwnInstances, seventh, 1)
 
 struct network {
   static constexpr table where = table::network;

@@ -71,7 +71,8 @@ enum class table : std::uint8_t {
   delivery_cursor = 45,
   drill_result = 46,
   maintenance_plan = 47,
-  last = maintenance_plan,
+  volume_replica = 48,
+  last = volume_replica,
 };
 
 /// The key of a record. `project` is unset for tables without projects. For snapshots and backups,

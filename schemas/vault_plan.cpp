@@ -168,10 +168,17 @@ bool is_in_projects(const state_view& s, const vault_plan& plan, project_id in) 
 }
 
 bool is_chosen(const state_view& s, const vault_plan& plan, const instance& i) {
-  if (!is_in_projects(s, plan, i.head.project)) return false;
-  return (plan.instances.empty() && plan.profiles.empty()) || is_listed(plan.instances, i.name) ||
-         std::any_of(i.profiles.begin(), i.profiles.end(),
-                     [&](const std::string& name) { return is_listed(plan.profiles, name); });
+  const bool is_in_scope = is_in_projects(s, plan, i.head.project);
+  if (plan.instances.empty() && plan.profiles.empty()) return is_in_scope;
+  const auto is_selected = [&](const std::vector<std::string>& list, project_id home,
+                               const std::string& name) {
+    return (is_in_scope && is_listed(list, name)) ||
+           (!list.empty() && is_listed(list, project_name(s, home) + "/" + name));
+  };
+  return is_selected(plan.instances, i.head.project, i.name) ||
+         std::ranges::any_of(i.profiles, [&](const std::string& name) {
+           return is_selected(plan.profiles, home_of(s, i.head.project, "profiles"), name);
+         });
 }
 
 /// Returns whether `span_ms` has passed since `since_ms`. Also returns true if `since_ms` is more
@@ -257,9 +264,13 @@ std::vector<vault_subject> subjects_of(const state_view& s, const vault_plan& pl
 std::vector<std::string> missing_names(const state_view& s, const vault_plan& plan) {
   std::set<std::string> there;
   for (const auto& p : s.all<project>()) there.insert("project " + p.name);
-  for (const auto& p : s.all<profile>()) there.insert("profile " + p.name);
-  for (const auto& i : s.all<instance>())
+  for (const auto& p : s.all<profile>())
+    there.insert(
+        {"profile " + p.name, "profile " + project_name(s, p.head.project) + "/" + p.name});
+  for (const auto& i : s.all<instance>()) {
+    there.insert("instance " + project_name(s, i.head.project) + "/" + i.name);
     if (is_in_projects(s, plan, i.head.project)) there.insert("instance " + i.name);
+  }
   std::vector<std::string> all;
   for (const auto& [kind, names] : {std::pair{"project ", &plan.projects},
                                     {"profile ", &plan.profiles},
@@ -276,9 +287,10 @@ std::string volume_origin(const volume& v) {
          std::to_string(v.head.created_ms);
 }
 
-bool is_restored_from(const volume& v, object_id original) {
-  return value_in(v.config, restored_from_key)
-      .starts_with(std::string(volume_mark) + std::to_string(original.value) + "-");
+bool is_restored_from(const volume& v, object_id original, const std::string& origin) {
+  const auto recorded = value_in(v.config, restored_from_key);
+  if (!origin.empty()) return recorded == origin;
+  return recorded.starts_with(std::string(volume_mark) + std::to_string(original.value) + "-");
 }
 
 std::uint64_t creation_of_origin(std::string_view origin) {

@@ -80,7 +80,8 @@ std::string volume_origin(const volume& v);
 /// volume that was backed up.
 constexpr const char* restored_from_key = "volatile.restored_from";
 /// Returns whether the volume was restored from a backup of the volume with the id `original`.
-bool is_restored_from(const volume& v, object_id original);
+/// @param origin the `volume_origin` of the original; empty if only its id is known
+bool is_restored_from(const volume& v, object_id original, const std::string& origin = {});
 /// Returns the creation time contained in a result of `volume_origin`, or 0 for any other text.
 std::uint64_t creation_of_origin(std::string_view origin);
 /// Returns whether the status record describes the backups of an instance, a volume or the cluster

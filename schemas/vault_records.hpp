@@ -44,7 +44,8 @@ struct vault_note {
   std::uint64_t checked_ms = 0;
   std::uint64_t restored_ms = 0;  ///< when a check last verified the backup
   std::string check_error;
-  /// The ids of incomplete backups that are still to be removed from the repository.
+  /// The incomplete backups that are still to be removed from the repository: the id of each, or
+  /// the name of an attempt whose result was never reported.
   std::vector<std::string> flawed;
   bool operator==(const vault_note&) const = default;
 };

@@ -58,7 +58,9 @@ std::string link_to_pool(const std::string& pool, object_id id) {
 }
 
 bool keeps_instances_in_data_dir(const std::string& data_dir, const std::string& pool) {
-  return pool == "default" && !storage::volume_pool_at(paths::pool(data_dir, pool));
+  std::error_code none;
+  return pool == "default" && !storage::volume_pool_at(paths::pool(data_dir, pool)) &&
+         !std::filesystem::exists(data_dir + own_instances_mark, none);
 }
 
 std::string pool_of(const std::string& data_dir, object_id id) {

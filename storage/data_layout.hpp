@@ -108,6 +108,9 @@ std::string container_directory(const std::string& data_dir, object_id id);
 std::string pool_directory(const std::string& data_dir, const std::string& pool, object_id id);
 /// Returns the target of that link. It is relative, so the data directory can be moved.
 std::string link_to_pool(const std::string& pool, object_id id);
+/// A file in the data directory that exists if the pool `default` stores its own instances,
+/// although it has no volume driver.
+constexpr const char* own_instances_mark = "/default-pool-has-instances";
 /// Returns whether the pool's new instances are stored in the data directory instead of in the
 /// pool.
 bool keeps_instances_in_data_dir(const std::string& data_dir, const std::string& pool);

@@ -26,6 +26,8 @@ struct remake_request {
   std::vector<std::pair<std::string, std::string>> trees{};
   /// The source of the files if `how` is `of_another_server` or `staged`.
   std::shared_ptr<const backup_request> theirs = nullptr;
+  /// With `of_image`: the directories that an OCI image declares as volumes are not preserved.
+  bool discards_image_volumes = false;
 };
 
 /// A request to send an instance's files to another member. The set of files is determined when the

@@ -139,8 +139,8 @@ public:
       return can;
     const auto is_restart = std::holds_alternative<orders::restart>(what_.what);
     const auto resume = is_restart ? power::running : intent_of(row_);
-    if (auto wanted = want(power::stopped, ends_intent ? power::stopped : resume); !wanted)
-      return wanted;
+    MUSTER_TRY(want(power::stopped, ends_intent ? power::stopped : resume,
+                    how.is_stateful ? vms::keys_of_stateful_stop(subject_) : string_map{}));
     if (!is_running)  // it was to be tried again
       return has_files ? report(instance_status::stopped, action) : ok();
     const bool is_stateful =
@@ -557,9 +557,9 @@ private:
         with_.write(replace_object{unmarked, row_.head.modified}, what_.who, what_.trace);
     return done ? ok() : status(done.error());
   }
-  status want(power wanted, power resume = power::stopped) {
+  status want(power wanted, power resume = power::stopped, const string_map& keys = {}) {
     auto done =
-        with_.write(want_instance{key_of(row_), wanted, {}, resume}, what_.who, what_.trace);
+        with_.write(want_instance{key_of(row_), wanted, {}, resume, keys}, what_.who, what_.trace);
     return done ? ok() : status(done.error());
   }
   status report(instance_status seen, const char* action) {

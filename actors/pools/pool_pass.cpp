@@ -1,5 +1,6 @@
 #include "actors/pools/pool_pass.hpp"
 
+#include "actors/pools/disk_identity.hpp"
 #include "actors/pools/mount_table.hpp"
 #include "actors/pools/pool_places.hpp"
 #include "actors/state/spreads/pool_health.hpp"
@@ -15,6 +16,7 @@
 #include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/folder_modes.hpp"
+#include "storage/identity.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/threads/tasks.hpp"
 
@@ -75,6 +77,7 @@ public:
     update_expired_wipes(now);
     for (const auto& t : plan(now)) carry_out(t, now);
     report_read_only_pools(now);
+    report_bypassed_pools(now);
     check_disks(now, checks_disks);
   }
 
@@ -86,13 +89,22 @@ private:
   }
 
   /// Expires the wipe requests that are older than this process, because a reboot can give a device
-  /// name to another disk. Forgets those that are no longer stored.
+  /// name to another disk, and those whose disks were exchanged. Forgets the requests that are no
+  /// longer stored.
   void update_expired_wipes(const situation& now) {
     std::set<row_key> expired;
-    for (const auto& row : now.wanted)
-      if (requests_wipe(row, self_) &&
-          (!state_.has_reconciled || state_.expired_wipes.contains(key_of(row))))
-        expired.insert(key_of(row));
+    const auto known = std::exchange(state_.wiped_disks, {});
+    for (const auto& row : now.wanted) {
+      if (!requests_wipe(row, self_)) continue;
+      const auto key = key_of(row);
+      const auto source = value_in(config_on(row, self_), "source");
+      const std::pair disks{source, identify_disks(source)};
+      const auto& meant =
+          known.contains(key) && known.at(key).first == source ? known.at(key) : disks;
+      state_.wiped_disks[key] = meant;
+      if (!state_.has_reconciled || state_.expired_wipes.contains(key) || disks != meant)
+        expired.insert(key);
+    }
     state_.expired_wipes = std::move(expired);
     state_.has_reconciled = true;
   }
@@ -134,7 +146,8 @@ private:
   }
 
   /// Raises the warning if there is a problem, and resolves the warning otherwise.
-  void update_warning(const char* type, const object& pool, const std::string& problem) {
+  void update_warning(const char* type, const object& pool, const std::string& problem,
+                      severity weight = severity::high) {
     const auto key = key_of(pool);
     const auto text = "Storage pool \"" + std::string(name_of(pool)) + "\": " + problem;
     const bool is_open = state::is_raised(view_, type, self_, key);
@@ -145,7 +158,7 @@ private:
            return w.location == self_ && w.message == text;
          })))
       return;
-    write(raise_warning{type, self_, key, text, severity::high});
+    write(raise_warning{type, self_, key, text, weight});
   }
 
   void check_disks(const situation& now, bool starts_checks) {
@@ -234,14 +247,47 @@ private:
     return w;
   }
 
-  /// Instances of the pool "default" are in the data directory, unless it has a volume driver.
+  /// Returns whether the user gave a `dir` pool a directory outside the data directory.
+  bool has_own_source(const object& pool) const {
+    std::error_code none;
+    return std::filesystem::is_symlink(pool_place(with_.data_dir, std::string(name_of(pool))),
+                                       none);
+  }
+
+  bool keeps_instances_outside(const object& pool) const {
+    return is_stored_in_data_dir(std::get<storage_pool>(pool), has_own_source(pool));
+  }
+
+  /// Records for the helper processes where the pool `default` stores new instances.
+  status mark_default_pool(const object& pool) const {
+    if (name_of(pool) != "default") return ok();
+    const auto mark = with_.data_dir + instances::own_instances_mark;
+    std::error_code failed;
+    if (!keeps_instances_outside(pool))
+      return std::filesystem::exists(mark, failed) ? ok() : storage::write_file_durably(mark, "");
+    std::filesystem::remove(mark, failed);
+    return failed ? fail(errc::refused, "cannot remove " + mark + ": " + failed.message()) : ok();
+  }
+
+  /// Advises about a pool `default` from an earlier release, which ignores its own storage.
+  void report_bypassed_pools(const situation& now) {
+    for (const auto& row : now.wanted)
+      if (now.made.contains(key_of(row)) && keeps_instances_outside(row) &&
+          (kind_of(row) != "dir" || has_own_source(row)))
+        update_warning(warning_type::pool_bypassed, row,
+                       "an earlier release created the pool, so its instances are stored in " +
+                           instances::containers_directory(with_.data_dir) +
+                           " instead of on the pool's own storage",
+                       severity::low);
+  }
+
   bool holds_something(const object& pool) const {
     const auto here = by_id(table::member, self_);
     const auto volumes = view_.referring<volume>(here);
     const auto instances = view_.referring<instance>(here);
     return std::any_of(volumes.begin(), volumes.end(),
                        [&](const volume& v) { return v.pool == head_of(pool).id; }) ||
-           ((name_of(pool) != "default" || has_subvolume_syncs(view_, "default")) &&
+           (!keeps_instances_outside(pool) &&
             std::any_of(instances.begin(), instances.end(), [&](const instance& i) {
               return root_pool_of(expand(view_, i).devices) == name_of(pool);
             }));
@@ -298,6 +344,8 @@ private:
     const bool is_wipe_expired = has_wipe && !take_wipe_request(row);
     if (is_wipe_expired) w.config.erase(wipe_key);
     if (chosen) chosen = (*how)->make(w);
+    if (const auto marked = chosen ? mark_default_pool(row) : ok(); !marked)
+      chosen = marked.error();
     if (const auto given = value_in(config_on(row, self_), "source");
         chosen && !given.empty() && !w.before && !w.was_made)
       (*chosen)["volatile.initial_source"] = given;

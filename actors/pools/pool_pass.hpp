@@ -41,6 +41,9 @@ struct keeper_state {
   std::map<row_key, pool_check> checks;
   /// The pools whose `source.wipe` is still stored, but must not be applied any more.
   std::set<row_key> expired_wipes;
+  /// For each stored `source.wipe`: the pool's source, and the disks that this source named when
+  /// the member first saw the request.
+  std::map<row_key, std::pair<std::string, std::string>> wiped_disks;
   bool has_reconciled = false;  ///< whether this process has completed a pass
   std::string looked_in;        ///< cluster and member of the first look
   /// The last arguments of `told_pool`.

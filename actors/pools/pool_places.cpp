@@ -136,6 +136,13 @@ bool is_discarded_automatically(const std::string& data_dir, const fs::path& dir
          storage::is_created_here(data_dir, directory, origin->creation_token);
 }
 
+/// Returns whether the directory was left by a test of the file system, or by a move into the pool
+/// that cannot finish after the pool's deletion.
+bool is_scratch_directory(const std::string& data_dir, const fs::path& directory) {
+  return directory.filename() == ".probe" ||
+         (directory.extension() == ".coming" && is_discarded_automatically(data_dir, directory));
+}
+
 /// Checks that no directory of an instance or volume is left in a deleted pool.
 /// @errors errc::busy if this server discards all remaining directories by itself; errc::refused if
 ///     a directory may stay
@@ -145,6 +152,10 @@ status check_no_instances_or_volumes(const std::string& data_dir, const std::str
     std::error_code failed;
     for (const auto& entry : fs::directory_iterator(place + kind, failed)) {
       const auto directory = entry.path().string();
+      if (is_scratch_directory(data_dir, entry.path())) {
+        MUSTER_TRY(instances::move_into(data_dir, place + "/trash", directory));
+        continue;
+      }
       if (!is_discarded_automatically(data_dir, directory))
         return fail(errc::refused,
                     "The storage pool was deleted, but cannot be cleaned up while it contains " +

@@ -51,7 +51,10 @@ void add_file_steps(const state_view& s, problem& p) {
   const auto first = std::ranges::find_if(all, lacks_files);
   if (first == all.end()) return;
   const auto pool = root_pool_of(expand(s, *first).devices);
-  const bool is_in_data_dir = pool.empty() || (pool == "default" && !has_subvolume_syncs(s, pool));
+  auto row = s.by_name<storage_pool>({}, pool).value_or(storage_pool{});
+  const bool has_source =
+      row.across.parts[p.is.location].config.contains("volatile.initial_source");
+  const bool is_in_data_dir = pool.empty() || is_stored_in_data_dir(row, has_source);
   const auto directory = (is_in_data_dir ? "" : "storage-pools/" + pool + "/") + "containers/" +
                          instances::container_name(first->head.id);
   p.steps.insert(p.steps.begin(),

@@ -4,6 +4,7 @@
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
+#include "actors/state/volumes.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/projects.hpp"
 
@@ -58,6 +59,8 @@ problem make_problem(const state_view& s, const subject& is, std::string cause,
   if (const auto about = is.about.id ? s.get(is.about) : nullptr) {
     p.name = name_of(*about);
     p.entity_url = state::path_of(s, *about);
+    if (is.of == kind::volume_promotion_awaited)
+      p.name = state::pool_name(s, std::get<volume>(*about)) + "/" + p.name;
     if (is.about.where == table::image) p.name = p.name.substr(0, fingerprint_digits_shown);
   }
   p.project = state::project_of_subject(s, is.about);

@@ -100,7 +100,7 @@ std::vector<disk> disks_of(const state_view& state, const device_map& devices, c
       d.host_path = source;
       if (is_bound) d.below = *below;
     }
-    if (d.host_path == "tmpfs:" || d.host_path == "tmpfs-overlay:") {
+    if (d.is_in_memory()) {
       auto first = device;
       first.try_emplace("initial.mode", d.host_path == "tmpfs:" ? "1777" : "0711");
       d.options = first_owner_of(first) +

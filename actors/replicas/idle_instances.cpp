@@ -66,6 +66,7 @@ std::set<object_id> send_confirmations(const context& ctx, member_id to,
 
 std::string summarize_records(const state_view& s, const instance& i) {
   auto text = std::to_string(i.generation) + " " + i.tree + " " + i.image_fingerprint;
+  text += " " + std::to_string(s.cluster_level());  // the next sync records the volumes' replicas
   if (i.status == instance_status::creating || i.status == instance_status::error)
     text += " incomplete";
   for (const auto id : i.holders) text += " " + std::to_string(id.value);

@@ -13,6 +13,7 @@
 #include "schemas/features.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
+#include "schemas/volume_replicas.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/differences/file_systems.hpp"
 #include "storage/driver_pools/volume_pools.hpp"
@@ -117,7 +118,7 @@ public:
     });
     const auto sent = transfer();
     if (sent) record_success(*sent, clock::now() - begun);
-    const auto done = sent ? record_first_sync() : status(sent.error());
+    const auto done = sent ? record_replica() : status(sent.error());
     log_result(done);
     return done;
   }
@@ -202,13 +203,19 @@ private:
     });
   }
 
-  [[nodiscard]] status record_first_sync() const {
+  [[nodiscard]] status record_replica() const {
     const auto is_among = [&](const std::vector<member_id>& all) {
       return std::find(all.begin(), all.end(), to_.id()) != all.end();
     };
-    if (is_among(r_.row.seeded) || !is_among(r_.row.holders)) return ok();
-    const auto noted = ctx_.submit(
-        by_, seed_replica{key_of(r_.row), r_.next.of.generation, r_.next.of.tree, to_.id()});
+    if (!is_among(r_.row.holders)) return ok();
+    seed_replica command{key_of(r_.row), r_.next.of.generation, r_.next.of.tree, to_.id()};
+    const auto s = ctx_.server().local_view();
+    for (const auto& v : r_.next.volumes)
+      if (supports(*s, feature::volume_replicas) &&
+          is_sync_unrecorded(*s, r_.row, {v.id}, to_.id()))
+        command.volumes.push_back(v.id);
+    if (is_among(r_.row.seeded) && command.volumes.empty()) return ok();
+    const auto noted = ctx_.submit(by_, std::move(command));
     return noted ? ok() : status(noted.error());
   }
 

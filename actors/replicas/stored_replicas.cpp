@@ -4,9 +4,9 @@
 #include "actors/instances/recovery/recovery_lock.hpp"
 #include "actors/pools/volumes/volume_files.hpp"
 #include "actors/replicas/base_images.hpp"
-#include "actors/replicas/confirmations.hpp"
 #include "actors/replicas/replica_tracker.hpp"
 #include "actors/replicas/sync_space.hpp"
+#include "actors/replicas/volume_replicas.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
@@ -14,8 +14,10 @@
 #include "schemas/replica_policy.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
+#include "storage/driver_pools/volume_pools.hpp"
 #include "storage/driver_volumes/volumes.hpp"
 #include "storage/images/image_files.hpp"
+#include "storage/instances/confirmations.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/instances/stream_plan.hpp"
 #include "storage/instances/trash.hpp"
@@ -156,6 +158,15 @@ void add_uncommitted_parts(const std::string& store, string_map& parts) {
   }
 }
 
+/// Deletes what a failed sync has written to a btrfs pool. A helper that was killed could not do
+/// so. Volume drivers keep such parts, because they resume the transfer.
+void free_unfinished_parts(const context& ctx, const std::string& store) {
+  if (storage::volume_pool_at(store)) return;
+  warn_on_error(box::run(box::drop_parts{store, {}, true}, sync_idle_timeout),
+                "Failed to delete the data of a failed sync in " + store);
+  ctx.replica_space().count_deleted_snapshot(store);
+}
+
 }  // namespace
 
 calls::replica_description describe_replica(const context& ctx, object_id id, std::uint64_t still,
@@ -238,6 +249,7 @@ status receive_replica_sync(const context& ctx, const instance& i, const std::st
                       });
                     });
   fault_point("arrival.after_files");
+  if (!taken && !is_mirror) free_unfinished_parts(ctx, *store);
   if (taken && !is_mirror) ctx.replica_space().count_deleted_snapshot(*store);
   const auto self = ctx.server().self();
   if (taken && is_replica_member(i, self) && std::ranges::count(i.seeded, self) == 0)
@@ -270,6 +282,8 @@ status open_replica(const context& ctx, const instance& i, std::uint64_t sync) {
   const auto& data_dir = ctx.server().data_dir();
   const auto store = find_store(ctx, i.head.id);
   if (!store) return fail(errc::changed, "the replica of the instance is no longer on this member");
+  const auto s = ctx.server().local_view();
+  MUSTER_TRY(keep_detached_volumes(ctx, *s, store->dir, volumes_of(*s, *now)));
   const auto note = instances::load_sync_manifest(store->dir, instances::manifest_name);
   MUSTER_TRY(note);
   auto next = i;
@@ -381,17 +395,20 @@ void maintain_replicas(const context& ctx) {
       // Check again after a linearizable read, because the local records may be stale.
       const auto now = ctx.server().wait_readable() ? ctx.server().acting() : std::nullopt;
       if (!now || is_needed(ctx, *now->view, id, now->self, entry.path())) continue;
-      if (auto saved = save_volumes(ctx, *now->view, id, entry.path()); !saved) {
+      auto saved = save_volumes(ctx, *now->view, id, entry.path());
+      if (saved) saved = keep_detached_volumes(ctx, *now->view, entry.path(), {});
+      if (!saved) {
         ctx.log("warning", saved.error().detail);
         continue;
       }
       ctx.log("info", "Moving the replica in " + entry.path().string() + " to the trash");
       ctx.replicas().forget(id);
-      forget_confirmation(entry.path());
+      instances::forget_confirmation(entry.path());
       if (auto moved = instances::move_to_pool_trash(data_dir, pool, entry.path()); !moved)
         ctx.log("warning", moved.error().detail);
     }
   }
+  maintain_volume_replicas(ctx);
 }
 
 }  // namespace muster::replicas

@@ -8,6 +8,7 @@
 #include "storage/instances/trash.hpp"
 #include "storage/subvolumes/readonly_snapshot.hpp"
 #include "storage/threads/resource_lock.hpp"
+#include "storage/write_error_watch.hpp"
 
 #include <algorithm>
 #include <sstream>
@@ -98,7 +99,13 @@ status space_reservation::consume(std::size_t bytes) {
   *remaining_ -= std::min<std::uint64_t>(*remaining_, bytes);
   unchecked_ += bytes;
   if (unchecked_ < check_each_bytes) return ok();
-  unchecked_ = 0;
+  unflushed_ += std::exchange(unchecked_, 0);
+  // btrfs counts written data only once that data is flushed. Other syncs may be writing too.
+  constexpr std::uint64_t concurrent_syncs = 4;
+  if (storage::check_room(store_, concurrent_syncs * unflushed_)) return ok();
+  unflushed_ = 0;
+  const auto flush = [store = store_] { return storage::write_error_watch(store).sync(); };
+  MUSTER_TRY(storage::disk_job("flushing " + store_, flush).wait(std::chrono::minutes(2)));
   return storage::check_room(store_, 0);
 }
 

@@ -30,6 +30,7 @@ private:
   std::string store_;
   std::shared_ptr<std::atomic<std::uint64_t>> remaining_;
   std::uint64_t unchecked_ = 0;  ///< bytes received since the free space was last checked
+  std::uint64_t unflushed_ = 0;  ///< bytes received since the disk was last flushed
 };
 
 /// The disk space that this member's syncs reserve and free. Thread-safe.

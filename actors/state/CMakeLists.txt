@@ -6,7 +6,8 @@ muster_core(muster_state_core
           restrictions/principal.cpp restrictions/quotas.cpp cluster/event_shares.cpp spreads/warning_scope.cpp
           commands/failover.cpp commands/ownership.cpp references/kept_instances.cpp references/reference_table.cpp commands/shared_owners.cpp
           networks/uplinks.cpp networks/uplink_checks.cpp networks/peers.cpp device_pool.cpp device_claims.cpp
-          restrictions/grants.cpp commands/notifications.cpp commands/bookkeeping.cpp commands/drills.cpp commands/protection.cpp cluster/maintenance.cpp live_pool_moves.cpp)
+          restrictions/grants.cpp commands/notifications.cpp commands/bookkeeping.cpp commands/drills.cpp commands/protection.cpp cluster/maintenance.cpp live_pool_moves.cpp
+          commands/volume_replicas.cpp references/volume_replicas.cpp snapshot_volumes.cpp)
 
 muster_library(muster_state SOURCES applier.cpp flusher.cpp
   LINKS muster_state_core muster_raft muster_storage CAF::core)

@@ -50,6 +50,12 @@ outcome handle(transaction& tx, const requestor& who, const set_role& b);
 outcome handle(transaction& tx, const requestor& who, const record_events& b);
 outcome handle(transaction& tx, const requestor& who, const store_progress& b);
 outcome handle(transaction& tx, const requestor& who, const announce_problem& b);
+outcome handle(transaction& tx, const requestor& who, const note_volume_replica& b);
+outcome handle(transaction& tx, const requestor& who, const promote_volume& b);
+
+/// Handles `create_object`.
+/// @param id if set, the new record gets this id of a deleted record
+outcome create_record(transaction& tx, const requestor& who, object row, object_id id = {});
 
 inline outcome refuse(errc code, std::string text) {
   return {false, {code, std::move(text)}, {}, {}};

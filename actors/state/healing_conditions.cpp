@@ -7,9 +7,10 @@
 namespace muster::fence {
 
 bool wants_healing(const state_view& s, const instance& i) {
-  const auto how = replica_policy_of(s, i).healing;
+  const auto policy = replica_policy_of(s, i);
+  const auto& how = policy.healing;
   if (how == shared_healing) return true;
-  if (how == "replica") return !i.holders.empty();
+  if (how == "replica") return !i.holders.empty() && policy.obstacle.empty();
   return how == "recreate" && s.all<instance_snapshot>(project_id{i.head.id.value}).empty();
 }
 

@@ -23,6 +23,7 @@
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 #include "schemas/shared_pools.hpp"
+#include "schemas/volume_replicas.hpp"
 
 #include <algorithm>
 
@@ -360,6 +361,8 @@ status check_kept_volumes(const state_view& s, const instance_change& i, const s
   const auto refusal = "Cannot attach storage volume " + in_quotes(name);
   if (awaits_promotion(i.row)) return promotion_required(refusal, i.row);
   const auto all = volumes_named(s, home_of(s, i.row.head.project, "storage.volumes"), pool, name);
+  for (const auto& v : all)
+    if (v.owner == i.row.owner && awaits_promotion(s, v)) return needs_promotion(s, v);
   for (const auto& v : all)
     if (const auto kept = instance_with_only_copy(s, v);
         kept && kept->head.id != i.row.head.id &&

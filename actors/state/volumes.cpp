@@ -6,6 +6,7 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/row_scopes.hpp"
 #include "schemas/shared_pools.hpp"
@@ -82,6 +83,19 @@ std::vector<row_key> users_that_run(const state_view& s, const volume& v, const 
   };
   each_user_of(s, by_place(pool, v.name), look);
   return all;
+}
+
+bool is_unused_namesake(const state_view& s, const volume& v) {
+  const auto pool = pool_name(s, v);
+  if (!supports(s, feature::volume_identities) ||
+      volumes_named(s, v.head.project, pool, v.name).size() < 2)
+    return false;
+  bool is_used = false;
+  each_user_of(s, by_place(pool, v.name), [&](const instance& i) {
+    is_used = is_used || (i.owner == v.owner && names(expand(s, i).devices, pool, v) &&
+                          home_of(s, i.head.project, "storage.volumes") == v.head.project);
+  });
+  return !is_used;
 }
 
 status check_at_rest(const state_view& s, const volume& v, const runs_now& runs) {

@@ -53,4 +53,8 @@ std::vector<volume> volumes_deleted_with(const state_view& s, const instance& i)
 /// volume.
 std::string located_path_of(const state_view& s, const volume& v);
 
+/// Returns whether another member has a volume of the same name, and no instance uses this volume.
+/// Profiles that have the name then do not need this volume.
+bool is_unused_namesake(const state_view& s, const volume& v);
+
 }  // namespace muster::state

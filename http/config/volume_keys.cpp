@@ -45,7 +45,11 @@ const key_table& volume_keys() {
   static const auto all = with_driver_keys(
       {"storage-volume",
        "common",
-       {{dependent_key, values::flag, acts, harmless, allowed,
+       {{interchangeable_key, values::flag, acts, harmless, allowed,
+         "Whether an instance that moves or fails over may use another member's volume of the same "
+         "name instead; both volumes need the key",
+         "false"},
+        {dependent_key, values::flag, acts, harmless, allowed,
          "Whether the volume is tied to an instance; read-only, set on the disk device", "false"},
         {"initial.gid", values::count, acts, harmless, allowed,
          "Group of the volume's directory at creation", "0"},

@@ -60,6 +60,9 @@ struct disk {
   /// Of the file system on a block device, as mount(8) takes them. Of a part of a volume: owner,
   /// group and mode of folders that are made for it.
   std::string options{};
+  [[nodiscard]] bool is_in_memory() const {
+    return host_path == "tmpfs:" || host_path == "tmpfs-overlay:";
+  }
   bool operator==(const disk&) const = default;
 };
 

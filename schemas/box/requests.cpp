@@ -204,7 +204,8 @@ MUSTER_ALTERNATIVE(box::send_sync, SendSync, (store, Store), (directory, Directo
 MUSTER_ALTERNATIVE(box::receive_sync, ReceiveSync, (store, Store), (received_ms, ReceivedMs))
 MUSTER_ALTERNATIVE(box::open_sync, OpenSync, (store, Store), (directory, Directory),
                    (number, Number))
-MUSTER_ALTERNATIVE(box::drop_parts, DropParts, (store, Store), (names, Names))
+MUSTER_ALTERNATIVE(box::drop_parts, DropParts, (store, Store), (names, Names),
+                   (drops_unfinished, DropsUnfinished))
 MUSTER_ALTERNATIVE(box::copy_replica, CopyReplica, (store, Store), (to, To))
 MUSTER_ALTERNATIVE(box::end_file_sessions, EndFileSessions, (directory, Directory))
 MUSTER_ALTERNATIVE(box::send_changes, SendChanges, (store, Store), (directory, Directory),
@@ -218,6 +219,8 @@ MUSTER_ALTERNATIVE(box::open_mirror, OpenMirror, (store, Store), (directory, Dir
                    (number, Number))
 MUSTER_ALTERNATIVE(box::promote_mirror, PromoteMirror, (directory, Directory))
 MUSTER_ALTERNATIVE(box::promote_volumes, PromoteVolumes, (store, Store), (directory, Directory))
+MUSTER_ALTERNATIVE(box::detach_volumes, DetachVolumes, (store, Store), (ids, Ids))
+MUSTER_ALTERNATIVE(box::promote_kept_volume, PromoteKeptVolume, (store, Store), (data_dir, DataDir))
 MUSTER_ALTERNATIVE(box::offer_trees, OfferTrees, (directory, Directory), (trees, Trees))
 MUSTER_ALTERNATIVE(box::send_tree_changes, SendTreeChanges, (directory, Directory), (list, List),
                    (trees, Trees))

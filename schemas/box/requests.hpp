@@ -327,6 +327,7 @@ struct open_sync {
 struct drop_parts {
   std::string store{};
   std::vector<std::string> names{};
+  bool drops_unfinished = false;  ///< also the parts that a failed sync has left
 };
 struct copy_replica {
   std::string store{};
@@ -374,6 +375,14 @@ struct promote_volumes {
   std::string store{};
   std::string directory{};
 };
+struct detach_volumes {
+  std::string store{};
+  std::vector<std::string> ids{};
+};
+struct promote_kept_volume {
+  std::string store{};
+  std::string data_dir{};
+};
 struct offer_trees {
   std::string directory{};
   name_pairs trees{};
@@ -398,7 +407,8 @@ using request = std::variant<
     send_sync, receive_sync, open_sync, drop_parts, copy_replica, end_file_sessions, send_changes,
     receive_changes, list_mirror, seed_snapshots, print_unlisted, extend_list, open_mirror,
     promote_mirror, promote_volumes, offer_trees, send_tree_changes, receive_tree_changes,
-    stop_stateful, start_stateful, stage_disk_parts, probe_cpu, check_saved_state>;
+    stop_stateful, start_stateful, stage_disk_parts, probe_cpu, check_saved_state, detach_volumes,
+    promote_kept_volume>;
 
 std::string encode(const request& what);
 /// @errors errc::corrupt

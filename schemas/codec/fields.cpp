@@ -51,6 +51,12 @@ void source::get(std::map<member_id, part>& to, capnp::List<wire::Part>::Reader 
   for (auto one : from) get(to[{one.getMember()}], one);
 }
 
+/// Reads a key. An omitted key names the table 0, which does not exist, and is read as the default.
+void source::get(row_key& to, wire::RowKey::Reader from) const {
+  to = {};
+  if (from.getTable() != 0) fields<row_key>::get(to, from, *this);
+}
+
 /// Reads a payload field as a blob that shares the message's buffer. The payload is copied only if
 /// it is not word-aligned.
 void source::get(blob& to, capnp::Data::Reader from) const {

@@ -106,6 +106,7 @@ struct source {
   void get(device_map& to, capnp::List<wire::Device>::Reader from) const;
   void get(std::map<member_id, part>& to, capnp::List<wire::Part>::Reader from) const;
   void get(object& to, wire::Row::Reader from) const;
+  void get(row_key& to, wire::RowKey::Reader from) const;
   template <class T, class From>
   void get(std::vector<T>& to, From from) const {
     to.clear();

@@ -172,6 +172,11 @@ KIND(promotion_awaited, "Instance awaits the promotion of a replica", "",
      "muster keeps the replicas, and does not start the instance.",
      "Promote a replica",
      "muster replica promote {name}{project}")
+KIND(volume_promotion_awaited, "Storage volume awaits the promotion of a replica", "",
+     degrades, lasting, 0, independent,
+     "muster keeps the replicas. No instance can use the volume.",
+     "Delete the volume if you do not need it, or promote a replica",
+     "muster replica promote {name}{project}")
 KIND(scriptlet_failed, "Placement scriptlet failed in a failover", "",
      degrades, event, 0, independent,
      "muster has chosen the targets without the scriptlet.",
@@ -329,6 +334,12 @@ KIND(pool_hanging, "Storage pool does not answer", "",
      "Requests for the pool's instances and volumes fail or wait. The other pools keep working.",
      "Check the pool's disks, and the kernel log on that server",
      "journalctl --dmesg")
+KIND(pool_bypassed, "Instances of a storage pool are in the data directory", "",
+     advisory, lasting, 0, independent,
+     "muster leaves these instances where they are, and stores the pool's new instances there too.",
+     "Create a pool with another name, name it in the root disks of your profiles, and move each "
+     "instance there while it is stopped",
+     "incus move INSTANCE --storage POOL")
 KIND(pool_read_only, "Storage pool is read-only", "",
      degrades, lasting, 0, independent,
      "muster places no instances and replicas in the pool.",

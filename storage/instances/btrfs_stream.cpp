@@ -2,6 +2,7 @@
 
 #include "storage/disk/write_all.hpp"
 #include "storage/subvolumes/readonly_snapshot.hpp"
+#include "storage/subvolumes/send_stream.hpp"
 
 namespace muster::instances {
 

@@ -4,7 +4,9 @@
 #include "storage/disk/sha256.hpp"
 #include "storage/driver_volumes/anchors.hpp"
 #include "storage/identity.hpp"
+#include "storage/instances/arrivals.hpp"
 #include "storage/instances/container_files.hpp"
+#include "storage/owners/pool_mark.hpp"
 #include "storage/owners/provenance.hpp"
 #include "storage/subvolumes/readonly_snapshot.hpp"
 
@@ -35,6 +37,34 @@ std::string replicas_directory(const std::string& data_dir, const std::string& p
 
 std::string replica_store(const std::string& data_dir, const std::string& pool, object_id id) {
   return replicas_directory(data_dir, pool) + "/" + container_name(id);
+}
+
+std::string kept_volume_store(const std::string& store, std::uint64_t volume,
+                              const sync_manifest& sync) {
+  return store.substr(0, store.rfind('/')) + "/v" + std::to_string(volume) + "-" +
+         std::to_string(sync.of.generation) + "-" + std::to_string(sync.number);
+}
+
+bool is_kept_volume_store(const std::string& name) { return name.starts_with('v'); }
+
+status claim_store_like(const std::string& from, const std::string& to) {
+  constexpr mode_t ours = 0700;
+  const auto text = storage::read_file(from + ownership_file_name);
+  MUSTER_TRY(text);
+  if (::mkdir(to.c_str(), ours) != 0 && errno != EEXIST) return creation_failure(to);
+  MUSTER_TRY(storage::write_file_durably(to + ownership_file_name, *text));
+  return storage::sync_directory(std::filesystem::path(to).parent_path());
+}
+
+bool is_base_of_a_replica(const std::string& data_dir, const std::string& image) {
+  std::error_code none;
+  for (const auto& pool : storage::own_pools(data_dir))
+    for (const auto& entry :
+         std::filesystem::directory_iterator(replicas_directory(data_dir, pool), none))
+      if (const auto sync = load_sync_manifest(entry.path(), manifest_name);
+          sync && sync->image == image)
+        return true;
+  return false;
 }
 
 status claim_store(const std::string& data_dir, const std::string& store,

@@ -29,6 +29,18 @@ constexpr const char* next_list = ".next";
 /// Returns DIR/storage-pools/POOL/replicas.
 std::string replicas_directory(const std::string& data_dir, const std::string& pool);
 std::string replica_store(const std::string& data_dir, const std::string& pool, object_id id);
+/// Returns the directory that keeps a volume from the sync `sync` of the instance's replica in
+/// `store`, once later syncs no longer include the volume. Its manifest lists only that volume.
+std::string kept_volume_store(const std::string& store, std::uint64_t volume,
+                              const sync_manifest& sync);
+/// Returns whether a directory in `replicas_directory` has a name from `kept_volume_store`.
+bool is_kept_volume_store(const std::string& name);
+/// The subdirectory of such a directory with the volume's current files. It is created last.
+constexpr const char* kept_volume_part = "/volume";
+/// Creates the directory `to` as another replica store of this server, like `from`.
+status claim_store_like(const std::string& from, const std::string& to);
+/// Returns whether a replica in one of this server's pools is based on the image.
+bool is_base_of_a_replica(const std::string& data_dir, const std::string& image);
 /// Creates the replica store and records which instance it belongs to.
 /// @errors errc::refused: the store belongs to another instance
 status claim_store(const std::string& data_dir, const std::string& store,

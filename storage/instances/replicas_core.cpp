@@ -192,6 +192,10 @@ std::optional<sync_number> number_of_part(const std::string& name, std::uint64_t
   return sync_number{*generation, *number};
 }
 
+std::string mirror_volume_part(std::uint64_t volume) {
+  return std::string(volume_prefix) + std::to_string(volume);
+}
+
 std::vector<mirror_part> mirror_parts(const sync_manifest& note) {
   std::vector<mirror_part> all;
   for (const auto& v : note.volumes)
@@ -199,8 +203,7 @@ std::vector<mirror_part> mirror_parts(const sync_manifest& note) {
   for (const auto& uuid : note.snapshots)
     all.push_back({snapshot_part(uuid), "snapshots/" + uuid, false, true});
   all.push_back({"own", note.dir});
-  for (const auto& v : note.volumes)
-    all.push_back({std::string(volume_prefix) + std::to_string(v.id), v.uuid, true});
+  for (const auto& v : note.volumes) all.push_back({mirror_volume_part(v.id), v.uuid, true});
   return all;
 }
 

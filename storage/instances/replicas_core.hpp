@@ -100,6 +100,8 @@ struct mirror_part {
   bool is_volume = false;
   bool is_snapshot = false;
 };
+/// Returns the name of a volume's directory in a plain-directory replica.
+std::string mirror_volume_part(std::uint64_t volume);
 /// Returns the directories that a plain-directory replica has after this sync. Snapshots come
 /// first, because the other directories keep changing.
 std::vector<mirror_part> mirror_parts(const sync_manifest& note);

@@ -54,23 +54,6 @@ std::optional<std::uint64_t> newest_btrfs_transaction(const std::string& directo
   return info.generation;
 }
 
-status send_subvolume(const std::string& snapshot, const std::string& parent, int to) {
-  const descriptor it(open_subvolume(snapshot));
-  if (it.fd < 0) return subvolume_failure("open", snapshot);
-  btrfs_ioctl_send_args args{};
-  args.send_fd = to;
-  btrfs_ioctl_get_subvol_info_args base{};
-  if (!parent.empty()) {
-    const descriptor other(open_subvolume(parent));
-    if (other.fd < 0 || ::ioctl(other.fd, BTRFS_IOC_GET_SUBVOL_INFO, &base) < 0)
-      return subvolume_failure("inspect", parent);
-    args.parent_root = base.treeid;
-    args.clone_sources = &base.treeid;
-    args.clone_sources_count = 1;
-  }
-  return ::ioctl(it.fd, BTRFS_IOC_SEND, &args) == 0 ? ok() : subvolume_failure("send", snapshot);
-}
-
 std::optional<subvolume_facts> inspect_btrfs_subvolume(const std::string& directory) {
   const descriptor it(open_subvolume(directory));
   struct stat about{};

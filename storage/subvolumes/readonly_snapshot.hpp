@@ -26,10 +26,6 @@ std::optional<subvolume_facts> inspect_btrfs_subvolume(const std::string& direct
 /// Returns the id of the running transaction of the directory's btrfs file system, or else the id
 /// of the last transaction.
 std::optional<std::uint64_t> newest_btrfs_transaction(const std::string& directory);
-/// Writes the stream of `btrfs send` for a read-only snapshot to the pipe `to`. Starting that
-/// program would cost more than a small sync.
-/// @param parent the snapshot that the stream is relative to; empty for a full stream
-status send_subvolume(const std::string& snapshot, const std::string& parent, int to);
 /// Creates a read-only snapshot of the subvolume `directory` at the path `as`.
 /// @errors errc::refused: the directory is not a subvolume, or has nested subvolumes, which the
 /// snapshot would lack

@@ -49,13 +49,16 @@ muster_add_test(clients_rollouts_test_rest TIER extended NEEDS test_programs
   PROPERTIES COST 100 ${with_client_7})
 muster_add_test(clients_rollouts_lost_member_test TIER long NEEDS test_programs COMMAND ${run_rollouts} --only LostMember RemovedMember Data
   PROPERTIES ${with_client_7})
+set(run_succession python3 -W ignore ${CMAKE_SOURCE_DIR}/tests/support/run_cases.py succession_test)
+muster_add_test(clients_succession_test TIER extended NEEDS test_programs COMMAND ${run_succession} --only OnBtrfs PROPERTIES COST 100 ${with_client_7})
+muster_add_test(clients_succession_in_dir_pools_test TIER long NEEDS test_programs COMMAND ${run_succession} --only OnDir PROPERTIES ${with_client_7})
 muster_add_test(trial_database TIER long NEEDS test_programs COMMAND ../chaos/database PROPERTIES RUN_SERIAL TRUE ${with_client_7})
 
-# Restores from vaults. Two cases are in the extended tier; the others take several minutes together.
+# Restores from vaults. Some cases are in the extended tier; the others take several minutes together.
 set(with_client FIXTURES_REQUIRED incus_client ENVIRONMENT_MODIFICATION MUSTER_INCUS=set:${CMAKE_SOURCE_DIR}/build/incus-client/incus)
 set(restores python3 -W ignore ${CMAKE_SOURCE_DIR}/tests/support/run_cases.py vault_restores_test)
-muster_add_test(clients_vault_restores_test TIER extended NEEDS test_programs COMMAND ${restores} --only Essentials PROPERTIES ${with_client})
-muster_add_test(clients_vault_restores_test_rest TIER long NEEDS test_programs COMMAND ${restores} --except Essentials
+muster_add_test(clients_vault_restores_test TIER extended NEEDS test_programs COMMAND ${restores} --only Essentials Copies PROPERTIES ${with_client})
+muster_add_test(clients_vault_restores_test_rest TIER long NEEDS test_programs COMMAND ${restores} --except Essentials Copies
   PROPERTIES TIMEOUT 3600 ${with_client})
 
 # Transfers to and from Debian's Incus daemon, which is fetched once into the build directory.

@@ -7,7 +7,7 @@ muster_test(dhcp_reservations_test SOURCES dhcp_reservations_test.cpp LINKS must
 muster_test(agent_command_test SOURCES agent_command_test.cpp ${CMAKE_SOURCE_DIR}/tools/agent/command.cpp LINKS muster_host_instances)
 
 # Further tests of features that CI already covers.
-set(extended acknowledged_changes forwarding identity addresses advisories advisories_images bounded changes restart_after_crash crowd data_dir disks
+set(extended acknowledged_changes forwarding identity addresses advisories advisories_images bounded changes restart_after_crash crowd data_dir disks disk_contents
   project_restrictions container_keys evacuated_joins evacuation_plans unset_keys fresh front full_root everyday_features host_safety ids image_files
   export_buffer join_values joins keep link_names lost_relay metacharacters directory_syncs nic_rules overlay_members data_safety pool_files power private probe_memory
   protection random_changes replay replicas_in_dir_pools btrfs_syncs server_networks spreads states stops syncs trimmed_images vanish failover_order
@@ -31,7 +31,7 @@ set(core_of_volumes Volumes.test_copies_are_whole_wherever_they_go Volumes.test_
 
 # Features that only CI covers, most of them with one case.
 set(ci backup_transfers bgp certificate fencing history host_devices images large_cluster live_devices memory_pools overlay_network peering
-  promotion remake split_images travel uplinks web_images)
+  promotion remake split_images travel uplinks volume_replicas web_images)
 set(core_of_bgp Bgp.test_bridge_is_announced_with_the_next_hop_of_each_member)
 set(core_of_certificate Certificate.test_it_is_replaced_and_tokens_stay)
 set(core_of_fencing Fencing.test_a_fencing_that_happened_while_musterd_was_down_is_reported_after_its_restart)
@@ -46,6 +46,7 @@ set(core_of_promotion HealOnRequest.test_manual_failover_moves_replicated_instan
 set(core_of_remake Remake.test_it_goes_to_another_pool_and_back)
 set(core_of_travel Travel.test_it_comes_whole_with_its_snapshots_and_back)
 set(core_of_uplinks Traffic.test_networks_as_incus_deploy_defines_them_carry_traffic)
+set(core_of_volume_replicas InDirPools.test_replicas_outlive_detaching_the_volume_and_deleting_its_instance)
 set(core_of_web_images WebImages.test_by_name_and_by_fingerprint)
 
 set(serial crowd failover replicas replicas_in_dir_pools snapshot)  # they measure time, or keep both cores busy

@@ -115,6 +115,23 @@ class BtrfsSyncs(SyncHelperTest):
         self.addCleanup(run, "umount", place)
         self.check_like_source(f"{place}/replicas/i7", 2, alone=False)  # recently deleted subvolumes may reappear after the power cut
 
+    def test_freed_ranges_and_zeros_arrive_as_holes(self) -> None:
+        store, place = f"{self.replica}/{STORE}", self.live[1]
+        with open(f"{place}/sparse", "wb") as sparse:
+            for block in (0, 100_000, 200_000):
+                os.pwrite(sparse.fileno(), os.urandom(4096), block * 4096)
+        self.done("receiveSync", store, "1", data=self.make_sync(1))
+        run("fallocate", "--punch-hole", "--offset", str(100_000 * 4096), "--length", "4096", f"{place}/sparse")
+        # Newer kernels report freed ranges as holes by themselves. They report these zeros as older kernels report all holes.
+        run("dd", "if=/dev/zero", f"of={place}/large", "bs=4k", "seek=3", "count=700", "conv=notrunc")
+        write(f"{place}/ends-with-zeros", b"start" + bytes(20_000_001))
+        changes = self.make_sync(2, held=1)
+        self.assertLess(len(changes), 1 << 20)
+        self.done("receiveSync", store, "1", data=changes)
+        self.check_like_source(store, 2)
+        for name, kib_max in (("sparse", 16), ("large", 1500), ("ends-with-zeros", 200)):
+            self.assertLess(os.stat(f"{store}/volume-12-1-2/{name}").st_blocks // 2, kib_max, name)
+
     def test_truncated_sync_stream_leaves_the_replica_at_its_previous_state(self) -> None:
         store = f"{self.replica}/{STORE}"
         self.done("receiveSync", store, "1", data=self.make_sync(1))

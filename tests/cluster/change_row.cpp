@@ -66,6 +66,15 @@ bool defer_snapshot(const state_view& view, row_changes& changes, const std::str
   return true;
 }
 
+/// Makes a storage pool look as if an earlier release had created it.
+bool age_pool(const state_view& view, row_changes& changes, const std::string& name) {
+  auto pool = view.by_name<storage_pool>({}, name);
+  if (!pool) return false;
+  pool->stores_own_instances = false;
+  changes.rows[key_of(*pool)] = std::make_shared<const object>(*pool);
+  return true;
+}
+
 bool collect_changes(const state_view& view, row_changes& changes, const std::string& what,
                      char** more, int count) {
   if (count == 2 && what == "--instance-key")
@@ -74,6 +83,7 @@ bool collect_changes(const state_view& view, row_changes& changes, const std::st
   if (count != 1) return !changes.rows.empty();
   if (what == "--erase-instance") return erase_instance(view, changes, more[0]);
   if (what == "--level") return set_level(view, changes, std::atoi(more[0]));
+  if (what == "--earlier-pool") return age_pool(view, changes, more[0]);
   if (what == "--defer-snapshot") return defer_snapshot(view, changes, more[0]);
   return set_key(view, changes, what.c_str(), more[0]);
 }
@@ -125,7 +135,7 @@ bool change(storage::state_store& store, const std::string& what, char** more, i
 /// stopped, behind the back of its log; DATA-DIR --erase-instance NAME takes an instance out of it,
 /// DATA-DIR --add-instances COUNT OWNER PROJECT makes c0, c1 and so on.
 /// These options produce the data of earlier releases: --level LEVEL, --defer-snapshot VOLUME,
-/// --instance-key KEY VALUE and --vault-key KEY VALUE.
+/// --earlier-pool POOL, --instance-key KEY VALUE and --vault-key KEY VALUE.
 int main(int argc, char** argv) {
   if (argc < 4) return 2;
   auto store = storage::state_store::open(storage::state_directory(argv[1]), nullptr);

@@ -80,6 +80,7 @@ class Interruptions(Holding):
             self.client().ask("DELETE", "/1.0/storage-pools/other")
             self.assertEqual(self.client().get("/1.0/storage-pools/other").status, 404)
         self.assertIn("was deleted during the copy", self.error_of(move))
+        wait_for(lambda: not any(os.path.exists(f"{m.dir}/storage-pools/other") for m in self.cluster.members), 60, 0.5)
         self.assertIsNone(self.change("c1", "start"))
         self.check_file("c1")
 

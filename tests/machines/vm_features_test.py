@@ -126,6 +126,18 @@ class Features(unittest.TestCase):
         self.cluster.wait_agent("v1")
         self.assertEqual(self.cluster.boot_id("v1"), boot)
 
+    def test_step_2_c_a_daemon_that_dies_right_after_recording_a_stateful_stop_saves_the_memory_later(self):
+        boot, owner = self.cluster.boot_id("v1"), self.cluster.owner("v1")
+        owner.kill()
+        owner.start(env={"MUSTER_TEST_FAULT": "stateful_stop.after_record"}).wait_ready()
+        owner.unix().ask("PUT", "/1.0/instances/v1/state", {"action": "stop", "stateful": True})
+        wait_for(lambda: not owner.is_running(), 60)
+        self.cluster.restart(owner)
+        wait_for(lambda: self.cluster.shown("v1")["stateful"], 90)
+        self.incus("start", "v1")
+        self.cluster.wait_agent("v1")
+        self.assertEqual(self.cluster.boot_id("v1"), boot)
+
     def test_step_2_c_a_paused_vm_stays_paused_if_the_helper_of_a_stateful_stop_is_killed(self):
         self.interrupt_stateful_stop(with_daemon=False)
         wait_for(lambda: Path(self.cluster.directory("v1"), "halted").read_text() == "paused", 30)

@@ -78,21 +78,26 @@ class Failovers(FailoverProblemTest):
         self.muster("failover", "resume")
         self.assertIn("does not fail", self.problems("member_down")[0]["action"])
 
-    @covers("promotion_awaited", "instance_files_missing")
+    @covers("promotion_awaited", "volume_promotion_awaited", "instance_files_missing")
     def test_replaced_member_leaves_instances_without_files(self):
         self.start(3)
-        self.launch("kept", "n3", {"cluster.replicas": "1"})
+        self.api.done("POST", "/1.0/storage-pools/default/volumes/custom?target=n3", {"name": "data"})
+        self.launch("kept", "n3", {"cluster.replicas": "1"}, devices={"data": {"type": "disk", "pool": "default", "source": "data", "path": "/data"}})
         self.launch("bare", "n3")
         wait_for(lambda: any(one["age_ms"] is not None for one in self.overview()["replicas"]), 120, 0.5)
+        self.muster("replica", "sync", "kept")
+        self.api.done("PUT", "/1.0/instances/kept", {**self.api.get("/1.0/instances/kept").metadata, "devices": {}})
         lost = self.cluster[2]
         lost.power_off()
         self.expect_open("member_down")
         lost.lose_data_dir()
         lost.start("--join", self.muster("token", "n3", "--replace").strip()).wait_ready()
-        self.expect_open("promotion_awaited", "instance_files_missing")
+        self.expect_open("promotion_awaited", "volume_promotion_awaited", "instance_files_missing")
+        self.assertIn("muster replica promote default/data", self.inbox.of("volume_promotion_awaited")[0]["text"])
+        self.muster("replica", "promote", "default/data")
         self.muster("replica", "promote", "kept")
         self.api.done("DELETE", "/1.0/instances/bare")
-        self.expect_resolved("promotion_awaited", "instance_files_missing", "member_down")
+        self.expect_resolved("promotion_awaited", "volume_promotion_awaited", "instance_files_missing", "member_down")
 
 
 class Protection(FailoverProblemTest):

@@ -32,6 +32,24 @@ class EarlierData(ProblemTest):
         self.muster("vault", "set", "nas", "records=false")
         self.expect_resolved("network_not_isolated", "vault_holds_secrets")
 
+    @covers("pool_bypassed")
+    def test_pool_named_default_that_stores_its_instances_in_the_data_directory(self):
+        self.start(1)
+        pools = "/1.0/storage-pools"
+        self.api.done("PUT", "/1.0/profiles/default", {"devices": {}})
+        self.api.done("DELETE", f"{pools}/default")
+        for name in ("default", "fast"):
+            self.api.done("POST", pools, {"name": name, "driver": "btrfs", "config": {"size": "256MiB"}})
+        self.restart_with(("--earlier-pool", "default"))
+        self.expect_open("pool_bypassed")
+        self.launch("web", devices={"root": {"type": "disk", "path": "/", "pool": "default"}})
+        self.assertRegex(os.path.realpath(f"{self.member.dir}/containers/web"), f"^{self.member.dir}/containers/i")
+        self.act("web", "stop")
+        self.api.done("POST", "/1.0/instances/web", {"migration": True, "pool": "fast"})
+        self.api.done("DELETE", f"{pools}/default")
+        self.expect_resolved("pool_bypassed")
+        self.act("web", "start")
+
     @covers("snapshot_unnamed", "volume_snapshot_deferred")
     def test_invalid_snapshot_pattern_and_postponed_snapshot(self):
         self.start(1)

@@ -18,7 +18,7 @@ EVACUATION = {"stopped_by_evacuation", "failover_impossible", "application_degra
 # The effects of these operations stay until another operation undoes them.
 OPERATION_HARMS = {
     **dict.fromkeys(("member-evacuate", "member-restore", "member-remove"), EVACUATION),
-    "member-lose": EVACUATION | {"promotion_awaited"},
+    "member-lose": EVACUATION | {"promotion_awaited", "volume_promotion_awaited"},
     "member-set-watchdog": {"watchdog_unavailable"},
     "failover-suspend": {"failover_suspended"},
     "project-restrict-to-group": {"failover_impossible", "application_degraded"},

@@ -134,6 +134,7 @@ std::vector<object> samples() {
   all.emplace_back(drill_result{head, drill_kind::restore, drill_outcome::failed, {2}, "r", {"m"}, 3, 4, 5});
   all.emplace_back(maintenance_plan{head, "u", {"c"}, {"r"}, true, 9, maintenance_state::paused, {{2}},
                                     {{3}, maintenance_step::reboot, 1, true, "b", {{4}}}, {{5}}, "m", "o"});
+  all.emplace_back(volume_replica{head, 7, true});
   return all;
 }
 
@@ -297,6 +298,8 @@ BOOST_AUTO_TEST_CASE(commands_come_back) {
       {{{1}, {2}, 3}, {}, {}, record_events{{event{}}}},
       {{{1}, {2}, 3}, {}, {}, store_progress{acme_state{}}},
       {{{1}, {2}, 3}, {}, {}, announce_problem{open_problem{}, "t"}},
+      {{{1}, {2}, 3}, {}, {}, note_volume_replica{{4}, {5}, 6, true}},
+      {{{1}, {2}, 3}, {}, {}, promote_volume{{table::volume, {1}, {2}}, {3}, {4}, {5}, {{"a", "b"}}}},
   };
   for (const auto& c : others) {
     auto back = codec::decode_command(codec::encode(c));

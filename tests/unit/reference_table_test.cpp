@@ -87,6 +87,8 @@ struct referring_world : world {
     if (name == "instance.group")
       return put_instance([](instance& i) { i.config["volatile.cluster.group"] = "gpu"; });
     if (name == "volume.owner" || name == "volume.pool") return put_volume(n2);
+    if (name == "volume_replica.member")
+      return put(volume_replica{head_in({put_volume({1}).id.value}, {n2.value})});
     if (name == "backup.stored_on" || name == "backup.instance")
       return put(backup{child_head(), home, "b", "u", 0, false, n2});
     if (name == "snapshot.volume")

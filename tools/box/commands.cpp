@@ -35,6 +35,7 @@
 #include "tools/box/qemu/vm_attach.hpp"
 #include "tools/box/qemu/vm_commands.hpp"
 #include "tools/box/replicas/btrfs_sync.hpp"
+#include "tools/box/replicas/kept_volumes.hpp"
 #include "tools/box/replicas/mirrors.hpp"
 #include "tools/box/replicas/refreshing.hpp"
 #include "tools/box/replicas/replica_copy.hpp"
@@ -283,7 +284,7 @@ status handle(const box::receive_sync& r) {
 status handle(const box::open_sync& r) {
   return instances::open_sync(r.store, r.directory, r.number);
 }
-status handle(const box::drop_parts& r) { return instances::drop_parts(r.store, r.names); }
+status handle(const box::drop_parts& r) { return instances::drop_parts(r); }
 status handle(const box::copy_replica& r) {
   return instances::copy_replica(r.store, r.to, report_progress);
 }
@@ -306,6 +307,10 @@ status handle(const box::promote_mirror& r) {
 }
 status handle(const box::promote_volumes& r) {
   return promote_mirrored_volumes(r.store, r.directory);
+}
+status handle(const box::detach_volumes& r) { return instances::detach_volumes(r.store, r.ids); }
+status handle(const box::promote_kept_volume& r) {
+  return instances::promote_kept_volume(r.store, r.data_dir);
 }
 status handle(const box::offer_trees& r) { return instances::offer_trees(r.directory, r.trees); }
 status handle(const box::send_tree_changes& r) {

@@ -43,6 +43,7 @@ constexpr help_example help_examples[]{
     {workloads_group, "replica list"},
     {workloads_group, "replica sync db"},
     {workloads_group, "replica promote db --member n2"},
+    {workloads_group, "replica drop data/uploads --member n2"},
     {workloads_group, "explain web"},
     {workloads_group, "what-if --lose n2"},
     {workloads_group, "rebalance --dry-run"},

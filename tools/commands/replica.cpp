@@ -5,13 +5,16 @@ namespace muster::tools {
 
 void add_replica(CLI::App& app, ended& how) {
   const auto with = std::make_shared<replica_options>();
-  auto* all = app.add_subcommand("replica", "List, sync and promote the replicas of instances");
+  auto* all =
+      app.add_subcommand("replica", "List, sync and promote the replicas of instances and volumes");
   all->require_subcommand(1);
   const auto add_action = [&](const char* name, const char* about,
                               status (*act)(const replica_options&)) {
     auto* to = all->add_subcommand(name, about);
-    to->add_option("INSTANCE", with->name, "Name of the instance")->required(act != list_replicas);
-    to->add_option("--project", with->project, "Project of the instance")->capture_default_str();
+    to->add_option("INSTANCE", with->name, "Name of the instance, or POOL/VOLUME")
+        ->required(act != list_replicas);
+    to->add_option("--project", with->project, "Project of the instance or volume")
+        ->capture_default_str();
     add_data_dir(to, with->data_dir);
     to->callback([with, act, &how] { how = end_of(act(*with)); });
     return to;
@@ -24,10 +27,14 @@ void add_replica(CLI::App& app, ended& how) {
   sync->add_flag("--full", with->is_full,
                  "Compare or send all files again, to repair a damaged replica");
   auto* promote = add_action(
-      "promote", "Start an instance from a replica, after its member was lost", promote_replica);
+      "promote", "Continue with a replica, after the member of an instance or volume was lost",
+      promote_replica);
   promote->add_option("--member", with->member, "Use the replica on this member, not the newest");
   promote->add_flag("--no-start", with->stays_stopped, "Leave the instance stopped");
   promote->add_flag("-y,--yes", with->is_confirmed, "Do not ask whether the member is powered off");
+  auto* drop =
+      add_action("drop", "Delete the replicas of a volume that is no longer synced", drop_replicas);
+  drop->add_option("--member", with->member, "Delete only the replica on this member");
 }
 
 }  // namespace muster::tools

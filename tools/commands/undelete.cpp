@@ -122,6 +122,9 @@ status undelete(const undelete_options& with) {
             << newest->text("member")
             << (newest->text("type") == "instance" ? ", stopped\n" : "\n");
   const auto outcome = json_object::parse(json_at(*done, "metadata").value_or(""));
+  if (outcome && outcome->flag("former_replica"))
+    std::cout << "It was a replica of an application. It now has boot.autostart=false, so that it "
+                 "does not start on the volumes of its successor\n";
   const auto silent = outcome ? outcome->list("silent_members") : std::nullopt;
   for (const auto& member : silent.value_or(std::vector<std::string>{}))
     std::cerr << "Warning: the cluster member " << member

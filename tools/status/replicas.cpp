@@ -27,10 +27,11 @@ result<std::string> fetch_verdicts(const replica_options& with) {
                     "");
 }
 
-result<std::vector<json_object>> parse_verdicts(const result<std::string>& json) {
+result<std::vector<json_object>> parse_verdicts(const result<std::string>& json,
+                                                const char* field = "instances") {
   const auto answer = json ? json_object::parse(*json, limits::answer_bytes_max) : json.error();
   MUSTER_TRY(answer);
-  return objects_in(*answer, "instances");
+  return objects_in(*answer, field);
 }
 
 std::string full_name(const json_object& verdict) {
@@ -51,6 +52,19 @@ std::string replica_table(const std::vector<json_object>& verdicts) {
                       one_line(r.text("problem"))});
     }
   return rows.size() == 1 ? "" : "\n" + table_of(rows);
+}
+
+std::string age_of(const json_object& replica) {
+  return replica.has("age_ms") ? std::to_string(replica.number("age_ms") / 1000) + "s" : "-";
+}
+
+std::string volume_table(const std::vector<json_object>& volumes) {
+  std::vector<std::vector<std::string>> rows{{"VOLUME", "ON", "REPLICA ON", "AGE"}};
+  for (const auto& v : volumes)
+    for (const auto& r : objects_in(v, "replicas"))
+      rows.push_back({full_name(v), one_line(v.text("member").empty() ? "-" : v.text("member")),
+                      one_line(r.text("member")), age_of(r)});
+  return table_of(rows);
 }
 
 status request_action(const replica_options& with, const char* action, const std::string& member) {
@@ -76,6 +90,15 @@ status check_owner_may_be_down(const replica_options& with, const json_object& v
                                      " is not offline. Use \"incus move\", which loses no data");
 }
 
+status ask_for_promotion() {
+  if (::isatty(STDIN_FILENO) == 0) return ok();
+  std::cerr << "Promote the replica? (yes/no) [default=no]: ";
+  std::string answer;
+  std::getline(std::cin, answer);
+  return answer == "yes" || answer == "y" ? ok()
+                                          : status(fail(errc::refused, "Nothing was changed"));
+}
+
 status confirm_promotion(const replica_options& with, const json_object& verdict,
                          const json_object& replica) {
   std::cout << "The replica of " << full_name(verdict) << " on " << one_line(replica.text("member"))
@@ -85,12 +108,18 @@ status confirm_promotion(const replica_options& with, const json_object& verdict
   if (with.is_confirmed || verdict.text("member").empty()) return ok();
   std::cerr << "Warning: " << one_line(verdict.text("member"))
             << " must be powered off. If it is only cut off, the instance may run twice.\n";
-  if (::isatty(STDIN_FILENO) == 0) return ok();
-  std::cerr << "Promote the replica? (yes/no) [default=no]: ";
-  std::string answer;
-  std::getline(std::cin, answer);
-  return answer == "yes" || answer == "y" ? ok()
-                                          : status(fail(errc::refused, "Nothing was changed"));
+  return ask_for_promotion();
+}
+
+status promote_volume_replica(const replica_options& with) {
+  const auto volumes = parse_verdicts(fetch_verdicts(with), "volumes");
+  MUSTER_TRY(volumes);
+  std::cout << volume_table(*volumes)
+            << "The volume loses the writes since its replica's last sync.\n";
+  MUSTER_TRY(with.is_confirmed ? ok() : ask_for_promotion());
+  MUSTER_TRY(request_action(with, "promote", with.member));
+  std::cout << "The replica of " << with.name << " is now the volume.\n";
+  return ok();
 }
 
 }  // namespace
@@ -116,12 +145,24 @@ status list_replicas(const replica_options& with) {
   const auto json = fetch_verdicts(with);
   const auto verdicts = parse_verdicts(json);
   MUSTER_TRY(verdicts);
-  if (with.as_json)
+  const auto volumes = parse_verdicts(json, "volumes");
+  MUSTER_TRY(volumes);
+  if (with.as_json) {
     std::cout << *json << "\n";
-  else if (verdicts->empty())
-    std::cout << "No instance has cluster.replicas or cluster.healing set.\n";
-  else
+    return ok();
+  }
+  if (!verdicts->empty())
     std::cout << verdict_table(*verdicts) << replica_table(*verdicts);
+  else if (with.name.empty())
+    std::cout << "No instance has cluster.replicas or cluster.healing set.\n";
+  if (!volumes->empty()) std::cout << (with.name.empty() ? "\n" : "") << volume_table(*volumes);
+  return ok();
+}
+
+status drop_replicas(const replica_options& with) {
+  MUSTER_TRY(request_action(with, "drop", with.member));
+  std::cout << "The " << (with.member.empty() ? "replicas" : "replica on " + with.member) << " of "
+            << with.name << " will be moved to the trash.\n";
   return ok();
 }
 
@@ -134,6 +175,7 @@ status sync_replicas(const replica_options& with) {
 }
 
 status promote_replica(const replica_options& with) {
+  if (with.name.find('/') != std::string::npos) return promote_volume_replica(with);
   const auto verdicts = parse_verdicts(fetch_verdicts(with));
   MUSTER_TRY(verdicts);
   auto member = with.member;

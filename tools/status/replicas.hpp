@@ -21,6 +21,7 @@ status list_replicas(const replica_options& with);
 status sync_replicas(const replica_options& with);
 /// Makes a replica the instance's live copy after its member was lost. Asks for confirmation at a
 /// terminal, and only prints a warning in a script.
+status drop_replicas(const replica_options& with);
 status promote_replica(const replica_options& with);
 
 /// Formats whether an instance can fail over: "yes: to n2, losing up to 4 s" or "no: REASON".

@@ -6,9 +6,11 @@
 #include "schemas/codec/codec.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/volume_replicas.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/driver_volumes/anchors.hpp"
 #include "storage/identity.hpp"
+#include "storage/instances/replica_store.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/hanging_pools.hpp"
 #include "storage/owners/pool_mark.hpp"
@@ -75,7 +77,7 @@ std::set<std::string> volumes_known(const state_view& s) {
   for (const auto& i : s.all<instance>())
     for (const auto& v : kept_volumes_of(s, i)) without_files.insert(v.row.head.id);
   for (const auto& v : s.all<volume>())
-    if (!without_files.contains(v.head.id)) all.insert(v.uuid);
+    if (!without_files.contains(v.head.id) && !awaits_promotion(s, v)) all.insert(v.uuid);
   return all;
 }
 
@@ -376,6 +378,7 @@ void note_old_folders(const std::string& data_dir) {
 bool is_below_a_container(const std::string& data_dir, const std::string& image,
                           bool includes_trash) {
   if (!storage::hanging_pools(data_dir).empty()) return true;  // such a pool may hold a container
+  if (is_base_of_a_replica(data_dir, image)) return true;      // it may be from before a rebuild
   std::vector<std::string> folders;
   auto places = own_containers(data_dir);
   for (const auto& pool : storage::own_pools(data_dir))
@@ -418,7 +421,8 @@ status take_up(const lost_one& lost, const container& next) {
   who.generation = next.generation;
   who.cluster = next.cluster;
   if (auto stored = store_container_identity(lost.folder, who); !stored) return stored;
-  const bool is_in_data_dir = lost.pool == "default" && !storage::volume_pool_at(lost.folder);
+  const bool is_in_data_dir = lost.pool == "default" && !storage::volume_pool_at(lost.folder) &&
+                              !lost.folder.starts_with(paths::pool(next.data_dir, lost.pool) + "/");
   const auto to = is_in_data_dir ? container_directory(next.data_dir, next.id)
                                  : pool_directory(next.data_dir, lost.pool, next.id);
   if (::rename(lost.folder.c_str(), to.c_str()) != 0) return cannot_take_up(lost.folder);

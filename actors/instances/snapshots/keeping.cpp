@@ -8,6 +8,7 @@
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/instances/snapshots/vm_memory.hpp"
 #include "actors/reconcile/vm_spec.hpp"
+#include "actors/state/snapshot_volumes.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -144,6 +145,7 @@ status restore_snapshot(const subject& of, const orders::restore& how) {
   if (!me->view->row<instance_snapshot>(from.head.project, from.head.id))
     return fail(errc::not_found, "Instance snapshot not found");
   if (auto can = with_memory ? vms::check_can_resume(*me->view, of, from) : ok(); !can) return can;
+  MUSTER_TRY(how.is_disk_only ? ok() : state::check_snapshot_volumes(*me->view, of.row, from));
   dependent_restore dependents(of);
   if (auto copied = dependents.prepare(*me->view, how); !copied) return copied;
   const auto tree = new_tree();

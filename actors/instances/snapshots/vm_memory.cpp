@@ -11,8 +11,10 @@
 #include "actors/reconcile/instance_spec.hpp"
 #include "actors/reconcile/vm_spec.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
+#include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/features.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/vm_files.hpp"
@@ -73,6 +75,7 @@ status record_saved_state(const subject& of, bool is_saved) {
   const auto me = of.with.acting();
   auto row = me ? me->view->row<instance>(of.row.head.project, of.row.head.id) : std::nullopt;
   if (!row) return fail(errc::unavailable, "this server is not currently an active cluster member");
+  if (is_saved && value_in(row->config, saved_state_key) == saved_state_value(*row)) return ok();
   if (is_saved)
     row->config[saved_state_key] = saved_state_value(*row);
   else if (row->config.erase(saved_state_key) == 0)
@@ -112,7 +115,14 @@ bool has_interrupted_stop(const subject& of) {
          memory_obstacle(of.box, false).empty();
 }
 
+string_map keys_of_stateful_stop(const subject& of) {
+  const auto me = of.with.acting();
+  if (!me || !supports(*me->view, feature::atomic_stateful_stops)) return {};
+  return {{saved_state_key, saved_state_value(of.row)}};
+}
+
 status stop_with_memory(const subject& of) {
+  fault_point("stateful_stop.after_record");
   auto done = record_saved_state(of, true);
   if (done) done = box::run_into(box::stop_stateful{of.box}, memory_idle_timeout);
   of.with.drivers.processes->forget(of.box.id);

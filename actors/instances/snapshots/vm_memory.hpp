@@ -26,4 +26,8 @@ status suspend_for_shutdown(const instance_drivers& drivers, const container& c)
 /// Prepares the boot of a VM: certifies a new TPM. Does nothing for a container.
 status prepare_cold_start(const subject& of, const container& c);
 
+/// Returns the keys to record together with a stateful stop, so that a restarted daemon also saves
+/// the memory: see `has_interrupted_stop`.
+string_map keys_of_stateful_stop(const subject& of);
+
 }  // namespace muster::instances::vms

@@ -64,7 +64,9 @@ status prepare(const subject& of, const remake_request& wish, const container& n
       if (auto fetched = of.with.fetch_image(home_of(s, of.row.head.project, "images"), next.image);
           !fetched)
         return fetched;
-    return of.with.drivers.store->create_fresh_root(next, container_of(s, of.row, next.data_dir));
+    auto before = container_of(s, of.row, next.data_dir);
+    if (wish.discards_image_volumes) before.config.clear();
+    return of.with.drivers.store->create_fresh_root(next, before);
   }
   if (wish.how == files_from::from_instance) {
     if (auto there = of.with.drivers.store->provide_unpacked_image(next, wish.from.head.id); !there)

@@ -6,11 +6,13 @@
 #include "actors/state/log_rules.hpp"
 #include "actors/state/references/kept_instances.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "schemas/application_replicas.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/problems/warning_types.hpp"
+#include "schemas/projects.hpp"
 #include "schemas/shared_pools.hpp"
 
 /// Commands that take instances away from a member: the promotion of a replica, and the plan of an
@@ -34,7 +36,8 @@ std::vector<volume> detach_missing_volumes(const state_view& s, instance& row,
   std::vector<volume> detached;
   const auto devices = expand(s, row).devices;
   for (const auto& v : volumes_of(s, row)) {
-    if (present.contains(v.row.uuid) && !v.is_shared) continue;
+    if (present.contains(v.row.uuid) && (!v.is_shared || supports(s, feature::volume_replicas)))
+      continue;
     if (!v.is_shared) detached.push_back(v.row);
     for (const auto& [name, device] : devices) {
       const auto source = value_in(device, "source");
@@ -44,6 +47,22 @@ std::vector<volume> detach_missing_volumes(const state_view& s, instance& row,
     }
   }
   return detached;
+}
+
+/// Sets the instance back to the root disk of a replica from before a rebuild or a restore.
+void take_earlier_root(const state_view& s, instance& row, const heal_instance& b) {
+  row.tree = b.tree;
+  if (row.config.contains(replica_of_key)) {
+    // The configuration belongs to another revision than the files, so the rollout replaces both.
+    row.config[replica_leaves_key] = "true";
+    row.wanted = power::stopped;
+  }
+  if (b.image.empty() || b.image == row.image_fingerprint) return;
+  row.image_fingerprint = b.image;
+  const auto base = s.by_name<image>(home_of(s, row.head.project, "images"), b.image);
+  if (!base) return;
+  std::erase_if(row.config, [](const auto& item) { return item.first.starts_with("image."); });
+  for (const auto& [key, value] : base->properties) row.config["image." + key] = value;
 }
 
 /// The new owner revokes the lost owner's access to the disks before it uses them.
@@ -81,6 +100,9 @@ outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
   if (has_shared_root(tx, *row)) return take_over_shared(tx, who, *row, b.owner);
   if (std::ranges::count(row->holders, b.owner) == 0)
     return refuse(errc::changed, "the member no longer has a replica of the instance");
+  if (!b.claim.empty() && b.claim != value_in(row->config, promotion_claim_key))
+    return refuse(errc::changed, "another promotion of the instance has begun in the meantime");
+  if (supports(tx.level(), feature::lasting_replicas)) row->config.erase(promotion_claim_key);
   const auto detached =
       is_requested ? detach_missing_volumes(tx, *row, b.volumes) : std::vector<volume>{};
   if (auto go = move_volumes_with_instance(tx, who, *row, b.owner, b.volumes, true); !go)
@@ -88,7 +110,7 @@ outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
   const bool was_kept = awaits_promotion(*row);
   if (was_kept)  // the member that stored the detached volumes was removed
     for (const auto& v : detached)
-      if (v.config.contains(kept_for_key)) erase_kept_volume(tx, v);
+      if (v.config.contains(kept_for_key)) release_kept_volume(tx, v);
   const auto from = was_kept ? "" : tx.row<member>({}, {row->owner.value}).value_or(member{}).name;
   if (row->carried == 0) row->carried = row->generation;
   row->lost.push_back(row->generation);
@@ -102,6 +124,7 @@ outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
     row->tree = b.tree;
     settle(tx, warning_type::promotion_awaited, {}, b.key);
   }
+  if (b.has_earlier_root) take_earlier_root(tx, *row, b);
   tx.put(*row);
   constexpr std::uint64_t second_ms = 1000;
   const auto lost_s = (b.lost_ms + second_ms - 1) / second_ms;

@@ -7,10 +7,12 @@
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/live_pool_moves.hpp"
 #include "actors/state/networks/network_changes.hpp"
+#include "actors/state/references/volume_replicas.hpp"
 #include "actors/state/released_volumes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/state/rules.hpp"
+#include "actors/state/snapshot_volumes.hpp"
 #include "actors/state/undelivered.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
@@ -47,6 +49,8 @@ outcome handle(transaction& tx, const requestor& who, const move_instance& b) {
     return refuse(
         errc::bad_request,
         "The instance cannot be recreated on another member without its dependent volumes");
+  if (const auto why = volume_swap_obstacle(tx, *row, b.owner); !why.empty())
+    return refuse(errc::conflict, "The instance cannot go to " + target->name + ": " + why);
   if (b.lost_generation != 0 && tx.level() >= levels::third) {
     if (auto lost = check_lost(tx, *row, b.lost_generation); !lost) return refuse(lost.error());
     if (!may_receive(*target)) return refuse(errc::unavailable, "Cluster member is evacuated");
@@ -78,6 +82,8 @@ outcome handle(transaction& tx, const requestor& who, const carry_instance& b) {
     *row = with_pool_after_move(tx, *row);
     if (auto may = check_wish(tx, who, &before, *row); !may) return refuse(may.error());
   }
+  if (const auto why = volume_swap_obstacle(tx, *row, b.owner); !why.empty())
+    return refuse(errc::conflict, "The instance cannot go to " + target->name + ": " + why);
   if (auto go = move_volumes_with_instance(tx, who, *row, b.owner, b.volumes, false); !go)
     return refuse(go.error());
   if (row->carried == 0) row->carried = row->generation;
@@ -100,6 +106,7 @@ outcome handle(transaction& tx, const requestor&, const place_replicas& b) {
     if (id == row->owner || !tx.row<member>({}, {id.value}))
       return refuse(errc::bad_request,
                     "the replicas of an instance must be on other cluster members");
+  release_volume_replicas(tx, *row, b.holders);
   row->holders = b.holders;
   std::erase_if(row->seeded, [&](member_id id) { return !is_among(b.holders, id); });
   tx.put(*row);
@@ -111,6 +118,7 @@ outcome handle(transaction& tx, const requestor&, const seed_replica& b) {
   if (!row) return no_instance();
   if (row->generation != b.generation || row->tree != b.tree || !is_among(row->holders, b.on))
     return refuse(errc::changed, "the instance was changed while its replica was being created");
+  record_volume_sync(tx, *row, b.on, b.volumes);
   if (is_among(row->seeded, b.on)) return done(row->head.id);
   row->seeded.push_back(b.on);
   tx.put(*row);
@@ -126,6 +134,7 @@ outcome handle(transaction& tx, const requestor&, const want_instance& b) {
     row->resume = b.wanted == power::stopped ? b.resume : power::stopped;
   if (b.wanted != power::stopped || row->wanted != power::stopped) record_first_use(tx, *row);
   row->wanted = b.wanted;
+  for (const auto& [key, value] : b.config) row->config[key] = value;
   release_idle_claims(*row);
   if (b.wanted == power::running) row->last_used_ms = tx.stamp_ms();
   tx.put(*row);
@@ -159,6 +168,7 @@ outcome handle(transaction& tx, const requestor& who, const restore_instance& b)
   if (!b.from && tx.level() >= levels::sixth)
     from.emplace().was = *row;  // only the disk is restored
   if (!from) return refuse(errc::not_found, "Instance snapshot not found");
+  if (auto same = check_snapshot_volumes(tx, *row, *from); !same) return refuse(same.error());
   const object before = *row;
   const bool is_guarded = tx.level() >= levels::third;
   const bool was_used = !row->config.contains(adopted_unused_key);

@@ -1,8 +1,10 @@
 #include "actors/state/commands/moved_volumes.hpp"
 
 #include "actors/state/lifecycle.hpp"
+#include "actors/state/references/volume_replicas.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/features.hpp"
+#include "schemas/shared_pools.hpp"
 
 namespace muster::state {
 
@@ -21,9 +23,13 @@ bool set_target_uuid(Row& row, const string_map& directories) {
 /// Plans the move of one volume.
 /// @param next receives the new records of the volume and its snapshots
 status plan_volume(const transaction& tx, const attached_volume& v, member_id to,
-                   const string_map& directories, std::vector<object>& next) {
+                   const string_map& directories, bool must_go, std::vector<object>& next) {
   const auto its = "its storage volume \"" + v.row.name + "\" ";
-  if (v.is_shared) return fail(errc::changed, its + "is now also attached to another instance");
+  // The other users of a volume in a replica are on the lost member, and cannot use it there.
+  const bool is_rescued = must_go && directories.contains(v.row.uuid) &&
+                          !is_shared_pool(tx, v.pool) && supports(tx, feature::volume_replicas);
+  if (v.is_shared && !is_rescued)
+    return fail(errc::changed, its + "is now also attached to another instance");
   auto row = v.row;
   if (!set_target_uuid(row, directories))
     return fail(errc::changed, its + "was attached or restored in the meantime");
@@ -51,11 +57,14 @@ status move_volumes_with_instance(transaction& tx, const requestor& who, const i
     if (is_taken)
       return fail(errc::conflict,
                   "the target member has another storage volume \"" + v.row.name + "\": rename it");
-    MUSTER_TRY(plan_volume(tx, v, to, directories, next));
+    MUSTER_TRY(plan_volume(tx, v, to, directories, must_go, next));
   }
   for (auto& row : next) {
     tx.put(row);
-    if (std::holds_alternative<volume>(row)) emit_for(tx, who, row, "updated");
+    const auto* moved = std::get_if<volume>(&row);
+    if (!moved) continue;
+    forget_replica_on_owner(tx, *moved);
+    emit_for(tx, who, row, "updated");
   }
   return ok();
 }

@@ -15,11 +15,14 @@
 #include "actors/state/rules/applications.hpp"
 #include "actors/state/rules/first_level.hpp"
 #include "actors/state/rules/projects.hpp"
+#include "actors/state/rules/vaults.hpp"
+#include "actors/state/snapshot_volumes.hpp"
 #include "actors/state/spreads/spreads.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 
 #include <algorithm>
 
@@ -137,7 +140,10 @@ void set_end(transaction& tx, token& t) {
 }  // namespace
 
 outcome handle(transaction& tx, const requestor& who, const create_object& b) {
-  object row = b.value;
+  return create_record(tx, who, b.value);
+}
+
+outcome create_record(transaction& tx, const requestor& who, object row, object_id id) {
   const auto where = table_of(row);
   const auto& rules = rules_at(tx.level(), where);
   auto& head = head_of(row);
@@ -161,6 +167,11 @@ outcome handle(transaction& tx, const requestor& who, const create_object& b) {
   }
   if (auto numbered = assign_id_and_numbers(tx, nullptr, row); !numbered)
     return refuse(numbered.error());
+  if (id) head.id = id;
+  bind_snapshot_volumes(tx, row);
+  if (auto* pool = std::get_if<storage_pool>(&row))
+    pool->stores_own_instances =
+        pool->name == "default" && supports(tx.level(), feature::default_pool_storage);
   if (auto* i = std::get_if<instance>(&row)) {  // a copy has what its source had
     i->holders.clear();
     i->seeded.clear();
@@ -191,6 +202,8 @@ outcome handle(transaction& tx, const requestor& who, const replace_object& b) {
   if (rules.may_replace)
     if (auto may = rules.may_replace(tx, *old, next); !may) return refuse(may.error());
   head_of(next) = head_of(*old);
+  if (auto* pool = std::get_if<storage_pool>(&next))
+    pool->stores_own_instances = std::get<storage_pool>(*old).stores_own_instances;
   if (auto may = check_brought(tx, who, old.get(), next); !may) return refuse(may.error());
   if (auto numbered = assign_id_and_numbers(tx, old.get(), next); !numbered)
     return refuse(numbered.error());
@@ -252,6 +265,10 @@ void rename_in_disk_devices(transaction& tx, const volume& old, const std::strin
       }
     return is_changed;
   };
+  if (supports(tx.level(), feature::volume_identities))
+    for (auto& snapshot : snapshots_taken_with(tx, old))
+      if (rename(snapshot.was.devices)) tx.put(snapshot);
+  if (is_unused_namesake(tx, old)) return;  // the profiles go on naming the other volumes
   for (auto& user : users_of_volume(tx, old)) {
     auto* const i = std::get_if<instance>(&user);
     rename(i ? i->devices : std::get<profile>(user).devices);
@@ -312,6 +329,7 @@ outcome handle(transaction& tx, const requestor& who, const rename_object& b) {
   }
   if (const auto* p = std::get_if<profile>(&row)) rename_profile(tx, *p, old_name);
   follow_rename(tx, *old, row);
+  follow_in_vaults(tx, *old, row);
   emit_for(tx, who, row, "renamed", {{"old_name", old_name}});
   return done(b.key.id);
 }

@@ -2,8 +2,11 @@
 #include "actors/state/handlers.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/networks/network_changes.hpp"
+#include "actors/state/references/volume_replicas.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules.hpp"
+#include "actors/state/rules/vaults.hpp"
+#include "actors/state/snapshot_volumes.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
@@ -80,6 +83,7 @@ void replace_snapshots(transaction& tx, const object& of, std::vector<object> ne
     head_of(row) = head_of_copy(row);
     head_of(row).id = tx.next_object();
     head_of(row).project = {head_of(of).id.value};
+    bind_snapshot_volumes(tx, row);
     tx.add(std::move(row));
   }
 }
@@ -145,16 +149,42 @@ status check_with_volumes(const state_view& s, const requestor& who, const objec
   return moved ? check(trial, who, old, next) : moved;
 }
 
+outcome create_with_kept(transaction& tx, const requestor& who, const remake_object& b,
+                         object_id id) {
+  if (auto may = check_kept(tx, who, b.value, b.value, b.kept); !may) return refuse(may.error());
+  auto made = create_record(tx, who, b.value, id);
+  const auto row = made.done ? tx.get({b.key.where, b.key.project, made.id}) : nullptr;
+  if (row) replace_snapshots(tx, *row, b.kept);
+  return made;
+}
+
+/// Deletes the record `b.replaces`, and creates the new record. An instance that has replicas keeps
+/// its id, under which the replicas are stored. A failure leaves changes behind.
+outcome replace_lost_record(transaction& tx, const requestor& who, const remake_object& b) {
+  const auto old = tx.get(b.replaces);
+  if (!old) return refuse(errc::changed, "the object was deleted in the meantime");
+  if (auto gone = handle(tx, who, erase_object{b.replaces, b.expected}); !gone.done) return gone;
+  const auto* lost = std::get_if<instance>(old.get());
+  if (!lost || lost->holders.empty()) return create_with_kept(tx, who, b, {});
+  auto made = create_with_kept(tx, who, b, lost->head.id);
+  auto row = made.done ? tx.row<instance>(b.key.project, made.id) : std::nullopt;
+  if (!row) return made;
+  row->holders = lost->holders;
+  std::erase(row->holders, row->owner);
+  tx.put(*row);
+  return made;
+}
+
 }  // namespace
 
 outcome handle(transaction& tx, const requestor& who, const remake_object& b) {
-  if (!b.key.id) {
-    if (auto may = check_kept(tx, who, b.value, b.value, b.kept); !may) return refuse(may.error());
-    auto made = handle(tx, who, create_object{b.value});
-    const auto row = made.done ? tx.get({b.key.where, b.key.project, made.id}) : nullptr;
-    if (row) replace_snapshots(tx, *row, b.kept);
-    return made;
+  if (!b.key.id && b.replaces.id) {
+    transaction trial(tx, tx.applied(), 0);
+    trial.begin({tx.applied().value + 1}, tx.stamp_ms());
+    const auto tried = replace_lost_record(trial, who, b);
+    return tried.done ? replace_lost_record(tx, who, b) : tried;
   }
+  if (!b.key.id) return create_with_kept(tx, who, b, {});
   const auto old = tx.get(b.key);
   if (!old) return refuse(errc::not_found, "the object was deleted in the meantime");
   if (head_of(*old).modified != b.expected)
@@ -193,6 +223,8 @@ outcome handle(transaction& tx, const requestor& who, const remake_object& b) {
     tx.put(next);
     after_network_change(tx, nullptr, next);
   }
+  if (const auto* v = std::get_if<volume>(&next)) forget_replica_on_owner(tx, *v);
+  follow_in_vaults(tx, *old, next);
   if (const auto* i = std::get_if<instance>(&next))
     warn_of_lost_protection(tx, std::get<instance>(*old), *i);
   if (b.replaces_kept || where != b.key.project) replace_snapshots(tx, next, std::move(kept));

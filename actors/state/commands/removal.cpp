@@ -7,6 +7,7 @@
 #include "actors/state/log_rules.hpp"
 #include "actors/state/references/kept_instances.hpp"
 #include "actors/state/references/reference_table.hpp"
+#include "actors/state/references/volume_replicas.hpp"
 #include "actors/state/restrictions/grants.hpp"
 #include "actors/state/rules/projects.hpp"
 #include "actors/state/spreads/spreads.hpp"
@@ -27,9 +28,20 @@ void erase_kept_volume(transaction& tx, const volume& v) {
   tx.erase(key_of(v));
 }
 
+void release_kept_volume(transaction& tx, const volume& v) {
+  const auto is_recovered = [&] {
+    return std::ranges::any_of(tx.all<volume>(v.head.project), [&](const volume& other) {
+      return other.uuid == v.uuid && other.head.id != v.head.id;
+    });
+  };
+  if (is_recovered() ||
+      !keep_volume_for_promotion(tx, v, {}, "Its server was removed, and no instance has it now."))
+    erase_kept_volume(tx, v);
+}
+
 void erase_dependents(transaction& tx, const object& row) {
   if (const auto* kept = std::get_if<instance>(&row); kept)
-    for (const auto& v : kept_volumes_of(tx, *kept)) erase_kept_volume(tx, v.row);
+    for (const auto& v : kept_volumes_of(tx, *kept)) release_kept_volume(tx, v.row);
   std::vector<row_key> keys;
   const auto collect = [&](const object& o) {
     keys.push_back(key_of(o));
@@ -60,7 +72,9 @@ void erase_dependents(transaction& tx, const object& row) {
          {table::network_lease, table::network_forward, table::load_balancer, table::network_peer})
       tx.each(where, within, collect);
   if (std::holds_alternative<network_zone>(row)) tx.each(table::zone_record, within, collect);
-  if (std::holds_alternative<volume>(row)) tx.each(table::volume_snapshot, within, collect);
+  if (std::holds_alternative<volume>(row))
+    for (const auto where : {table::volume_snapshot, table::volume_replica})
+      tx.each(where, within, collect);
   if (std::holds_alternative<vault>(row)) tx.each(table::vault_note, within, collect);
   if (std::holds_alternative<profile>(row)) tx.each(table::application_revision, within, collect);
   const auto* one = std::get_if<instance>(&row);

@@ -13,6 +13,9 @@ void erase_dependents(transaction& tx, const object& row);
 
 /// Deletes the record of a volume that existed only inside a replica which is not used.
 void erase_kept_volume(transaction& tx, const volume& v);
+/// Handles a volume that has waited for a promotion together with an instance which no longer has
+/// it. The volume goes on waiting by itself if it has a replica, and is deleted otherwise.
+void release_kept_volume(transaction& tx, const volume& v);
 
 /// The server is told when it comes back. @param by who did it, as it will be shown.
 void remember_removed(transaction& tx, const std::string& by, const member& gone, bool force);

@@ -1,5 +1,6 @@
 #include "actors/state/references/kept_instances.hpp"
 
+#include "actors/state/references/volume_replicas.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/features.hpp"
@@ -7,6 +8,7 @@
 #include "schemas/move_state.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/volume_replicas.hpp"
 
 #include <algorithm>
 
@@ -33,7 +35,8 @@ std::vector<member> surviving_replica_members(const state_view& s, const instanc
 
 void keep_for_promotion(transaction& tx, instance i, const member& gone, member_id stand_in) {
   for (auto& v : awaits_promotion(i) ? kept_volumes_of(tx, i) : volumes_of(tx, i)) {
-    if (v.is_shared) continue;  // no replica contains a shared volume
+    // A shared volume is only in replicas from the time before it was shared.
+    if (v.is_shared && !replica_on(tx, v.row.head.id, stand_in)) continue;
     v.row.owner = stand_in;
     v.row.config[kept_for_key] = std::to_string(i.head.id.value);
     tx.put(v.row);
@@ -94,6 +97,10 @@ std::string keep_replicated_instances(transaction& tx, const member& gone) {
          severity::high});
     kept += (kept.empty() ? "" : ", ") + in + "/" + i.name;
   }
+  if (supports(tx.level(), feature::volume_replicas))
+    for (const auto& v : tx.referring<volume>(by_id(table::member, gone.id())))
+      keep_volume_for_promotion(tx, v, gone.id(),
+                                "Its server, " + gone.name + ", was removed or replaced.");
   return kept;
 }
 

@@ -39,7 +39,7 @@ void set_origin(object& row, const object&, const object* next) {
   if (next) i.config[origin_key] = name_of(*next);
 }
 
-bool is_plan_of(const object& row, const object& target) {
+bool has_id_of(const object& row, const object& target) {
   return head_of(row).id == head_of(target).id;
 }
 
@@ -118,6 +118,8 @@ constexpr declared_reference reference_rows[] = {
      reaction::follow, reaction::clear, reaction::follow, has_origin, set_origin},
     {"volume.owner", table::volume, table::member,
      by_id_only, reaction::refuse, reaction::erase, is_member_in<volume, &volume::owner>, nullptr},
+    {"volume_replica.member", table::volume_replica, table::member,
+     by_id_only, reaction::erase, reaction::erase, has_id_of, nullptr},
     {"backup.stored_on", table::backup, table::member,
      by_id_only, reaction::refuse, reaction::erase, is_member_in<backup, &backup::stored_on>, nullptr},
     {"image.locations", table::image, table::member,
@@ -128,7 +130,7 @@ constexpr declared_reference reference_rows[] = {
     {"warning.location", table::warning, table::member,
      by_id_only, reaction::erase, reaction::erase, is_member_in<warning, &warning::location>, nullptr},
     {"evacuation_plan.member", table::evacuation_plan, table::member,
-     by_id_only, reaction::erase, reaction::erase, is_plan_of, nullptr},
+     by_id_only, reaction::erase, reaction::erase, has_id_of, nullptr},
     {"evacuation_plan.target", table::evacuation_plan, table::member,
      by_id_only, reaction::clear, reaction::clear, is_planned_target, drop_planned_target},
     {"instance.image", table::instance, table::image,

@@ -34,6 +34,7 @@ outcome handle(transaction& tx, const requestor&, const record_revision& b) {
     row.failure = given->failure;
     row.data_volumes = given->data_volumes;
     row.data_members = given->data_members;
+    row.data_origins = given->data_origins;
     tx.put(std::move(row));
     return done(given->head.id);
   }

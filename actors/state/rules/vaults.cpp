@@ -1,8 +1,12 @@
 #include "actors/state/rules/vaults.hpp"
 
 #include "actors/state/handlers.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/features.hpp"
+#include "schemas/projects.hpp"
 #include "schemas/vault_plan.hpp"
+
+#include <algorithm>
 
 namespace muster::state {
 
@@ -27,7 +31,80 @@ status check_vault(const state_view& s, const object& row) {
   return plan ? ok() : status(plan.error());
 }
 
+using selection = std::vector<std::string>;
+
+std::string full_name_of(const state_view& s, const object& row) {
+  return project_name(s, head_of(row).project) + "/" + std::string(name_of(row));
+}
+
+/// Returns whether a name without a project can select the instance or profile. A profile may be
+/// used by the instances of other projects.
+bool is_in_scope(const state_view& s, const selection& projects, const object& row) {
+  return projects.empty() || table_of(row) == table::profile ||
+         std::ranges::count(projects, project_name(s, head_of(row).project)) != 0;
+}
+
+/// Returns whether the name also selects another instance or profile than `row`.
+bool selects_another(const state_view& s, const selection& projects, const object& row,
+                     std::string_view name) {
+  return std::ranges::any_of(s.all<project>(), [&](const project& in) {
+    const project_id home{in.head.id.value};
+    const auto id = s.find(table_of(row), home, name);
+    return id && *id != head_of(row).id &&
+           is_in_scope(s, projects, *s.get({table_of(row), home, *id}));
+  });
+}
+
+void follow_object(const state_view& s, const selection& projects, selection& names,
+                   const object& before, const object& after) {
+  const std::string name(name_of(before));
+  const bool by_name = is_in_scope(s, projects, before) && std::ranges::count(names, name) != 0;
+  if (std::erase(names, full_name_of(s, before)) == 0 && !by_name) return;
+  if (by_name && !selects_another(s, projects, after, name)) std::erase(names, name);
+  const bool is_unique =
+      is_in_scope(s, projects, after) && !selects_another(s, projects, after, name_of(after));
+  const auto next = is_unique ? std::string(name_of(after)) : full_name_of(s, after);
+  if (std::ranges::count(names, next) == 0) names.push_back(next);
+}
+
+void follow_project(selection& names, const std::string& before, const std::string& after) {
+  for (auto& name : names)
+    if (name.starts_with(before)) name.replace(0, before.size(), after);
+}
+
 }  // namespace
+
+void follow_in_vaults(transaction& tx, const object& before, const object& after) {
+  const auto where = table_of(before);
+  const std::string from(name_of(before));
+  const std::string to(name_of(after));
+  // A name with a separator cannot be listed, and the vault reports the old name as missing.
+  if (!supports(tx.level(), feature::vault_selections) || units::words(to) != selection{to} ||
+      (from == to && head_of(before).project == head_of(after).project))
+    return;
+  for (auto& v : tx.all<vault>()) {
+    const auto projects = units::words(value_in(v.config, "projects"));
+    bool is_changed = false;
+    for (const auto& [key, of] : {std::pair{"projects", table::project},
+                                  {"profiles", table::profile},
+                                  {"instances", table::instance}}) {
+      const auto listed = units::words(value_in(v.config, key));
+      auto names = listed;
+      if (where == table::project && of == where)
+        std::ranges::replace(names, from, to);
+      else if (where == table::project)
+        follow_project(names, from + "/", to + "/");
+      else if (of == where)
+        follow_object(tx, projects, names, before, after);
+      if (names == listed) continue;
+      is_changed = true;
+      auto& text = v.config[key];
+      text.clear();
+      for (const auto& name : names) text += (text.empty() ? "" : ",") + name;
+    }
+    if (is_changed) tx.put(v);
+  }
+}
 
 table_rules vault_rules() {
   return {.noun = "vault",

@@ -9,6 +9,7 @@
 #include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
+#include "schemas/volume_replicas.hpp"
 #include "schemas/witnesses.hpp"
 
 #include <algorithm>
@@ -109,11 +110,13 @@ status may_replace_volume(const state_view& s, const object& old, const object& 
 
 status check_unused(const state_view& s, const volume& v, const char* by_server) {
   if (!server_key_of(s, v).empty()) return fail(errc::bad_request, by_server);
-  if (users_of_volume(s, v).empty()) return ok();
+  if (users_of_volume(s, v).empty() || is_unused_namesake(s, v)) return ok();
   return fail(errc::bad_request, "The storage volume is still in use");
 }
 
 status may_erase_volume(const state_view& s, const object& row) {
+  // Devices cannot keep a volume whose files are lost.
+  if (awaits_promotion(s, std::get<volume>(row))) return ok();
   return check_unused(s, std::get<volume>(row), "The storage volume is still in use");
 }
 
@@ -155,6 +158,7 @@ status may_rename_volume(const state_view& s, const object& row, std::string_vie
 status may_remake_volume(const state_view& s, const object& old, const object& next) {
   const auto& v = std::get<volume>(old);
   const auto& now = std::get<volume>(next);
+  if (awaits_promotion(s, v)) return needs_promotion(s, v);
   if (instance_owning(s, v))
     return fail(errc::bad_request, "Cannot move or refresh the dependent volume \"" + v.name +
                                        "\": unset \"dependent\" on its disk first");

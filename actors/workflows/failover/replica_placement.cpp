@@ -10,6 +10,7 @@
 #include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/replica_policy.hpp"
+#include "schemas/shared_pools.hpp"
 #include "storage/instances/replicas_core.hpp"
 
 #include <algorithm>
@@ -35,6 +36,8 @@ public:
     // needed.
     if (!online_.contains(i.owner)) return;
     const auto request = replica_policy_of(state_, i);
+    // An instance that can get no replicas keeps those that it has, unless its disks are shared.
+    if (request.count != 0 && !request.obstacle.empty() && !has_shared_root(state_, i)) return;
     const auto wanted = request.obstacle.empty() ? request.count : 0;
     const auto next = keep_reachable(i, wanted, choose(i, wanted));
     if (next == i.holders) return;

@@ -3,10 +3,12 @@
 #include "actors/state/healing_conditions.hpp"
 #include "actors/state/spreads/pool_health.hpp"
 #include "actors/workflows/failover/start_obstacles.hpp"
+#include "schemas/application_replicas.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
@@ -23,8 +25,12 @@ std::string name_of_member(const state_view& s, member_id id) {
   return s.row<member>({}, {id.value}).value_or(member{}).name;
 }
 
-replica_freshness freshness_of(const instance& i, const replica_contents& held) {
-  if (held.tree != i.tree) return replica_freshness::outdated;
+replica_freshness freshness_of(const state_view& s, const instance& i,
+                               const replica_contents& held) {
+  // The root disk of an application's replica is replaced in each update, and holds no data.
+  const bool needs_root = !supports(s, feature::lasting_replicas) ||
+                          !i.config.contains(replica_of_key) || volumes_of(s, i).empty();
+  if (held.tree != i.tree && needs_root) return replica_freshness::outdated;
   if (held.generation == i.generation) return replica_freshness::current;
   const bool is_carried = i.carried != 0 && i.carried <= held.generation;
   return is_carried && held.generation + 1 == i.generation ? replica_freshness::previous
@@ -40,10 +46,12 @@ void match_volumes(const state_view& s, const instance& i, replica_status& repli
     const auto held = std::ranges::find_if(replica.contents.volumes, [&](const auto& one) {
       return one.second == std::to_string(v.row.head.id.value);
     });
-    if (held == replica.contents.volumes.end() || v.is_shared) {
+    if (held == replica.contents.volumes.end() ||
+        (v.is_shared && !supports(s, feature::volume_replicas))) {
       replica.objection = "the replica lacks the volume " + name;
       continue;
     }
+    if (v.is_shared) replica.objection = "the volume " + name + " is no longer synced";
     replica.volumes[v.row.uuid] = held->first;
     if (held->first != v.row.uuid && replica.data == replica_freshness::current)
       replica.objection = "the replica has the volume " + name + " from before its restore";
@@ -59,7 +67,7 @@ replica_status replica_on(const state_view& s, const instance& i, const member& 
     if (const auto held = host->second.replicas.find(i.head.id);
         held != host->second.replicas.end()) {
       replica.contents = held->second;
-      replica.data = freshness_of(i, replica.contents);
+      replica.data = freshness_of(s, i, replica.contents);
     }
   const auto& held = replica.contents;
   replica.loss_ms = held.age_ms - std::min(held.age_ms, assumed.silent_ms);
@@ -69,7 +77,8 @@ replica_status replica_on(const state_view& s, const instance& i, const member& 
   else if (replica.loss_ms > replica_policy_of(s, i).oldest_ms)
     replica.objection = "the replica is older than cluster.replicas.oldest";
   if (!held.has_image) replica.unusable = "it lacks the base image";
-  if (!held.image.empty() && !i.image_fingerprint.empty() && held.image != i.image_fingerprint)
+  if (!held.image.empty() && !i.image_fingerprint.empty() && held.image != i.image_fingerprint &&
+      !supports(s, feature::lasting_replicas))
     replica.unusable = "the replica is based on another image";
   const auto obstacle = start_obstacle(s, i, on, known);
   if (replica.data == replica_freshness::none)
@@ -168,8 +177,7 @@ void choose_replica(const state_view& s, const instance& i, const outage& assume
   const auto request = replica_policy_of(s, i);
   if (!v.replicas.empty()) {
     const auto& best = v.replicas.front();
-    const bool is_wanted =
-        request.count != 0 && request.obstacle.empty();  // if false, the replica will be dropped
+    const bool is_wanted = request.count != 0 && request.obstacle.empty();
     if (best.unusable.empty() && (assumed.is_requested || (best.objection.empty() && is_wanted))) {
       v.target = best.on;
       v.loss_ms = best.loss_ms;
@@ -222,7 +230,7 @@ void choose_recreation(const state_view& s, const instance& i, const facts& know
     for (const auto& one : volumes)
       if (!has_volume_with_same_name(s, one.row, m.id()))
         return "it lacks the volume " + in_quotes(one.row.name);
-    return assumed.lost.contains(m.id()) ? "it is lost, too" : "";
+    return assumed.lost.contains(m.id()) ? "it is lost, too" : volume_swap_obstacle(s, i, m.id());
   });
   v.target = ranked.chosen;
   if (!v.target) v.reason = "no member can take it (" + describe_ranking(ranked) + ")";

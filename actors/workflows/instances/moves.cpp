@@ -193,7 +193,10 @@ status check_move(const state_view& s, const instance& i, const member& to, bool
     if (const auto why = failover::shared_target_obstacle(s, i, *now); !why.empty())
       return fail(errc::bad_request,
                   "Cannot move \"" + i.name + "\" to \"" + to.name + "\": " + why);
-  return check_volumes_on(s, i, to, with_volumes);
+  MUSTER_TRY(check_volumes_on(s, i, to, with_volumes));
+  if (const auto why = volume_swap_obstacle(s, i, to.id()); !why.empty())
+    return fail(errc::bad_request, "Cannot move \"" + i.name + "\" to \"" + to.name + "\": " + why);
+  return ok();
 }
 
 status check_keeps_disks(const state_view& s, const instance& i, const member& to) {
@@ -528,6 +531,10 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
 }
 
 }  // namespace
+
+status stop_briefly(const context& ctx, const caller& by, const instance& i) {
+  return mark_and_stop(ctx, by, i, move_event::move_begun, {});
+}
 
 status relocate_or_stay(const context& ctx, const caller& by, const instance& i, const member& to,
                         start_after_move start, const move_policy& policy) {

@@ -102,4 +102,9 @@ status complete_arrival(const context& ctx, const caller& by, const instance& i,
 status request_arrival_completion(const context& ctx, const caller& by, const instance& i,
                                   const member& owner, bool start);
 
+/// Stops an instance of this member as for a move, so that the instance stays protected. The caller
+/// holds the claim of `replica_tracker::begin_move`; after its release, an instance that still has
+/// the stop mark is started again.
+status stop_briefly(const context& ctx, const caller& by, const instance& i);
+
 }  // namespace muster::workflows

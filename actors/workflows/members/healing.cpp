@@ -222,7 +222,7 @@ status promote_one(const context& ctx, const caller& by, const instance& i, cons
   const auto moved = now->row<instance>(i.head.project, i.head.id);
   const auto on = moved ? now->row<member>({}, {moved->owner.value}) : std::nullopt;
   if (!on) return fail(errc::not_found, "Instance not found");
-  return request_arrival_completion(ctx, by, *moved, *on, how.wanted == power::running);
+  return request_arrival_completion(ctx, by, *moved, *on, moved->wanted == power::running);
 }
 
 }  // namespace

@@ -1,10 +1,12 @@
 #include "actors/workflows/members/promotion.hpp"
 
+#include "actors/node/secrets.hpp"
 #include "actors/replicas/stored_replicas.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/features.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "storage/instances/replica_store.hpp"
 
@@ -81,10 +83,23 @@ status open_replica_on(const context& ctx, const caller& by, const instance& i, 
                           {.reuses_connection = true});
 }
 
+/// Keeps an overlapping promotion from committing the volumes of one sync with the root disk of
+/// another: see `promotion_claim_key`. Returns the claim, which is empty if none is needed.
+result<std::string> claim_promotion(const context& ctx, const caller& by, const state_view& s,
+                                    const instance& i, const replica_status& from) {
+  if (from.volumes.empty() || !supports(s, feature::lasting_replicas)) return std::string{};
+  const auto claim = node::random_hex(8);
+  MUSTER_TRY(workflows::edit_config(ctx, by, key_of(i), {{promotion_claim_key, claim}}));
+  const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
+  if (now && now->generation == i.generation) return claim;
+  return fail(errc::conflict, "the instance has already failed over, or was moved or deleted");
+}
+
 /// Makes the member that holds the replica the instance's owner in the cluster state. That member
 /// must already have prepared the replica's files for the failover.
 status commit_promotion(const context& ctx, const caller& by, const state_view& s,
-                        const assessed& what, const replica_status& from, const promotion& how) {
+                        const assessed& what, const replica_status& from, const promotion& how,
+                        const std::string& claim) {
   const auto& i = what.row;
   const auto on = s.row<member>({}, {from.on.value}).value_or(member{});
   const auto lost = s.row<member>({}, {i.owner.value}).value_or(member{});
@@ -101,6 +116,12 @@ status commit_promotion(const context& ctx, const caller& by, const state_view& 
     command.wanted = how.wanted.value_or(intent_of(i));
     command.tree = from.contents.tree;
   }
+  if (from.contents.tree != i.tree && supports(s, feature::lasting_replicas)) {
+    command.has_earlier_root = true;
+    command.tree = from.contents.tree;
+    command.image = from.contents.image;
+  }
+  command.claim = claim;
   MUSTER_TRY(ctx.submit(by, std::move(command)));
   warn_of_loss(ctx, by, s, i, from);
   return ok();
@@ -136,8 +157,10 @@ status promote_replica(const context& ctx, const caller& by, assessed what, cons
       return first_error ? fail(errc::unavailable, what.outcome.reason) : first_error;
     MUSTER_TRY(check_level_allows(*s, i, *from));
     const auto on = s->row<member>({}, {from->on.value}).value_or(member{});
+    const auto claim = claim_promotion(ctx, by, *s, i, *from);
+    MUSTER_TRY(claim);
     const auto opened = open_replica_on(ctx, by, i, on, from->contents.sync);
-    if (opened) return commit_promotion(ctx, by, *s, what, *from, how);
+    if (opened) return commit_promotion(ctx, by, *s, what, *from, how, *claim);
     if (first_error)
       first_error = fail(opened.error().code,
                          "Cannot open the replica on " + on.name + ": " + opened.error().detail);

@@ -9,10 +9,12 @@
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/move_state.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
+#include "schemas/volume_replicas.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/threads/resource_lock.hpp"
@@ -71,7 +73,13 @@ status recover_volume(const context& ctx, const caller& by, const state_view& s,
   v.owner = ctx.server().self();
   v.pool = s.by_name<storage_pool>({}, lost.pool)->head.id;
   const auto kept = recreated_snapshots<volume_snapshot>(lost, home);
-  const auto made = ctx.submit(by, remake_object{{table::volume, home, {}}, {}, v, true, kept});
+  remake_object command{{table::volume, home, {}}, {}, v, true, kept};
+  for (const auto& old : s.all<volume>(home))
+    if (old.uuid == v.uuid && awaits_promotion(s, old)) {
+      command.replaces = key_of(old);
+      command.expected = old.head.modified;
+    }
+  const auto made = ctx.submit(by, std::move(command));
   MUSTER_TRY(made);
   std::vector<std::string> uuids{v.uuid};
   for (const auto& one : kept) uuids.push_back(std::get<volume_snapshot>(one).uuid);
@@ -96,11 +104,11 @@ void apply_pending_settings(instance& recovered, const instance& edited) {
   recovered.devices = edited.devices;
 }
 
-/// Deletes the instance records `replaced`, which have no files, and creates the recovered record.
-/// Both steps are first tried on a copy of the state, because deleting a record also discards the
-/// instance's replicas, which must not happen if the creation would be refused.
-result<outcome> replace_records(const context& ctx, const caller& by,
-                                const std::vector<instance>& replaced, const remake_object& next) {
+/// Tries on a copy of the state to delete the instance records `replaced`, which have no files, and
+/// to create the recovered record.
+status check_replacement(const context& ctx, const caller& by,
+                         const std::vector<instance>& replaced, const remake_object& next) {
+  if (replaced.empty()) return ok();
   const auto s = ctx.server().local_view();
   state::transaction trial(*s);
   trial.begin({s->applied().value + 1}, wall_ms());
@@ -108,8 +116,18 @@ result<outcome> replace_records(const context& ctx, const caller& by,
     if (auto gone = state::handle(trial, by.who, erase_object{key_of(old), old.head.modified});
         !gone.done)
       return gone.why;
-  if (!replaced.empty())
-    if (auto made = state::handle(trial, by.who, next); !made.done) return made.why;
+  const auto made = state::handle(trial, by.who, next);
+  return made.done ? ok() : made.why;
+}
+
+/// Deletes the instance records `replaced`, and creates the recovered record.
+result<outcome> replace_records(const context& ctx, const caller& by,
+                                const std::vector<instance>& replaced, remake_object next) {
+  if (replaced.size() == 1 && supports(*ctx.server().local_view(), feature::lasting_replicas)) {
+    next.replaces = key_of(replaced.front());
+    next.expected = replaced.front().head.modified;
+    return ctx.submit(by, next);
+  }
   for (const auto& old : replaced)
     MUSTER_TRY(ctx.submit(by, erase_object{key_of(old), old.head.modified}));
   return ctx.submit(by, next);
@@ -141,20 +159,37 @@ bool is_lost_instance_running(const context& ctx, const lost_one& lost, object_i
          ctx.drivers().processes->pid_of(old_id) != 0;
 }
 
+/// Fails if the record `old` of the lost instance has files of its own, or is about to get them.
+status check_has_no_files(const context& ctx, const instance& old, const lost_one& lost) {
+  if (old.status == instance_status::creating && old.owner != ctx.server().self() &&
+      ctx.online().contains(old.owner))
+    return fail(errc::busy,
+                "the instance is being moved to another member, as \"" + old.name + "\"");
+  if (old.status == instance_status::error || old.status == instance_status::creating) return ok();
+  return fail(errc::conflict, "the instance exists as \"" + old.name +
+                                  "\", with files of its own. Copy what you need from " +
+                                  lost.folder);
+}
+
+/// Removes the settings by which an application or an evacuation would act on a recovered instance.
+void release_from_automation(const state_view& s, instance& i, bool had_record) {
+  // A former replica of an application would otherwise start at the next boot beside its
+  // replacement, on the same volumes.
+  if (application_managing(s, i) && !had_record) i.config["boot.autostart"] = "false";
+  // Detach the instance from its application, which would otherwise delete it as surplus.
+  release_replica(i.config);
+  // Remove an evacuation's marker, so that restoring a member does not start the instance.
+  apply_move_event(i, move_event::abandoned);
+  i.config.erase(destination_key);
+}
+
 status recover_instance(const context& ctx, const caller& by, const state_view& s,
                         const lost_one& lost, project_id home) {
   auto i = std::get<instance>(lost.was.row);
   const auto before = i.head.id;
   const auto replaced = s.referring<instance>(by_uuid(i.uuid));
   for (const auto& old : replaced) {
-    if (old.status == instance_status::creating && old.owner != ctx.server().self() &&
-        ctx.online().contains(old.owner))
-      return fail(errc::busy,
-                  "the instance is being moved to another member, as \"" + old.name + "\"");
-    if (old.status != instance_status::error && old.status != instance_status::creating)
-      return fail(errc::conflict, "the instance exists as \"" + old.name +
-                                      "\", with files of its own. Copy what you need from " +
-                                      lost.folder);
+    MUSTER_TRY(check_has_no_files(ctx, old, lost));
     if (awaits_promotion(old)) apply_pending_settings(i, old);
   }
   i.head = head_of_copy(i);
@@ -162,17 +197,16 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   i.owner = ctx.server().self();
   i.generation = 1;
   i.carried = 0;
+  // The record keeps the id and the history of an instance with replicas, so that they stay usable.
+  const bool keeps_id = replaced.size() == 1 && !replaced.front().holders.empty() &&
+                        supports(s, feature::lasting_replicas);
+  if (keeps_id) {
+    const auto& old = replaced.front();
+    i.generation = old.generation + 1;
+    i.carried = old.carried == 0 ? old.generation : old.carried;
+  }
   release_other_volumes(ctx, *ctx.server().local_view(), lost, replaced, i);
-  // Disable autostart if the instance was an application's replica that has been replaced. At the
-  // next boot it would otherwise run beside its replacement, on the same volumes.
-  if (const auto of = application_managing(s, i);
-      of && replaced.empty() && !replicas_of(s, *of).empty())
-    i.config["boot.autostart"] = "false";
-  // Detach the instance from its application, which would otherwise delete it as surplus.
-  release_replica(i.config);
-  // Remove an evacuation's marker, so that restoring a member does not start the instance.
-  apply_move_event(i, move_event::abandoned);
-  i.config.erase(destination_key);
+  release_from_automation(s, i, !replaced.empty());
   i.status = instance_status::creating;
   if (i.tree.empty() && !instances::has_no_files_yet(lost)) i.tree = "tree-" + i.uuid;
   auto undisturbed = instances::lock_for_recovery(i.uuid);
@@ -181,24 +215,29 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   const bool were_thrown_away = instances::take_backup_from_trash(ctx.server().data_dir(), backups);
   auto kept = recreated_snapshots<instance_snapshot>(lost, home);
   add_backups(ctx, lost, home, kept);
-  const auto made =
-      replace_records(ctx, by, replaced, {{table::instance, home, {}}, {}, i, true, kept});
+  const remake_object command{{table::instance, home, {}}, {}, i, true, kept};
+  const bool runs = is_lost_instance_running(ctx, lost, before);
+  instances::container next;
+  const auto take_files = [&](object_id id) -> status {
+    i.head.id = id;
+    next = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
+    instances::container old;
+    old.data_dir = next.data_dir;
+    old.id = before;
+    if (runs) MUSTER_TRY(ctx.drivers().runtime_of(old).stop(old, true, 0));
+    return instances::take_up(lost, next);
+  };
+  // If the id is known, the files are taken over first: a failure then leaves the old record.
+  auto ready = check_replacement(ctx, by, replaced, command);
+  if (ready && keeps_id) ready = take_files(replaced.front().head.id);
+  fault_point("recovery.before_instance_record");
+  const auto made = ready ? replace_records(ctx, by, replaced, command) : ready.error();
   if (!made && were_thrown_away && made.error().code != errc::unknown_outcome)
     warn_on_error(instances::move_backup_to_trash(ctx.server().data_dir(), backups),
                   "Failed to return the backups of instance " + i.name + " to the trash");
   MUSTER_TRY(made);
   fault_point("recovery.after_instance_record");
-  i.head.id = made->id;
-  const auto next = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
-  const bool runs = is_lost_instance_running(ctx, lost, before);
-  instances::container old;
-  old.data_dir = next.data_dir;
-  old.id = before;
-  const auto stop_and_take_up = [&]() -> status {
-    if (runs) MUSTER_TRY(ctx.drivers().runtime_of(old).stop(old, true, 0));
-    return instances::take_up(lost, next);
-  };
-  if (auto taken = stop_and_take_up(); !taken) {
+  if (auto taken = keeps_id ? ok() : take_files(made->id); !taken) {
     warn_on_error(
         ctx.submit(by.for_rollback(), erase_object{key_of(i), {}}),
         "Failed to delete the record of instance " + i.name + " after its recovery failed");

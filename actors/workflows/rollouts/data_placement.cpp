@@ -4,6 +4,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/move_state.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/vault_plan.hpp"
@@ -74,9 +75,10 @@ std::optional<volume> restored_volume(const state_view& s, const application_rev
   const auto home = home_of(s, revision.home, "storage.volumes");
   if (s.get({table::volume, home, {lost}})) return std::nullopt;
   const auto sources = written_sources(revision);
+  const auto origin = value_in(revision.data_origins, std::to_string(lost));
   std::optional<volume> newest;
   for (auto& v : s.all<volume>(home))
-    if (is_restored_from(v, {lost}) && (!newest || newest->head.id < v.head.id) &&
+    if (is_restored_from(v, {lost}, origin) && (!newest || newest->head.id < v.head.id) &&
         sources.contains(state::pool_name(s, v) + "/" + v.name) == is_mounted)
       newest = std::move(v);
   return newest;
@@ -272,6 +274,7 @@ void inherit_data(const state_view& s, const application_revision& before,
                   application_revision& next) {
   next.data_volumes = before.data_volumes;
   next.data_members = before.data_members;
+  next.data_origins = before.data_origins;
   if (written_sources(next) != written_sources(before) ||
       value_in(next.profile_config, restarted_key) !=
           value_in(before.profile_config, restarted_key))
@@ -291,6 +294,14 @@ void record_data_locations(const state_view& s, const profile& application,
   }
   put_last(latest.data_members, members);
   put_last(latest.data_volumes, volumes);
+  if (!supports(s, feature::volume_identities)) return;
+  const auto known = std::exchange(latest.data_origins, {});
+  for (const auto id : latest.data_volumes) {
+    const auto v = s.row<volume>(home_of(s, latest.home, "storage.volumes"), {id});
+    const auto key = std::to_string(id);
+    if (auto origin = v ? volume_origin(*v) : value_in(known, key); !origin.empty())
+      latest.data_origins[key] = std::move(origin);
+  }
 }
 
 std::string second_writer(const state_view& s, const profile& application,

@@ -10,6 +10,7 @@
 #include "actors/workflows/projects/emptying.hpp"
 #include "actors/workflows/rollouts/data_placement.hpp"
 #include "actors/workflows/rollouts/rollout.hpp"
+#include "actors/workflows/rollouts/succession.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
@@ -24,9 +25,7 @@ namespace {
 result<member> place_replica(const context& ctx, const state_view& s, const profile& p,
                              const application_revision& latest,
                              const std::vector<instance>& others, instance& next) {
-  constexpr std::size_t stem_max = 50;
-  const auto stem = p.name.substr(0, stem_max) + "-";
-  next.name = (state::is_valid_instance_name(stem + "0") ? stem : "replica-") + node::random_hex(3);
+  next.name = new_replica_name(p);
   next.uuid = with_mac_pattern(s, next.head.project, node::make_uuid({0}));
   auto unsuitable = unsuitable_members(s, p, latest, others, next);
   MUSTER_TRY(unsuitable);
@@ -71,12 +70,15 @@ status check_successor(const context& ctx, const profile& p, const application_r
 }
 
 status retire_replica(const context& ctx, const caller& by, const instance& replica,
-                      std::chrono::seconds drain) {
+                      std::chrono::seconds drain, std::uint64_t successor) {
   const auto s = ctx.server().local_view();
   if (auto may = check_protection(*s, replica); !may)
     return fail(may.error().code, "Cannot delete the replica " + replica.name +
                                       ": unset its security.protection.delete");
-  MUSTER_TRY(edit_config(ctx, by, key_of(replica), {{replica_leaves_key, "true"}}));
+  MUSTER_TRY(
+      edit_config(ctx, by, key_of(replica),
+                  {{replica_leaves_key, "true"},
+                   {replica_successor_key, successor == 0 ? "" : std::to_string(successor)}}));
   (void)wait_for_networks(ctx, networks::reconcile_scope::of(replica.head.project, false));
   if (replica.status == instance_status::running)
     storage::pause(drain, "the connections of a replica to drain");
@@ -107,6 +109,7 @@ status reconcile_replica(const context& ctx, const caller& by, const row_key& ke
   if (!i || !i->config.contains(replica_of_key)) return ok();
   if (!i->config.contains(replica_leaves_key))
     return has_never_run(*i) ? ensure_running(ctx, by, *i) : ok();
+  if (i->config.contains(replica_successor_key)) return replace_in_place(ctx, by, *i);
   const auto timeout_s = instances::shutdown_patience_s(expand(*now->state, *i).config);
   ignore_error(ctx.order(by, key, instances::orders::stop{false, timeout_s}),
                "the deletion stops the replica by force");

@@ -16,8 +16,9 @@ status add_replica(const context& ctx, const caller& by, const profile& p,
 status check_successor(const context& ctx, const profile& p, const application_revision& latest,
                        const instance& predecessor);
 /// Takes the replica out of the load balancers, waits for `drain`, then stops and deletes it.
+/// @param successor the revision that replaces the replica in place, or 0: see succession.hpp
 status retire_replica(const context& ctx, const caller& by, const instance& replica,
-                      std::chrono::seconds drain);
+                      std::chrono::seconds drain, std::uint64_t successor);
 /// Finds one replica that an earlier release created, and copies the settings of `revision` into
 /// the replica's own configuration. The replica keeps running. Returns whether there was such a
 /// replica.

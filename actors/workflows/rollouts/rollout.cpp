@@ -4,6 +4,7 @@
 #include "actors/workflows/rollouts/data_placement.hpp"
 #include "actors/workflows/rollouts/replica_spreading.hpp"
 #include "actors/workflows/rollouts/replica_steps.hpp"
+#include "actors/workflows/rollouts/succession.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -321,6 +322,22 @@ bool rollout::store_progress(const observation& seen, const std::string& stall) 
   return false;
 }
 
+/// Returns the number of the revision that replaces the retiring replica in place, or 0 if the
+/// replica is deleted.
+std::uint64_t rollout::successor_for(const observation& seen, const instance& retiring) {
+  auto others = seen.replicas;
+  std::erase_if(others, [&](const application_replica& r) {
+    return r.id == retiring.head.id || r.is_retiring;
+  });
+  const auto next = next_rollout_step(seen.settings.replicas, others, seen.policy);
+  const auto& from = next.adds_last_good && seen.last_good ? *seen.last_good : seen.target;
+  if (!next.adds || !is_replaced_in_place(seen.s, seen.application, from, seen.target, retiring))
+    return 0;
+  adds_last_good_ = next.adds_last_good;
+  awaited_since_.erase(retiring.head.id);  // the successor has the same id, and its own deadline
+  return from.number();
+}
+
 rollout::step_work rollout::work_for(const observation& seen, const rollout_step& step) {
   const auto& ctx = ctx_;
   const auto& p = seen.application;
@@ -339,10 +356,10 @@ rollout::step_work rollout::work_for(const observation& seen, const rollout_step
       // member can take the replacement.
       const bool frees_space = seen.policy.stops_first && r.serves && !r.is_current &&
                                seen.serving.size() <= seen.settings.replicas && !r.is_displaced;
-      return [&ctx, p, i, frees_space, latest = seen.target,
+      return [&ctx, p, i, frees_space, latest = seen.target, successor = successor_for(seen, i),
               drain = seen.settings.drain](const caller& by) {
         const auto may = frees_space ? check_successor(ctx, p, latest, i) : ok();
-        return may ? retire_replica(ctx, by, i, drain) : may;
+        return may ? retire_replica(ctx, by, i, drain, successor) : may;
       };
     }
     if (!step.retires && (r.is_current || r.is_last_good) && !r.is_member_offline &&

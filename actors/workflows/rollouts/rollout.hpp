@@ -37,6 +37,7 @@ private:
   void observe_replicas(observation& seen);
   [[nodiscard]] std::string stall_reason(const observation& seen) const;
   bool store_progress(const observation& seen, const std::string& stall);
+  std::uint64_t successor_for(const observation& seen, const instance& retiring);
   step_work work_for(const observation& seen, const rollout_step& step);
   void begin(step_work work);
 

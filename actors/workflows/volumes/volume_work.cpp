@@ -15,6 +15,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/shared_pools.hpp"
+#include "schemas/volume_replicas.hpp"
 #include "schemas/witnesses.hpp"
 #include "storage/driver_volumes/volumes.hpp"
 #include "storage/images/left_out.hpp"
@@ -67,8 +68,9 @@ status attach_if_shared(const context& ctx, const row_key& key) {
 /// Fails if the volume exists only inside replicas. The error does not name their instance, which
 /// may be in a project that the client is not allowed to see.
 status check_has_files(const context& ctx, const volume& v) {
-  if (!instance_with_only_copy(*ctx.server().local_view(), v))
-    return attach_if_shared(ctx, key_of(v));
+  const auto s = ctx.server().local_view();
+  if (awaits_promotion(*s, v)) return needs_promotion(*s, v);
+  if (!instance_with_only_copy(*s, v)) return attach_if_shared(ctx, key_of(v));
   return fail(errc::bad_request,
               "Storage volume \"" + v.name +
                   "\" exists only in the replicas of an instance whose cluster member was removed. "

@@ -4,6 +4,7 @@
 #include "actors/workflows/members/healing.hpp"
 #include "http/resources/failover/failover_json.hpp"
 #include "http/resources/failover/selection.hpp"
+#include "http/resources/failover/volume_replicas.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/intent.hpp"
@@ -19,6 +20,12 @@ response list_verdicts(api& a, const std::string& project, const std::string& na
   const auto read = a.server().read(node::freshness::strict);
   if (!read) return error(read.error());
   const auto& s = *read->state;
+  json_writer w;
+  w.begin_object();
+  if (name.empty() || names_volume(name))
+    if (auto written = write_volume_replicas(w.key("volumes"), s, project, name); !written)
+      return error(written.error());
+  if (names_volume(name)) return sync(w.key("instances").raw("[]").end_object().take());
   std::optional<instance> only;
   if (!name.empty()) {
     const auto i = instance_named(s, project, name);
@@ -33,8 +40,7 @@ response list_verdicts(api& a, const std::string& project, const std::string& na
   if (!judged) return error(judged.error());
   if (only)
     std::erase_if(*judged, [&](const auto& one) { return one.row.head.id != only->head.id; });
-  json_writer w;
-  write_verdicts(w.begin_object().key("instances"), s, *judged);
+  write_verdicts(w.key("instances"), s, *judged);
   return sync(w.end_object().take());
 }
 
@@ -67,11 +73,16 @@ response change_replica(api& a, const request& r) {
   const auto read = a.server().read(node::freshness::strict);
   if (!read) return error(read.error());
   const auto& s = *read->state;
-  const auto i = instance_named(s, body->text("project", default_project), body->text("name"));
+  const auto project = body->text("project", default_project);
+  const auto name = body->text("name");
   if (auto good = body->good(); !good) return error(good.error());
-  if (!i) return error(i.error());
   const member_id on{s.find(table::member, {}, named).value_or(object_id{}).value};
   if (!named.empty() && !on) return error(404, "Cluster member \"" + named + "\" not found");
+  if (names_volume(name)) return change_volume_replica(a, r, s, {action, project, name, on});
+  const auto i = instance_named(s, project, name);
+  if (!i) return error(i.error());
+  if (action == "drop")
+    return error(400, "Set cluster.replicas=0 to delete the replicas of an instance");
   if (action == "sync") return begin_sync(a, r, s, *i, on, is_full);
   if (action != "promote")
     return error(400, "Unknown action \"" + action + "\": use sync or promote");
@@ -85,8 +96,9 @@ void add_failover_routes(router& routes, api& a) {
     return list_verdicts(a, r.parameter("project"), r.parameter("name"));
   });
   routes.add("GET", "/1.0/instances/{name}/failover", [&a](const request& r, const captures& c) {
-    return c.at("name").empty() ? error(404, "Instance not found")
-                                : list_verdicts(a, api::project_asked(r), c.at("name"));
+    return c.at("name").empty() || names_volume(c.at("name"))
+               ? error(404, "Instance not found")
+               : list_verdicts(a, api::project_asked(r), c.at("name"));
   });
   routes.add("POST", "/internal/failover/replicas",
              [&a](const request& r, const captures&) { return change_replica(a, r); });

@@ -2,6 +2,7 @@
 #include "actors/pools/volumes/volume_files.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/recovery/recover_files.hpp"
+#include "actors/workflows/revisions/revisions.hpp"
 #include "http/reports/calls.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/fault_point.hpp"
@@ -270,7 +271,11 @@ response undelete(api& a, const request& r) {
                        "\", which does not answer: start or remove that member, and try again");
     const auto back = undelete_with_volumes(a, r, *now->state, one, all);
     if (!back) return error(back.error());
-    return sync(json_writer().begin_object().field("silent_members", *silent).end_object().take());
+    const auto* i = std::get_if<instance>(&one.what.was.row);
+    json_writer w;
+    w.begin_object().field("silent_members", *silent);
+    w.field("former_replica", i && workflows::application_managing(*now->state, *i));
+    return sync(w.end_object().take());
   }
   return error(404,
                "No instance or volume named \"" + name + "\" was recently deleted on this member");

@@ -98,9 +98,11 @@ response create_volume_backup(api& a, const request& r) {
       return error(good.error());
     if (is_taken(made.name)) return error(409, "Backup \"" + made.name + "\" already exists");
     if (v.content == "iso" && !wants_stream(r) && !*target)
-      return error(400,
-                   "ISO volumes cannot be backed up: export them with the client of Incus 7.0, or "
-                   "keep the original ISO file");
+      return error(
+          400,
+          "ISO volumes cannot be backed up: export them with the client of Incus 7.0, or "
+          "keep the original ISO file. That client cannot export them while two members "
+          "have volumes of the same name: see \"incus storage volume list --all-projects\"");
     if (auto may = check_backups(s, v); !may) return error(may.error());
     auto what = plan_volume_backup(a, s, v, !made.volume_only, "backup");
     what.compression = *std::move(compression);

@@ -14,6 +14,7 @@
 #include "storage/write_error_watch.hpp"
 #include "tools/box/files/copy_tree.hpp"
 #include "tools/box/replicas/checkpoint_streams.hpp"
+#include "tools/box/replicas/kept_volumes.hpp"
 #include "tools/box/replicas/sync_steps.hpp"
 
 #include <algorithm>
@@ -92,6 +93,7 @@ status commit_sync(const std::string& store, const sync_manifest& note,
         !part || !part->is_readonly)
       return fail(errc::refused,
                   "the received replica sync is incomplete: it lacks the subvolume " + name);
+  MUSTER_TRY(keep_volumes_missing_in(store, note));
   // One flush covers the data and the contents of the manifest.
   const auto manifest = store + manifest_name;
   const auto pending = manifest + ".next";
@@ -231,11 +233,17 @@ status open_sync(const std::string& store, const std::string& directory, std::ui
   });
 }
 
-status drop_parts(const std::string& store, const names& all) {
-  const auto alone = container_lock::take(store);
+status drop_parts(const box::drop_parts& request) {
+  const auto& store = request.store;
+  using when_held = container_lock::when_held;
+  // A later sync that holds the lock deletes the unfinished parts itself.
+  const auto alone = request.drops_unfinished ? container_lock::take(store, when_held::refuse)
+                                              : container_lock::take(store);
+  if (!alone && request.drops_unfinished && alone.error().code == errc::busy) return ok();
   MUSTER_TRY(alone);
+  if (request.drops_unfinished) drop_unfinished(store);
   const auto here = parts_in(store);
-  for (const auto& name : all)
+  for (const auto& name : request.names)
     if (std::find(here.begin(), here.end(), name) != here.end())
       MUSTER_TRY(storage::drop_subvolume(store + "/" + name));
   return ok();

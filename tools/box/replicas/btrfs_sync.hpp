@@ -33,6 +33,6 @@ status receive_sync(const std::string& store, std::uint64_t received_ms);
 /// directories named by `uuid_after_failover`, and are added to the cluster state later.
 /// @errors errc::changed: a newer update has replaced the requested one
 status open_sync(const std::string& store, const std::string& directory, std::uint64_t number);
-status drop_parts(const std::string& store, const std::vector<std::string>& names);
+status drop_parts(const box::drop_parts& request);
 
 }  // namespace muster::instances

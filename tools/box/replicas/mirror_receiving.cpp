@@ -11,6 +11,7 @@
 #include "storage/instances/trash.hpp"
 #include "storage/sizes/counted_folder.hpp"
 #include "tools/box/files/copy_tree.hpp"
+#include "tools/box/replicas/kept_volumes.hpp"
 #include "tools/box/replicas/mirrors.hpp"
 #include "tools/box/replicas/sync_steps.hpp"
 
@@ -48,6 +49,7 @@ status replay_sync(const std::string& store, const sync_manifest& note, int from
   const storage::write_error_watch disk(store);
   ::unlink((store + mirror_mark_name).c_str());
   MUSTER_TRY(storage::sync_directory(store));
+  MUSTER_TRY(keep_volumes_missing_in(store, note));
   for (const auto& name : parts_in(store))
     if (!is_part(name) && !storage::remove_below(AT_FDCWD, store + "/" + name))
       return fail(errc::unavailable, "cannot remove " + store + "/" + name);

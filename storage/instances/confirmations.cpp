@@ -1,4 +1,4 @@
-#include "actors/replicas/confirmations.hpp"
+#include "storage/instances/confirmations.hpp"
 
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/sha256.hpp"
@@ -11,7 +11,7 @@
 #include <sstream>
 #include <sys/stat.h>
 
-namespace muster::replicas {
+namespace muster::instances {
 
 namespace {
 
@@ -24,7 +24,7 @@ std::string runtime_file_of(const std::string& store) {
 
 /// Returns the contents of a confirmation file. The size is fixed, so that the file can be
 /// overwritten in place.
-std::string confirmation_text(const instances::sync_number& sync, std::uint64_t at_ms) {
+std::string confirmation_text(const sync_number& sync, std::uint64_t at_ms) {
   constexpr std::size_t confirmation_bytes = 64;
   auto text = std::to_string(sync.generation) + " " + std::to_string(sync.number) + " " +
               std::to_string(at_ms);
@@ -32,20 +32,19 @@ std::string confirmation_text(const instances::sync_number& sync, std::uint64_t 
   return text + '\n';
 }
 
-std::uint64_t read_confirmation(const std::string& path, const instances::sync_manifest& sync) {
+std::uint64_t read_confirmation(const std::string& path, const sync_manifest& sync) {
   const auto text = storage::read_file(path);
-  instances::sync_number of;
+  sync_number of;
   std::uint64_t at_ms = 0;
   std::istringstream fields(text ? *text : std::string{});
   const bool is_of_sync = (fields >> of.generation >> of.number >> at_ms) &&
-                          of == instances::sync_number{sync.of.generation, sync.number};
+                          of == sync_number{sync.of.generation, sync.number};
   return is_of_sync ? std::max(at_ms, sync.received_ms) : sync.received_ms;
 }
 
 }  // namespace
 
-status store_confirmation(const std::string& store, const instances::sync_number& sync,
-                          std::uint64_t at_ms) {
+status store_confirmation(const std::string& store, const sync_number& sync, std::uint64_t at_ms) {
   const auto path = runtime_file_of(store);
   const auto text = confirmation_text(sync, at_ms);
   const storage::resource_lock whole(storage::lock_kind::confirmation, path,
@@ -60,7 +59,7 @@ status store_confirmation(const std::string& store, const instances::sync_number
   return fail(errc::unavailable, "Failed to write " + path + ": " + std::strerror(errno));
 }
 
-status persist_confirmation(const std::string& store, const instances::sync_manifest& sync,
+status persist_confirmation(const std::string& store, const sync_manifest& sync,
                             std::uint64_t at_ms, std::uint64_t lag_max_ms) {
   const auto path = store + confirmation_file;
   const storage::resource_lock one_at_a_time(storage::lock_kind::confirmation, path,
@@ -71,7 +70,7 @@ status persist_confirmation(const std::string& store, const instances::sync_mani
                                      confirmation_text({sync.of.generation, sync.number}, at_ms));
 }
 
-std::uint64_t confirmed_at_ms(const std::string& store, const instances::sync_manifest& sync) {
+std::uint64_t confirmed_at_ms(const std::string& store, const sync_manifest& sync) {
   const auto on_disk = read_confirmation(store + confirmation_file, sync);
   const auto path = runtime_file_of(store);
   const storage::resource_lock whole(storage::lock_kind::confirmation, path,
@@ -81,4 +80,4 @@ std::uint64_t confirmed_at_ms(const std::string& store, const instances::sync_ma
 
 void forget_confirmation(const std::string& store) { ::unlink(runtime_file_of(store).c_str()); }
 
-}  // namespace muster::replicas
+}  // namespace muster::instances

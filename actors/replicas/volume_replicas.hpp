@@ -1,0 +1,19 @@
+#pragma once
+#include "actors/replicas/context.hpp"
+#include "schemas/attached_volumes.hpp"
+
+/// The replicas of custom volumes on a replica member. Such a replica is a part of an instance's
+/// replica while the instance has the volume, and is kept by itself afterwards.
+namespace muster::replicas {
+
+/// Takes the volumes out of the instance's replica in `store` that this member must keep.
+/// @param attached the volumes that stay in the instance's replica
+status keep_detached_volumes(const context& ctx, const state_view& s, const std::string& store,
+                             const std::vector<attached_volume>& attached);
+/// Records the age of this member's kept volumes, completes interrupted promotions, and moves the
+/// kept volumes that are no longer needed to the trash.
+void maintain_volume_replicas(const context& ctx);
+/// Makes this member's replica of the volume the volume itself.
+status promote_volume_replica(const context& ctx, const caller& by, const row_key& of);
+
+}  // namespace muster::replicas

@@ -1,0 +1,234 @@
+"""Tests that the last complete replica of a root disk or volume stays listed and usable, whatever happens to the instance."""
+import contextlib
+import glob
+import http.client
+import json
+import time
+import unittest
+
+from loopback import upload_image, wait_for
+from protected import ProtectedCluster
+
+BY_HAND = {"cluster.replicas": "1", "cluster.replicas.interval": "1H"}
+
+
+class WithVolumes(ProtectedCluster):
+    """Instances run on n3, and their replicas are on n1. Each test gets a new cluster."""
+    driver = "dir"
+
+    @classmethod
+    def setUpClass(cls):
+        pass
+
+    def setUp(self):
+        super().setUpClass()
+        self.addCleanup(self.doClassCleanups)
+        for member in self.cluster.members:
+            config = {"size": "1GiB"} if self.driver == "btrfs" else {}
+            self.api.done("POST", f"/1.0/storage-pools?target={member.name}", {"name": "p", "driver": self.driver, "config": config})
+        self.api.done("POST", "/1.0/storage-pools", {"name": "p", "driver": self.driver})
+        self.api.done("PATCH", "/1.0/profiles/default", {"devices": {"root": {"type": "disk", "path": "/", "pool": "p"}}})
+        self.api.done("PATCH", "/1.0/cluster/members/n2", {"config": {"scheduler.instance": "manual"}})
+
+    def volume(self, name="", query=""):
+        return f"/1.0/storage-pools/p/volumes/custom{name and '/' + name}{query}"
+
+    def disks(self, *names, **more):
+        return {name: {"type": "disk", "pool": "p", "source": name, "path": f"/{name}", **more} for name in names}
+
+    def launch_with(self, name, *volumes, **more):
+        """Writes each volume's name to its file "state", and syncs the replica."""
+        for volume in volumes:
+            self.api.done("POST", self.volume(query="?target=n3"), {"name": volume})
+        self.launch(name, "n3", BY_HAND, **(more or {"devices": self.disks(*volumes)}))
+        self.shell(name, "; ".join(f"echo {one} > /{one}/state" for one in ("root", *volumes)))
+        self.sync(name)
+
+    def sync(self, name):
+        wait_for(lambda: self.verdict(name)["replicas"], 30, 0.2)
+        self.muster("replica", "sync", name)
+
+    def set_devices(self, name, devices):
+        self.api.done("PUT", f"/1.0/instances/{name}", {**self.shown(name), "devices": devices})
+
+    def kept_volumes(self):
+        return {one["name"]: one for one in json.loads(self.muster("replica", "list", "--json"))["volumes"]}
+
+    def wait_kept(self, *names):
+        def have_ages():
+            found = self.kept_volumes()
+            return all(f"p/{name}" in found and "age_ms" in found[f"p/{name}"]["replicas"][0] for name in names) and found
+        return wait_for(have_ages, 60, 0.5)
+
+    def kept_directories(self):
+        return glob.glob(f"{self.cluster[0].root}{self.cluster[0].dir}/storage-pools/p/replicas/v*")
+
+    def state_of(self, volume):
+        return self.api.get(self.volume(volume, "/files?path=/state")).body.decode().strip()
+
+    def lose_n3(self):
+        self.power_off("n3")
+        self.wait_offline("n3")
+
+    def restart_with_fault(self, name, point):
+        member = self.member(name)
+        member.kill()
+        member.start(env={"MUSTER_TEST_FAULT": point}).wait_ready()
+        wait_for(lambda: name in self.cluster.online(), 60, 0.2)
+        return member
+
+
+class InDirPools(WithVolumes):
+    def test_replicas_outlive_detaching_the_volume_and_deleting_its_instance(self):
+        self.launch_with("db", "detached", "unsynced")
+        self.launch_with("gone", "orphaned")
+        self.api.done("POST", self.volume("detached", "/snapshots"), {"name": "synced"})
+        self.shell("db", "echo newer > /detached/state")
+        self.sync("db")
+        synced = time.monotonic()
+        self.set_devices("db", self.disks("unsynced"))
+        self.sync("db")
+        self.api.done("POST", self.volume("detached", "/snapshots"), {"name": "late"})
+        self.remove("gone")
+        age_s = self.wait_kept("detached", "orphaned")["p/detached"]["replicas"][0]["age_ms"] / 1000
+        self.assertAlmostEqual(age_s, time.monotonic() - synced, delta=10)
+        self.assertIn("is not offline", self.muster("replica", "promote", "p/detached", code=1))
+        self.assertIn("promote that instance", self.muster("replica", "promote", "p/unsynced", code=1))
+
+        self.lose_n3()
+        self.muster("replica", "promote", "p/detached")
+        self.assertEqual((self.state_of("detached"), self.api.get(self.volume("detached")).metadata["location"]), ("newer", "n1"))
+        self.assertEqual([url.rsplit("/")[-1] for url in self.api.get(self.volume("detached", "/snapshots")).metadata], ["synced"])
+        self.api.done("PUT", self.volume("detached"), {"restore": "synced"})
+        self.assertEqual(self.state_of("detached"), "detached")
+
+        self.assertEqual(self.error_of("DELETE", "/1.0/cluster/members/n3?force=1"), "")
+        self.assertEqual(set(self.warnings("Storage volume awaits the promotion of a replica")), {"orphaned"})
+        self.assertIn("muster replica promote p/orphaned", self.error_of("POST", self.volume("orphaned", "/snapshots"), {"name": "s"}))
+        self.assertIn("Only replicas", self.muster("replica", "drop", "p/orphaned", code=1))
+        self.muster("replica", "promote", "p/orphaned")
+        self.muster("replica", "promote", "db")
+        self.assertEqual([self.state_of(name) for name in ("orphaned", "unsynced")], ["orphaned", "unsynced"])
+        self.assertEqual((self.kept_volumes(), self.kept_directories()), ({}, []))
+
+    def test_replica_from_before_a_rebuild_is_promoted_with_its_image(self):
+        self.launch_with("db", "data")
+        before = self.shown("db")["config"]["volatile.base_image"]
+        upload_image(self.api, self.cluster.folder, "next", "2")
+        self.act("db", "stop", force=True)
+        owner = self.restart_with_fault("n3", "remake.after_record")
+        self.api.ask("POST", "/1.0/instances/db/rebuild", {"source": {"type": "image", "alias": "next"}})
+        wait_for(lambda: not owner.is_running(), 60)
+        self.api.done("DELETE", f"/1.0/images/{before}")
+        self.lose_n3()
+        self.assertEqual([(one["lineage"], one["usable"]) for one in self.verdict("db")["replicas"]], [("outdated", True)])
+        self.muster("replica", "promote", "db")
+        self.assertEqual(self.shell("db", "cat /root/state /data/state").split(), ["root", "data"])
+        self.assertEqual(self.shown("db")["config"]["volatile.base_image"], before)
+
+
+class InBtrfsPools(InDirPools):
+    driver = "btrfs"
+
+
+class Rules(WithVolumes):
+    def test_devices_that_prevent_syncs_keep_the_existing_replicas(self):
+        self.launch_with("shared", "data")
+        self.launch_with("local")
+        self.launch("viewer", "n3", devices=self.disks("data", readonly="true"), start=False)
+        self.set_devices("local", {"host": {"type": "disk", "source": "/usr/share", "path": "/host", "readonly": "true"}})
+        time.sleep(12)  # the leader reviews the replica members
+        self.lose_n3()
+        self.muster("replica", "promote", "local")
+        self.assertEqual(self.error_of("DELETE", "/1.0/cluster/members/n3?force=1"), "")
+        self.muster("replica", "promote", "shared")
+        self.assertEqual(self.shell("shared", "cat /root/state /data/state").split(), ["root", "data"])
+        self.assertEqual(self.shell("local", "cat /root/state"), "root")
+
+    def test_kept_replica_goes_only_on_request_or_after_a_newer_sync(self):
+        self.launch_with("db", "attached", "dropped", "deleted", "unwanted")
+        self.set_devices("db", self.disks("unwanted"))
+        self.wait_kept("attached", "dropped", "deleted")
+        self.assertEqual(len(self.kept_directories()), 3)
+        self.set_devices("db", self.disks("attached", "unwanted"))
+        self.muster("replica", "drop", "p/dropped")
+        self.api.done("DELETE", self.volume("deleted"))
+        wait_for(lambda: not self.kept_volumes() and not self.kept_directories(), 60, 0.5)
+        self.api.done("PATCH", "/1.0/instances/db", {"config": {"cluster.replicas": "0"}})
+        wait_for(lambda: not self.verdict("db")["replicas"], 30, 0.5)
+        self.assertIn("has no replicas", self.muster("replica", "list", "p/unwanted", code=1))
+
+    def test_clash_of_names_at_a_forced_removal_loses_no_volume(self):
+        for name in ("data", "spare"):
+            self.api.done("POST", self.volume(query="?target=n3"), {"name": name})
+        self.api.done("POST", "/1.0/profiles", {"name": "store", "devices": self.disks("data")})
+        self.launch("db", "n3", BY_HAND, profiles=["default", "store"], devices=self.disks("spare"))
+        self.shell("db", "echo data > /data/state; echo spare > /spare/state")
+        self.sync("db")
+        self.lose_n3()
+        self.api.done("POST", self.volume(query="?target=n1"), {"name": "data"})
+        self.assertIn('another storage volume named "data"', self.error_of("DELETE", "/1.0/cluster/members/n3?force=1"))
+        self.api.done("POST", self.volume("data", "?target=n1"), {"name": "other"})
+        self.assertEqual(self.api.get("/1.0/profiles/store").metadata["devices"], self.disks("data"))
+        self.assertEqual(self.error_of("DELETE", "/1.0/cluster/members/n3?force=1"), "")
+        self.muster("replica", "promote", "db")
+        self.assertEqual(self.shell("db", "cat /data/state /spare/state").split(), ["data", "spare"])
+
+    def test_volume_that_a_profile_loses_while_its_member_is_down_is_kept_through_the_failover(self):
+        self.api.done("POST", self.volume(query="?target=n3"), {"name": "data"})
+        self.api.done("POST", "/1.0/profiles", {"name": "store", "devices": self.disks("data")})
+        self.launch("db", "n3", BY_HAND, profiles=["default", "store"])
+        self.shell("db", "echo data > /data/state")
+        self.sync("db")
+        self.lose_n3()
+        self.api.ask("PUT", "/1.0/profiles/store", {"devices": {}})
+        self.muster("replica", "promote", "db")
+        self.api.done("POST", self.volume(query="?target=n1"), {"name": "data"})
+        self.assertEqual(self.error_of("DELETE", "/1.0/cluster/members/n3?force=1"), "")
+        self.assertIn('renamed from "data"', self.warnings("Storage volume awaits the promotion of a replica")["data-replica"])
+        holder = self.restart_with_fault("n1", "volume_promotion.after_record")
+        holder.muster("replica", "promote", "p/data-replica")
+        wait_for(lambda: not holder.is_running(), 60)
+        self.cluster.restart(holder)
+        type(self).api = holder.unix(90)
+        wait_for(lambda: self.state_of("data-replica") == "data", 60, 0.5)
+
+    def test_interrupted_recovery_of_the_former_owner_keeps_the_replica(self):
+        self.launch_with("db")
+        self.shell("db", "echo newest > /root/state")
+        server = self.member("n3")
+        self.power_off("n3")
+        server.boot().run(*server.muster_command("reset", "--yes", "--stop-containers"))
+        self.wait_offline("n3")
+        server.start("--join", self.muster("token", "n3", "--replace").split()[0]).wait_ready(60)
+        for point in ("recovery.before_instance_record", "recovery.after_instance_record"):
+            self.restart_with_fault("n3", point)
+
+            def has_crashed():
+                with contextlib.suppress(OSError, http.client.HTTPException):
+                    server.unix(60).ask("POST", "/internal/recover/import", {"pools": [{"name": "p"}]})
+                return not server.is_running()
+            wait_for(has_crashed, 60, 0.5)
+            self.assertEqual([one["member"] for one in self.verdict("db")["replicas"] if one["usable"]], ["n1"])
+        self.cluster.restart(server)
+        wait_for(lambda: self.where("db") == ("n3", "Stopped"), 60, 0.5)
+        self.act("db", "start")
+        self.assertEqual(self.shell("db", "cat /root/state"), "newest")
+        self.sync("db")
+
+    def test_move_does_not_exchange_a_volume_for_another_of_the_same_name(self):
+        self.api.done("POST", self.volume(query="?target=n1"), {"name": "data"})
+        self.api.done("POST", self.volume(query="?target=n3"), {"name": "data"})
+        self.launch("web", "n3", {"cluster.healing": "recreate"}, devices=self.disks("data"))
+        move = ("POST", "/1.0/instances/web?target=n1", {"migration": True, "live": True})
+        self.assertIn("without the instance's data", self.error_of(*move))
+        self.assertIn("without the instance's data", wait_for(lambda: self.verdict("web")["why"]))
+        for member in ("n1", "n3"):
+            self.assertEqual(self.where("web"), ("n3", "Running"))
+            self.api.done("PATCH", self.volume("data", f"?target={member}"), {"config": {"cluster.interchangeable": "true"}})
+        self.assertEqual(self.wait_protected("web")["to"], "n1")
+        self.assertEqual((self.error_of(*move), self.where("web")), ("", ("n1", "Running")))
+
+
+if __name__ == "__main__":
+    unittest.main()

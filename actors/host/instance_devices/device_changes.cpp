@@ -43,6 +43,12 @@ nic fixed_part(nic n) {
   return n;
 }
 
+/// The options of a disk in memory are its size, which a remount changes, and its initial owner.
+disk fixed_part(disk d) {
+  if (d.is_in_memory()) d.options.clear();
+  return d;
+}
+
 /// Whether nobody has chosen what it is called inside.
 bool has_usual_name(const nic& n) {
   constexpr std::string_view usual = "eth";
@@ -59,8 +65,8 @@ bool is_outer(const disk& a, const disk& b) { return a.path < b.path; }
 }  // namespace
 
 bool device_changes::is_none() const {
-  return disks_off.empty() && disks_on.empty() && nics_off.empty() && nics_on.empty() &&
-         nics_tuned.empty() && proxies_off.empty() && proxies_on.empty();
+  return disks_off.empty() && disks_on.empty() && disks_tuned.empty() && nics_off.empty() &&
+         nics_on.empty() && nics_tuned.empty() && proxies_off.empty() && proxies_on.empty();
 }
 
 void name_nics(std::vector<nic>& wanted, const std::vector<nic>& there) {
@@ -92,11 +98,15 @@ device_changes changes_between(const container& there, const container& wanted) 
         !next || fixed_part(*next) != fixed_part(n))
       c.nics_off.push_back(n);
   for (const auto& d : there.disks)
-    if (const auto* next = find_device(wanted.disks, d.device); !next || *next != d)
+    if (const auto* next = find_device(wanted.disks, d.device);
+        !next || fixed_part(*next) != fixed_part(d))
       c.disks_off.push_back(d);
   for (const auto& d : wanted.disks)
-    if (const auto* old = find_device(there.disks, d.device); !old || *old != d)
+    if (const auto* old = find_device(there.disks, d.device);
+        !old || fixed_part(*old) != fixed_part(d))
       c.disks_on.push_back(d);
+    else if (*old != d)
+      c.disks_tuned.push_back(d);
   for (const auto& p : there.proxies)
     if (const auto* next = find_device(wanted.proxies, p.device); !next || *next != p)
       c.proxies_off.push_back(p);
@@ -106,7 +116,8 @@ device_changes changes_between(const container& there, const container& wanted) 
   // What lies below one that comes or goes would be hidden, or go with it.
   for (const auto& d : wanted.disks)
     if (const auto* old = find_device(there.disks, d.device);
-        old && *old == d && (is_below(d, c.disks_off) || is_below(d, c.disks_on))) {
+        old && fixed_part(*old) == fixed_part(d) &&
+        (is_below(d, c.disks_off) || is_below(d, c.disks_on))) {
       c.disks_off.push_back(d);
       c.disks_on.push_back(d);
     }

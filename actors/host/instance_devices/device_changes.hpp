@@ -5,8 +5,9 @@
 namespace muster::instances {
 
 struct device_changes {
-  std::vector<disk> disks_off;  ///< the innermost first
-  std::vector<disk> disks_on;   ///< the outermost first
+  std::vector<disk> disks_off;    ///< the innermost first
+  std::vector<disk> disks_on;     ///< the outermost first
+  std::vector<disk> disks_tuned;  ///< disks in memory that stay mounted
   std::vector<nic> nics_off;
   std::vector<nic> nics_on;
   std::vector<nic> nics_tuned;  ///< stay, with other rates, sizes or names on the server

@@ -13,6 +13,7 @@
 #include "storage/instances/container_files.hpp"
 #include "tools/box/devices/ceph_disks.hpp"
 #include "tools/box/devices/lxc_handle.hpp"
+#include "tools/box/devices/memory_disks.hpp"
 #include "tools/box/files/root.hpp"
 
 #include <algorithm>
@@ -69,28 +70,6 @@ result<std::string> mount_device(const container& c, const disk& d) {
   auto mounted =
       host::run_program({"mount", "-o", options, "--", d.host_path, place}, mount_time_max);
   return mounted ? result<std::string>(place) : mounted.error();
-}
-
-/// @param d its options: owner, group, mode, bytes
-result<std::string> mount_memory(const container& c, const disk& d, const id_range& ids) {
-  std::istringstream fields(d.options);
-  unsigned uid = 0;
-  unsigned gid = 0;
-  std::string mode;
-  std::uint64_t bytes = 0;
-  fields >> uid >> gid >> mode >> bytes;
-  const auto place = mounted_in(c) + "/" + d.device;
-  std::error_code failed;
-  std::filesystem::create_directories(place, failed);
-  const auto inside = [&](unsigned id) {
-    return std::to_string(ids.base + (ids.count == 0 || id < ids.count ? id : 0));
-  };
-  const auto options = "uid=" + inside(uid) + ",gid=" + inside(gid) + ",mode=" + mode +
-                       (bytes == 0 ? "" : ",size=" + std::to_string(bytes));
-  if (::mount("tmpfs", place.c_str(), "tmpfs", MS_NODEV | MS_NOSUID, options.c_str()) == 0)
-    return place;
-  return fail(errc::refused,
-              "Failed to start device \"" + d.device + "\": " + std::strerror(errno));
 }
 
 /// Seen from inside; what is there stays.
@@ -157,54 +136,6 @@ result<std::string> hold_beneath(const container& c, const disk& d) {
   const storage::descriptor held(*tree);
   auto placed = place_mount(held.fd, place);
   return placed ? result<std::string>(place) : placed.error();
-}
-
-/// Returns a detached mount of the directory that the container's root file system has at the
-/// disk's path.
-result<int> copy_covered_directory(const container& c, const disk& d, const id_range& ids) {
-  const auto directory = container_directory(c.data_dir, c.id);
-  const auto who = load_container_identity(directory);
-  if (!who) return who.error();
-  const bool is_copy = who->how == layout::copy;
-  const auto root = is_copy ? find_tree(c, who->how) : directory + "/rootfs";
-  if (!root) return root.error();
-  const storage::descriptor top(::open(root->c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
-  open_how how{O_PATH | O_DIRECTORY | O_CLOEXEC, 0, RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
-  const storage::descriptor covered(
-      static_cast<int>(::syscall(SYS_openat2, top.fd, d.path.c_str(), &how, sizeof how)));
-  if (covered.fd < 0)
-    return fail(errc::refused, "Failed to start device \"" + d.device +
-                                   "\": tmpfs-overlay needs the directory " + d.path +
-                                   " in the container: " + std::strerror(errno));
-  const auto owners = is_copy && ids.count != 0 ? user_namespace_of(ids) : result<int>(-1);
-  if (!owners) return owners.error();
-  return copy_mount(
-      "/proc/self/fd/" + std::to_string(covered.fd),
-      {false, true, storage::descriptor(*owners).fd, propagation_kind::private_mount});
-}
-
-/// Mounts an overlay on top of the tmpfs that holds its changes.
-result<std::string> mount_memory_overlay(const container& c, const disk& d, const id_range& ids) {
-  const auto covered = copy_covered_directory(c, d, ids);
-  if (!covered) return covered.error();
-  const storage::descriptor lower(*covered);
-  auto place = mount_memory(c, d, ids);
-  if (!place) return place;
-  // Mount options cannot contain every path.
-  const storage::descriptor memory(::open(place->c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
-  const auto layers = "/proc/self/fd/" + std::to_string(memory.fd);
-  for (const char* name : {"lower", "upper", "work"}) ::mkdirat(memory.fd, name, 0700);
-  if (auto placed = place_mount(lower.fd, *place + "/lower"); !placed) return placed.error();
-  const auto options =
-      "lowerdir=" + layers + "/lower,upperdir=" + layers + "/upper,workdir=" + layers + "/work";
-  if (struct stat about{};
-      ::fstat(memory.fd, &about) == 0 &&
-      ::fchownat(memory.fd, "upper", about.st_uid, about.st_gid, 0) == 0 &&
-      ::fchmodat(memory.fd, "upper", about.st_mode & 07777, 0) == 0 &&
-      ::mount("overlay", place->c_str(), "overlay", MS_NODEV, options.c_str()) == 0)
-    return place;
-  return fail(errc::refused, "Failed to start device \"" + d.device +
-                                 "\": cannot mount the overlay: " + std::strerror(errno));
 }
 
 /// Writes the systemd credentials to a new tmpfs.
@@ -339,8 +270,7 @@ result<std::string> leave_out_mounts(const container& c, const disk& d, const st
 result<std::string> find_source(const container& c, const disk& d, const id_range& ids) {
   if (!d.directory.empty()) storage::close_container(d.directory, ids.base);
   if (d.host_path == credentials_source) return mount_credentials(c, d, ids);
-  if (d.host_path == "tmpfs:") return mount_memory(c, d, ids);
-  if (d.host_path == "tmpfs-overlay:") return mount_memory_overlay(c, d, ids);
+  if (d.is_in_memory()) return provide_memory(c, d, ids);
   if (!d.below.empty()) return hold_beneath(c, d);
   if (d.node) return make_node(c, d, ids);
   if (is_ceph_source(d.host_path)) {
@@ -416,6 +346,7 @@ result<lxc_lines> disk_lines(const container& c, const id_range& ids) {
   lxc_lines all;
   if (!c.disks.empty() && ::geteuid() != 0)
     return fail(errc::refused, "disks need root: this server runs as an ordinary user");
+  release_memory(c);  // each start begins with empty file systems
   for (const auto& d : c.disks) {
     const auto source = source_of(c, d, ids);
     if (!source) return source.error();
@@ -460,6 +391,7 @@ void let_go(const container& c) {
     std::filesystem::remove(entry.path(), failed);  // a folder, a file or a device
   }
   ::rmdir(mounted_in(c).c_str());
+  release_memory(c);
   unmap_unused_images(c, true);
 }
 

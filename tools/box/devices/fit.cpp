@@ -7,6 +7,7 @@
 #include "storage/instances/device_record.hpp"
 #include "tools/box/devices/borrowed_interface.hpp"
 #include "tools/box/devices/disks.hpp"
+#include "tools/box/devices/memory_disks.hpp"
 #include "tools/box/devices/nics.hpp"
 #include "tools/box/devices/proxies.hpp"
 
@@ -90,8 +91,24 @@ status fit(const container& c, pid_t init, const id_range& ids) {
     return began && std::any_of(began->has.disks.begin(), began->has.disks.end(),
                                 [&](const disk& one) { return one.device == d.device; });
   };
+  // Returns the new settings of a disk in memory that keeps its files.
+  const auto same_memory = [&](const disk& d) -> const disk* {
+    const auto next = std::ranges::find(c.disks, d.device, &disk::device);
+    const bool is_same =
+        next != c.disks.end() && d.is_in_memory() && next->host_path == d.host_path;
+    return is_same ? &*next : nullptr;
+  };
+  for (const auto* changed : {&change.disks_off, &change.disks_tuned})
+    for (const auto& d : *changed)
+      if (const auto* next = same_memory(d))
+        MUSTER_TRY(check_memory_change(c, d, *next).context("device \"" + d.device + "\""));
+  by.put_on(change.disks_tuned, has->disks, [&](const disk& d) -> status {
+    MUSTER_TRY(provide_memory(c, d, ids));
+    return ok();
+  });
   by.take_off(change.disks_off, has->disks, [&](const disk& d) {
     auto off = is_covered(d, has->disks) ? ok() : unplug(d, init, ids);
+    if (off && d.is_in_memory() && !same_memory(d)) release_memory(c, d, began_with(d));
     if (off) let_go(c, d, began_with(d));
     if (off) hide_node(c, d);
     if (off && ids.count == 0 && d.node) take_right(c, d);

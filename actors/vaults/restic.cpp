@@ -151,6 +151,12 @@ result<std::string> repository::run(restic_arguments words, box::restic w,
   return output ? std::move(output) : error_message_of(of_, output.error());
 }
 
+std::string attempt_name(const std::string& job, member_id by) {
+  return "attempt-" + job + "-" + std::to_string(by.value);
+}
+
+bool is_attempt_name(std::string_view flawed) { return flawed.starts_with("attempt-"); }
+
 result<bool> repository::exists() const {
   const auto done = run({"cat", "config", "--no-lock"});
   if (!done && done.error().code != errc::not_found) return done.error();
@@ -180,6 +186,7 @@ saving_outcome repository::save(const box::restic& shown, const saved_backup& wh
                          tag_of("vault", of_.name),
                          tag_of("of", of_.uuid),
                          tag_of("volumes", std::to_string(what.volumes.size()))};
+  if (!what.attempt.empty()) words.push_back(tag_of("attempt", what.attempt));
   for (const auto& v : what.volumes) words.push_back(tag_of("volume", v.origin + "/" + v.shown));
   for (const auto& pattern : excluded)
     words.push_back(std::string("--exclude=") + box::restic_files + pattern);
@@ -262,7 +269,8 @@ result<std::vector<saved_backup>> repository::list() const {
     if (!tags.contains("of")) continue;  // skip backups that muster did not make
     all.push_back({one.text("id"), node::ms_of_rfc3339(one.text("time")).value_or(0),
                    one.text("hostname"), tags["name"], tags["member"], tags["cluster"],
-                   tags["vault"], std::move(volumes), tags.contains("volumes"), tags["of"]});
+                   tags["vault"], std::move(volumes), tags.contains("volumes"), tags["of"],
+                   tags["attempt"]});
   }
   std::stable_sort(all.begin(), all.end(),
                    [](const auto& a, const auto& b) { return a.time_ms > b.time_ms; });
@@ -321,13 +329,16 @@ status repository::remove_key(const std::string& id) const {
   return done ? ok() : status(done.error());
 }
 
-status repository::prune(const restic_arguments& flawed) const {
+status repository::prune(const restic_arguments& flawed,
+                         const std::optional<std::set<std::string>>& only) const {
   const auto plan = plan_of(of_);
   MUSTER_TRY(plan);
   restic_arguments words{"forget"};
   words.insert(words.end(), flawed.begin(), flawed.end());
   MUSTER_TRY(flawed.empty() ? std::string{} : run(words));
+  if (only && only->empty()) return ok();
   words = {"forget", "--prune", "--group-by=host", tag_of("of", of_.uuid)};
+  for (const auto& host : only.value_or(std::set<std::string>{})) words.push_back("--host=" + host);
   words.insert(words.end(), plan->keep.begin(), plan->keep.end());
   const auto done = run(std::move(words));
   return done ? ok() : status(done.error());

@@ -4,6 +4,7 @@
 #include "schemas/vault_plan.hpp"
 
 #include <functional>
+#include <set>
 
 /// Accesses a vault's repository through restic. All functions block the calling thread.
 namespace muster::workflows {
@@ -30,6 +31,7 @@ struct saved_backup {
   /// record.json.
   bool lists_volumes = true;
   std::string vault_uuid{};
+  std::string attempt{};  ///< see `attempt_name`; empty in backups of earlier releases
 };
 
 struct saving_outcome {
@@ -77,7 +79,9 @@ public:
   [[nodiscard]] status remove_key(const std::string& id) const;
   /// Removes the incomplete backups `flawed`, then this vault's backups that its `keep` setting
   /// does not retain, and frees their space.
-  [[nodiscard]] status prune(const std::vector<std::string>& flawed) const;
+  /// @param only if set, `keep` applies only to the backups of these objects
+  [[nodiscard]] status prune(const std::vector<std::string>& flawed,
+                             const std::optional<std::set<std::string>>& only = {}) const;
 
 private:
   [[nodiscard]] status check_parts_unchanged(const std::string& parent,
@@ -89,6 +93,11 @@ private:
   vault of_;
   std::function<status()> keep_going_;
 };
+
+/// Identifies the backup that a member makes in a job. The name is in `vault_note::flawed` from
+/// before the backup begins until the member has reported the backup as complete.
+std::string attempt_name(const std::string& job, member_id by);
+bool is_attempt_name(std::string_view flawed);
 
 /// Returns a restic pattern that matches only this path.
 std::string as_pattern(const std::string& path);

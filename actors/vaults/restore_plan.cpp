@@ -10,6 +10,7 @@
 #include "actors/state/volumes.hpp"
 #include "actors/vaults/backup_origins.hpp"
 #include "actors/vaults/restore_checks.hpp"
+#include "actors/workflows/instances/remakes.hpp"
 #include "actors/workflows/revisions/exclusive_resources.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
@@ -413,7 +414,7 @@ private:
                                    row.name)
                   .empty();
     };
-    if (volume_with_same_name(row)) {
+    if (keeps_origin ? volume_with_same_name(row).has_value() : is_used_anywhere()) {
       const auto generated = v.row.name.substr(0, stem_max) + "-restored";
       row.name = generated;
       for (int n = 2; is_used_anywhere(); ++n) row.name = generated + std::to_string(n);
@@ -439,7 +440,24 @@ private:
                               "instance");
   }
 
+  /// The files of the base image count towards the size of a restored container's root disk.
+  void remark_on_root_size() {
+    if (is_machine(*saved_.it)) return;
+    const auto [name, device] = root_disk_of(expand(trial_, *plan_.next).devices);
+    const auto size = units::bytes(value_in(device, "size")).value_or(0);
+    if (size == 0 || saved_.root_bytes < size / 2) return;
+    const auto mib = [](std::uint64_t bytes) { return std::to_string(bytes >> 20) + "MiB"; };
+    plan_.remarks.push_back("the restored root disk includes the files of its image, and needs " +
+                            mib(saved_.root_bytes) + " of its size of " + mib(size) +
+                            (saved_.root_bytes >= size ? ", so writes will fail" : "") +
+                            "; to enlarge it: incus config device " +
+                            (plan_.next->devices.contains(name) ? "set " : "override ") +
+                            plan_.next->name + " " + shell_word(name) + " size=" +
+                            mib(size + saved_.root_bytes) + " --project " + plan_.in.name);
+  }
+
   status plan_instance() {
+    remark_on_root_size();
     release_surviving_volumes();
     const auto& next = *plan_.next;
     MUSTER_TRY(check_references(trial_, plan_.in, next));

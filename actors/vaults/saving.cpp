@@ -325,8 +325,10 @@ result<saving_outcome> save_subject(const context& ctx, const vault_job& job, co
 
   saved_backup label{{}, files.time_ms, it->name, it->shown, owner, cluster_of(s), {}};
   if (i) label.volumes = files.record.contained();
+  label.attempt = attempt_name(job.id(), ctx.server().self());
   auto out = repo.save(files.shown, label, files.record.excluded_in_backup(),
                        files.chain ? std::optional(files.chain->parent) : std::nullopt);
+  fault_point("vault.after_restic");
   if (const auto linked = files.chain ? files.chain->advance(out) : ok(); !linked)
     ctx.log("warning", "The next backup of " + it->shown +
                            " may read its whole disks: " + linked.error().detail);

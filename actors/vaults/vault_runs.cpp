@@ -119,6 +119,16 @@ private:
                                                    after_ms});
   }
 
+  /// Records that the member's next backup does not count until the member reports it as complete.
+  status announce_attempt(vault_note& n, const member& who, const std::string& attempt) const {
+    if (!supports(*ctx_.server().local_view(), feature::confirmed_backups) ||
+        (who.id() != ctx_.server().self() && !ctx_.online().contains(who.id())))
+      return ok();
+    if (std::ranges::count(n.flawed, attempt) == 0) n.flawed.push_back(attempt);
+    MUSTER_TRY(ctx_.submit(by_, note_vault{n}));
+    return ok();
+  }
+
   /// Backs up an instance or volume on its owner. If that fails or the owner is busy, tries a
   /// recent replica, and then waits for the owner. If the owner does not answer, any replica that
   /// is newer than the last backup is used, even while the owner still counts as online.
@@ -131,6 +141,7 @@ private:
       skipped_ms_.push(n.tried_ms);
       return;
     }
+    n.shown = one.shown;
     const auto* i = std::get_if<instance>(row.get());
     const auto owner = s->row<member>({}, {(i ? i->owner : one.owner).value}).value_or(member{});
     const auto replica_members = i ? i->seeded : std::vector<member_id>{};
@@ -141,7 +152,11 @@ private:
     const auto save_on = [&](const member& who, bool waits, std::uint64_t after_ms) {
       if (!out.id.empty()) n.flawed.push_back(out.id);
       saver = who.name;
-      const auto reported = request_save(who, one.key, waits, after_ms);
+      const auto attempt = attempt_name(job_.id(), who.id());
+      const auto announced = announce_attempt(n, who, attempt);
+      const auto reported =
+          announced ? request_save(who, one.key, waits, after_ms) : announced.error();
+      if (reported) std::erase(n.flawed, attempt);
       out = reported ? *reported : saving_outcome{.error = reported.error().detail};
       if (who.id() == owner.id()) owner_error = out.error;
       return static_cast<bool>(reported);
@@ -203,22 +218,55 @@ private:
       record_problem(shown + " could not be recorded: " + noted.error().detail);
   }
 
+  /// Appends to `removed` the ids of the object's incomplete backups, and leaves in its record the
+  /// attempts that are still open. A backup that was never confirmed may be complete, so it stays
+  /// until the object has a newer backup.
+  void sort_flawed_backups(vault_note& n, const std::vector<saved_backup>& all,
+                           std::vector<std::string>& removed) const {
+    std::erase_if(n.flawed, [&](const std::string& flawed) {
+      if (!is_attempt_name(flawed)) {
+        removed.push_back(flawed);
+        return true;
+      }
+      bool is_open = false;
+      for (const auto& b : all) {
+        if (b.of != n.name || b.attempt != flawed) continue;
+        const bool is_replaced = b.time_ms < n.saved_ms;
+        if (is_replaced) removed.push_back(b.id);
+        is_open = is_open || !is_replaced;
+      }
+      // The member of an attempt in this run may still be writing its backup.
+      return !is_open && flawed.find(job_.id()) == std::string::npos;
+    });
+  }
+
+  status remove_old_backups(std::vector<vault_note>& notes) const {
+    // Read the vault again, because its retention settings may have changed during the run.
+    const auto now = current_vault(ctx_, v_.head.id);
+    auto removed = now ? expired_backups(ctx_, job_, *now) : now.error();
+    MUSTER_TRY(removed);
+    const auto all = notes.empty() ? std::vector<saved_backup>{} : job_.open(*now).list();
+    MUSTER_TRY(all);
+    std::set<std::string> objects;
+    for (const auto& b : *all) objects.insert(b.of);
+    bool has_open_attempt = false;
+    for (auto& n : notes) {
+      sort_flawed_backups(n, *all, *removed);
+      // An unconfirmed backup must not take the place of a good backup under `keep`.
+      if (!n.flawed.empty() && objects.erase(n.name) != 0) has_open_attempt = true;
+    }
+    return job_.open(*now).prune(*removed,
+                                 has_open_attempt ? std::optional(objects) : std::nullopt);
+  }
+
   void prune() {
     auto notes = ctx_.server().local_view()->all<vault_note>(project_id{v_.head.id.value});
     std::erase_if(notes, [](const vault_note& n) { return n.flawed.empty(); });
-    std::vector<std::string> flawed;
-    for (const auto& n : notes) flawed.insert(flawed.end(), n.flawed.begin(), n.flawed.end());
-    // Read the vault again, because its retention settings may have changed during the run.
-    const auto now = current_vault(ctx_, v_.head.id);
-    const auto expired = now ? expired_backups(ctx_, job_, *now) : now.error();
-    if (expired) flawed.insert(flawed.end(), expired->begin(), expired->end());
-    const auto done = expired ? job_.open(*now).prune(flawed) : status(expired.error());
-    if (!done) return record_problem("failed to remove old backups: " + done.error().detail);
-    for (auto& n : notes) {
-      n.flawed.clear();
+    if (const auto done = remove_old_backups(notes); !done)
+      return record_problem("failed to remove old backups: " + done.error().detail);
+    for (const auto& n : notes)
       ignore_error(ctx_.submit(by_, note_vault{n}),
                    "the next pruning clears the list of flawed backups");
-    }
   }
 
   status end() {
@@ -367,7 +415,10 @@ result<std::vector<saved_backup>> backups_in(const context& ctx, const repositor
   MUSTER_TRY(all);
   for (const auto& n : ctx.server().local_view()->all<vault_note>(project_id{v.head.id.value}))
     for (const auto& id : n.flawed)
-      std::erase_if(*all, [&](const saved_backup& b) { return b.id.starts_with(id); });
+      // An unconfirmed backup is better than none.
+      std::erase_if(*all, [&](const saved_backup& b) {
+        return b.id.starts_with(id) || (b.of == n.name && b.attempt == id && n.saved_ms != 0);
+      });
   return all;
 }
 

@@ -435,7 +435,46 @@ class Settings(OnVaultCluster):
         self.assertEqual(c.backups("nightly", "default/night")[0]["created_at"][:16], time.strftime("%FT%H:%M", time.gmtime(due)))
 
 
+class Copies(OnVaultCluster):
+    members = 2
+
+    def test_copy_on_another_member_gets_a_volume_with_a_name_of_its_own(self) -> None:
+        self.with_volume("db", "--target", "n1")
+        self.create("nas", "db")
+        self.c.vault("run", "nas")
+        self.c.vault("restore", "nas", "db", "--as", "copy", "--target", "n2")
+        self.assertEqual(self.c.volumes(), ["db-v", "db-v-restored"])
+
+    def test_restore_says_that_the_image_now_counts_towards_the_size(self) -> None:
+        self.incus("launch", "tiny", "tight", "--target", "n1", "-d", "root,size=8MiB", given="")
+        self.c.inside("tight", "head -c 8000000 /dev/urandom >/root/data")
+        self.create("small", "tight")
+        self.incus("stop", "-f", "tight")
+        self.incus("rename", "tight", "renamed")
+        self.assertIn("Backed up default/renamed", self.c.vault("run", "small"))
+        self.incus("delete", "renamed")
+        advice = re.search("of its size of 8MiB, so writes will fail; to enlarge it: incus (.*)", self.c.vault("restore", "small", "renamed"))
+        self.incus(*advice[1].split())
+        self.assertNotEqual(self.incus("config", "device", "get", "renamed", "root", "size"), "8MiB\n")
+
+
 class Interruptions(unittest.TestCase):
+    def test_backup_that_its_member_never_confirmed_is_not_listed_and_does_not_count(self) -> None:
+        with VaultCluster(1) as c:
+            c.incus("launch", "tiny", "db", given="")
+            c.create("nas", "db", "--keep", "2")
+            c.vault("run", "nas")
+            good = c.backups("nas", "default/db")
+            c[0].kill()
+            c[0].start(env={"MUSTER_TEST_FAULT": "vault.after_restic"}).wait_ready()
+            c.vault("run", "nas", fails=True)
+            c.restart(c[0])
+            self.assertEqual(c.restic("nas", "snapshots", "--json").count("name=default"), 2)
+            self.assertEqual(c.backups("nas", "default/db"), good)
+            c.vault("run", "nas")
+            self.assertEqual(c.restic("nas", "snapshots", "--json").count("name=default"), 2)
+            self.assertIn(good[0], c.backups("nas", "default/db"))
+
     def test_bandwidth_limited_backup_on_another_member_shows_progress_and_can_be_cancelled(self) -> None:
         with VaultCluster() as c, ThreadPoolExecutor() as beside:
             leader = c.leader()

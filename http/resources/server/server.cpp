@@ -8,6 +8,7 @@
 #include "actors/oidc/tokens.hpp"
 #include "actors/pools/pool_driver.hpp"
 #include "actors/pools/volumes/server_folders.hpp"
+#include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/networks/applied_changes.hpp"
 #include "http/config/server_keys.hpp"
@@ -31,15 +32,20 @@ namespace {
 
 /// With `direct_backup`, the 7.0 client streams all exports, and leaves out `--target` for a
 /// volume. While the cluster would have to refuse such a request, the extension is hidden, and the
-/// client stores a backup instead.
+/// client stores a backup instead. The volumes of a restricted project do not count for admins.
 std::vector<std::string> usable_extensions(const state_view& s, const caller& who) {
   bool can_stream = s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
   std::set<std::tuple<project_id, object_id, std::string>> names;
+  const auto counts = [&](project_id id) {
+    const auto in = s.row<project>({}, {id.value}).value_or(project{});
+    return who.sees(in.name) &&
+           !(state::is_restricted(in) && who.sees(std::string(default_project)));
+  };
   s.each(table::volume, std::nullopt, [&](const object& row) {
     const auto& v = std::get<volume>(row);
     can_stream =
         can_stream && (v.content == "iso" || names.emplace(v.head.project, v.pool, v.name).second ||
-                       !who.sees(project_name(s, v.head.project)));
+                       !counts(v.head.project));
     return can_stream;
   });
   auto all = announced_extensions();

@@ -48,6 +48,10 @@ class OneServer(ProtectedCluster):
         self.assertIn("has expired", self.error_of("POST", POOLS, {"name": "fast", "driver": "btrfs"}))
         self.assertIn("ext4", run("blkid", "-p", device))
 
+
+class Extensions(ProtectedCluster):
+    count = 1
+
     def test_volumes_of_a_tenant_hide_no_extension_from_the_admin(self):
         tenant, second = self.cluster.tenant("shop", {"features.storage.volumes": "true"}), self.cluster.add("n2")
         for member in ("n1", second.name):

@@ -136,8 +136,11 @@ status remake(const subject& of, const remake_request& wish) {
   const auto prepared = pool_directory(next.data_dir, next.pool, next.id) +
                         (wish.how == files_from::in_another_pool ? ".coming" : "");
   if (ready) ready = attach_new_trees(*me->view, next, prepared, trees_in(prepared));
-  if (ready && wish.how == files_from::in_another_pool)
-    ready = check_same_pool(of.with, *me->view, next.pool);
+  if (wish.how == files_from::in_another_pool) {
+    // The deletion of the pool removes the directory of the copy, and so explains a failed copy.
+    const auto same = check_same_pool(of.with, *me->view, next.pool);
+    if (!same && (ready || same.error().code == errc::conflict)) ready = same;
+  }
   if (!ready) {
     give_up(of, wish, next);
     return ready;

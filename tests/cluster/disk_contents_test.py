@@ -33,6 +33,18 @@ class OneServer(ProtectedCluster):
         self.act("web", "restart", force=True)
         self.assertEqual(self.shell("web", "ls /mnt/moved /root | grep -cx f; :"), "0")
 
+    def test_restart_from_inside_follows_no_link_in_a_disk_that_was_an_overlay(self):
+        outside = f"{self.cluster.folder}/outside"
+        os.mkdir(outside)
+        run("touch", f"{outside}/secret")
+        self.launch("linked", "n1", devices={"m": {"type": "disk", "source": "tmpfs-overlay:", "path": "/root"}})
+        self.addCleanup(self.remove, "linked")
+        self.assertEqual(self.set_device("linked", "m", source="tmpfs:"), "")
+        self.shell("linked", f"ln -s {outside} /root/merged; echo '::sysinit:/bin/sh -c \"ls /root >/seen.new; mv /seen.new /seen\"' >>/etc/inittab")
+        self.api.ask("POST", "/1.0/instances/linked/exec", {"command": ["reboot", "-f"]})
+        wait_for(lambda: self.api.get("/1.0/instances/linked/files?path=/seen").status == 200, 60, 0.2)
+        self.assertNotIn(b"secret", self.api.get("/1.0/instances/linked/files?path=/seen").body)
+
     def test_wipe_expires_when_the_device_name_means_another_disk(self):
         disks = [f"{self.cluster.folder}/{name}" for name in ("meant", "precious")]
         for disk in disks:

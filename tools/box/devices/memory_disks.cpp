@@ -27,9 +27,10 @@ std::string memory_directory(const container& c) {
 }
 
 /// Returns the mount point of the disk's tmpfs. Only this file chooses what is mounted there, which
-/// makes it safe to remount.
+/// makes it safe to remount. Each source has its own place: a container that restarts by itself
+/// mounts the paths of its earlier disks, and must never have been able to write to those paths.
 std::string memory_place(const container& c, const disk& d) {
-  return memory_directory(c) + "/" + sha256_hex(d.device).substr(0, 16);
+  return memory_directory(c) + "/" + sha256_hex(d.host_path + d.device).substr(0, 16);
 }
 
 bool is_memory_mounted(const container& c, const disk& d) {

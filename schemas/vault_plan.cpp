@@ -177,7 +177,8 @@ bool is_chosen(const state_view& s, const vault_plan& plan, const instance& i) {
   };
   return is_selected(plan.instances, i.head.project, i.name) ||
          std::ranges::any_of(i.profiles, [&](const std::string& name) {
-           return is_selected(plan.profiles, home_of(s, i.head.project, "profiles"), name);
+           return is_in_scope &&
+                  is_selected(plan.profiles, home_of(s, i.head.project, "profiles"), name);
          });
 }
 
@@ -263,10 +264,16 @@ std::vector<vault_subject> subjects_of(const state_view& s, const vault_plan& pl
 
 std::vector<std::string> missing_names(const state_view& s, const vault_plan& plan) {
   std::set<std::string> there;
-  for (const auto& p : s.all<project>()) there.insert("project " + p.name);
+  std::set<project_id> profile_homes;
+  for (const auto& p : s.all<project>()) {
+    there.insert("project " + p.name);
+    if (const project_id in{p.head.id.value}; is_in_projects(s, plan, in))
+      profile_homes.insert(home_of(s, in, "profiles"));
+  }
   for (const auto& p : s.all<profile>())
-    there.insert(
-        {"profile " + p.name, "profile " + project_name(s, p.head.project) + "/" + p.name});
+    if (profile_homes.contains(p.head.project))
+      there.insert(
+          {"profile " + p.name, "profile " + project_name(s, p.head.project) + "/" + p.name});
   for (const auto& i : s.all<instance>()) {
     there.insert("instance " + project_name(s, i.head.project) + "/" + i.name);
     if (is_in_projects(s, plan, i.head.project)) there.insert("instance " + i.name);

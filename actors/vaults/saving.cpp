@@ -15,6 +15,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/volume_replicas.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/instances/replica_store.hpp"
@@ -291,6 +292,9 @@ result<saving_outcome> save_subject(const context& ctx, const vault_job& job, co
                 "the instance's files are lost: restore them with muster vault restore");
   if (i && i->status == instance_status::creating)
     return fail(errc::busy, "the instance is being created or moved");
+  if (const auto kept = i ? std::nullopt : s.row<volume>(what.project, what.id);
+      kept && awaits_promotion(s, *kept))
+    return needs_promotion(s, *kept);
   if (!i && it->owner != ctx.server().self())
     return fail(errc::changed,
                 "the instance or volume was moved to another member during the backup");

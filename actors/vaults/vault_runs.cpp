@@ -153,10 +153,11 @@ private:
       if (!out.id.empty()) n.flawed.push_back(out.id);
       saver = who.name;
       const auto attempt = attempt_name(job_.id(), who.id());
+      const bool was_unanswered = std::ranges::count(n.flawed, attempt) != 0;
       const auto announced = announce_attempt(n, who, attempt);
       const auto reported =
           announced ? request_save(who, one.key, waits, after_ms) : announced.error();
-      if (reported) std::erase(n.flawed, attempt);
+      if (reported && (!was_unanswered || reported->error.empty())) std::erase(n.flawed, attempt);
       out = reported ? *reported : saving_outcome{.error = reported.error().detail};
       if (who.id() == owner.id()) owner_error = out.error;
       return static_cast<bool>(reported);

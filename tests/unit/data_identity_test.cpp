@@ -185,6 +185,24 @@ BOOST_AUTO_TEST_CASE(vault_follows_the_rename_of_a_profile_and_of_a_project) {
   BOOST_TEST(w.get<vault>(nas).config.at("projects") == "default,spare");
 }
 
+BOOST_AUTO_TEST_CASE(renames_in_a_restricted_project_change_no_vault_that_omits_the_project) {
+  for (const char* projects : {"default", ""}) {
+    data_world w;
+    project tenant;
+    tenant.name = "tenant";
+    tenant.config = {{"restricted", "true"}, {"features.profiles", "true"}};
+    const project_id in{w.create(tenant).id.value};
+    w.create(a_profile(w, "backup"));
+    auto namesake = a_profile(w, "backup");
+    namesake.head.project = in;
+    const auto nas = w.add_vault({{"profiles", "backup"}, {"instances", "db"}, {"projects", projects}});
+    const auto before = w.get<vault>(nas).config;
+    w.succeed(rename_object{w.create(namesake), "other"});
+    w.succeed(rename_object{w.add_instance("db", {}, in), "other"});
+    BOOST_CHECK(w.get<vault>(nas).config == before);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(volume_from_another_cluster_with_the_same_id_is_not_the_restored_volume) {
   volume lost;
   lost.head.id = {7};

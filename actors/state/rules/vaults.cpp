@@ -40,8 +40,16 @@ std::string full_name_of(const state_view& s, const object& row) {
 /// Returns whether a name without a project can select the instance or profile. A profile may be
 /// used by the instances of other projects.
 bool is_in_scope(const state_view& s, const selection& projects, const object& row) {
-  return projects.empty() || table_of(row) == table::profile ||
-         std::ranges::count(projects, project_name(s, head_of(row).project)) != 0;
+  return projects.empty() || std::ranges::any_of(projects, [&](const std::string& name) {
+           const project_id in{s.find(table::project, {}, name).value_or(object_id{}).value};
+           return in && head_of(row).project ==
+                            (table_of(row) == table::profile ? home_of(s, in, "profiles") : in);
+         });
+}
+
+bool is_in_restricted_project(const state_view& s, const object& row) {
+  const auto in = s.row<project>({}, {head_of(row).project.value}).value_or(project{});
+  return units::is_true(value_in(in.config, "restricted"));
 }
 
 /// Returns whether the name also selects another instance or profile than `row`.
@@ -58,11 +66,13 @@ bool selects_another(const state_view& s, const selection& projects, const objec
 void follow_object(const state_view& s, const selection& projects, selection& names,
                    const object& before, const object& after) {
   const std::string name(name_of(before));
-  const bool by_name = is_in_scope(s, projects, before) && std::ranges::count(names, name) != 0;
+  // A tenant can give any name to an object, and so must not change a vault that omits its project.
+  const bool by_name = is_in_scope(s, projects, before) && std::ranges::count(names, name) != 0 &&
+                       !(projects.empty() && is_in_restricted_project(s, before));
   if (std::erase(names, full_name_of(s, before)) == 0 && !by_name) return;
   if (by_name && !selects_another(s, projects, after, name)) std::erase(names, name);
-  const bool is_unique =
-      is_in_scope(s, projects, after) && !selects_another(s, projects, after, name_of(after));
+  const bool is_unique = is_in_scope(s, projects, after) && !is_in_restricted_project(s, after) &&
+                         !selects_another(s, projects, after, name_of(after));
   const auto next = is_unique ? std::string(name_of(after)) : full_name_of(s, after);
   if (std::ranges::count(names, next) == 0) names.push_back(next);
 }

@@ -216,6 +216,19 @@ class Rules(WithVolumes):
         self.assertEqual(self.shell("db", "cat /root/state"), "newest")
         self.sync("db")
 
+    def test_volume_is_not_promoted_while_an_instance_may_write_to_it(self):
+        self.launch_with("db", "data")
+        self.remove("db")
+        self.wait_kept("data")
+        self.launch("user", "n3", devices=self.disks("data"))
+        self.member("n3").kill()
+        self.wait_offline("n3")
+        self.assertIn('"user" may still write', self.muster("replica", "promote", "p/data", code=1))
+        self.power_off("n3")
+        self.assertEqual(self.error_of("DELETE", "/1.0/cluster/members/n3?force=1"), "")
+        self.muster("replica", "promote", "p/data")
+        self.assertEqual(self.state_of("data"), "data")
+
     def test_move_does_not_exchange_a_volume_for_another_of_the_same_name(self):
         self.api.done("POST", self.volume(query="?target=n1"), {"name": "data"})
         self.api.done("POST", self.volume(query="?target=n3"), {"name": "data"})

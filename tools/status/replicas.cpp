@@ -59,10 +59,11 @@ std::string age_of(const json_object& replica) {
 }
 
 std::string volume_table(const std::vector<json_object>& volumes) {
-  std::vector<std::vector<std::string>> rows{{"VOLUME", "ON", "REPLICA ON", "AGE"}};
+  std::vector<std::vector<std::string>> rows{{"VOLUME", "PROJECT", "ON", "REPLICA ON", "AGE"}};
   for (const auto& v : volumes)
     for (const auto& r : objects_in(v, "replicas"))
-      rows.push_back({full_name(v), one_line(v.text("member").empty() ? "-" : v.text("member")),
+      rows.push_back({one_line(v.text("name")), one_line(v.text("project")),
+                      one_line(v.text("member").empty() ? "-" : v.text("member")),
                       one_line(r.text("member")), age_of(r)});
   return table_of(rows);
 }

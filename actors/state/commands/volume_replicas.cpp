@@ -3,6 +3,7 @@
 #include "actors/state/handlers.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "actors/state/volumes.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/problems/warning_types.hpp"
@@ -25,6 +26,12 @@ status check_promotion(const state_view& s, const volume& v, const promote_volum
     return fail(errc::bad_request, "its cluster member " + owner.name +
                                        " is not offline. Use \"incus storage volume move\", which "
                                        "loses no data");
+  if (const auto users = users_that_run(s, v, {}); !awaits_promotion(s, v) && !users.empty())
+    return fail(errc::bad_request,
+                "the instance " + in_quotes(name_of(*s.get(users.front()))) +
+                    " may still write to the volume on " + owner.name +
+                    ". If that server is lost for good, first run \"incus cluster remove --force " +
+                    owner.name + "\"");
   auto next = v;
   next.pool = b.pool;
   if (!is_name_taken(s, next, b.owner)) return ok();

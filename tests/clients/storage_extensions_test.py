@@ -90,7 +90,7 @@ class StorageExtensions(unittest.TestCase):
         self.incus("config device remove c1 data", "snapshot restore c1 s1")
         self.assertEqual(self.shell("c1", "cat /f /mnt/f"), ["old", "new"])
         self.incus("config device remove c1 data", "storage volume delete default v1", "storage volume create default v1 --target n2")
-        self.refused("snapshot restore c1 s1", "is not the dependent volume")
+        self.refused("snapshot restore c1 s1", "was taken with another storage volume")
         self.incus("delete -f c1")
         self.assertEqual(len(self.get(f"{VOLUMES}/custom")), 1)
 

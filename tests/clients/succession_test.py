@@ -75,6 +75,17 @@ class OnBtrfs(WithApplications):
         replica, = wait_for(lambda: [one for one in self.serving("broken") if one["revision"] == 1], 120, 0.5)
         self.assertEqual((self.c.inside(replica["name"], "md5sum /data/table"), self.verdict(replica["name"])["possible"]), (checksum, True))
 
+    def test_update_whose_successor_cannot_be_created_is_rolled_back(self):
+        checksum, first = self.deploy("refused", 1), self.current("refused")
+        nic = ("eth0", "nic", "network=lan", "ipv4.address=10.95.0.77")
+        self.incus("create", "web", "holder")
+        self.addCleanup(self.incus, "delete", "holder")
+        self.incus("config", "device", "add", "holder", *nic)
+        self.incus("profile", "device", "add", "refused", *nic)
+        self.assertIn("already defined", self.app("status", "refused", "--wait", code=1))
+        replica, = wait_for(lambda: [one for one in self.serving("refused") if one["revision"] == 1 and one["name"] != first], 120, 0.5)
+        self.assertEqual((self.c.inside(replica["name"], "md5sum /data/table"), self.verdict(replica["name"])["possible"]), (checksum, True))
+
     def cut_power_during_update(self, name, fault_point):
         """Without a fault point, cuts the power when the update is complete, but its sync is not."""
         checksum, owner = self.deploy(name, 1), self.c[2]

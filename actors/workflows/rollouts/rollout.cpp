@@ -288,7 +288,10 @@ std::string rollout::stall_reason(const observation& seen) const {
     if (why.empty()) why = "port " + port_lost_by(i, seen.serving) + " does not answer";
     return i.name + " does not serve (" + why + "). See \"muster logs " + i.name + "\"";
   }
-  const bool lacks_replicas = seen.rows.size() < seen.settings.replicas;
+  // A replica that waits to be replaced in place keeps its record, but no longer counts.
+  const auto staying = std::ranges::count_if(
+      seen.rows, [](const instance& i) { return !i.config.contains(replica_successor_key); });
+  const bool lacks_replicas = std::cmp_less(staying, seen.settings.replicas);
   return failed_steps_ >= failed_steps_max && !adds_last_good_ && lacks_replicas ? step_failure_
                                                                                  : "";
 }

@@ -8,13 +8,14 @@ from clients import make_certificate, trust
 from hosts import LINK, Host, Hosts, run
 from loopback import Client, tls_context, wait_for
 
+from .disks import Disk
 from .objects import TENANTS
 from .requests import FAILED, OPERATION_TIMEOUT_S, SUCCEEDED, TIMED_OUT, UNKNOWN, Result, read
 
 HEALING_THRESHOLD_S = 10
 PUBLIC_LINK, PUBLIC_LINK_6 = "10.78.7", "fd78:7::"  # the link of the forwards and load balancers
 SERVICE_PORT, PRIVATE_PORT = 80, 22  # instances listen on both ports, and servers on the private port
-DISK_GIB = 6
+DISK_GIB, POOLS_DISK_GIB = 6, 64
 UPLINK = "UPLINK"
 ROOT_DISK = {"type": "disk", "path": "/", "pool": "default"}
 TENANT_CONFIG = {
@@ -27,18 +28,30 @@ TENANT_CONFIG = {
 class Server(Host):
     """A server whose data directory is a small ext4 file system."""
 
-    def __init__(self, directory, number, programs):
+    def __init__(self, directory, number, programs, drops_unsynced_data):
         super().__init__(directory, number)
         self.programs, self.public_address = programs, f"{PUBLIC_LINK}.{number}"
         self.names = {self.name}  # the current and all former names
-        os.mkdir(self.dir)
-        run("mkfs.ext4", "-q", "-m0", "-E", "lazy_journal_init=1", f"{self.dir}.disk", f"{DISK_GIB}G")
-        run("mount", "-o", "loop,nobarrier,noinit_itable", f"{self.dir}.disk", self.dir)
-        os.unlink(f"{self.dir}.disk")
-        os.rmdir(f"{self.dir}/lost+found")
+        self.drops_unsynced_data = drops_unsynced_data
         # The loop files of pools are on another disk, because btrfs does not survive a full disk below its loop file.
-        os.mkdir(f"{self.dir}.pools")
-        run("mount", "--bind", "--mkdir", f"{self.dir}.pools", f"{self.dir}/disks")
+        self.disks = [Disk(self.dir, f"{self.dir}.disk", DISK_GIB)]
+        if drops_unsynced_data:
+            self.disks.append(Disk(f"{self.dir}/disks", f"{self.dir}.pools", POOLS_DISK_GIB))
+        else:
+            os.mkdir(f"{self.dir}.pools")
+            run("mount", "--bind", "--mkdir", f"{self.dir}.pools", f"{self.dir}/disks")
+
+    def cut_power(self):
+        if not self.drops_unsynced_data or self.power is None:
+            self.power_off()
+            return
+        run("ip", "link", "set", self.link, "down")  # no other member may learn of the failing writes
+        for disk in reversed(self.disks):
+            disk.stop_writing()
+        self.power_off()
+        run("umount", "--lazy", self.dir)
+        for disk in self.disks:
+            disk.mount()
 
     @property
     def program(self):
@@ -80,9 +93,10 @@ class Server(Host):
 class Cluster(Hosts):
     """`members` lists the servers that belong to the cluster; `hosts` also lists the removed servers. Needs a private mount namespace."""
 
-    def __init__(self, count, programs, uses_host_names, footprint):
+    def __init__(self, count, programs, features, footprint):
         self.footprint = footprint  # lists what is on a server
-        self.programs, self.uses_host_names, self.members, self.certificates = programs, uses_host_names, [], {}
+        self.programs, self.uses_host_names, self.members, self.certificates = programs, "host-names" in features, [], {}
+        self.drops_unsynced_data = "hard-power-cuts" in features
         self.has_uplink, self.bgp_peer, self.bgp_speakers = False, None, set()
         super().__init__(count)
 
@@ -96,7 +110,7 @@ class Cluster(Hosts):
             with open(f"{self.folder}/hosts", "w", encoding="ascii") as names:
                 names.writelines(["127.0.0.1 localhost\n", *(f"{LINK}.{number} server{number}.test\n" for number in range(1, 100))])
             run("mount", "--bind", names.name, "/etc/hosts")
-        server = Server(self.folder, len(self.hosts) + 1, self.programs)
+        server = Server(self.folder, len(self.hosts) + 1, self.programs, self.drops_unsynced_data)
         if self.uses_host_names:
             server.advertised = f"server{server.number}.test"
         self.hosts.append(server)

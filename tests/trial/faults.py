@@ -34,7 +34,7 @@ def fault(name, **properties):
 @fault("double-power-loss", causes_failover=True, server_count=2)
 def cut_power(cluster, random, *servers):
     for server in servers:
-        server.power_off()
+        server.cut_power()
     yield
     for server in [server.start() for server in servers]:
         server.wait_ready(60)
@@ -45,6 +45,7 @@ def shut_down(cluster, random, server):
     result = server.command("shutdown")
     assert result, f"muster shutdown {result}"
     server.process.wait(60)
+    server.power_off()
     yield from cut_power(cluster, random, server)
 
 

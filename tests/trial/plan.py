@@ -9,10 +9,11 @@ from .harms import FEATURE_HARMS, OPERATION_HARMS
 from .pool_drivers import PREPARED_DRIVERS
 from .user import OPERATIONS
 
-SETTINGS = {"five-voters", "host-names", "recreation"}  # features that have no operations of their own
+SETTINGS = {"five-voters", "hard-power-cuts", "host-names", "recreation"}  # features that have no operations of their own
 FEATURES = sorted({feature for operation in OPERATIONS.values() for feature in operation.features} | SETTINGS)
 ORDINARY = "ordinary"  # marks a run without faults and harmful operations, which must send no message
-FEATURE_PROBABILITIES = {"networks": 0.8, "replicas": 0.75, "volumes": 0.75, "vms": 0.25, "vaults": 0.4, "host-names": 0.3, "recreation": 0.3}
+FEATURE_PROBABILITIES = {"networks": 0.8, "replicas": 0.75, "volumes": 0.75, "vms": 0.25, "vaults": 0.4, "host-names": 0.3, "recreation": 0.3,
+                         "hard-power-cuts": 0.8}
 
 
 class Draw(typing.NamedTuple):

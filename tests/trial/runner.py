@@ -8,6 +8,7 @@ from loopback import BIN
 
 from . import harms, model
 from .checks import failover, instances, reachability, references
+from .checks.ledger import Ledger
 from .checks.messages import Messages
 from .checks.processes import ProcessWatch
 from .cluster import HEALING_THRESHOLD_S
@@ -46,7 +47,7 @@ class Trial:
         self.recreatable = set()  # the instances whose users have allowed a failover that starts from the image
         self.dns_servers, self.pending_side_effects, self.incomplete_vms = set(), set(), set()
         self.has_had_faults, self.probed_endpoints, self.breach_limit_s = False, [], BREACH_S
-        self.messages = Messages(self)
+        self.messages, self.ledger = Messages(self), Ledger(self)
         self.state = model.State(model.adopt([], model.definitions_of(self.read_inventory()), time.time()))
 
     def log(self, text):
@@ -90,6 +91,7 @@ class Trial:
         self.failovers.step_starts()
         self.log(f"step {self.step_number}: {' '.join(map(str, draws))}")
         self.messages.step_starts(draws)
+        self.ledger.step_starts(draws)
         fault = next((draw for draw in draws if draw.name in FAULTS), None)
         self.breach_limit_s = BREACH_AFTER_FAULT_S if fault else BREACH_S
         actions = self.prepare([draw for draw in draws if draw is not fault])
@@ -111,6 +113,7 @@ class Trial:
         if any(key.kind == "member" for key in roots):
             self.expect("failover verdicts", lambda: failover.unreported_risks(self))
         self.check_cluster(bool(fault) or self.step_number % FULL_CHECK_INTERVAL == 0, any(key.kind in NETWORK_KINDS for key in roots))
+        self.expect("replicas", self.ledger.discarded_replicas, 0)
         self.messages.step_ends()
         self.expect("messages", self.messages.unexplained, 0)
         self.expect("messages", self.refreshing(lambda trial: trial.messages.unreported_harm(self.deadline_s)))
@@ -190,6 +193,8 @@ class Trial:
                     self.expect("messages", lambda: self.messages.unreported_fault(fault.reported_as, server))
             self.log(f"  {draw.name} has ended")
             self.finish(started)
+        if self.cluster.drops_unsynced_data and "power" in draw.name:
+            self.workload.forget_unsynced_records()
         if fault.is_planned:
             self.expect("failover", lambda: failover.failovers_despite_shutdown(self, server), 0)
         if may_change_verdicts:  # only the loss in the event still counts
@@ -303,7 +308,7 @@ class Trial:
 
     def check_cluster(self, is_full, has_network_changed=False):
         """Checks the objects that were changed since the last check or, with `is_full`, all objects."""
-        keys = set(self.state) if is_full else self.unchecked
+        keys, is_upgrading = set(self.state) if is_full else self.unchecked, any(server.programs != BIN for server in self.cluster.members)
         self.settle(keys)
         self.expect("records", self.refreshing(lambda trial: instances.records(trial, keys)), 3)
         self.expect("limits", self.refreshing(lambda trial: instances.kernel_state(trial, keys)))
@@ -312,8 +317,10 @@ class Trial:
         if is_full:
             self.expect("members", self.busy_members)
             self.expect("applications", self.refreshing(instances.applications))
+        if is_full and not is_upgrading:
+            self.expect("space", self.ledger.inflated_copies, 0)
         self.expect("exclusive activity", self.watch.check, 0)
-        if any(server.programs != BIN for server in self.cluster.members):  # the last release has known faults in the remaining checks
+        if is_upgrading:  # the last release has known faults in the remaining checks
             return
         if is_full and "tenants" in self.plan.features:
             self.expect("tenants", lambda: references.tenant_leaks(self), 0)

@@ -54,7 +54,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix="muster-images.") as directory:
         images = Images(directory)
         with contextlib.closing(images.registry), contextlib.closing(
-                Cluster(steps.members, options.upgrade_from, "host-names" in steps.features, footprint)) as cluster:
+                Cluster(steps.members, options.upgrade_from, steps.features, footprint)) as cluster:
             cluster.configure(5 if steps.members == 5 and "five-voters" in steps.features else 3)
             trial = Trial(steps, cluster, images, options.deadline, options.keep_going)
             run(trial, options.end_time)

@@ -11,7 +11,7 @@ from .requests import execute, fetch, output_of, send
 
 WRITE_INTERVAL_S = 0.15
 FILE_COUNT = 1500
-ADD_FILES = f"mkdir -p /files && cd /files && seq {FILE_COUNT} | xargs touch && head -c 2000000 /dev/urandom >last"
+ADD_FILES = f"mkdir -p /files && cd /files && seq {FILE_COUNT} | xargs touch && sync -f . && head -c 2000000 /dev/urandom >last"
 
 
 def is_accessible(key, shown):
@@ -41,6 +41,7 @@ class Workload:
     def __init__(self, trial):
         self.trial, self.numbers, self.acknowledged = trial, itertools.count(1), 0
         self.unanswered = set()  # these records may still arrive
+        self.unsynced = set()  # as in Incus, the file API does not sync what it writes
 
     def write(self, client, key, through_mounts=True):
         """Appends a record, from inside the instance if the instance runs. Returns the number of the record."""
@@ -53,6 +54,7 @@ class Workload:
             instance, directory = writers[0]
             result = execute(client, instance, f"echo '<{number}>' >>{directory}/records && sync {directory}/records", timeout_s=5)
         else:
+            self.unsynced.add(number)
             result = send(client, "POST", key.url("/files", path="/records"), f"<{number}>\n", {"X-Incus-type": "file", "X-Incus-write": "append"})
         records = state[key].records.allowing({number})
         state.change(key, records=Records({**records.required, number: time.time()}, records.allowed, records.former) if result else records)
@@ -61,6 +63,11 @@ class Workload:
         else:
             self.unanswered.add(number)
         return number
+
+    def forget_unsynced_records(self):
+        for key, entry in self.trial.state.items():
+            synced = {number: at for number, at in entry.records.required.items() if number not in self.unsynced}
+            self.trial.state.change(key, records=Records(synced, entry.records.allowed, entry.records.former))
 
     @contextlib.contextmanager
     def writing(self, server, keys):

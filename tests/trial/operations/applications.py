@@ -41,7 +41,7 @@ def refresh(user):
 
 
 @operation("application-create", "applications", "POST /1.0/profiles")
-def create(user, is_connected=False):
+def create(user, is_connected=False, has_volume=False):
     config = {"application.image": pulled_alias(user).name, "application.replicas": user.choose("1", "2", "3"), "environment.VERSION": "1"}
     devices = {"root": {**ROOT_DISK, "pool": user.pool(for_instance=True)}} if prepared_drivers(user) else {}
     if not user.trial.cluster.is_earlier_release():
@@ -52,8 +52,10 @@ def create(user, is_connected=False):
         devices["eth0"] = new_nic(user, user.need("network", is_overlay, network_type="ovn"))
     if user.has("proxies") and user.chance(0.4):
         devices["proxy"] = new_proxy(user)
-    if user.has("volumes") and user.chance(0.5):
+    if has_volume or (user.has("volumes") and user.chance(0.5)):
         volume = unused_volume(user)
+        if has_volume:  # a replica contains only the volumes in the pool of the root disk
+            devices["root"] = {**ROOT_DISK, "pool": volume.pool}
         devices["data"] = {"type": "disk", "pool": volume.pool, "source": volume.name, "path": DATA_DIRECTORY}
         config["application.replicas"] = "1"
     return user.create(key_of("profile", user.project, user.new_name("application")), {"config": config, "devices": devices})

@@ -1,0 +1,134 @@
+"""Operations that test who owns data: released volumes, volumes of the same name, sparse files, and applications with replicas."""
+from .. import model
+from ..checks.ledger import SPARSE_FILE
+from ..requests import SUCCEEDED, Result, execute, fetch, read, send
+from ..user import Action, operation
+from . import applications, vaults
+from .instances import protection
+from .maintenance import require_current_release
+
+SPARSE_BLOCKS = (0, 8000, 16000)  # of 4 KiB each
+
+
+class ScratchVolume:
+    """A volume that exists only during one operation, so the model does not know the volume."""
+
+    def __init__(self, user, key, member):
+        self.api, self.key, self.member = user.trial.cluster.api, key, member
+
+    def create(self, content):
+        created = send(self.api, "POST", self.key.collection_url(target=self.member), {"name": self.key.name})
+        return created and self.write(content)
+
+    def write(self, content):
+        return send(self.api, "POST", self.key.url("/files", path="/note", target=self.member), content)
+
+    def content(self):
+        answer = fetch(self.api, self.key.url("/files", path="/note", target=self.member), (200, 404))
+        return answer.body if answer.status == 200 else None
+
+    def delete(self):
+        """Returns the problems."""
+        result = send(self.api, "DELETE", self.key.url(target=self.member))
+        return [] if result else [f"the deletion of {self.key} on {self.member} {result}"]
+
+    def device(self, **keys):
+        return {"type": "disk", "pool": self.key.pool, "source": self.key.name, "path": "/scratch", **keys}
+
+
+def container_with_scratch_volume(user):
+    require_current_release(user)
+    instance = user.container("Stopped")
+    user.do(user.update(instance, {"devices": {"data1": None, "data2": None}}))
+    shown = user.inventory[instance]
+    return instance, ScratchVolume(user, user.new_key("volume", shown["expanded_devices"]["root"]["pool"]), shown["location"])
+
+
+@operation("volume-release", "volumes snapshots", weight=2, is_exclusive=True)
+def release(user):
+    """An old configuration of the instance returns after the volume was released. Neither that nor the instance's deletion may change the volume."""
+    (instance, volume), server, problems = container_with_scratch_volume(user), user.trial.cluster[0], []
+    api, snapshot, vault = volume.api, user.new_name("snapshot"), user.need("vault") if user.has("vaults") and user.chance(0.6) else None
+    if vault:
+        user.do(vaults.select(user, vault, instance))
+
+    def perform():
+        if not (result := volume.create(b"before")):
+            return result
+        if not (result := send(api, "PATCH", instance.url(), {"devices": {"scratch": volume.device(dependent="true")}})):
+            problems.extend(volume.delete())
+            return result
+        saved = server.command("vault", "run", vault.name) if vault else send(api, "POST", instance.url("/snapshots"), {"name": snapshot})
+        assert send(api, "PATCH", instance.url(), {"devices": {"scratch": volume.device()}}) and volume.write(b"after")
+        if saved and vault:
+            assert send(api, "DELETE", instance.url())
+            is_back = server.command("vault", "restore", vault.name, instance.name, "--project", instance.project)
+        else:
+            is_back = True
+            user.trial.log(f"    restore {send(api, 'PUT', instance.url(), {'restore': snapshot})}")
+        result = send(api, "DELETE", instance.url()) if is_back else Result(SUCCEEDED)
+        content = volume.content()
+        problems.extend([f"the released volume {volume.key} has {content}"] if content != b"after" else volume.delete())
+        return result
+    return Action(f"release of {volume.key} from {instance}, and a restore from {vault or snapshot}", perform, [model.deletes(instance)],
+                  side_effects=vaults.RESTORED_WITH_INSTANCE if vault else (), verify=lambda: problems)
+
+
+@operation("volume-namesake", "volumes", is_exclusive=True)
+def move_to_namesake(user):
+    """The target of a move has another volume of the same name. The move is refused, or the instance keeps its own data."""
+    (instance, own), problems = container_with_scratch_volume(user), []
+    api, other = own.api, ScratchVolume(user, own.key, user.server(other_than=own.member).name)
+
+    def perform():
+        if not (result := own.create(b"own")):
+            return result
+        has_other = other.create(b"other")
+        if has_other and send(api, "PATCH", instance.url(), {"devices": {"scratch": own.device()}}):
+            user.trial.log(f"    move {send(api, 'POST', instance.url(target=other.member), {'migration': True})}")
+            shown = read(api, instance.url())
+            used = own if shown["location"] == own.member else other
+            if (contents := (used.content(), other.content())) != (b"own", b"other"):
+                problems.append(f"the volume of {instance} and the other volume {own.key} on {other.member} have {contents}")
+            del shown["devices"]["scratch"]
+            assert send(api, "PUT", instance.url(), shown)
+        problems.extend(own.delete() + (other.delete() if has_other else []))
+        return result
+    return Action(f"move of {instance} to a member with another volume {own.key}", perform, [model.updates(instance, {})],
+                  side_effects=("location",), verify=lambda: problems)
+
+
+@operation("instance-punch-hole", "", weight=2, is_exclusive=True)
+def punch_hole(user):
+    """Frees a block of a sparse file, as the discard of a guest does. The ledger checks the size of every copy of the file."""
+    key = user.container("Running")
+    if user.has("replicas") and "cluster.replicas" not in user.inventory[key]["expanded_config"]:
+        user.do(user.update(key, {"config": protection(user)}))
+    api, server = user.trial.cluster.api, user.trial.cluster.named(user.inventory[key]["location"])
+    script = " && ".join(f"dd if=/dev/urandom of=/{SPARSE_FILE} bs=4k count=1 seek={block} conv=notrunc" for block in SPARSE_BLOCKS)
+
+    def sync():
+        if "cluster.replicas" in user.inventory[key]["expanded_config"]:
+            user.trial.log(f"    sync {server.command('replica', 'sync', key.name, '--project', key.project)}")
+
+    def perform():
+        if result := execute(api, key, script):
+            sync()
+            path = f"/proc/{read(api, key.url('/state'))['pid']}/root/{SPARSE_FILE}"
+            server.run("fallocate", "--punch-hole", "--offset", str(SPARSE_BLOCKS[1] * 4096), "--length", "4096", path)
+            sync()
+        return result
+    return Action(f"hole in a sparse file of {key}", perform, [model.updates(key, {})])
+
+
+@operation("application-protect", "applications volumes replicas", "PUT /1.0/profiles/*", weight=2)
+def update_protected_application(user):
+    """Updates an application whose volume has a replica, which the ledger watches."""
+    require_current_release(user)
+
+    def is_stateful(key, shown):
+        return shown["config"].get("application.replicas") == "1" and "data" in shown["devices"]
+    key = user.need("profile", is_stateful, "application-create", has_volume=True)
+    if "cluster.replicas" in user.inventory[key]["config"]:
+        return applications.update(user, key)
+    return user.update(key, {"config": {"cluster.replicas": "1", "cluster.replicas.interval": "1s", "cluster.healing": "replica"}})

@@ -4,6 +4,9 @@
 #include "actors/host/process/process.hpp"
 #include "actors/networks/rules/overlay_addresses.hpp"
 #include "storage/threads/tasks.hpp"
+#include "storage/threads/waits.hpp"
+
+#include <algorithm>
 
 namespace muster::networks {
 
@@ -37,6 +40,18 @@ std::string tunnel_problem(const tunnel_probe& by, const state::member_host& p, 
          ": firewalls between the members must allow this port in both directions";
 }
 
+std::map<member_id, std::string> test_tunnels(const tunnel_probes& by,
+                                              const std::vector<state::member_host>& members,
+                                              member_id self, const std::stop_token& stop) {
+  std::map<member_id, std::string> all;
+  for (const auto& p : members)
+    for (const auto& [is_within, probe] : by)
+      if (!stop.stop_requested() && p.id != self && !p.is_witness && p.tunnel_address &&
+          all[p.id].empty())
+        all[p.id] = tunnel_problem(probe, p, is_within);
+  return all;
+}
+
 }  // namespace
 
 void tunnel_watch::start_test_if_due(const tunnel_probes& by,
@@ -56,15 +71,17 @@ void tunnel_watch::start_test_if_due(const tunnel_probes& by,
   if (last_ == decltype(last_){}) last_ = now - test_interval + tunnel_results::setup_time;
   if (test_.valid() || now - last_ < test_interval || !host::has_program("ping")) return;
   last_ = test_began_ = now;
-  test_ = storage::start_task("tunnel test", [by, members, self](const std::stop_token& stop) {
-    std::map<member_id, std::string> all;
-    for (const auto& p : members)
-      for (const auto& [is_within, probe] : by)
-        if (!stop.stop_requested() && p.id != self && !p.is_witness && p.tunnel_address &&
-            all[p.id].empty())
-          all[p.id] = tunnel_problem(probe, p, is_within);
-    return all;
-  });
+  test_ = storage::start_task(
+      "tunnel test", [by, members, self, known = found_.problems()](const std::stop_token& stop) {
+        auto all = test_tunnels(by, members, self, stop);
+        const bool has_new_problem = std::ranges::any_of(all, [&](const auto& one) {
+          return !one.second.empty() && (!known.contains(one.first) || known.at(one.first).empty());
+        });
+        if (!has_new_problem) return all;
+        // A member that reboots quickly never counts as offline, but its tunnels need this long.
+        storage::pause(test_interval, "a second test of the tunnels", stop);
+        return test_tunnels(by, members, self, stop);
+      });
 }
 
 std::map<member_id, std::string> tunnel_watch::problems() const { return found_.problems(); }

@@ -14,7 +14,7 @@ from ..objects import Key, volumes_of
 POLL_INTERVAL_S = 0.2
 MISSES_MIN = 3  # a single reading can miss a replica while a sync renames directories
 SPARSE_FILE, SPARSE_KIB_MAX = "sparse", 2048
-# Operations whose names begin like this can ask for no replicas, delete a disk that returns later, or remove a member with a replica.
+# Operations whose names begin like this can turn replicas off, delete a disk and restore it, or remove a member with a replica.
 DISCARDING = ("replica-disable", "profile-", "application-undo", "instance-undelete", "volume-undelete", "vault-restore-deleted", "instance-refresh",
               "instance-move-to-project", "snapshot-restore", "member-remove", "member-lose", "member-join")
 

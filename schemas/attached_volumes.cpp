@@ -140,8 +140,8 @@ device_map dependent_disks_in(device_map devices) {
   return devices;
 }
 
-std::map<std::string, attached_volume> dependent_volumes_of(const state_view& s,
-                                                            const instance& i) {
+std::map<std::string, attached_volume> volumes_of_dependent_disks(const state_view& s,
+                                                                  const instance& i) {
   std::map<std::string, attached_volume> all;
   for (const auto& [name, device] : i.devices)
     if (is_dependent_disk(device))
@@ -149,6 +149,16 @@ std::map<std::string, attached_volume> dependent_volumes_of(const state_view& s,
         if (v.pool == value_in(device, "pool") &&
             v.row.name == volume_in(value_in(device, "source")))
           all.emplace(name, std::move(v));
+  return all;
+}
+
+std::map<std::string, attached_volume> dependent_volumes_of(const state_view& s,
+                                                            const instance& i) {
+  auto all = volumes_of_dependent_disks(s, i);
+  if (!all.empty() && supports(s, feature::volume_owners))
+    std::erase_if(all, [&](const auto& named) {
+      return !i.head.id || named.second.row.depends_on != i.head.id;
+    });
   return all;
 }
 

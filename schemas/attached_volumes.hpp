@@ -38,12 +38,17 @@ constexpr const char* interchangeable_key = "cluster.interchangeable";
 /// another volume than the volume that it writes to now; empty if there is no such device.
 std::string volume_swap_obstacle(const state_view& s, const instance& i, member_id to);
 
-/// The key of a disk device that ties its volume to the instance. A volume's record never has the
-/// key: the API derives it from the device.
+/// The key of a disk device that asks to tie its volume to the instance. A volume's configuration
+/// never has the key: the API derives it from `instance_owning`.
 constexpr const char* dependent_key = "dependent";
 bool is_dependent_disk(const string_map& device);
 device_map dependent_disks_in(device_map devices);
-/// Returns the instance's dependent volumes on its member, by the names of their devices.
+/// Returns the volumes on the instance's member that its dependent disks name, by the names of the
+/// devices. For a configuration that is not yet stored, these volumes may not depend on the
+/// instance.
+std::map<std::string, attached_volume> volumes_of_dependent_disks(const state_view& s,
+                                                                  const instance& i);
+/// Returns the volumes that depend on the instance, by the names of their devices.
 std::map<std::string, attached_volume> dependent_volumes_of(const state_view& s, const instance& i);
 /// Returns the instance that the volume depends on, if there is one.
 std::optional<instance> instance_owning(const state_view& s, const volume& v);

@@ -83,8 +83,8 @@
   X(extended_vaults, sixth, "Newer vault keys, restore steps, and checks without a restore")       \
   X(service_keys, sixth, "The server keys oidc.*, acme.*, logging.* and notify.*")                 \
   X(audit_events, sixth, "The event history keeps audit events")                                   \
-  X(released_volumes, seventh,                                                                     \
-    "A restored snapshot attaches a released volume as an ordinary disk")                          \
+  X(volume_owners, seventh, \
+    "A volume records its instance, and no restore makes a released volume dependent again") \
   X(packed_disk_volumes, seventh, "Block volumes are packed as disk images")                       \
   X(copy_destinations, seventh,                                                                    \
     "A copy records its destination, and placement knows where it is made")                        \

@@ -138,6 +138,7 @@ struct Instance {
   resume @22 :UInt8;
   origin @23 :UInt64;
   claims @24 :List(Pair);
+  newVolumes @25 :List(Text);
 }
 struct InstanceSnapshot {
   name @0 :Text;
@@ -157,6 +158,7 @@ struct Volume {
   description @4 :Text;
   config @5 :List(Pair);
   content @6 :Text;
+  dependsOn @7 :UInt64;
 }
 struct VolumeReplica { keptMs @0 :UInt64; standsIn @1 :Bool; }
 struct VolumeSnapshot {

@@ -289,6 +289,9 @@ struct instance {
   /// The host devices that a VM holds exclusively, from its start until it has stopped. Maps the
   /// address of each host device to the name of the VM's device.
   string_map claims{};
+  /// Only in a command, and never stored: the uuids of the volumes that were created or recovered
+  /// for the dependent disks of this instance.
+  std::vector<std::string> new_volumes{};
   bool operator==(const instance&) const = default;
 };
 #define FIELDS_instance(F)                                                                        \
@@ -299,7 +302,8 @@ struct instance {
       F(last_used_ms, LastUsedMs), F(operation, Operation), F(tree, Tree, second, 0),             \
       F(carried, Carried, second, 0), F(holders, Holders, fourth, 1),                             \
       F(seeded, Seeded, fourth, 2), F(lost, Lost, fourth, 3), F(resume, Resume, sixth, 4),        \
-      F(origin, Origin, sixth, 5), F(claims, Claims, sixth, 6)
+      F(origin, Origin, sixth, 5), F(claims, Claims, sixth, 6),                                   \
+      F(new_volumes, NewVolumes, seventh, 7)
 
 constexpr const char* machine_type = "virtual-machine";  ///< of instances and images
 inline bool is_machine(const instance& i) { return i.type == machine_type; }
@@ -351,11 +355,13 @@ struct volume {
   string_map config;
   /// "block" or "iso": it is a disk, the file `disk` in its folder. Empty: it is the folder.
   std::string content{};
+  /// The instance that may overwrite and delete the volume: see actors/state/volume_owners.hpp.
+  object_id depends_on{};
   bool operator==(const volume&) const = default;
 };
 #define FIELDS_volume(F)                                                                     \
   F(name, Name), F(uuid, Uuid), F(pool, Pool), F(owner, Owner), F(description, Description), \
-      F(config, Config), F(content, Content, fourth, 1)
+      F(config, Config), F(content, Content, fourth, 1), F(depends_on, DependsOn, seventh, 2)
 
 struct volume_snapshot {
   static constexpr table where = table::volume_snapshot;

@@ -53,9 +53,11 @@ outcome handle(transaction& tx, const requestor& who, const announce_problem& b)
 outcome handle(transaction& tx, const requestor& who, const note_volume_replica& b);
 outcome handle(transaction& tx, const requestor& who, const promote_volume& b);
 
+enum class device_source : std::uint8_t;
 /// Handles `create_object`.
 /// @param id if set, the new record gets this id of a deleted record
-outcome create_record(transaction& tx, const requestor& who, object row, object_id id = {});
+outcome create_record(transaction& tx, const requestor& who, object row, device_source source,
+                      object_id id = {});
 
 inline outcome refuse(errc code, std::string text) {
   return {false, {code, std::move(text)}, {}, {}};

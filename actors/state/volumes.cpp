@@ -209,7 +209,7 @@ std::string dependent_disk_obstacle(const state_view& s, const instance& i,
   if (name.find('/') != name.npos || name.starts_with('.') || name.starts_with("virtual-machine") ||
       name == "container" || name == "snapshots" || name == "index.yaml")
     return "its name cannot be a directory in a backup; choose another device name";
-  const auto all = dependent_volumes_of(s, i);
+  const auto all = volumes_of_dependent_disks(s, i);
   const auto own = all.find(name);
   if (own == all.end() || own->second.row.content == "iso")
     return "its source must be a custom volume on the instance's member, and no ISO or CephFS "
@@ -256,7 +256,7 @@ status check_dependent_disks(const state_view& s, const object* before, const ob
     if (!i || !why.empty())
       return fail(errc::bad_request,
                   "The disk " + in_quotes(name) + " cannot be dependent: " + why);
-    const auto v = dependent_volumes_of(s, *i).at(name).row;
+    const auto v = volumes_of_dependent_disks(s, *i).at(name).row;
     auto good = check_dependent_config(v);
     // A new instance may arrive with its snapshots, and with those of its volumes.
     if (good && before && !instance_owning(s, v)) good = check_can_become_dependent(s, *i, v);

@@ -52,6 +52,20 @@ struct data_world : world {
   static device_map disk_of(const std::string& source) {
     return {{"d", {{"type", "disk"}, {"pool", "p"}, {"source", source}, {"path", "/d"}}}};
   }
+  static device_map dependent_disk_of(const std::string& source) {
+    auto devices = disk_of(source);
+    devices["d"][dependent_key] = "true";
+    return devices;
+  }
+  /// Creates an instance with a dependent disk, as a restore or an import does.
+  row_key restore_with_dependent_disk(const std::string& name, const std::string& source, std::vector<std::string> new_volumes) {
+    auto i = an_instance(*this, name);
+    i.devices = dependent_disk_of(source);
+    i.new_volumes = std::move(new_volumes);
+    const row_key key{table::instance, home, succeed(remake_object{{table::instance, home, {}}, {}, i, true, {}}).id};
+    succeed(report_instance{key, 1, instance_status::stopped, ""});
+    return key;
+  }
   row_key add_instance(const std::string& name, device_map devices = {}, project_id in = {}) {
     auto i = an_instance(*this, name);
     if (in) i.head.project = in;
@@ -263,6 +277,61 @@ BOOST_AUTO_TEST_CASE(replica_of_a_volume_is_forgotten_only_after_a_newer_sync_or
   BOOST_CHECK(members() == std::set<std::uint64_t>{3});
   w.succeed(place_replicas{next, 1, {}});
   BOOST_TEST(members().empty());
+}
+
+BOOST_AUTO_TEST_CASE(request_makes_a_volume_dependent_and_an_old_configuration_does_not) {
+  data_world w;
+  const auto data = w.add_volume("data");
+  const auto db = w.add_instance("db", w.dependent_disk_of("data"));
+  BOOST_TEST(w.get<volume>(data).depends_on.value == db.id.value);
+  const auto snapshot = w.add_snapshot(db);
+  const auto dependent = w.get<instance>(db);
+  w.set_devices(db, w.disk_of("data"));
+  BOOST_TEST(!w.get<volume>(data).depends_on);
+
+  BOOST_REQUIRE(w.restore(db, snapshot).done);
+  BOOST_CHECK(w.get<instance>(db).devices == w.disk_of("data"));
+  w.succeed(remake_object{db, w.get<instance>(db).head.modified, dependent});
+  BOOST_CHECK(w.get<instance>(db).devices == w.disk_of("data"));
+  w.succeed(erase_object{db, {}});
+  BOOST_CHECK(w.state.get(data));
+}
+
+BOOST_AUTO_TEST_CASE(restored_instance_owns_only_the_volumes_that_were_created_for_it) {
+  data_world w;
+  const auto survivor = w.add_volume("survivor");
+  const auto created = w.add_volume("created");
+  const auto first = w.restore_with_dependent_disk("first", "survivor", {});
+  const auto second = w.restore_with_dependent_disk("second", "created", {w.get<volume>(created).uuid});
+  BOOST_CHECK(w.get<instance>(first).devices == w.disk_of("survivor"));
+  BOOST_TEST(w.get<instance>(second).new_volumes.empty());
+  for (const auto& key : {first, second}) w.succeed(erase_object{key, {}});
+  BOOST_CHECK(w.state.get(survivor) && !w.state.get(created));
+}
+
+BOOST_AUTO_TEST_CASE(no_command_on_a_volume_changes_its_owner) {
+  data_world w;
+  const auto data = w.add_volume("data");
+  const auto independent = w.get<volume>(data);
+  const auto db = w.add_instance("db", w.dependent_disk_of("data"));
+  w.succeed(replace_object{independent, {}});
+  auto copy = w.get<volume>(data);
+  BOOST_TEST(copy.depends_on.value == db.id.value);
+  copy.name = copy.uuid = "copy";
+  BOOST_TEST(!w.get<volume>(w.create(copy)).depends_on);
+}
+
+BOOST_AUTO_TEST_CASE(owners_are_recorded_when_the_level_rises) {
+  data_world w(levels::sixth);
+  const auto data = w.add_volume("data");
+  const auto plain = w.add_volume("plain");
+  const auto db = w.add_instance("db", w.dependent_disk_of("data"));
+  w.add_instance("web", w.disk_of("plain"));
+  BOOST_TEST(!w.get<volume>(data).depends_on);
+  w.succeed(raise_level{levels::seventh});
+  BOOST_TEST(!w.get<volume>(plain).depends_on);
+  w.succeed(erase_object{db, {}});
+  BOOST_CHECK(!w.state.get(data));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

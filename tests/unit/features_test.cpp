@@ -35,7 +35,7 @@ BOOST_AUTO_TEST_CASE(each_feature_keeps_its_level) {
         "expanded_zone_checks", "application_revisions", "movable_applications",
         "application_renames", "extended_vaults", "service_keys", "audit_events"}},
       {12,
-       {"released_volumes", "packed_disk_volumes", "copy_destinations", "full_root_copies",
+       {"volume_owners", "packed_disk_volumes", "copy_destinations", "full_root_copies",
         "peer_address_checks", "problem_records", "volume_replicas", "volume_identities",
         "lasting_replicas", "vault_selections", "confirmed_backups", "default_pool_storage",
         "atomic_stateful_stops", "event_hubs"}},

@@ -87,6 +87,14 @@ struct referring_world : world {
     if (name == "instance.group")
       return put_instance([](instance& i) { i.config["volatile.cluster.group"] = "gpu"; });
     if (name == "volume.owner" || name == "volume.pool") return put_volume(n2);
+    if (name == "volume.depends_on") {
+      auto v = std::get<volume>(*state.get(put_volume({1})));
+      v.depends_on = put_instance([](instance& i) {
+        i.status = instance_status::stopped;
+        i.devices["d"] = {{"type", "disk"}, {"pool", "fast"}, {"source", "v"}, {"path", "/d"}, {"dependent", "true"}};
+      }).id;
+      return put(v);
+    }
     if (name == "volume_replica.member")
       return put(volume_replica{head_in({put_volume({1}).id.value}, {n2.value})});
     if (name == "backup.stored_on" || name == "backup.instance")

@@ -2,7 +2,7 @@
 
 #include "actors/instances/vms/vm_disks.hpp"
 #include "actors/pools/volumes/shared_volumes.hpp"
-#include "actors/state/released_volumes.hpp"
+#include "actors/state/volume_owners.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/features.hpp"
@@ -15,7 +15,7 @@ namespace muster::instances {
 status dependent_restore::prepare(const state_view& s, const orders::restore& how) {
   auto next = of_.row;
   if (!how.is_disk_only) next.devices = how.from.was.devices;
-  for (const auto& [device, v] : dependent_volumes_of(s, next)) {
+  for (const auto& [device, v] : volumes_of_dependent_disks(s, next)) {
     const auto owner = instance_owning(s, v.row);
     const auto from = s.by_name<volume_snapshot>(within(v.row), how.from.name);
     if (!from && how.is_disk_only) continue;  // the disk was added after the snapshot
@@ -28,7 +28,7 @@ status dependent_restore::prepare(const state_view& s, const orders::restore& ho
                                          "\" was taken with: restore with --diskonly instead");
     if (!owner) {
       // The state machine attaches a released volume as an ordinary disk, and its files stay.
-      if (supports(s, feature::released_volumes)) continue;
+      if (supports(s, feature::volume_owners)) continue;
       return fail(errc::bad_request,
                   "Cannot restore the snapshot \"" + how.from.name + "\": the volume \"" +
                       v.row.name +

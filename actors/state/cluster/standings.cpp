@@ -2,7 +2,9 @@
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/networks/network_changes.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "actors/state/volume_owners.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/problems/warning_types.hpp"
 
 /// What the leader finds out of the members: who can be heard, who has which role.
@@ -50,6 +52,8 @@ outcome handle(transaction& tx, const requestor& who, const raise_level& b) {
   const auto before = std::exchange(row->level, b.level);
   tx.put(*row);
   if (before < levels::sixth && b.level >= levels::sixth) migrate_networks(tx);
+  if (!supports(before, feature::volume_owners) && supports(b.level, feature::volume_owners))
+    migrate_volume_owners(tx);
   if (b.level >= levels::second) tx.number_events();
   event e;
   e.action = "cluster-level-raised";

@@ -103,10 +103,12 @@ outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
   if (!b.claim.empty() && b.claim != value_in(row->config, promotion_claim_key))
     return refuse(errc::changed, "another promotion of the instance has begun in the meantime");
   if (supports(tx.level(), feature::lasting_replicas)) row->config.erase(promotion_claim_key);
-  const auto detached =
+  auto detached =
       is_requested ? detach_missing_volumes(tx, *row, b.volumes) : std::vector<volume>{};
   if (auto go = move_volumes_with_instance(tx, who, *row, b.owner, b.volumes, true); !go)
     return refuse(go.error());
+  for (auto& v : detached)
+    if (std::exchange(v.depends_on, {})) tx.put(v);
   const bool was_kept = awaits_promotion(*row);
   if (was_kept)  // the member that stored the detached volumes was removed
     for (const auto& v : detached)

@@ -8,12 +8,12 @@
 #include "actors/state/live_pool_moves.hpp"
 #include "actors/state/networks/network_changes.hpp"
 #include "actors/state/references/volume_replicas.hpp"
-#include "actors/state/released_volumes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/state/rules.hpp"
 #include "actors/state/snapshot_volumes.hpp"
 #include "actors/state/undelivered.hpp"
+#include "actors/state/volume_owners.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
@@ -188,6 +188,7 @@ outcome handle(transaction& tx, const requestor& who, const restore_instance& b)
       !may)
     return refuse(may.error());
   if (auto good = check_dependent_disks(tx, &before, *row); !good) return refuse(good.error());
+  record_volume_owners(tx, &std::get<instance>(before), *row, device_source::stored);
   tx.put(*row);
   after_network_change(tx, nullptr, *row);
   emit_for(tx, who, *row, "restored", {{"snapshot", from->name}});

@@ -18,6 +18,7 @@
 #include "actors/state/rules/vaults.hpp"
 #include "actors/state/snapshot_volumes.hpp"
 #include "actors/state/spreads/spreads.hpp"
+#include "actors/state/volume_owners.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/codec/levels.hpp"
@@ -140,10 +141,11 @@ void set_end(transaction& tx, token& t) {
 }  // namespace
 
 outcome handle(transaction& tx, const requestor& who, const create_object& b) {
-  return create_record(tx, who, b.value);
+  return create_record(tx, who, b.value, device_source::request);
 }
 
-outcome create_record(transaction& tx, const requestor& who, object row, object_id id) {
+outcome create_record(transaction& tx, const requestor& who, object row, device_source source,
+                      object_id id) {
   const auto where = table_of(row);
   const auto& rules = rules_at(tx.level(), where);
   auto& head = head_of(row);
@@ -179,7 +181,9 @@ outcome create_record(transaction& tx, const requestor& who, object row, object_
     i->claims.clear();
     i->resume = power::stopped;
     resolve_origin(tx, nullptr, *i);
+    record_volume_owners(tx, nullptr, *i, source);
   }
+  if (auto* v = std::get_if<volume>(&row)) v->depends_on = {};
   settle_spread(tx, nullptr, row);
   tx.add(row);
   if (std::holds_alternative<project>(row)) settle_default_profile(tx, nullptr, row);
@@ -210,6 +214,7 @@ outcome handle(transaction& tx, const requestor& who, const replace_object& b) {
   settle_spread(tx, old.get(), next);
   if (auto* i = std::get_if<instance>(&next)) {
     resolve_origin(tx, &std::get<instance>(*old), *i);
+    record_volume_owners(tx, &std::get<instance>(*old), *i, device_source::request);
     if (i->wanted != power::stopped) record_first_use(tx, *i);
   }
   if (std::holds_alternative<project>(next)) settle_default_profile(tx, old.get(), next);

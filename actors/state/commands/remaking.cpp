@@ -8,6 +8,7 @@
 #include "actors/state/rules/vaults.hpp"
 #include "actors/state/snapshot_volumes.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "actors/state/volume_owners.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
@@ -152,7 +153,7 @@ status check_with_volumes(const state_view& s, const requestor& who, const objec
 outcome create_with_kept(transaction& tx, const requestor& who, const remake_object& b,
                          object_id id) {
   if (auto may = check_kept(tx, who, b.value, b.value, b.kept); !may) return refuse(may.error());
-  auto made = create_record(tx, who, b.value, id);
+  auto made = create_record(tx, who, b.value, device_source::stored, id);
   const auto row = made.done ? tx.get({b.key.where, b.key.project, made.id}) : nullptr;
   if (row) replace_snapshots(tx, *row, b.kept);
   return made;
@@ -202,15 +203,18 @@ outcome handle(transaction& tx, const requestor& who, const remake_object& b) {
     i->seeded.clear();  // it gets other files
     i->claims.clear();
   }
+  if (auto* v = std::get_if<volume>(&next)) v->depends_on = std::get<volume>(*old).depends_on;
   if (auto may = check_with_volumes(tx, who, *old, next); !may) return refuse(may.error());
   auto kept = b.replaces_kept ? b.kept : snapshots_of(tx, *old);
   auto all = kept;
   if (where != b.key.project)
     for (auto& row : all_of<backup>(tx, b.key.id)) all.push_back(std::move(row));
   if (auto may = check_kept(tx, who, *old, next, all); !may) return refuse(may.error());
+  if (auto moved = move_dependent_volumes(tx, who, *old, where); !moved)
+    return refuse(moved.error());
+  if (auto* i = std::get_if<instance>(&next))
+    record_volume_owners(tx, &std::get<instance>(*old), *i, device_source::stored);
   if (where != b.key.project) {
-    if (auto moved = move_dependent_volumes(tx, who, *old, where); !moved)
-      return refuse(moved.error());
     for (auto& row : kept) set_home(row, where);
     for (auto& row : all_of<backup>(tx, b.key.id)) {
       set_home(row, where);

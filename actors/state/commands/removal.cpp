@@ -12,6 +12,7 @@
 #include "actors/state/rules/projects.hpp"
 #include "actors/state/spreads/spreads.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "actors/state/volume_owners.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
@@ -40,8 +41,10 @@ void release_kept_volume(transaction& tx, const volume& v) {
 }
 
 void erase_dependents(transaction& tx, const object& row) {
-  if (const auto* kept = std::get_if<instance>(&row); kept)
-    for (const auto& v : kept_volumes_of(tx, *kept)) release_kept_volume(tx, v.row);
+  if (const auto* gone = std::get_if<instance>(&row)) {
+    forget_volume_owner(tx, *gone);
+    for (const auto& v : kept_volumes_of(tx, *gone)) release_kept_volume(tx, v.row);
+  }
   std::vector<row_key> keys;
   const auto collect = [&](const object& o) {
     keys.push_back(key_of(o));

@@ -69,6 +69,10 @@ bool is_in_pool(const object& row, const object& target) {
   return std::get<volume>(row).pool == head_of(target).id;
 }
 
+bool is_dependent_volume_of(const object& row, const object& target) {
+  return std::get<volume>(row).depends_on == head_of(target).id;
+}
+
 /// Returns whether `row` belongs to `target`. In a snapshot or a backup, the field `project` holds
 /// the id of its instance or volume.
 bool is_child_of(const object& row, const object& target) {
@@ -143,6 +147,8 @@ constexpr declared_reference reference_rows[] = {
      by_id_only, reaction::erase, not_replaced, is_child_of, nullptr},
     {"backup.instance", table::backup, table::instance,
      by_id_only, reaction::erase, not_replaced, is_child_of, nullptr},
+    {"volume.depends_on", table::volume, table::instance,
+     by_id_only, reaction::erase, not_replaced, is_dependent_volume_of, nullptr},
     {"snapshot.volume", table::volume_snapshot, table::volume,
      by_id_only, reaction::erase, not_replaced, is_child_of, nullptr},
     {"volume.pool", table::volume, table::storage_pool,

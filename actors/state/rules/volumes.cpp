@@ -73,6 +73,7 @@ void keep_volume(const object& old, object& next) {
   v.pool = before.pool;
   v.owner = before.owner;
   v.content = before.content;
+  v.depends_on = before.depends_on;
 }
 
 status taken_volume() { return fail(errc::conflict, "Volume by that name already exists"); }

@@ -36,7 +36,7 @@ status create_instance(const context& ctx, const caller& by, instance i, bool st
                        const image_source& bring_image, node::operations::handle& h) {
   const auto create_record = [&]() -> result<outcome> {
     if (bring_image) MUSTER_TRY(bring_image(h));
-    for (const auto& [device, v] : dependent_volumes_of(*ctx.server().local_view(), i))
+    for (const auto& [device, v] : volumes_of_dependent_disks(*ctx.server().local_view(), i))
       MUSTER_TRY(state::check_can_become_dependent(*ctx.server().local_view(), i, v.row));
     return ctx.submit(by, create_object{i});
   };

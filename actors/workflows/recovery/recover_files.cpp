@@ -3,7 +3,7 @@
 #include "actors/instances/recovery/recovery_lock.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/state/handlers.hpp"
-#include "actors/state/released_volumes.hpp"
+#include "actors/state/volume_owners.hpp"
 #include "actors/workflows/revisions/revisions.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/application_replicas.hpp"

@@ -4,6 +4,7 @@
 #include "actors/node/secrets.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules.hpp"
+#include "actors/state/volume_owners.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/volumes/stable_copy.hpp"
 #include "http/config/volume_keys.hpp"
@@ -63,7 +64,7 @@ status new_dependent_volumes::plan_copies(api& a, const request& r, const state_
                                           const workflows::copy_source& from, instance& i) {
   auto source = from.of;
   if (from.at) source.devices = from.at->was.devices;
-  for (const auto& [device, v] : dependent_volumes_of(s, source)) {
+  for (const auto& [device, v] : volumes_of_dependent_disks(s, source)) {
     if (!has_dependent_disk(i, device)) continue;
     planned next{v.row, {}, {}};
     replace_kept_map(next.row.config, from.of.uuid, i.uuid);
@@ -133,7 +134,8 @@ void new_dependent_volumes::redirect(device_map& devices) const {
 status new_dependent_volumes::create(
     const workflows::context& ctx, const workflows::caller& by, instance i,
     const std::function<status(const instance&)>& create_instance) const {
-  if (const auto existing = dependent_volumes_of(*ctx.server().local_view(), i); !existing.empty())
+  if (const auto existing = volumes_of_dependent_disks(*ctx.server().local_view(), i);
+      !existing.empty())
     return fail(errc::bad_request, "Cannot attach the existing volume of the disk " +
                                        in_quotes(existing.begin()->first) +
                                        " as dependent: add the disk after the instance is created");
@@ -143,6 +145,7 @@ status new_dependent_volumes::create(
     const auto validated = i;
     i.devices.insert(disks_.begin(), disks_.end());
     if (!all_.empty()) MUSTER_TRY(check_instance(*ctx.server().local_view(), &validated, i));
+    for (const auto& one : all_) state::add_new_volume(*ctx.server().local_view(), i, one.row);
     return create_instance(i);
   }();
   if (done || done.error().code == errc::unknown_outcome) return done;

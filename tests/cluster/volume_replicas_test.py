@@ -111,6 +111,14 @@ class InDirPools(WithVolumes):
         self.assertEqual([self.state_of(name) for name in ("orphaned", "unsynced")], ["orphaned", "unsynced"])
         self.assertEqual((self.kept_volumes(), self.kept_directories()), ({}, []))
 
+    def test_move_to_the_only_replica_member_ends_with_a_complete_replica(self):
+        self.launch_with("db", "data")
+        for target in ("n1", "n3"):
+            self.assertEqual(self.error_of("POST", f"/1.0/instances/db?target={target}", {"migration": True, "live": True}), "")
+        self.lose_n3()
+        self.muster("replica", "promote", "db")
+        self.assertEqual(self.shell("db", "cat /root/state /data/state").split(), ["root", "data"])
+
     def test_replica_from_before_a_rebuild_is_promoted_with_its_image(self):
         self.launch_with("db", "data")
         before = self.shown("db")["config"]["volatile.base_image"]

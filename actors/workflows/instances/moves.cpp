@@ -545,6 +545,7 @@ status relocate_or_stay(const context& ctx, const caller& by, const instance& i,
       start == start_after_move::at_once ? move_event::move_begun : maintenance_move_event(i);
   auto moved = stop_and_move(ctx, by, i, to, {{origin_key, ""}, {"volatile.placement", ""}}, begun,
                              start, policy);
+  if (moved && start == start_after_move::at_once) await_replica_after_move(ctx, i, to);
   if (moved) return moved;
   // The project may have changed before the failure.
   for (const auto& now :

@@ -11,6 +11,7 @@
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <filesystem>
 #include <unistd.h>
@@ -112,6 +113,21 @@ void presync_to_target(const context& ctx, const caller& by, const instance& i, 
     if (made->took < short_sync || made->took >= before) return;
     before = made->took;
   }
+}
+
+void await_replica_after_move(const context& ctx, const instance& before, const member& to) {
+  constexpr auto timeout = 30s;
+  if (before.seeded != std::vector{to.id()}) return;
+  const auto is_settled = [&] {
+    const auto now =
+        ctx.server().local_view()->referring<instance>(by_id(table::instance, before.head.id));
+    return now.empty() || now.front().owner != to.id() || !now.front().seeded.empty() ||
+           std::ranges::count(now.front().holders, before.owner) == 0 ||
+           !ctx.online().contains(to.id());
+  };
+  warn_on_error(storage::wait_until(clock::now() + timeout, "the first sync after the move",
+                                    storage::every(50ms), is_settled),
+                "The instance " + before.name + " has moved, but has no complete replica yet");
 }
 
 bool moves_by_sync(const context& ctx, const instance& i, const member& to) {

@@ -8,6 +8,11 @@ namespace muster::workflows {
 /// whether they have arrived on this member or never left it. Blocks the calling thread.
 void finish_interrupted_moves(const context& ctx);
 
+/// A move to the member with the only replica turns that replica into the instance's disks. Waits
+/// up to 30 s until this member, the former owner, has a complete replica in its place.
+/// @param before the instance's record before the move
+void await_replica_after_move(const context& ctx, const instance& before, const member& to);
+
 /// Checks that the instance's custom volumes can move with the instance. A volume stays behind if
 /// the target has a volume of the same name.
 /// @errors errc::bad_request

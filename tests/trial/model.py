@@ -162,6 +162,11 @@ def redefines(key):
     return Effect((key,), lambda state: state.change(key, definition={}, is_complete=False))
 
 
+def promotes(volume):
+    """The volume continues from a replica of any age."""
+    return Effect((volume,), lambda state: state.lose_writes(None, 0, [volume]))
+
+
 def may_delete(key):
     def apply(state):
         for affected in {key, *state.children(key)} & state.keys():

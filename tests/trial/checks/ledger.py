@@ -47,7 +47,7 @@ class Ledger:
         self.trial, self.lock = trial, threading.Lock()
         self.readings = {}  # maps a server and a pool to the replicated records; a server without power keeps its last reading
         self.watched, self.misses, self.lost = {}, collections.Counter(), set()
-        self.may_discard = False
+        self.may_discard = self.is_paused = False
         self.thread = threading.Thread(target=self.watch, daemon=True)
         self.thread.start()
 
@@ -86,17 +86,23 @@ class Ledger:
     def step_starts(self, draws):
         """A detached volume stays watched, because its replicas are kept."""
         could_discard, self.may_discard = self.may_discard, any(draw.name.startswith(DISCARDING) for draw in draws)
+        self.is_paused = could_discard or self.may_discard
         protected, disks = protected_disks(self.trial.inventory), self.disks_by_record()
         with self.lock:
-            kept = {number: entry for number, entry in self.watched.items() if number in disks and disks[number].kind == "volume"
+            kept = {number for number in self.watched if number in disks and disks[number].kind == "volume"
                     and disks[number] not in protected and number not in self.lost and not self.misses[number]}
             self.watched, self.misses, self.lost = {}, collections.Counter(), set()
-            if could_discard or self.may_discard or not (protected or kept):
-                return
+        self.watch_newest({*kept, *(number for number, disk in disks.items() if disk in protected)})
+
+    def watch_newest(self, numbers):
+        """Watches the newest of these records of each disk that has reached a replica."""
+        if self.is_paused or not numbers:
+            return
+        disks = self.disks_by_record()
+        with self.lock:
             self.read()
-            newest = {disks[number]: number for number in sorted({*kept, *(number for number, disk in disks.items() if disk in protected)})
-                      if self.holders_of(number) - {self.owner_of(disks[number])}}
-            self.watched = {number: Replicated(disk, self.holders_of(number)) for disk, number in newest.items()}
+            newest = {disks[number]: number for number in sorted(numbers & disks.keys()) if self.holders_of(number) - {self.owner_of(disks[number])}}
+            self.watched.update({number: Replicated(disk, self.holders_of(number)) for disk, number in newest.items()})
 
     def discarded_replicas(self):
         """A failover or a move may turn a replica into the disk itself."""

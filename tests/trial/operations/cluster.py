@@ -1,6 +1,7 @@
 """Operations on members, cluster groups, projects and certificates."""
 import base64
 import hashlib
+import json
 
 from clients import der_of, make_certificate
 
@@ -114,15 +115,23 @@ def remove(user):
     return Action(f"DELETE {url}", perform, [model.deletes(key)], side_effects=REMOVAL)
 
 
+def volumes_with_kept_replicas(user, member):
+    """Returns the volumes of the member that are no longer synced, but have a replica. The empty name stands for a removed member."""
+    listed = user.trial.cluster[0].command("replica", "list", "--json")
+    named = {(one["project"], one["name"]) for one in json.loads(listed.metadata or "{}").get("volumes", []) if one["member"] == member}
+    return {key for key in user.inventory.of("volume") if (key.project, f"{key.pool}/{key.name}") in named}
+
+
 @operation("member-lose", "membership", f"DELETE {MEMBER}", is_exclusive=True)
 def lose(user):
-    """Follows the manual for a server that is gone for good. Instances with a complete replica must survive."""
+    """Follows the manual for a server that is gone for good. Instances and detached volumes with a complete replica must survive."""
     trial, server = user.trial, removable_server(user)
     if user.inventory[member_key(server)]["status"] != "Online":
         raise NotApplicable("the member is out of service")
     hosted, survivors = hosted_on(user, server), failover.replicated_instances(trial, server)
     survivors |= {volume for key in survivors & hosted.keys() for volume in volumes_of(key.project, hosted[key]["devices"])}
-    key, client = member_key(server), user.server(other_than=server.name).client()
+    detached = volumes_with_kept_replicas(user, server.name) - survivors
+    key, client, problems = member_key(server), user.server(other_than=server.name).client(), []
 
     def perform():
         trial.failovers.fault_starts(server)
@@ -139,11 +148,17 @@ def lose(user):
             if kept.kind == "instance" and (send(client, "GET", kept.url()).metadata or {}).get("status") == "Error":
                 options = ["--no-start"] * (hosted[kept]["status"] == "Stopped")
                 trial.log(f"    promotion of {kept} {trial.cluster[0].command('replica', 'promote', kept.name, '--project', kept.project, *options)}")
+        for kept in sorted(volumes_with_kept_replicas(user, "")):
+            if not (promoted := trial.cluster[0].command("replica", "promote", f"{kept.pool}/{kept.name}", "--project", kept.project)):
+                problems.append(f"the promotion of {kept} {promoted}")
+        problems.extend(f"{kept} had a replica, but is gone" for kept in sorted(detached) if not send(client, "GET", kept.url()))
         return result
     effects = [effect for lost in hosted.keys() - survivors for effect in (model.may_delete(lost), model.redefines(lost))]
+    effects += [model.promotes(lost) for lost in hosted.keys() - survivors if lost.kind == "volume"]
     effects += [model.may_delete(backup) for backup in user.inventory.of("volume-backup") if backup.parent in hosted]  # replicas have no backups
     effects += [model.powers(instance, "Running", "Frozen", only_from={"Frozen"}) for instance in hosted]
-    return Action(f"DELETE {key.url(force=1)} after a power cut", perform, [model.deletes(key), *effects], side_effects=(*REMOVAL, "location"))
+    return Action(f"DELETE {key.url(force=1)} after a power cut", perform, [model.deletes(key), *effects], side_effects=(*REMOVAL, "location"),
+                  verify=lambda: problems)
 
 
 def some_members(user):

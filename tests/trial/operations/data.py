@@ -1,8 +1,11 @@
 """Operations that test who owns data: released volumes, volumes of the same name, sparse files, and applications with replicas."""
 from .. import model
 from ..checks.ledger import SPARSE_FILE
+from ..objects import is_vm, volumes_of
+from ..pool_drivers import prepared_drivers
 from ..requests import SUCCEEDED, Result, execute, fetch, read, send
 from ..user import Action, operation
+from ..workload import is_accessible
 from . import applications, vaults
 from .instances import protection
 from .maintenance import require_current_release
@@ -98,10 +101,15 @@ def move_to_namesake(user):
                   side_effects=("location",), verify=lambda: problems)
 
 
+def container_on_btrfs(user):
+    pool = user.need("pool", lambda key, shown: (shown["driver"], shown["status"]) == ("btrfs", "Created"), driver="btrfs").name
+    return user.need("instance", lambda key, shown: not is_vm(shown) and shown["expanded_devices"]["root"]["pool"] == pool, pool=pool)
+
+
 @operation("instance-punch-hole", "", weight=2, is_exclusive=True)
 def punch_hole(user):
     """Frees a block of a sparse file, as the discard of a guest does. The ledger checks the size of every copy of the file."""
-    key = user.container("Running")
+    key = user.in_state(container_on_btrfs(user), "Running") if user.has("pools") and not prepared_drivers(user) else user.container("Running")
     if user.has("replicas") and "cluster.replicas" not in user.inventory[key]["expanded_config"]:
         user.do(user.update(key, {"config": protection(user)}))
     api, server = user.trial.cluster.api, user.trial.cluster.named(user.inventory[key]["location"])
@@ -129,6 +137,15 @@ def update_protected_application(user):
     def is_stateful(key, shown):
         return shown["config"].get("application.replicas") == "1" and "data" in shown["devices"]
     key = user.need("profile", is_stateful, "application-create", has_volume=True)
-    if "cluster.replicas" in user.inventory[key]["config"]:
-        return applications.update(user, key)
-    return user.update(key, {"config": {"cluster.replicas": "1", "cluster.replicas.interval": "1s", "cluster.healing": "replica"}})
+    if "cluster.replicas" not in user.inventory[key]["config"]:
+        user.do(user.update(key, {"config": {"cluster.replicas": "1", "cluster.replicas.interval": "1s", "cluster.healing": "replica"}}))
+    trial = user.trial
+    trial.settle()
+    volume, = volumes_of(key.project, user.inventory[key]["devices"])
+    if volume in trial.state and is_accessible(volume, user.inventory[volume]):
+        record = trial.workload.write(trial.cluster.api, volume)
+        for replica in user.inventory.of("instance"):
+            if replica.project == key.project and replica.name.startswith(f"{key.name}-"):
+                trial.log(f"    sync {trial.cluster[0].command('replica', 'sync', replica.name, '--project', key.project)}")
+        trial.ledger.watch_newest({record})
+    return applications.update(user, key)

@@ -28,11 +28,11 @@ def plain_profile(user):
 
 
 @operation("instance-create", "", "POST /1.0/instances", weight=3)
-def launch(user, as_vm=False, network=None):
+def launch(user, as_vm=False, network=None, pool=""):
     source, records = image_source(user, as_vm)
     key = user.new_key("instance")
     body = {"name": key.name, "source": source, "start": True, "type": "virtual-machine" if as_vm else "container",
-            "config": {}, "devices": {"root": {**ROOT_DISK, "pool": user.pool(for_instance=True)}}}
+            "config": {}, "devices": {"root": {**ROOT_DISK, "pool": pool or user.pool(for_instance=True)}}}
     if as_vm:
         body["config"].update(VM_CONFIG)
         body["devices"]["root"]["size"] = "160MiB"

@@ -12,9 +12,9 @@ VOLUMES = route_of("volume")
 
 
 @operation("pool-create", "pools", "POST /1.0/storage-pools", weight=2)
-def create_pool(user):
+def create_pool(user, driver=""):
     key, existing = user.new_key("pool"), {shown["driver"] for shown in user.inventory.of("pool").values()}
-    driver = next((name for name in prepared_drivers(user) if name not in existing), "")
+    driver = driver or next((name for name in prepared_drivers(user) if name not in existing), "")
     client, body = user.client(key.url()), {"name": key.name, "driver": driver or user.choose("dir", "btrfs", "btrfs")}
     configs = {server.name: member_config(body["driver"], key.name, server) for server in user.trial.cluster.members}
 

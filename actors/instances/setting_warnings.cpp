@@ -64,7 +64,7 @@ bool is_outdated_warning(const acting_member& me, const warning& w) {
                           warning_type::snapshot_unnamed, warning_type::volume_snapshot_deferred,
                           warning_type::vm_changes_not_applied, warning_type::vm_copy_not_frozen,
                           warning_type::vm_cpu_outdated, warning_type::application_exits,
-                          warning_type::application_unhealthy}))
+                          warning_type::application_unhealthy, warning_type::root_disk_over_size}))
     return false;
   const auto row = me.view->get(w.about);
   if (const auto* v = row ? std::get_if<volume>(&*row) : nullptr) return v->owner != me.self;

@@ -1,5 +1,6 @@
 #include "actors/instances/upkeep_jobs.hpp"
 
+#include "actors/host/limits/disk_size.hpp"
 #include "actors/instances/applications/program_exit.hpp"
 #include "actors/instances/drivers/image_volumes.hpp"
 #include "actors/instances/drivers/settling.hpp"
@@ -64,6 +65,9 @@ void keep_only_copy(const instances_settings& with, const acting_member& me, con
   if (storage::shared_pool_at(directory)) return;
   log_index noted;
   note_record(*me.view, row, directory, noted);
+  // Without the provenance, a later cleanup could not tell interrupted backups from foreign files.
+  warn_on_error(discard_unrecorded_backups(*me.view, row, with.data_dir),
+                "Failed to discard the interrupted backups of instance " + row.name);
   storage::remove_provenance(with.data_dir, directory);
 }
 
@@ -84,6 +88,11 @@ void maintain_instance(const instances_settings& with, const idle_instance& one,
     return due.push_back({key_of(row), orders::unfreeze{}});
   if (is_application(row.config) && one.is_steady)
     note(with, *me, warning_type::application_exits, key_of(row), ok());
+  const bool has_size = std::ranges::any_of(expand(*me->view, row).devices, [](const auto& named) {
+    return value_in(named.second, "path") == "/" && named.second.contains("size");
+  });
+  note(with, *me, warning_type::root_disk_over_size, key_of(row),
+       has_size ? check_root_fits_size(container_of(*me->view, row, with.data_dir)) : ok());
   if (auto trimmed = trim_lxc_log(directory); !trimmed)
     with.log("instance " + row.name + ": " + trimmed.error().detail);
   if (auto snapshot = snapshot_due(with, *me, one, rounds))

@@ -236,10 +236,12 @@ public:
     // `muster undelete` goes by it, and a member that is lost soon after an arrival has none yet.
     const auto folder = container_directory(with_.data_dir, row_.head.id);
     log_index noted;
-    if (const auto me = with_.acting();
-        me && ::access((folder + lost_name).c_str(), F_OK) == 0 && !read_last_record(folder))
+    const auto me = with_.acting();
+    if (!me)
+      return fail(errc::unavailable, "this server is not currently an active cluster member");
+    if (::access((folder + lost_name).c_str(), F_OK) == 0 && !read_last_record(folder))
       note_record(*me->view, row_, folder, noted);
-    if (auto discarded = discard_unrecorded_backups(); !discarded) return discarded;
+    MUSTER_TRY(discard_unrecorded_backups(*me->view, row_, with_.data_dir));
     return drivers().store->discard_outdated_files(box_);
   }
   status operator()(const orders::remake& how) { return remake(subject_, *how.wish); }
@@ -316,23 +318,6 @@ private:
     const auto run = load_run_mark(container_directory(with_.data_dir, row_.head.id));
     const bool is_orphaned = run && life_of(*run) == life::orphaned && !is_of_another(box_);
     return is_orphaned ? drivers().runtime_of(box_).clean_up(box_) : ok();
-  }
-  /// Moves the files of interrupted backups to the trash. The upkeep would do so later, but runs
-  /// only on the instance's owner.
-  [[nodiscard]] status discard_unrecorded_backups() const {
-    constexpr std::uint64_t day_ms = 86'400'000;
-    const auto me = with_.acting();
-    const auto who = load_container_identity(container_directory(with_.data_dir, row_.head.id));
-    if (!me || !who) return ok();
-    auto as_it_was = row_;
-    as_it_was.generation = who->generation;
-    // The upkeep spares new files, whose records may still arrive. No record can arrive after the
-    // instance has left, so a time in the future switches that grace period off.
-    const auto later = wall_ms() + day_ms;
-    const auto due = upkeep_of(*me->view, as_it_was, with_.data_dir, later);
-    for (const auto& file : due.files)
-      if (auto moved = move_backup_to_trash(with_.data_dir, file); !moved) return moved;
-    return ok();
   }
   void set_restart_pending(bool is_pending) const {
     const auto file = pending_restart_file(with_.data_dir, row_.head.id);

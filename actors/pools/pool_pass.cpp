@@ -269,16 +269,32 @@ private:
     return failed ? fail(errc::refused, "cannot remove " + mark + ": " + failed.message()) : ok();
   }
 
-  /// Advises about a pool `default` from an earlier release, which ignores its own storage.
+  /// Returns why instances of the pool are in the data directory instead of on the pool's own
+  /// storage; empty if none are.
+  std::string bypass_of(const object& pool) const {
+    const auto directory = instances::containers_directory(with_.data_dir);
+    if (keeps_instances_outside(pool))
+      return "an earlier release created the pool, so its instances are stored in " + directory +
+             " instead of on the pool's own storage";
+    for (const auto& i : view_.referring<instance>(by_id(table::member, self_))) {
+      std::error_code none;
+      const auto files = instances::container_directory(with_.data_dir, i.head.id);
+      if (i.owner == self_ &&
+          std::filesystem::is_directory(std::filesystem::symlink_status(files, none)) &&
+          root_pool_of(expand(view_, i).devices) == name_of(pool))
+        return "the instance \"" + i.name + "\" of project \"" +
+               project_name(view_, i.head.project) +
+               "\" was recovered from an earlier pool of that name, and is still stored in " +
+               directory;
+    }
+    return {};
+  }
+
   void report_bypassed_pools(const situation& now) {
     for (const auto& row : now.wanted)
-      if (now.made.contains(key_of(row)) && keeps_instances_outside(row) &&
+      if (name_of(row) == "default" && now.made.contains(key_of(row)) &&
           (kind_of(row) != "dir" || has_own_source(row)))
-        update_warning(warning_type::pool_bypassed, row,
-                       "an earlier release created the pool, so its instances are stored in " +
-                           instances::containers_directory(with_.data_dir) +
-                           " instead of on the pool's own storage",
-                       severity::low);
+        update_warning(warning_type::pool_bypassed, row, bypass_of(row), severity::low);
   }
 
   bool holds_something(const object& pool) const {

@@ -240,6 +240,11 @@ KIND(limit_not_enforced, "Limit is not enforced", "",
      "The instance runs without that limit.",
      "Unset the limit, or move the instance to a member and a pool that can enforce the limit",
      "")
+KIND(root_disk_over_size, "Root disk holds more than its size", "",
+     advisory, lasting, 0, independent,
+     "The container keeps its files, but its writes to the root disk fail.",
+     "Delete files in the container, or raise the size of its root disk",
+     "incus config edit {name}{project}")
 KIND(setting_without_effect, "Instance setting has no effect", "",
      by_cause, lasting, 0, independent,
      "muster stores the setting, and does not act on it.",
@@ -336,7 +341,8 @@ KIND(pool_hanging, "Storage pool does not answer", "",
      "journalctl --dmesg")
 KIND(pool_bypassed, "Instances of a storage pool are in the data directory", "",
      advisory, lasting, 0, independent,
-     "muster leaves these instances where they are, and stores the pool's new instances there too.",
+     "muster leaves these instances where they are. A pool of an earlier release stores its new "
+     "instances there too.",
      "Create a pool with another name, name it in the root disks of your profiles, and move each "
      "instance there while it is stopped",
      "incus move INSTANCE --storage POOL")

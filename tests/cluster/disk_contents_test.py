@@ -106,6 +106,21 @@ class DefaultPool(ProtectedCluster):
             self.remove("web")
             self.assertEqual(self.warnings("Instances of a storage pool are in the data directory"), {})
 
+    def test_instance_from_the_trash_of_an_earlier_pool_is_reported(self):
+        self.replace_default_pool("dir", lambda _: {})
+        self.launch("early", "n2")
+        self.shell("early", "echo hello > /root/marker")
+        self.remove("early")
+        self.replace_default_pool("btrfs", lambda _: {"size": "512MiB"})
+        self.muster("undelete", "early")
+        bypassed = "Instances of a storage pool are in the data directory"
+        self.assertIn('"early"', str(wait_for(lambda: self.warnings(bypassed), 60, 0.5)))
+        self.assertEqual(self.error_of("POST", "/1.0/instances/early?target=n3", {"migration": True}), "")
+        self.act("early", "start")
+        self.assertEqual(self.shell("early", "cat /root/marker"), "hello")
+        wait_for(lambda: not self.warnings(bypassed), 60, 0.5)
+        self.remove("early")
+
 
 class FullReplicaPool(ProtectedCluster):
     def test_sync_that_does_not_fit_keeps_the_reserve_and_frees_its_space(self):

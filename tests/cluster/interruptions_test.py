@@ -13,10 +13,12 @@ from holding import Holding, content, directory_of, is_alive, monitor_of, state
 from loopback import Cluster, upload_image, wait_for
 
 
-class Interruptions(Holding):
+class OnSharedCluster(Holding):
+    count = 2
+
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(2)
+        cls.cluster = Cluster(cls.count)
         cls.addClassCleanup(cls.cluster.__exit__, None, None, None)
         upload_image(cls.cluster[0].unix(60), cls.cluster.folder)
 
@@ -25,6 +27,37 @@ class Interruptions(Holding):
         self.addCleanup(lambda: self.client().done("DELETE", "/1.0/instances/c1"))
         self.addCleanup(self.change, "c1", "stop", force=True)
 
+    def launch_with_interrupted_backup(self):
+        """Returns the directory of the backups on n1, and the name of the complete backup."""
+        self.launch("c1", "n1")
+        self.stop("c1")
+        self.client().done("POST", "/1.0/instances/c1/backups", {"name": "complete"})
+        uuid = self.client().get("/1.0/instances/c1").metadata["config"]["volatile.uuid"]
+        directory = os.path.join(self.cluster[0].dir, "backups/instances", uuid)
+        recorded, = os.listdir(directory)
+        shutil.copy(f"{directory}/{recorded}", f"{directory}/00000000-0000-8000-8000-000000000000")
+        return directory, recorded
+
+
+class LateArrival(OnSharedCluster):
+    count = 3
+
+    def test_former_owner_discards_an_interrupted_backup_after_a_late_arrival(self):
+        directory, recorded = self.launch_with_interrupted_backup()
+        self.cluster.wait_voters(3)
+        target = self.cluster[1]
+        target.kill()
+        target.start(env={"MUSTER_TEST_FAULT": "arrival.before_create"}).wait_ready()
+        wait_for(lambda: self.client().get("/1.0/cluster/members/n2").metadata["status"] == "Online")
+        self.client().ask("POST", "/1.0/instances/c1?target=n2", {"migration": True})
+        wait_for(lambda: not target.is_running())
+        time.sleep(12)  # the upkeep on n1 protects the only copy of the instance
+        self.cluster.restart(target)
+        wait_for(lambda: self.status("c1") == "Stopped" and len(os.listdir(directory)) < 2)
+        self.assertEqual(os.listdir(directory), [recorded])
+
+
+class Interruptions(OnSharedCluster):
     def wait_for_new_init(self, old):
         return wait_for(lambda: (pid := state(self.client(), "c1")["pid"]) > 0 and pid != old and pid)
 
@@ -185,15 +218,10 @@ class Interruptions(Holding):
             self.assertIsNone(self.change("c1", "start"))
 
     def test_former_owner_keeps_its_recorded_backups_and_discards_an_interrupted_one(self):
-        self.launch("c1", "n1")
-        self.stop("c1")
-        self.client().done("POST", "/1.0/instances/c1/backups", {"name": "complete"})
-        uuid = self.client().get("/1.0/instances/c1").metadata["config"]["volatile.uuid"]
-        directory = os.path.join(self.cluster[0].dir, "backups/instances", uuid)
-        recorded, = os.listdir(directory)
-        shutil.copy(f"{directory}/{recorded}", f"{directory}/00000000-0000-8000-8000-000000000000")
+        directory, recorded = self.launch_with_interrupted_backup()
         self.client().done("POST", "/1.0/cluster/members/n1/state", {"action": "evacuate", "mode": "migrate"})
         self.addCleanup(self.client().done, "POST", "/1.0/cluster/members/n1/state", {"action": "restore"})
+        self.assertEqual(self.client().get("/1.0/instances/c1").metadata["location"], "n2")
         wait_for(lambda: len(os.listdir(directory)) < 2)
         self.assertEqual(os.listdir(directory), [recorded])
 

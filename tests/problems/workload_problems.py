@@ -140,6 +140,19 @@ class Pools(WorkloadProblemTest):
         self.api.done("DELETE", "/1.0/instances/sized")
         self.expect_resolved("pool_read_only", "size_not_enforced", "pool_hanging")
 
+    @covers("root_disk_over_size")
+    def test_import_whose_image_no_longer_fits_the_size(self):
+        self.start_with_image()
+        root = self.create_pool("fast", "btrfs", size="256MiB")["root"]
+        self.launch("web", devices={"root": {**root, "size": "8MiB"}})
+        self.api.done("POST", "/1.0/instances/web/files?path=/root/data", os.urandom(7 << 20))
+        backup = self.api.ask("POST", "/1.0/instances/web/backups", {}, {"Accept": "application/octet-stream"}).body
+        self.api.done("POST", "/1.0/instances", backup, headers={"Content-Type": "application/octet-stream", "X-Incus-name": "imported"})
+        self.expect_open("root_disk_over_size")
+        self.assertEqual(["imported" in one["object"] for one in self.problems("root_disk_over_size")], [True])
+        self.api.done("PATCH", "/1.0/instances/imported", {"devices": {"root": {**root, "size": "32MiB"}}})
+        self.expect_resolved("root_disk_over_size")
+
     @covers("pool_unavailable")
     def test_pool_whose_disk_is_missing(self):
         self.start(1, cluster_type=Cluster)

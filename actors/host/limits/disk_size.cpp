@@ -56,6 +56,19 @@ status check_disk_size(const container& c) {
   return fail(errc::refused, storage::not_counted);
 }
 
+status check_root_fits_size(const container& c) {
+  const auto size = root_quota_of(c);
+  if (size == 0 || storage::volume_pool_at(container_directory(c.data_dir, c.id))) return ok();
+  const auto tree = counted_tree(c);
+  const auto counted = tree.empty() ? std::nullopt : storage::bytes_in(tree);
+  if (!counted || counted->used <= size) return ok();
+  const auto mib = [](std::uint64_t bytes) { return std::to_string(bytes >> 20) + "MiB"; };
+  return fail(errc::refused, "The root disk holds " + mib(counted->used) + ", and its size is " +
+                                 mib(size) +
+                                 ". After an import or a restore from a vault, the files of the "
+                                 "image count towards that size");
+}
+
 void lift_disk_size(const container& c) {
   const auto tree = root_quota_of(c) == 0 ? std::string{} : counted_tree(c);
   if (!tree.empty()) (void)storage::hold_to_size(tree, 0).ok();

@@ -11,6 +11,8 @@ std::uint64_t root_quota_of(const container& c);
 status hold_to_disk_size(const container& c);
 /// Whether something here can hold it to its size. @errors errc::refused
 status check_disk_size(const container& c);
+/// Fails if the root disk holds more than its size, as it can after an import or a restore.
+status check_root_fits_size(const container& c);
 /// Until it is held to it again: a root disk that is full could not be mounted.
 void lift_disk_size(const container& c);
 /// Root disk and volumes, by the names of their devices; without those that nobody counts.

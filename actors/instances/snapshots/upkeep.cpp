@@ -1,6 +1,7 @@
 #include "actors/instances/snapshots/upkeep.hpp"
 
 #include "schemas/basic/units.hpp"
+#include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
@@ -152,6 +153,18 @@ upkeep upkeep_of(const state_view& s, const instance& row, const std::string& da
         !is_kept(name) && is_left_over(path, now.ms))
       due.files.push_back(path);
   return due;
+}
+
+status discard_unrecorded_backups(const state_view& s, instance left, const std::string& data_dir) {
+  constexpr std::uint64_t day_ms = 86'400'000;
+  const auto who = load_container_identity(container_directory(data_dir, left.head.id));
+  if (!who) return ok();
+  left.generation = who->generation;
+  // The upkeep spares new files, whose records may still arrive. No record can arrive after the
+  // instance has left, so a time in the future switches that grace period off.
+  for (const auto& file : upkeep_of(s, left, data_dir, wall_ms() + day_ms).files)
+    MUSTER_TRY(move_backup_to_trash(data_dir, file));
+  return ok();
 }
 
 }  // namespace muster::instances

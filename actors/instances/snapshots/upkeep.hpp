@@ -40,5 +40,8 @@ result<std::optional<instance_snapshot>> start_snapshot(const state_view& s, con
 /// A folder that this server has not begun is its own from now on, but for what lies in it unnamed.
 upkeep upkeep_of(const state_view& s, const instance& row, const std::string& data_dir,
                  const storage::settled_time& now);
+/// Moves the files of interrupted backups to the trash, on a member that the instance has left.
+/// The upkeep would do so later, but runs only on the instance's owner.
+status discard_unrecorded_backups(const state_view& s, instance left, const std::string& data_dir);
 
 }  // namespace muster::instances

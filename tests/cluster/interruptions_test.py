@@ -43,14 +43,16 @@ class LateArrival(OnSharedCluster):
     count = 3
 
     def test_former_owner_discards_an_interrupted_backup_after_a_late_arrival(self):
-        directory, recorded = self.launch_with_interrupted_backup()
         self.cluster.wait_voters(3)
         target = self.cluster[1]
-        target.kill()
+        target.kill(signal.SIGTERM)
         target.start(env={"MUSTER_TEST_FAULT": "arrival.before_create"}).wait_ready()
-        wait_for(lambda: self.client().get("/1.0/cluster/members/n2").metadata["status"] == "Online")
-        self.client().ask("POST", "/1.0/instances/c1?target=n2", {"migration": True})
-        wait_for(lambda: not target.is_running())
+        target.wait_for_quorum()
+        directory, recorded = self.launch_with_interrupted_backup()
+        self.client().done("PATCH", "/1.0/cluster/members/n3", {"config": {"scheduler.instance": "manual"}})
+        evacuation = self.client().ask("POST", "/1.0/cluster/members/n1/state", {"action": "evacuate", "mode": "migrate"})
+        self.assertEqual(evacuation.status, 202, evacuation)
+        wait_for(lambda: not target.is_running(), 60)
         time.sleep(12)  # the upkeep on n1 protects the only copy of the instance
         self.cluster.restart(target)
         wait_for(lambda: self.status("c1") == "Stopped" and len(os.listdir(directory)) < 2)

@@ -14,7 +14,8 @@ from rollouts_test import WithApplications
 # Writes the time and the replica's name ten times a second.
 JOURNAL = ('trap exit TERM; [ -z "$BROKEN" ] || exit 1; httpd -p 80; '
            'while :; do echo "$(date +%s) $(hostname)" >>/data/journal; sleep 0.1; done')
-VOLUME_MIB = int(os.environ.get("MUSTER_TEST_VOLUME_MIB", "100"))
+CHOSEN_MIB = int(os.environ.get("MUSTER_TEST_VOLUME_MIB", "0"))  # replaces the default sizes of the updated volumes
+VOLUME_MIB = CHOSEN_MIB or 100
 
 
 class OnBtrfs(WithApplications):
@@ -27,7 +28,7 @@ class OnBtrfs(WithApplications):
             cls.c.registry.make(f"journal{version}", [], *command(f": {version}; {JOURNAL}"))
             cls.incus("image", "copy", f"ours:journal{version}", "local:", "--alias", f"journal{version}")
         for host in cls.c.members:
-            cls.incus("storage", "create", "p", cls.driver, *["size=4GiB"] * (cls.driver == "btrfs"), "--target", host.name)
+            cls.incus("storage", "create", "p", cls.driver, *["size=16GiB"] * (cls.driver == "btrfs"), "--target", host.name)
         cls.incus("storage", "create", "p", cls.driver)
         cls.incus("config", "set", "cluster.healing_threshold=8", "cluster.offline_threshold=10")
 
@@ -88,7 +89,7 @@ class OnBtrfs(WithApplications):
 
     def cut_power_during_update(self, name, fault_point):
         """Without a fault point, cuts the power when the update is complete, but its sync is not."""
-        checksum, owner = self.deploy(name, 1), self.c[2]
+        checksum, owner = self.deploy(name, CHOSEN_MIB or 1), self.c[2]
         if fault_point:
             owner.kill()
             owner.start(env={"MUSTER_TEST_FAULT": fault_point}).wait_ready()

@@ -2,6 +2,7 @@
 
 #include "schemas/attached_volumes.hpp"
 #include "schemas/features.hpp"
+#include "schemas/row_scopes.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -14,12 +15,15 @@ void set_owner(transaction& tx, volume v, object_id instance_id) {
   if (std::exchange(v.depends_on, instance_id) != instance_id) tx.put(std::move(v));
 }
 
+bool is_dependent_disk_for(const string_map& device, const std::string& pool, const volume& v) {
+  return is_dependent_disk(device) && value_in(device, "pool") == pool &&
+         volume_in(value_in(device, "source")) == v.name;
+}
+
 /// Returns whether a dependent disk of the instance has the pool and the name of this volume.
 bool has_dependent_disk_for(const instance* i, const attached_volume& v) {
   return i != nullptr && std::ranges::any_of(i->devices, [&](const auto& named) {
-           const auto& device = named.second;
-           return is_dependent_disk(device) && value_in(device, "pool") == v.pool &&
-                  volume_in(value_in(device, "source")) == v.row.name;
+           return is_dependent_disk_for(named.second, v.pool, v.row);
          });
 }
 
@@ -44,6 +48,27 @@ void record_volume_owners(transaction& tx, const instance* before, instance& nex
 
 void forget_volume_owner(transaction& tx, const instance& gone) {
   for (const auto& [device, v] : dependent_volumes_of(tx, gone)) set_owner(tx, v.row, {});
+}
+
+void release_lost_volumes(transaction& tx, member_id lost) {
+  for (const auto& v : tx.referring<volume>(by_id(table::member, lost))) {
+    if (!v.depends_on) continue;
+    for (auto i : tx.referring<instance>(by_id(table::instance, v.depends_on))) {
+      for (auto& [name, device] : i.devices)
+        if (is_dependent_disk_for(device, pool_name(tx, v), v)) device.erase(dependent_key);
+      tx.put(i);
+    }
+  }
+}
+
+void link_volume_snapshots(transaction& tx, const instance& created) {
+  if (!supports(tx.level(), feature::volume_owners)) return;
+  for (const auto& snapshot : tx.all<instance_snapshot>(within(created)))
+    for (auto& one : dependent_snapshots_of(tx, snapshot))
+      if (one.description.starts_with(description_for({}))) {
+        one.description = description_for(snapshot);
+        tx.put(one);
+      }
 }
 
 void migrate_volume_owners(transaction& tx) {

@@ -22,6 +22,12 @@ void record_volume_owners(transaction& tx, const instance* before, instance& nex
                           device_source source);
 /// Makes the dependent volumes of an instance whose record is deleted independent.
 void forget_volume_owner(transaction& tx, const instance& gone);
+/// Turns the dependent disks into ordinary disks whose volumes are lost with a member. Otherwise,
+/// such a disk would look dependent beside any later volume of the same name.
+void release_lost_volumes(transaction& tx, member_id lost);
+/// Makes the snapshots of a new instance's dependent volumes refer to the instance's own snapshots,
+/// instead of to those of the instance that was copied or exported.
+void link_volume_snapshots(transaction& tx, const instance& created);
 /// Records the owners that the devices imply, when the cluster reaches `feature::volume_owners`.
 void migrate_volume_owners(transaction& tx);
 

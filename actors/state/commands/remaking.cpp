@@ -156,6 +156,7 @@ outcome create_with_kept(transaction& tx, const requestor& who, const remake_obj
   auto made = create_record(tx, who, b.value, device_source::stored, id);
   const auto row = made.done ? tx.get({b.key.where, b.key.project, made.id}) : nullptr;
   if (row) replace_snapshots(tx, *row, b.kept);
+  if (const auto* i = std::get_if<instance>(row.get())) link_volume_snapshots(tx, *i);
   return made;
 }
 

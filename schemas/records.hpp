@@ -289,8 +289,8 @@ struct instance {
   /// The host devices that a VM holds exclusively, from its start until it has stopped. Maps the
   /// address of each host device to the name of the VM's device.
   string_map claims{};
-  /// Only in a command, and never stored: the uuids of the volumes that were created or recovered
-  /// for the dependent disks of this instance.
+  /// The uuids of the volumes that were created or recovered for the dependent disks of this
+  /// instance. Only commands and the instance's file `record` have them, and the state never does.
   std::vector<std::string> new_volumes{};
   bool operator==(const instance&) const = default;
 };

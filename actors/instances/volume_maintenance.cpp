@@ -2,6 +2,7 @@
 
 #include "actors/instances/holding.hpp"
 #include "actors/instances/recovery/lost.hpp"
+#include "actors/instances/recovery/moved_files.hpp"
 #include "actors/instances/snapshots/snapshot_retries.hpp"
 #include "actors/pools/volumes/volume_upkeep.hpp"
 #include "actors/reconcile/job_failures.hpp"
@@ -17,6 +18,8 @@
 #include "storage/owners/provenance.hpp"
 #include "storage/owners/settled_clock.hpp"
 #include "storage/threads/waits.hpp"
+
+#include <unistd.h>
 
 namespace muster::instances {
 
@@ -123,6 +126,15 @@ void keep_permanently(const instances_settings& with, const volumes::place& file
            "recover` to recover it");
 }
 
+status discard_former_directory(const state_view& s, const volume& moved,
+                                const volumes::place& former) {
+  // Two threads can discard the same directory.
+  if (auto marked = mark_if_unreplicated(s, moved, former.directory());
+      !marked && ::access(former.directory().c_str(), F_OK) == 0)
+    return marked;
+  return volumes::throw_replaced(former);
+}
+
 /// Removes the files of moved volumes once their new owners confirm that they have them.
 void discard_moved_files(const instances_settings& with, const std::vector<volumes::moved>& all,
                          std::chrono::seconds wait) {
@@ -163,7 +175,7 @@ void discard_moved_files(const instances_settings& with, const std::vector<volum
       of_all = fail(
           there.error().code,
           there.error().detail + ". This member keeps the former files in " + one.from.directory());
-    else if (auto gone = volumes::throw_replaced(one.from); !gone)
+    else if (auto gone = discard_former_directory(*me->view, *now, one.from); !gone)
       with.log(gone.error().detail);
   }
   for (const auto& [id, what] : reported)

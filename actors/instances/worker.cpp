@@ -7,6 +7,7 @@
 #include "actors/instances/host_devices.hpp"
 #include "actors/instances/ready_state.hpp"
 #include "actors/instances/recovery/lost.hpp"
+#include "actors/instances/recovery/moved_files.hpp"
 #include "actors/instances/recovery/recovery_lock.hpp"
 #include "actors/instances/setting_warnings.hpp"
 #include "actors/instances/shared/root_disks.hpp"
@@ -239,8 +240,11 @@ public:
     const auto me = with_.acting();
     if (!me)
       return fail(errc::unavailable, "this server is not currently an active cluster member");
-    if (::access((folder + lost_name).c_str(), F_OK) == 0 && !read_last_record(folder))
-      note_record(*me->view, row_, folder, noted);
+    const bool is_lost = ::access((folder + lost_name).c_str(), F_OK) == 0;
+    if (is_lost && !read_last_record(folder)) note_record(*me->view, row_, folder, noted);
+    if (const auto who = load_container_identity(folder);
+        !is_lost && who && who->instance == row_.uuid && who->generation < row_.generation)
+      MUSTER_TRY(mark_if_unreplicated(*me->view, row_, folder));
     MUSTER_TRY(discard_unrecorded_backups(*me->view, row_, with_.data_dir));
     return drivers().store->discard_outdated_files(box_);
   }

@@ -285,7 +285,7 @@ private:
         return "the instance \"" + i.name + "\" of project \"" +
                project_name(view_, i.head.project) +
                "\" was recovered from an earlier pool of that name, and is still stored in " +
-               directory;
+               directory + ". A move to another member also puts the instance into the pool";
     }
     return {};
   }

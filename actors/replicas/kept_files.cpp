@@ -1,6 +1,7 @@
 #include "actors/replicas/kept_files.hpp"
 
 #include "actors/instances/recovery/lost.hpp"
+#include "actors/instances/recovery/moved_files.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "storage/disk/disk_room.hpp"
@@ -63,6 +64,8 @@ void release_one(const context& ctx, const std::vector<std::string>& oldest_firs
 void guard_kept_files(const context& ctx, std::optional<clock::time_point>& warned_at) {
   const auto me = ctx.server().acting();
   if (!me) return;
+  warn_on_error(instances::release_replicated_files(*me->view, ctx.server().data_dir()),
+                "Failed to release the former files of a moved instance");
   auto at_risk = instances::kept_after_failover(ctx.server().data_dir());
   std::erase_if(at_risk, [](const auto& path) { return storage::check_room(path, 0).ok(); });
   if (at_risk.empty()) {

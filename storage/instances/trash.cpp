@@ -19,6 +19,7 @@
 #include <charconv>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <functional>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -103,9 +104,9 @@ bool is_kept_after_failover(const fs::path& thrown) {
 bool sweep(const fs::path& trash, std::uint64_t now, status& outcome) {
   bool has_removed = false;
   for (const auto& [at, path] : thrown_into(trash)) {
-    const bool stays = is_kept_after_failover(path) ? at + lost_kept_s > now
-                                                    : at + kept_s > now && !is_short_of_room(trash);
-    if (stays) continue;
+    const bool is_lost = is_kept_after_failover(path);
+    const auto until = at + (is_lost || unreplicated_mark_of(path) ? lost_kept_s : kept_s);
+    if (until > now && (is_lost || !is_short_of_room(trash))) continue;
     if (!mounts_below(path.string()).empty()) continue;
     std::error_code failed;
     remove_thrown(path, failed);
@@ -284,6 +285,19 @@ status note_if_lost(const std::string& data_dir, const instance& row) {
   const bool is_lost =
       who && std::find(row.lost.begin(), row.lost.end(), who->generation) != row.lost.end();
   return is_lost ? storage::write_passing_file(directory + lost_name, "") : ok();
+}
+
+status mark_unreplicated(const std::string& directory, const unreplicated_mark& mark) {
+  return storage::write_file_durably(
+      directory + unreplicated_name,
+      std::to_string(mark.instance.value) + " " + std::to_string(mark.generation) + "\n");
+}
+
+std::optional<unreplicated_mark> unreplicated_mark_of(const std::string& directory) {
+  std::ifstream file(directory + unreplicated_name);
+  unreplicated_mark mark;
+  if (!(file >> mark.instance.value >> mark.generation)) return std::nullopt;
+  return mark;
 }
 
 status sweep_trash(const std::string& data_dir, const std::string& pool,

@@ -40,6 +40,16 @@ constexpr const char* moved_name = "/moved";
 /// File in a folder whose instance went on from a replica: what it had written last is only there.
 /// It lies there for a week.
 constexpr const char* lost_name = "/lost";
+/// A file that marks a directory whose instance has moved to another member, and has had no
+/// complete replica since then. The directory stays in the trash for a week, unless its space is
+/// needed.
+constexpr const char* unreplicated_name = "/unreplicated";
+struct unreplicated_mark {
+  object_id instance;
+  std::uint64_t generation = 0;  ///< of the instance after the move
+};
+status mark_unreplicated(const std::string& directory, const unreplicated_mark& mark);
+std::optional<unreplicated_mark> unreplicated_mark_of(const std::string& directory);
 /// File in a folder that says what its record said last: see lost.hpp.
 constexpr const char* record_name = "/record";
 /// Makes it, if these are such files, before they go to the trash.

@@ -133,6 +133,49 @@ class StorageExtensions(unittest.TestCase):
         self.incus("delete undeleted")
         self.assertEqual(self.read("own"), "unrelated")
 
+    def delete_with_dependent_volume(self, name):
+        self.incus(f"storage volume create default {name}-data --target n2", f"init tiny {name} --target n2",
+                   f"config device add {name} data disk pool=default source={name}-data path=/mnt dependent=true")
+        self.write(f"{name}-data", "own")
+        self.incus(f"delete {name}")
+
+    def undelete(self, name):
+        """Returns the warnings."""
+        return wait_for(lambda: (done := self.cluster[0].muster("undelete", name)).returncode == 0 and done, 120, 0.5).stderr
+
+    def test_undelete_of_an_instance_brings_back_its_dependent_volume(self):
+        self.delete_with_dependent_volume("both")
+        self.assertEqual(self.undelete("both"), "")
+        self.assertEqual((self.incus("storage volume get default both-data dependent"), self.read("both-data")), ("true", "own"))
+
+    def test_undeleted_instance_takes_no_older_volume_that_was_undeleted_under_its_name(self):
+        self.incus("storage volume create default older --target n2")
+        self.write("older", "unrelated")
+        self.delete_with_dependent_volume("heir")
+        self.incus("storage volume rename default older heir-data", "storage volume delete default heir-data")
+        self.undelete("heir-data")
+        self.assertEqual(self.read("heir-data"), "unrelated")
+        self.assertIn('the disk "data" is attached without dependent=true', self.undelete("heir"))
+        self.incus("delete heir")
+        self.assertEqual(self.read("heir-data"), "unrelated")
+
+    def test_undeleted_instance_takes_no_volume_that_another_instance_has_released(self):
+        self.delete_with_dependent_volume("first")
+        self.undelete("first-data")
+        self.incus("init tiny second --target n2", "config device add second data disk pool=default source=first-data path=/mnt dependent=true",
+                   "config device remove second data")
+        self.undelete("first")
+        self.incus("delete first")
+        self.assertEqual(self.read("first-data"), "own")
+
+    def test_copied_and_imported_instances_take_their_released_volumes_back(self):
+        self.launch_with_dependent_volume()
+        backup = self.directory / "released.tar"
+        self.incus("copy c1 c2 -d data,source=v2", f"export c1 {backup} --compression none", f"import {backup} c3 --device data,source=v3")
+        for name in ("c2", "c3"):
+            self.incus(f"config device set {name} data dependent=false", f"config device set {name} data dependent=true", f"start {name}")
+            self.check_restore(name)
+
     def test_a_newer_snapshot_can_be_restored_after_one_without_the_dependent_disk(self):
         self.incus("storage volume create default v1 --target n2", "launch tiny c1 --target n2", "snapshot create c1 before",
                    f"config device add c1 data {DEPENDENT}")

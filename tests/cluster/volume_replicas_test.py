@@ -119,6 +119,48 @@ class InDirPools(WithVolumes):
         self.muster("replica", "promote", "db")
         self.assertEqual(self.shell("db", "cat /root/state /data/state").split(), ["root", "data"])
 
+    def move_stopped(self, name, target):
+        self.assertEqual(self.error_of("POST", f"/1.0/instances/{name}?target={target}", {"migration": True}), "")
+
+    def launch_stopped_on_n1(self, name, volume):
+        """The instance has 8 MiB in its volume, and a complete replica on n3."""
+        self.launch_with(name, volume)
+        self.shell(name, f"dd if=/dev/urandom of=/{volume}/table bs=1M count=8 2>/dev/null")
+        self.act(name, "stop", force=True)
+        self.move_stopped(name, "n1")
+        self.sync(name)
+
+    def marks_on_n1(self):
+        return glob.glob(f"{self.cluster[0].root}{self.cluster[0].dir}/storage-pools/p/trash/*/unreplicated")
+
+    def test_move_of_a_stopped_instance_waits_for_the_next_replica(self):
+        self.launch_stopped_on_n1("db", "data")
+        self.configure({"cluster.sync_bandwidth": "16Mbit"})
+        self.move_stopped("db", "n3")
+        self.lose_n3()
+        wait_for(lambda: not self.marks_on_n1(), 60, 0.5)
+        self.assertNotIn("db-before-move", self.muster("undelete"))
+        self.muster("replica", "promote", "db")
+        self.assertEqual(self.state_of("data"), "data")
+
+    def test_former_files_are_undeleted_if_the_new_owner_is_lost_before_its_first_sync(self):
+        self.launch_stopped_on_n1("db", "data")
+        self.set_devices("db", self.disks("data", dependent="true"))
+        self.api.done("POST", "/1.0/instances/db/snapshots", {"name": "early"})
+        self.api.done("POST", self.volume("data", "/files?path=/state"), "newest")
+        self.sync("db")
+        self.configure({"cluster.sync_bandwidth": "1Mbit"})
+        self.api.ask("POST", "/1.0/instances/db?target=n3", {"migration": True})
+        wait_for(lambda: len(self.marks_on_n1()) == 3, 60)  # the root disk, the volume and the volume's snapshot
+        self.assertNotIn("db-before-move", self.muster("undelete"))
+        self.lose_n3()
+        self.assertIn("db-before-move", self.muster("replica", "promote", "db", code=1))
+        self.muster("undelete", "db-before-move")
+        self.act("db-before-move", "start")
+        self.assertEqual(self.shell("db-before-move", "cat /root/state /data/state").split(), ["root", "newest"])
+        self.api.done("PUT", "/1.0/instances/db-before-move", {"restore": "early"})
+        self.assertEqual(self.state_of("data-before-move"), "data")
+
     def test_replica_from_before_a_rebuild_is_promoted_with_its_image(self):
         self.launch_with("db", "data")
         before = self.shown("db")["config"]["volatile.base_image"]
@@ -223,6 +265,28 @@ class Rules(WithVolumes):
         self.act("db", "start")
         self.assertEqual(self.shell("db", "cat /root/state"), "newest")
         self.sync("db")
+
+    def test_disk_is_dependent_again_only_on_request_or_with_its_volume_from_a_backup(self):
+        for name in ("whole", "part"):
+            self.api.done("POST", self.volume(query="?target=n3"), {"name": name})
+            self.launch(name, "n3")
+            self.set_devices(name, self.disks(name, dependent="true"))
+        self.muster("vault", "create", "nas", "whole", "part", "--to", f"{self.cluster.folder}/nas", "--every", "never", "--check", "never")
+        self.muster("vault", "run", "nas")
+        server = self.member("n3")
+        self.power_off("n3")
+        server.lose_data_dir()
+        self.wait_offline("n3")
+        server.start("--join", self.muster("token", "n3", "--replace").split()[0]).wait_ready(60)
+        wait_for(lambda: self.api.get("/1.0/storage-pools/p/resources?target=n3").status == 200, 60, 0.5)
+
+        def dependence(name):
+            return self.shown(name)["devices"][name].get("dependent"), self.api.get(self.volume(name)).metadata["config"].get("dependent")
+        self.muster("vault", "restore", "nas", "whole")
+        self.muster("vault", "restore", "nas", "p/part", "--target", "n3")
+        self.assertEqual((dependence("whole"), dependence("part")), (("true", "true"), (None, None)))
+        self.set_devices("part", self.disks("part", dependent="true"))
+        self.assertEqual(dependence("part"), ("true", "true"))
 
     def test_volume_is_not_promoted_while_an_instance_may_write_to_it(self):
         self.launch_with("db", "data")

@@ -58,11 +58,13 @@ struct data_world : world {
     return devices;
   }
   /// Creates an instance with a dependent disk, as a restore or an import does.
-  row_key restore_with_dependent_disk(const std::string& name, const std::string& source, std::vector<std::string> new_volumes) {
+  row_key restore_with_dependent_disk(const std::string& name, const std::string& source,
+                                      std::vector<std::string> new_volumes) {
     auto i = an_instance(*this, name);
     i.devices = dependent_disk_of(source);
     i.new_volumes = std::move(new_volumes);
-    const row_key key{table::instance, home, succeed(remake_object{{table::instance, home, {}}, {}, i, true, {}}).id};
+    const row_key key{table::instance, home,
+                      succeed(remake_object{{table::instance, home, {}}, {}, i, true, {}}).id};
     succeed(report_instance{key, 1, instance_status::stopped, ""});
     return key;
   }
@@ -88,7 +90,8 @@ struct data_world : world {
     return create(one);
   }
   outcome restore(const row_key& of, const row_key& snapshot) {
-    return apply(restore_instance{of, 1, snapshot.id, "tree-" + std::to_string(index), get<instance>(of).tree});
+    return apply(restore_instance{of, 1, snapshot.id, "tree-" + std::to_string(index),
+                                  get<instance>(of).tree});
   }
   row_key add_vault(string_map config) {
     vault v;
@@ -147,7 +150,8 @@ BOOST_AUTO_TEST_CASE(restore_does_not_attach_another_volume_that_has_taken_the_n
     } else {
       w.succeed(rename_object{older, "data"});
     }
-    BOOST_TEST(w.restore(db, snapshot).why.detail.find("another storage volume") != std::string::npos);
+    BOOST_TEST(w.restore(db, snapshot).why.detail.find("another storage volume") !=
+               std::string::npos);
     w.set_devices(db, w.disk_of("data"));
     BOOST_TEST(w.restore(db, snapshot).done);
   }
@@ -158,7 +162,8 @@ BOOST_AUTO_TEST_CASE(instance_leaves_its_volume_for_a_namesake_only_below_level_
     data_world w(level);
     for (const member_id on : {member_id{1}, member_id{2}}) w.add_volume("data", on);
     const auto db = w.add_instance("db", w.disk_of("data"));
-    BOOST_TEST(w.apply(carry_instance{db, {2}, w.get<instance>(db).head.modified}).done == (level == levels::sixth));
+    BOOST_TEST(w.apply(carry_instance{db, {2}, w.get<instance>(db).head.modified}).done ==
+               (level == levels::sixth));
     const auto web = w.add_instance("web", w.disk_of("data"));
     BOOST_TEST(w.apply(move_instance{web, {2}}).done == (level == levels::sixth));
   }
@@ -209,7 +214,8 @@ BOOST_AUTO_TEST_CASE(renames_in_a_restricted_project_change_no_vault_that_omits_
     w.create(a_profile(w, "backup"));
     auto namesake = a_profile(w, "backup");
     namesake.head.project = in;
-    const auto nas = w.add_vault({{"profiles", "backup"}, {"instances", "db"}, {"projects", projects}});
+    const auto nas =
+        w.add_vault({{"profiles", "backup"}, {"instances", "db"}, {"projects", projects}});
     const auto before = w.get<vault>(nas).config;
     w.succeed(rename_object{w.create(namesake), "other"});
     w.succeed(rename_object{w.add_instance("db", {}, in), "other"});
@@ -233,7 +239,8 @@ BOOST_AUTO_TEST_CASE(only_the_promotion_with_the_last_claim_commits) {
   data_world w;
   const auto data = w.add_volume("data");
   const auto db = w.add_replicated(data);
-  w.succeed(want_instance{db, power::running, "", power::stopped, {{promotion_claim_key, "second"}}});
+  w.succeed(
+      want_instance{db, power::running, "", power::stopped, {{promotion_claim_key, "second"}}});
   w.succeed(turn_member{{1}, member_state::created, member_state::evacuated});
   heal_instance promotion{db, {2}, 1, 0, {{w.get<volume>(data).uuid, "promoted"}}};
   promotion.claim = "first";
@@ -302,7 +309,8 @@ BOOST_AUTO_TEST_CASE(restored_instance_owns_only_the_volumes_that_were_created_f
   const auto survivor = w.add_volume("survivor");
   const auto created = w.add_volume("created");
   const auto first = w.restore_with_dependent_disk("first", "survivor", {});
-  const auto second = w.restore_with_dependent_disk("second", "created", {w.get<volume>(created).uuid});
+  const auto second =
+      w.restore_with_dependent_disk("second", "created", {w.get<volume>(created).uuid});
   BOOST_CHECK(w.get<instance>(first).devices == w.disk_of("survivor"));
   BOOST_TEST(w.get<instance>(second).new_volumes.empty());
   for (const auto& key : {first, second}) w.succeed(erase_object{key, {}});

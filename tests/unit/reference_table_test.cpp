@@ -90,9 +90,13 @@ struct referring_world : world {
     if (name == "volume.depends_on") {
       auto v = std::get<volume>(*state.get(put_volume({1})));
       v.depends_on = put_instance([](instance& i) {
-        i.status = instance_status::stopped;
-        i.devices["d"] = {{"type", "disk"}, {"pool", "fast"}, {"source", "v"}, {"path", "/d"}, {"dependent", "true"}};
-      }).id;
+                       i.status = instance_status::stopped;
+                       i.devices["d"] = {{"type", "disk"},
+                                         {"pool", "fast"},
+                                         {"source", "v"},
+                                         {"path", "/d"},
+                                         {"dependent", "true"}};
+                     }).id;
       return put(v);
     }
     if (name == "volume_replica.member")

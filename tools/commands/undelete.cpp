@@ -125,6 +125,12 @@ status undelete(const undelete_options& with) {
   if (outcome && outcome->flag("former_replica"))
     std::cout << "It was a replica of an application. It now has boot.autostart=false, so that it "
                  "does not start on the volumes of its successor\n";
+  const auto released = outcome ? outcome->list("released_disks") : std::nullopt;
+  for (const auto& disk : released.value_or(std::vector<std::string>{}))
+    std::cerr << "Warning: the disk \"" << disk
+              << "\" is attached without dependent=true, because its volume was replaced or "
+                 "changed after the deletion. Check the volume's data before you start the "
+                 "instance\n";
   const auto silent = outcome ? outcome->list("silent_members") : std::nullopt;
   for (const auto& member : silent.value_or(std::vector<std::string>{}))
     std::cerr << "Warning: the cluster member " << member

@@ -62,11 +62,12 @@ status check_root_fits_size(const container& c) {
   const auto tree = counted_tree(c);
   const auto counted = tree.empty() ? std::nullopt : storage::bytes_in(tree);
   if (!counted || counted->used <= size) return ok();
-  const auto mib = [](std::uint64_t bytes) { return std::to_string(bytes >> 20) + "MiB"; };
-  return fail(errc::refused, "The root disk holds " + mib(counted->used) + ", and its size is " +
-                                 mib(size) +
-                                 ". After an import or a restore from a vault, the files of the "
-                                 "image count towards that size");
+  constexpr std::uint64_t mib = 1U << 20U;
+  return fail(errc::refused,
+              "The root disk holds " + std::to_string((counted->used + mib - 1) / mib) +
+                  "MiB, and its size is " + std::to_string(size / mib) +
+                  "MiB. Either the size was lowered, or the files of the image count towards the "
+                  "size, as they do after an import or a restore from a vault");
 }
 
 void lift_disk_size(const container& c) {

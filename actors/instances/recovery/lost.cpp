@@ -1,6 +1,7 @@
 #include "actors/instances/recovery/lost.hpp"
 
 #include "actors/state/restrictions/volatile_keys.hpp"
+#include "actors/state/volume_owners.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/codec/codec.hpp"
@@ -33,6 +34,7 @@ namespace fs = std::filesystem;
 namespace {
 
 constexpr std::size_t record_bytes_max = 16u << 20;
+constexpr const char* failover_suffix = "-before-failover";
 
 void append(std::string& to, const object& row) {
   const auto bytes = codec::encode(row);
@@ -69,6 +71,14 @@ std::vector<object> kept_of(const state_view& s, const object& row) {
   if (where == table::instance_snapshot)
     for (auto& one : s.all<backup>(within)) all.emplace_back(std::move(one));
   return all;
+}
+
+/// Lists the dependent volumes of an instance in `instance::new_volumes`, so that a recovery can
+/// tell these volumes from others of the same name.
+object with_dependent_volumes(const state_view& s, object row) {
+  if (auto* i = std::get_if<instance>(&row))
+    for (const auto& [device, v] : dependent_volumes_of(s, *i)) state::add_new_volume(s, *i, v.row);
+  return row;
 }
 
 std::set<std::string> volumes_known(const state_view& s) {
@@ -120,20 +130,19 @@ bool lies_over(const last_record& was, const std::string& image) {
 }
 
 /// What went on has the name.
-std::string name_apart(const std::string& name) {
-  const std::string suffix = left_behind_suffix;
+std::string name_apart(const std::string& name, const std::string& suffix) {
   return name.substr(0, limits::name_bytes_max - 1 - suffix.size()) + suffix;
 }
 
 /// Its number is that of the volume that went on.
-void set_apart(volume& v) {
-  v.name = name_apart(v.name);
+void set_apart(volume& v, const std::string& suffix) {
+  v.name = name_apart(v.name, suffix);
   v.head.id = {};
 }
 
 /// Name, uuid and addresses are those of the instance that went on.
-void set_apart(instance& i) {
-  i.name = name_apart(i.name);
+void set_apart(instance& i, const std::string& suffix) {
+  i.name = name_apart(i.name, suffix);
   const auto fresh = storage::read_file("/proc/sys/kernel/random/uuid");
   i.uuid = fresh ? fresh->substr(0, fresh->find('\n')) : "";
   for (auto& [name, device] : i.devices)
@@ -184,7 +193,7 @@ void note_record(const state_view& s, const object& row, const std::string& fold
   if (!in) return;
   std::string text;
   append(text, *in);
-  append(text, row);
+  append(text, with_dependent_volumes(s, row));
   for (const auto& one : all_kept) append(text, one);
   const auto path = folder + record_name;
   // Writers share the temporary file.
@@ -243,7 +252,8 @@ std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir
       auto was = read_last_record(entry.path());
       if (!was || table_of(was->row) != what) continue;
       // Under its old name, a move of the instance to this member would attach the outdated copy.
-      if (auto* v = std::get_if<volume>(&was->row); v && has_successor(s, *v)) set_apart(*v);
+      if (auto* v = std::get_if<volume>(&was->row); v && has_successor(s, *v))
+        set_apart(*v, failover_suffix);
       all.push_back({pool, entry.path(), *who, *std::move(was)});
     }
   };
@@ -279,37 +289,54 @@ std::vector<unusable_directory> find_unusable(const state_view& s, const std::st
   return all;
 }
 
+const char* deleted_one::suffix() const { return unreplicated ? "-before-move" : failover_suffix; }
+
 std::vector<deleted_one> find_deleted(const std::string& data_dir) {
   std::vector<deleted_one> all;
   for (const auto& thrown : look_into_trash(data_dir)) {
-    if (::access((thrown.path + replaced_name).c_str(), F_OK) == 0) continue;
+    const auto has = [&](const char* mark) {
+      return ::access((thrown.path + mark).c_str(), F_OK) == 0;
+    };
+    const auto unreplicated = unreplicated_mark_of(thrown.path);
+    if (has(replaced_name) && !unreplicated) continue;
     const auto who = load_container_identity(thrown.path);
     auto was = who ? read_last_record(thrown.path) : result<last_record>(who.error());
     if (!was) continue;
-    const bool is_left = ::access((thrown.path + lost_name).c_str(), F_OK) == 0;
-    if (auto* i = std::get_if<instance>(&was->row); i && is_left) set_apart(*i);
-    if (auto* v = std::get_if<volume>(&was->row); v && is_left) set_apart(*v);
-    const bool has_moved = !is_left && ::access((thrown.path + moved_name).c_str(), F_OK) == 0;
-    all.push_back({{thrown.pool, thrown.path, *who, *std::move(was)},
-                   thrown.seconds_ago,
-                   is_left,
-                   has_moved});
+    const bool is_left = unreplicated || has(lost_name);
+    deleted_one one{{thrown.pool, thrown.path, *who, *std::move(was)},
+                    thrown.seconds_ago,
+                    is_left,
+                    !is_left && has(moved_name),
+                    unreplicated ? unreplicated->instance : object_id{}};
+    auto& row = one.what.was.row;
+    if (auto* i = std::get_if<instance>(&row); i && is_left) set_apart(*i, one.suffix());
+    if (auto* v = std::get_if<volume>(&row); v && is_left) set_apart(*v, one.suffix());
+    all.push_back(std::move(one));
   }
   return all;
 }
 
-std::vector<volume_key> set_volumes_apart(const state_view& s, instance& left) {
-  std::vector<volume_key> all;
-  const auto devices = expand(s, left).devices;
-  for (const auto& [name, device] : devices) {
+std::vector<volume_key> set_volumes_apart(const state_view& s, deleted_one& left) {
+  const auto redirect = [&](string_map& device) -> std::optional<volume_key> {
     const auto pool = value_in(device, "pool");
     const auto source = value_in(device, "source");
-    if (pool.empty() || source.empty()) continue;
-    const auto end = std::min(source.find('/'), source.size());  // behind it is a folder
-    all.push_back({pool, name_apart(source.substr(0, end))});
-    left.devices[name] = device;
-    left.devices[name]["source"] = all.back().name + source.substr(end);
-  }
+    if (pool.empty() || source.empty()) return std::nullopt;
+    const auto end = std::min(source.find('/'), source.size());  // a subdirectory follows
+    const auto name = name_apart(source.substr(0, end), left.suffix());
+    device["source"] = name + source.substr(end);
+    return volume_key{pool, name};
+  };
+  std::vector<volume_key> all;
+  auto& i = std::get<instance>(left.what.was.row);
+  auto devices = expand(s, i).devices;
+  for (auto& [name, device] : devices)
+    if (auto v = redirect(device)) {
+      all.push_back(*std::move(v));
+      i.devices[name] = device;
+    }
+  // A restored snapshot must not attach the volumes of the instance that has continued.
+  for (auto& snapshot : left.what.was.kept)
+    for (auto& [name, device] : std::get<instance_snapshot>(snapshot).was.devices) redirect(device);
   return all;
 }
 
@@ -428,6 +455,7 @@ status take_up(const lost_one& lost, const container& next) {
   if (::rename(lost.folder.c_str(), to.c_str()) != 0) return cannot_take_up(lost.folder);
   ::unlink((to + lost_name).c_str());  // if it was kept after a failover, it is not any more
   ::unlink((to + moved_name).c_str());
+  ::unlink((to + unreplicated_name).c_str());
   if (is_in_data_dir) return ok();
   remove_link(next.data_dir, lost);
   std::error_code none;

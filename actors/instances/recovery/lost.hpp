@@ -49,9 +49,12 @@ struct deleted_one {
   bool is_left_behind = false;
   /// The instance moved to another member before it was deleted, so these are not its last files.
   bool has_moved = false;
+  /// The instance that has left these files behind in a move, and has had no complete replica
+  /// since then. If set, `is_left_behind` is true.
+  object_id unreplicated{};
+  /// Returns what follows the name of an object that was left behind.
+  [[nodiscard]] const char* suffix() const;
 };
-/// What is behind the name of such a one.
-constexpr const char* left_behind_suffix = "-before-failover";
 std::vector<deleted_one> find_deleted(const std::string& data_dir);
 struct volume_key {
   std::string pool;
@@ -59,7 +62,7 @@ struct volume_key {
 };
 /// The custom volumes that such an instance had went on, too: it gets what was left of them. Gives
 /// how they are called.
-std::vector<volume_key> set_volumes_apart(const state_view& s, instance& left);
+std::vector<volume_key> set_volumes_apart(const state_view& s, deleted_one& left);
 /// Of folders without a record, those of volumes that went on from a replica, and of their
 /// snapshots.
 std::set<std::string> volumes_left_behind(const state_view& s,

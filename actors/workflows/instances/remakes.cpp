@@ -7,6 +7,7 @@
 #include "actors/workflows/calls.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/instances/refresh_changes.hpp"
+#include "actors/workflows/instances/sync_moves.hpp"
 #include "actors/workflows/older_snapshots.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/move_state.hpp"
@@ -122,6 +123,7 @@ status remake_and_move(const context& ctx, const caller& by, const instance& i,
                              "the other member: " +
                                  moved.error().detail))
                : moved;
+  await_replica_after_move(ctx, *now, *to);
   // An instance that an evacuation has stopped in place stays stopped after a user's move.
   return edit_config(ctx, by, key_of(*now),
                      config_changes(next_move_step(*now, move_event::cancelled), notes));

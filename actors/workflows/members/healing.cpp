@@ -211,10 +211,15 @@ status promote_one(const context& ctx, const caller& by, const instance& i, cons
                                        (how.only ? "that member has no replica of the instance"
                                                  : "the instance has no replicas") +
                                        ". See: muster replica list");
+  const bool may_have_moved = from->data == failover::replica_freshness::none && i.generation > 1;
   if (!from->unusable.empty())
     return fail(errc::unavailable,
                 cannot + s->row<member>({}, {from->on.value}).value_or(member{}).name + ": " +
-                    from->unusable);
+                    from->unusable +
+                    (may_have_moved ? ". If the instance had just moved, muster undelete lists its "
+                                      "earlier files as " +
+                                          i.name + "-before-move"
+                                    : ""));
   if (!awaits_promotion(i)) MUSTER_TRY(mark_lost(ctx, by, owner));
   MUSTER_TRY(failover::promote_replica(ctx, by, judged->front(), how));
   if (!how.only) failover::report_scriptlet_errors(ctx, by, *s, *judged);

@@ -22,6 +22,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <unistd.h>
+#include <utility>
 
 namespace muster::workflows {
 
@@ -133,15 +134,19 @@ result<outcome> replace_records(const context& ctx, const caller& by,
   return ctx.submit(by, next);
 }
 
-/// Keeps a disk of a recovered instance dependent only if its volume was recovered too, or depends
-/// on a record in `replaced`. Any other volume merely has the same name, or was released.
+/// Keeps a disk of a recovered instance dependent only if the instance's own volume was recovered
+/// too and is unchanged since then, or if the volume depends on a record in `replaced`. Any other
+/// volume merely has the same name, or was released.
 void release_other_volumes(const context& ctx, const state_view& s, const lost_one& lost,
                            const std::vector<instance>& replaced, instance& i) {
   const auto& last = head_of(lost.was.row);
+  const auto own = std::exchange(i.new_volumes, {});
   const auto stays_dependent = [&](const volume& v) {
-    // A recovered volume has a new record, but keeps its creation time.
+    // A record from below level 12 lists no volumes. A recovered volume keeps its creation time.
+    const bool is_own =
+        own.empty() ? v.head.created_ms <= last.modified_ms : std::ranges::count(own, v.uuid) != 0;
     const bool has_new_record = lost.who.cluster != cluster_of(s) || v.head.created > last.modified;
-    return (has_new_record && v.head.created_ms <= last.modified_ms) ||
+    return (is_own && has_new_record && v.head.modified == v.head.created) ||
            std::ranges::any_of(
                replaced, [&](const instance& old) { return state::depends_on(s, v, old.head.id); });
   };

@@ -5,6 +5,7 @@
 #include "actors/workflows/revisions/revisions.hpp"
 #include "http/reports/calls.hpp"
 #include "http/resources/resources.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -66,7 +67,14 @@ std::vector<deleted_one> all_deleted(api& a, const state_view& s) {
     uuids.insert(v.uuid);
     volume_ids.emplace(v.head.id, v.head.created_ms);
   }
+  const auto online = a.work().online();
+  const auto has_current_files = [&](const instance& i) {
+    return online.contains(i.owner) && i.status != instance_status::error;
+  };
   std::erase_if(all, [&](const deleted_one& one) {
+    if (one.unreplicated)
+      return std::ranges::any_of(s.referring<instance>(by_id(table::instance, one.unreplicated)),
+                                 has_current_files);
     const auto* i = std::get_if<instance>(&one.what.was.row);
     if (i) return s.is_referred<instance>(by_uuid(i->uuid));
     const auto& v = std::get<volume>(one.what.was.row);
@@ -177,11 +185,39 @@ status undelete_object(api& a, const request& r, const state_view& s, const dele
   return taken;
 }
 
-/// Undeletes an instance or volume. For an instance whose files were left behind on this member by
-/// a failover, also undeletes the volumes that were left behind with it.
+/// Undeletes the volumes that were deleted with the instance, unless their names are taken.
+status undelete_dependent_volumes(api& a, const request& r, const state_view& s,
+                                  const deleted_one& of, const std::vector<deleted_one>& all) {
+  const auto& i = std::get<instance>(of.what.was.row);
+  const auto in = s.by_name<project>({}, of.what.was.in.name);
+  // In these cases, the undelete of the instance fails.
+  if (!workflows::missing_for(s, of.what).empty() ||
+      s.find(table::instance, {in->head.id.value}, i.name))
+    return ok();
+  for (const auto& one : all) {
+    const auto* v = std::get_if<volume>(&one.what.was.row);
+    if (v != nullptr && !one.is_left_behind && std::ranges::count(i.new_volumes, v->uuid) != 0 &&
+        !state::find_volume(s, {in->head.id.value}, one.what.pool, a.server().self(), v->name))
+      MUSTER_TRY(undelete_object(a, r, s, one));
+  }
+  return ok();
+}
+
+/// Returns the dependent disks of a deleted instance that are ordinary disks after its undelete.
+std::vector<std::string> released_disks(const state_view& s, const instance& deleted) {
+  std::vector<std::string> names;
+  for (const auto& now : s.referring<instance>(by_uuid(deleted.uuid)))
+    for (const auto& [name, device] : dependent_disks_in(deleted.devices))
+      if (!dependent_disks_in(now.devices).contains(name)) names.push_back(name);
+  return names;
+}
+
+/// Undeletes an instance or volume. For an instance, also undeletes the volumes that were deleted
+/// with it, or that a failover or a move has left behind with it on this member.
 status undelete_with_volumes(api& a, const request& r, const state_view& s, deleted_one one,
                              const std::vector<deleted_one>& all) {
   auto* i = std::get_if<instance>(&one.what.was.row);
+  if (i && !one.is_left_behind) MUSTER_TRY(undelete_dependent_volumes(a, r, s, one, all));
   if (!i || !one.is_left_behind) return undelete_object(a, r, s, one);
   const auto in = s.by_name<project>({}, one.what.was.in.name);
   // Without the project, `undelete_object` reports the error.
@@ -200,7 +236,7 @@ status undelete_with_volumes(api& a, const request& r, const state_view& s, dele
                     " is evacuated. Return it to service first with: incus cluster restore " +
                     me->name);
   const auto home = project_name(s, home_of(s, {in->head.id.value}, "storage.volumes"));
-  for (const auto& v : instances::set_volumes_apart(s, *i)) {
+  for (const auto& v : instances::set_volumes_apart(s, one)) {
     const auto at = std::find_if(all.begin(), all.end(), [&](const deleted_one& other) {
       return other.is_left_behind && table_of(other.what.was.row) == table::volume &&
              other.what.was.in.name == home && other.what.pool == v.pool &&
@@ -274,6 +310,7 @@ response undelete(api& a, const request& r) {
     const auto* i = std::get_if<instance>(&one.what.was.row);
     json_writer w;
     w.begin_object().field("silent_members", *silent);
+    if (i) w.field("released_disks", released_disks(*a.server().local_view(), *i));
     w.field("former_replica", i && workflows::application_managing(*now->state, *i));
     return sync(w.end_object().take());
   }

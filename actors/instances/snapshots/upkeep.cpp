@@ -162,8 +162,8 @@ status discard_unrecorded_backups(const state_view& s, instance left, const std:
   left.generation = who->generation;
   // The upkeep spares new files, whose records may still arrive. No record can arrive after the
   // instance has left, so a time in the future switches that grace period off.
-  for (const auto& file : upkeep_of(s, left, data_dir, wall_ms() + day_ms).files)
-    MUSTER_TRY(move_backup_to_trash(data_dir, file));
+  const auto due = upkeep_of(s, left, data_dir, wall_ms() + day_ms);
+  for (const auto& file : due.files) MUSTER_TRY(move_backup_to_trash(data_dir, file));
   return ok();
 }
 

@@ -298,7 +298,8 @@ status copy_folder(const std::string& from, const std::string& to) {
 }
 
 status adopt(const place& what, const std::string& cluster) {
-  for (const char* mark : {instances::replaced_name, instances::lost_name, instances::unreplicated_name})
+  for (const char* mark :
+       {instances::replaced_name, instances::lost_name, instances::unreplicated_name})
     ::unlink((what.directory() + mark).c_str());
   return note_owner(what, cluster, storage::record_creation(what.data_dir, what.directory()));
 }

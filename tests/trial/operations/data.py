@@ -51,9 +51,16 @@ def container_with_scratch_volume(user):
 def release(user):
     """An old configuration of the instance returns after the volume was released. Neither that nor the instance's deletion may change the volume."""
     (instance, volume), server, problems = container_with_scratch_volume(user), user.trial.cluster[0], []
-    api, snapshot, vault = volume.api, user.new_name("snapshot"), user.need("vault") if user.has("vaults") and user.chance(0.6) else None
+    api, snapshot, vault = volume.api, user.new_name("snapshot"), user.need("vault") if user.has("vaults") else None
     if vault:
         user.do(vaults.select(user, vault, instance))
+
+    def release_volume():
+        assert send(api, "PATCH", instance.url(), {"devices": {"scratch": volume.device()}}) and volume.write(b"after")
+
+    def check(event):
+        if (content := volume.content()) != b"after":
+            problems.append(f"after {event}, the released volume {volume.key} has {content}")
 
     def perform():
         if not (result := volume.create(b"before")):
@@ -61,20 +68,22 @@ def release(user):
         if not (result := send(api, "PATCH", instance.url(), {"devices": {"scratch": volume.device(dependent="true")}})):
             problems.extend(volume.delete())
             return result
-        saved = server.command("vault", "run", vault.name) if vault else send(api, "POST", instance.url("/snapshots"), {"name": snapshot})
-        assert send(api, "PATCH", instance.url(), {"devices": {"scratch": volume.device()}}) and volume.write(b"after")
-        if saved and vault:
+        is_saved = vault and server.command("vault", "run", vault.name)
+        send(api, "POST", instance.url("/snapshots"), {"name": snapshot})
+        release_volume()
+        user.trial.log(f"    restore {send(api, 'PUT', instance.url(), {'restore': snapshot})}")
+        check("a snapshot restore")
+        is_back = True
+        if is_saved:
+            release_volume()
             assert send(api, "DELETE", instance.url())
             is_back = server.command("vault", "restore", vault.name, instance.name, "--project", instance.project)
-        else:
-            is_back = True
-            user.trial.log(f"    restore {send(api, 'PUT', instance.url(), {'restore': snapshot})}")
         result = send(api, "DELETE", instance.url()) if is_back else Result(SUCCEEDED)
-        content = volume.content()
-        problems.extend([f"the released volume {volume.key} has {content}"] if content != b"after" else volume.delete())
+        check(f"a {'vault' if is_saved else 'snapshot'} restore and the deletion of the instance")
+        problems.extend([] if volume.content() is None else volume.delete())
         return result
-    return Action(f"release of {volume.key} from {instance}, and a restore from {vault or snapshot}", perform, [model.deletes(instance)],
-                  side_effects=vaults.RESTORED_WITH_INSTANCE if vault else (), verify=lambda: problems)
+    return Action(f"release of {volume.key} from {instance}, and a restore from {snapshot}{f' and {vault}' if vault else ''}", perform,
+                  [model.deletes(instance)], side_effects=vaults.RESTORED_WITH_INSTANCE if vault else (), verify=lambda: problems)
 
 
 @operation("volume-namesake", "volumes", is_exclusive=True)

@@ -1,6 +1,7 @@
 #include "actors/state/volume_owners.hpp"
 
 #include "schemas/attached_volumes.hpp"
+#include "schemas/basic/quotes.hpp"
 #include "schemas/features.hpp"
 #include "schemas/row_scopes.hpp"
 
@@ -15,15 +16,12 @@ void set_owner(transaction& tx, volume v, object_id instance_id) {
   if (std::exchange(v.depends_on, instance_id) != instance_id) tx.put(std::move(v));
 }
 
-bool is_dependent_disk_for(const string_map& device, const std::string& pool, const volume& v) {
-  return is_dependent_disk(device) && value_in(device, "pool") == pool &&
-         volume_in(value_in(device, "source")) == v.name;
-}
-
 /// Returns whether a dependent disk of the instance has the pool and the name of this volume.
 bool has_dependent_disk_for(const instance* i, const attached_volume& v) {
   return i != nullptr && std::ranges::any_of(i->devices, [&](const auto& named) {
-           return is_dependent_disk_for(named.second, v.pool, v.row);
+           const auto& device = named.second;
+           return is_dependent_disk(device) && value_in(device, "pool") == v.pool &&
+                  volume_in(value_in(device, "source")) == v.row.name;
          });
 }
 
@@ -50,15 +48,16 @@ void forget_volume_owner(transaction& tx, const instance& gone) {
   for (const auto& [device, v] : dependent_volumes_of(tx, gone)) set_owner(tx, v.row, {});
 }
 
-void release_lost_volumes(transaction& tx, member_id lost) {
-  for (const auto& v : tx.referring<volume>(by_id(table::member, lost))) {
-    if (!v.depends_on) continue;
-    for (auto i : tx.referring<instance>(by_id(table::instance, v.depends_on))) {
-      for (auto& [name, device] : i.devices)
-        if (is_dependent_disk_for(device, pool_name(tx, v), v)) device.erase(dependent_key);
-      tx.put(i);
-    }
-  }
+status check_owns_volumes(const state_view& s, const instance& before, const instance& next) {
+  if (!supports(s, feature::volume_owners)) return ok();
+  for (const auto& [device, v] : volumes_of_dependent_disks(s, next))
+    if (has_dependent_disk_for(&before, v) && v.row.depends_on != before.head.id)
+      return fail(errc::bad_request,
+                  "The dependent volume of the disk " + in_quotes(device) +
+                      " was lost, and the present volume " + in_quotes(v.row.name) +
+                      " does not depend on the instance. Unset the disk's key \"dependent\" first. "
+                      "To make that volume dependent, set the key again afterwards");
+  return ok();
 }
 
 void link_volume_snapshots(transaction& tx, const instance& created) {

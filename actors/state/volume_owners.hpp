@@ -22,9 +22,9 @@ void record_volume_owners(transaction& tx, const instance* before, instance& nex
                           device_source source);
 /// Makes the dependent volumes of an instance whose record is deleted independent.
 void forget_volume_owner(transaction& tx, const instance& gone);
-/// Turns the dependent disks into ordinary disks whose volumes are lost with a member. Otherwise,
-/// such a disk would look dependent beside any later volume of the same name.
-void release_lost_volumes(transaction& tx, member_id lost);
+/// Refuses an edit that keeps a dependent disk whose volume was lost, if another volume has that
+/// name now. The edit does not show whether the user wants to make that volume dependent.
+status check_owns_volumes(const state_view& s, const instance& before, const instance& next);
 /// Makes the snapshots of a new instance's dependent volumes refer to the instance's own snapshots,
 /// instead of to those of the instance that was copied or exported.
 void link_volume_snapshots(transaction& tx, const instance& created);

@@ -12,13 +12,11 @@
 #include "actors/vaults/restore_checks.hpp"
 #include "actors/workflows/instances/remakes.hpp"
 #include "actors/workflows/revisions/exclusive_resources.hpp"
-#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/disk_sources.hpp"
 #include "schemas/expanded.hpp"
-#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
@@ -145,18 +143,7 @@ private:
                                       "without --target and --pool, or delete it first");
     plan_.has_record = true;
     plan_.next = there;
-    if (supports(*state_, feature::volume_owners)) restore_dependent_keys(plan_.next->devices);
     return ok();
-  }
-
-  /// A disk loses its dependence together with its volume. It gets the dependence back with the
-  /// volume from the backup; `release_surviving_volumes` handles all other volumes.
-  void restore_dependent_keys(device_map& devices) const {
-    for (const auto& [name, saved] : dependent_disks_in(saved_.it->devices)) {
-      auto ordinary = saved;
-      ordinary.erase(dependent_key);
-      if (devices.contains(name) && devices.at(name) == ordinary) devices[name] = saved;
-    }
   }
 
   status plan_identity() {

@@ -288,15 +288,16 @@ status note_if_lost(const std::string& data_dir, const instance& row) {
 }
 
 status mark_unreplicated(const std::string& directory, const unreplicated_mark& mark) {
-  return storage::write_file_durably(
-      directory + unreplicated_name,
-      std::to_string(mark.instance.value) + " " + std::to_string(mark.generation) + "\n");
+  return storage::write_file_durably(directory + unreplicated_name,
+                                     std::to_string(mark.instance.value) + " " +
+                                         std::to_string(mark.generation) + " " +
+                                         std::to_string(mark.owner.value) + "\n");
 }
 
 std::optional<unreplicated_mark> unreplicated_mark_of(const std::string& directory) {
   std::ifstream file(directory + unreplicated_name);
   unreplicated_mark mark;
-  if (!(file >> mark.instance.value >> mark.generation)) return std::nullopt;
+  if (!(file >> mark.instance.value >> mark.generation >> mark.owner.value)) return std::nullopt;
   return mark;
 }
 

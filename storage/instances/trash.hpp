@@ -47,6 +47,7 @@ constexpr const char* unreplicated_name = "/unreplicated";
 struct unreplicated_mark {
   object_id instance;
   std::uint64_t generation = 0;  ///< of the instance after the move
+  member_id owner;               ///< the target of the move
 };
 status mark_unreplicated(const std::string& directory, const unreplicated_mark& mark);
 std::optional<unreplicated_mark> unreplicated_mark_of(const std::string& directory);

@@ -124,8 +124,7 @@ class StorageExtensions(unittest.TestCase):
     def test_undelete_makes_only_the_undeleted_volume_dependent(self):
         self.incus("storage volume create default own --target n2", "init tiny undeleted --target n2",
                    "config device add undeleted data disk pool=default source=own path=/mnt dependent=true", "delete undeleted")
-        for name in ("own", "undeleted"):
-            wait_for(lambda: self.cluster[0].muster("undelete", name).returncode == 0, 120, 0.5)
+        self.undelete("undeleted")
         self.assertEqual(self.incus("storage volume get default own dependent"), "true")
         self.incus("delete undeleted", "storage volume create default own --target n2")
         self.write("own", "unrelated")
@@ -159,14 +158,21 @@ class StorageExtensions(unittest.TestCase):
         self.incus("delete heir")
         self.assertEqual(self.read("heir-data"), "unrelated")
 
-    def test_undeleted_instance_takes_no_volume_that_another_instance_has_released(self):
+    def test_undeleted_instance_takes_no_volume_that_was_undeleted_separately(self):
         self.delete_with_dependent_volume("first")
         self.undelete("first-data")
-        self.incus("init tiny second --target n2", "config device add second data disk pool=default source=first-data path=/mnt dependent=true",
-                   "config device remove second data")
-        self.undelete("first")
+        self.write("first-data", "later")
+        self.assertIn("without dependent=true", self.undelete("first"))
         self.incus("delete first")
-        self.assertEqual(self.read("first-data"), "own")
+        self.assertEqual(self.read("first-data"), "later")
+
+    def test_undelete_asks_for_a_rename_if_another_instance_owns_a_volume_of_that_name(self):
+        self.delete_with_dependent_volume("early")
+        self.incus("storage volume create default early-data --target n2", "init tiny late --target n2",
+                   "config device add late data disk pool=default source=early-data path=/mnt dependent=true")
+        self.assertIn('another volume named "early-data" exists: rename it', self.cluster[0].muster("undelete", "early").stderr)
+        self.incus("config device remove late data", "storage volume rename default early-data late-data")
+        self.assertEqual((self.undelete("early"), self.read("early-data")), ("", "own"))
 
     def test_copied_and_imported_instances_take_their_released_volumes_back(self):
         self.launch_with_dependent_volume()

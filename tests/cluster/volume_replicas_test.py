@@ -161,6 +161,29 @@ class InDirPools(WithVolumes):
         self.api.done("PUT", "/1.0/instances/db-before-move", {"restore": "early"})
         self.assertEqual(self.state_of("data-before-move"), "data")
 
+    def test_deletion_right_after_a_move_releases_the_former_files(self):
+        self.launch_stopped_on_n1("db", "data")
+        self.configure({"cluster.sync_bandwidth": "1Mbit"})
+        self.api.ask("POST", "/1.0/instances/db?target=n3", {"migration": True})
+        wait_for(lambda: len(self.marks_on_n1()) == 2, 60)
+        wait_for(lambda: not self.error_of("DELETE", "/1.0/instances/db"), 60, 0.5)
+        wait_for(lambda: not self.marks_on_n1(), 60, 0.5)
+
+    def test_former_files_are_undeleted_if_the_new_owner_never_confirms_the_volume(self):
+        self.launch_stopped_on_n1("db", "data")
+        former = self.restart_with_fault("n1", "move.after_record")
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            former.unix(60).ask("POST", "/1.0/instances/db?target=n3", {"migration": True})
+        wait_for(lambda: not former.is_running(), 60)
+        wait_for(lambda: self.cluster[1].unix(60).get("/1.0/instances/db/files?path=/root/state").status == 200, 60, 0.2)
+        self.power_off("n3")
+        self.cluster.restart(former)
+        type(self).api = former.unix(90)
+        wait_for(lambda: "db-before-move" in former.muster("undelete").stdout, 90, 0.5)
+        self.muster("undelete", "db-before-move")
+        self.act("db-before-move", "start")
+        self.assertEqual(self.shell("db-before-move", "cat /root/state /data/state").split(), ["root", "data"])
+
     def test_replica_from_before_a_rebuild_is_promoted_with_its_image(self):
         self.launch_with("db", "data")
         before = self.shown("db")["config"]["volatile.base_image"]
@@ -267,12 +290,13 @@ class Rules(WithVolumes):
         self.sync("db")
 
     def test_disk_is_dependent_again_only_on_request_or_with_its_volume_from_a_backup(self):
-        for name in ("whole", "part"):
+        for name in ("whole", "part", "released"):
             self.api.done("POST", self.volume(query="?target=n3"), {"name": name})
             self.launch(name, "n3")
             self.set_devices(name, self.disks(name, dependent="true"))
-        self.muster("vault", "create", "nas", "whole", "part", "--to", f"{self.cluster.folder}/nas", "--every", "never", "--check", "never")
+        self.muster("vault", "create", "nas", "whole", "part", "released", "--to", f"{self.cluster.folder}/nas", "--every", "never", "--check", "never")
         self.muster("vault", "run", "nas")
+        self.set_devices("released", self.disks("released"))
         server = self.member("n3")
         self.power_off("n3")
         server.lose_data_dir()
@@ -282,9 +306,12 @@ class Rules(WithVolumes):
 
         def dependence(name):
             return self.shown(name)["devices"][name].get("dependent"), self.api.get(self.volume(name)).metadata["config"].get("dependent")
-        self.muster("vault", "restore", "nas", "whole")
+        for name in ("whole", "released"):
+            self.muster("vault", "restore", "nas", name)
+        self.assertEqual((dependence("whole"), dependence("released")), (("true", "true"), (None, None)))
         self.muster("vault", "restore", "nas", "p/part", "--target", "n3")
-        self.assertEqual((dependence("whole"), dependence("part")), (("true", "true"), (None, None)))
+        self.assertIn("does not depend on the instance", self.error_of("PUT", "/1.0/instances/part", self.shown("part")))
+        self.set_devices("part", self.disks("part"))
         self.set_devices("part", self.disks("part", dependent="true"))
         self.assertEqual(dependence("part"), ("true", "true"))
 

@@ -67,7 +67,7 @@ failure not_in_trash(const undelete_options& with, const std::string& coverage) 
   auto text = coverage.empty() ? "no " + object + " was deleted" + in_project +
                                      " in the last hour. Run muster undelete for a list"
                                : object + in_project + " was not found. " + coverage;
-  if (!with.name.ends_with(suffix))
+  if (!with.name.ends_with(suffix) && !with.name.ends_with("-before-move"))
     text += ". Files kept after a failover are called " + with.name + suffix;
   return fail(errc::not_found, text);
 }
@@ -128,9 +128,10 @@ status undelete(const undelete_options& with) {
   const auto released = outcome ? outcome->list("released_disks") : std::nullopt;
   for (const auto& disk : released.value_or(std::vector<std::string>{}))
     std::cerr << "Warning: the disk \"" << disk
-              << "\" is attached without dependent=true, because its volume was replaced or "
-                 "changed after the deletion. Check the volume's data before you start the "
-                 "instance\n";
+              << "\" is attached without dependent=true, because its volume was not restored "
+                 "together with the instance. Check the volume's data, and set the key if the "
+                 "volume is to be deleted with the instance. If the volume is another with the "
+                 "same name, muster undelete lists the original for up to an hour\n";
   const auto silent = outcome ? outcome->list("silent_members") : std::nullopt;
   for (const auto& member : silent.value_or(std::vector<std::string>{}))
     std::cerr << "Warning: the cluster member " << member

@@ -7,6 +7,7 @@
 #include "schemas/codec/codec.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/projects.hpp"
 #include "schemas/volume_replicas.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/driver_volumes/anchors.hpp"
@@ -338,6 +339,24 @@ std::vector<volume_key> set_volumes_apart(const state_view& s, deleted_one& left
   for (auto& snapshot : left.what.was.kept)
     for (auto& [name, device] : std::get<instance_snapshot>(snapshot).was.devices) redirect(device);
   return all;
+}
+
+std::optional<lost_one> find_unconfirmed_volume(const state_view& s, const std::string& data_dir,
+                                                const deleted_one& left, const volume_key& key) {
+  const auto home = home_of(s, head_of(left.what.was.row).project, "storage.volumes");
+  std::optional<lost_one> newest;
+  for (auto& one : find_lost(s, data_dir)) {
+    auto was = read_last_record(one.folder);  // `find_lost` may have changed the name
+    auto* v = was ? std::get_if<volume>(&was->row) : nullptr;
+    if (v == nullptr || one.who.cluster != left.what.who.cluster || one.pool != key.pool ||
+        v->head.project != home || name_apart(v->name, left.suffix()) != key.name ||
+        (newest && head_of(newest->was.row).modified > v->head.modified))
+      continue;
+    set_apart(*v, left.suffix());
+    one.was = *std::move(was);
+    newest = std::move(one);
+  }
+  return newest;
 }
 
 std::set<std::string> volumes_left_behind(const state_view& s,

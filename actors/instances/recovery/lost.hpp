@@ -63,6 +63,11 @@ struct volume_key {
 /// The custom volumes that such an instance had went on, too: it gets what was left of them. Gives
 /// how they are called.
 std::vector<volume_key> set_volumes_apart(const state_view& s, deleted_one& left);
+/// Returns a volume that a move has left in its pool instead of in the trash, because the new owner
+/// never confirmed its files.
+/// @param key a result of `set_volumes_apart` for `left`
+std::optional<lost_one> find_unconfirmed_volume(const state_view& s, const std::string& data_dir,
+                                                const deleted_one& left, const volume_key& key);
 /// Of folders without a record, those of volumes that went on from a replica, and of their
 /// snapshots.
 std::set<std::string> volumes_left_behind(const state_view& s,

@@ -12,7 +12,7 @@ status mark_if_unreplicated(const state_view& s, const instance& moved,
 /// Does the same for the former directory of a volume, or of a snapshot of that volume.
 status mark_if_unreplicated(const state_view& s, const volume& moved, const std::string& directory);
 /// Turns the marked files into ordinary trash if their instance has a complete replica again, or
-/// needs no replica any more.
+/// needs no replica any more, or if a user has deleted the instance.
 status release_replicated_files(const state_view& s, const std::string& data_dir);
 
 }  // namespace muster::instances

@@ -1,6 +1,7 @@
 #include "actors/instances/recovery/record_files.hpp"
 
 #include "actors/instances/recovery/lost.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "storage/data_layout.hpp"
 
 namespace muster::instances {
@@ -19,8 +20,15 @@ void write_record_after(const instances_settings& with, const order& what) {
           what.what))
     return;
   const auto me = with.acting();
-  if (const auto row = me ? me->view->row<instance>(what.key.project, what.key.id) : std::nullopt)
-    write_record_of(*me, *row, with.data_dir);
+  const auto row = me ? me->view->row<instance>(what.key.project, what.key.id) : std::nullopt;
+  if (!me || !row) return;
+  write_record_of(*me, *row, with.data_dir);
+  if (row->owner != me->self || !orders::is_one_of<orders::snapshot>(what.what)) return;
+  // A dependent volume has got a snapshot too.
+  for (const auto& [device, v] : dependent_volumes_of(*me->view, *row)) {
+    log_index written;
+    note_record(*me->view, v.row, paths::volume(with.data_dir, v.pool, v.row.uuid), written);
+  }
 }
 
 }  // namespace muster::instances

@@ -8,7 +8,6 @@
 #include "actors/state/references/reference_table.hpp"
 #include "actors/state/rules.hpp"
 #include "actors/state/spreads/spreads.hpp"
-#include "actors/state/volume_owners.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/spread.hpp"
@@ -90,7 +89,6 @@ void take_the_place_of(transaction& tx, member_id old, const member& successor) 
   const auto gone = tx.row<member>({}, {old.value});
   reassign_shared_objects(tx, old, fresh);
   if (gone) keep_replicated_instances(tx, *gone);
-  release_lost_volumes(tx, old);
   for (auto i : tx.referring<instance>(lost)) {
     erase_dependents(tx, i);  // their files are lost, too
     i.tree.clear();

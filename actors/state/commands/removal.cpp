@@ -145,7 +145,6 @@ void erase_whole(transaction& tx, const requestor& by, const object& row) {
 /// forgotten.
 void erase_what_it_held(transaction& tx, const requestor& by, member_id who) {
   const auto it = by_id(table::member, who);
-  release_lost_volumes(tx, who);
   for (const auto& i : tx.referring<instance>(it)) erase_whole(tx, by, i);
   for (const auto& v : tx.referring<volume>(it)) erase_whole(tx, by, v);
   for (auto i : tx.referring<image>(it)) {

@@ -134,19 +134,20 @@ result<outcome> replace_records(const context& ctx, const caller& by,
   return ctx.submit(by, next);
 }
 
-/// Keeps a disk of a recovered instance dependent only if the instance's own volume was recovered
-/// too and is unchanged since then, or if the volume depends on a record in `replaced`. Any other
-/// volume merely has the same name, or was released.
-void release_other_volumes(const context& ctx, const state_view& s, const lost_one& lost,
+/// Keeps a disk of a recovered instance dependent only if the same request has recovered the
+/// instance's own volume, or if the volume depends on a record in `replaced`. Any other volume
+/// merely has the same name, or may have had other users in the meantime.
+/// @param at_start the state before the request
+void release_other_volumes(const context& ctx, const state_view& at_start, const lost_one& lost,
                            const std::vector<instance>& replaced, instance& i) {
-  const auto& last = head_of(lost.was.row);
+  const auto now = ctx.server().local_view();
+  const auto& s = *now;
   const auto own = std::exchange(i.new_volumes, {});
   const auto stays_dependent = [&](const volume& v) {
     // A record from below level 12 lists no volumes. A recovered volume keeps its creation time.
-    const bool is_own =
-        own.empty() ? v.head.created_ms <= last.modified_ms : std::ranges::count(own, v.uuid) != 0;
-    const bool has_new_record = lost.who.cluster != cluster_of(s) || v.head.created > last.modified;
-    return (is_own && has_new_record && v.head.modified == v.head.created) ||
+    const bool is_own = own.empty() ? v.head.created_ms <= head_of(lost.was.row).modified_ms
+                                    : std::ranges::count(own, v.uuid) != 0;
+    return (is_own && v.head.created > at_start.applied()) ||
            std::ranges::any_of(
                replaced, [&](const instance& old) { return state::depends_on(s, v, old.head.id); });
   };
@@ -210,7 +211,7 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
     i.generation = old.generation + 1;
     i.carried = old.carried == 0 ? old.generation : old.carried;
   }
-  release_other_volumes(ctx, *ctx.server().local_view(), lost, replaced, i);
+  release_other_volumes(ctx, s, lost, replaced, i);
   release_from_automation(s, i, !replaced.empty());
   i.status = instance_status::creating;
   if (i.tree.empty() && !instances::has_no_files_yet(lost)) i.tree = "tree-" + i.uuid;

@@ -8,6 +8,7 @@
 #include "actors/state/commands/protection.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
+#include "actors/state/volume_owners.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/volumes/shared_handover.hpp"
@@ -247,6 +248,7 @@ result<instance> merged(const state_view& s, const request& r, const instance& n
   if (auto good = body.good(); !good) return good.error();
   if (auto good = check_root_stays(s, now, i); !good) return good.error();
   if (auto good = check_instance(s, &now, i); !good) return good.error();
+  MUSTER_TRY(state::check_owns_volumes(s, now, i));
   MUSTER_TRY(instances::check_denied_syscalls(now.config, i.config));
   keep_requested_hwaddrs(s, requested, i);
   return i;

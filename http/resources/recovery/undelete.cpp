@@ -196,9 +196,12 @@ status undelete_dependent_volumes(api& a, const request& r, const state_view& s,
     return ok();
   for (const auto& one : all) {
     const auto* v = std::get_if<volume>(&one.what.was.row);
-    if (v != nullptr && !one.is_left_behind && std::ranges::count(i.new_volumes, v->uuid) != 0 &&
-        !state::find_volume(s, {in->head.id.value}, one.what.pool, a.server().self(), v->name))
-      MUSTER_TRY(undelete_object(a, r, s, one));
+    if (v == nullptr || one.is_left_behind || std::ranges::count(i.new_volumes, v->uuid) == 0)
+      continue;
+    const auto namesake =
+        state::find_volume(s, {in->head.id.value}, one.what.pool, a.server().self(), v->name);
+    // The instance cannot attach another instance's volume. The undelete then asks for a rename.
+    if (!namesake || instance_owning(s, *namesake)) MUSTER_TRY(undelete_object(a, r, s, one));
   }
   return ok();
 }
@@ -234,7 +237,10 @@ status undelete_with_volumes(api& a, const request& r, const state_view& s, dele
     return fail(errc::refused,
                 me->name +
                     " is evacuated. Return it to service first with: incus cluster restore " +
-                    me->name);
+                    me->name +
+                    ". If its instances are on a member that is offline, use: incus query -X POST "
+                    "--wait /1.0/cluster/members/" +
+                    me->name + R"(/state -d '{"action":"restore","mode":"skip"}')");
   const auto home = project_name(s, home_of(s, {in->head.id.value}, "storage.volumes"));
   for (const auto& v : instances::set_volumes_apart(s, one)) {
     const auto at = std::find_if(all.begin(), all.end(), [&](const deleted_one& other) {
@@ -242,9 +248,14 @@ status undelete_with_volumes(api& a, const request& r, const state_view& s, dele
              other.what.was.in.name == home && other.what.pool == v.pool &&
              name_of(other.what.was.row) == v.name;
     });
-    // The volume is already restored, or never existed.
-    if (at == all.end()) continue;
-    MUSTER_TRY(undelete_object(a, r, s, *at));
+    // Without files, the volume is already restored, or never existed.
+    if (at != all.end()) {
+      MUSTER_TRY(undelete_object(a, r, s, *at));
+    } else if (const auto lost = one.unreplicated ? instances::find_unconfirmed_volume(
+                                                        s, a.server().data_dir(), one, v)
+                                                  : std::nullopt) {
+      MUSTER_TRY(workflows::recover_lost(a.work(), a.for_whom(r), s, *lost));
+    }
   }
   return undelete_object(a, r, s, one);
 }

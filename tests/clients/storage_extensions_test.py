@@ -170,8 +170,8 @@ class StorageExtensions(unittest.TestCase):
         self.delete_with_dependent_volume("early")
         self.incus("storage volume create default early-data --target n2", "init tiny late --target n2",
                    "config device add late data disk pool=default source=early-data path=/mnt dependent=true")
-        self.assertIn('another volume named "early-data" exists: rename it', self.cluster[0].muster("undelete", "early").stderr)
-        self.incus("config device remove late data", "storage volume rename default early-data late-data")
+        self.assertIn('another volume named "early-data" exists, and depends on the instance "late"', self.cluster[0].muster("undelete", "early").stderr)
+        self.incus("config device unset late data dependent", "storage volume rename default early-data late-data")
         self.assertEqual((self.undelete("early"), self.read("early-data")), ("", "own"))
 
     def test_copied_and_imported_instances_take_their_released_volumes_back(self):

@@ -129,9 +129,9 @@ status undelete(const undelete_options& with) {
   for (const auto& disk : released.value_or(std::vector<std::string>{}))
     std::cerr << "Warning: the disk \"" << disk
               << "\" is attached without dependent=true, because its volume was not restored "
-                 "together with the instance. Check the volume's data, and set the key if the "
-                 "volume is to be deleted with the instance. If the volume is another with the "
-                 "same name, muster undelete lists the original for up to an hour\n";
+                 "together with the instance. Check the volume's data before you set the key "
+                 "again. If the disk now has a different volume of the same name, rename that "
+                 "volume and undelete the original within the hour\n";
   const auto silent = outcome ? outcome->list("silent_members") : std::nullopt;
   for (const auto& member : silent.value_or(std::vector<std::string>{}))
     std::cerr << "Warning: the cluster member " << member

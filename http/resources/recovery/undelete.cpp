@@ -194,15 +194,23 @@ status undelete_dependent_volumes(api& a, const request& r, const state_view& s,
   if (!workflows::missing_for(s, of.what).empty() ||
       s.find(table::instance, {in->head.id.value}, i.name))
     return ok();
+  std::vector<const deleted_one*> wanted;
   for (const auto& one : all) {
     const auto* v = std::get_if<volume>(&one.what.was.row);
     if (v == nullptr || one.is_left_behind || std::ranges::count(i.new_volumes, v->uuid) == 0)
       continue;
     const auto namesake =
         state::find_volume(s, {in->head.id.value}, one.what.pool, a.server().self(), v->name);
-    // The instance cannot attach another instance's volume. The undelete then asks for a rename.
-    if (!namesake || instance_owning(s, *namesake)) MUSTER_TRY(undelete_object(a, r, s, one));
+    if (!namesake) {
+      wanted.push_back(&one);
+    } else if (const auto owner = instance_owning(s, *namesake)) {
+      return fail(errc::conflict, "another volume named \"" + v->name +
+                                      "\" exists, and depends on the instance \"" + owner->name +
+                                      "\": unset \"dependent\" on that instance's disk, rename the "
+                                      "volume, and try again");
+    }
   }
+  for (const auto* one : wanted) MUSTER_TRY(undelete_object(a, r, s, *one));
   return ok();
 }
 

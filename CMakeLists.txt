@@ -1,11 +1,11 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(muster VERSION 0.1.0 LANGUAGES CXX)
 
-option(MUSTER_FUZZ "libFuzzer drives the targets in tests/fuzz (clang only)" OFF)
-set(CMAKE_CXX_STANDARD 20)
+option(MUSTER_FUZZ "libFuzzer drives the targets in tests/fuzz (Clang only)" OFF)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
-set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # CMake 3.28 and later would read each source twice, and not batch them
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # CMake would read each source twice, and not batch them
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)  # for clang-tidy
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
@@ -36,6 +36,7 @@ pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.87)
 pkg_check_modules(JOSE REQUIRED IMPORTED_TARGET jose jansson)
 
+include(cmake/compiler.cmake)
 include(cmake/version.cmake)
 include(cmake/targets.cmake)
 enable_testing()

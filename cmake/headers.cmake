@@ -1,11 +1,10 @@
-# Precompiled headers. Parsing the same headers and instantiating their templates in every batch would take half of the
-# build. Each layer contains the layers before it, and lists only headers that most sources of its targets include.
+# Precompiled headers. Parsing the same headers in every batch would take a large part of the build.
+# Each layer contains the layers before it, and lists only headers that most sources of its targets include.
 # The linter compiles without the project's precompiled headers, so a source must still include what it uses.
 set(header_layers records actors node http)
 set(headers_of_records <algorithm> <atomic> <chrono> <condition_variable> <deque> <filesystem> <fstream> <functional> <future>
   <map> <memory> <mutex> <optional> <set> <sstream> <string> <string_view> <thread> <variant> <vector>
-  schemas/box/container.hpp schemas/commands.hpp schemas/raft_types.hpp schemas/row_changes.hpp schemas/state_view.hpp
-  cmake/common_templates.hpp)
+  schemas/box/container.hpp schemas/commands.hpp schemas/raft_types.hpp schemas/row_changes.hpp schemas/state_view.hpp)
 set(headers_of_actors ${headers_of_records} <caf/actor_system.hpp> <caf/event_based_actor.hpp> <caf/scoped_actor.hpp> <caf/send.hpp>
   <caf/stateful_actor.hpp> <caf/typed_actor.hpp> <caf/typed_event_based_actor.hpp> <caf/io/middleman.hpp>
   schemas/box/requests.hpp schemas/codec/codec.hpp)

@@ -1,22 +1,20 @@
 # Functions that declare libraries and programs. tests/unit/dependencies_test.py enforces which directory may include which.
 add_library(muster_warnings INTERFACE)
 target_compile_options(muster_warnings INTERFACE
-  -Wall -Wextra -Wpedantic -Wconversion -Wshadow
+  -Wall -Wextra -Wpedantic
+  # g++ reports a conversion inside every BOOST_TEST that has a message.
+  $<$<NOT:$<BOOL:$<TARGET_PROPERTY:MUSTER_USES_BOOST_TEST>>>:-Wconversion>
+  -Wshadow
   $<$<CXX_COMPILER_ID:Clang>:-Wno-sign-conversion>  # not part of -Wconversion in g++
-  # False alarms of g++. It gives the third for every batch of sources, and from version 13 on the
-  # last for every function that returns a reference and is passed a temporary.
-  $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized -Wno-restrict -Wno-subobject-linkage -Wno-dangling-reference>)
+  # g++ gives these warnings for correct code: subobject-linkage for every batch of sources, dangling-reference for
+  # every function that returns a reference and is passed a temporary, and dangling-pointer=2 for temporaries in `?:`.
+  $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized -Wno-restrict -Wno-subobject-linkage -Wno-dangling-reference
+    -Wdangling-pointer=1>)
 
-# clang 14 captures a structured binding only as [&key = key], which later versions report as shadowing.
-if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
-  target_compile_options(muster_warnings INTERFACE -Wno-shadow)
-endif()
-
-# Warnings are errors only with the compilers that the project is tested with. A new warning of
+# Warnings are errors only with the compiler that the project is tested with. A new warning of
 # another compiler or distribution must not keep a user from building.
 cmake_host_system_information(RESULT distribution QUERY DISTRIB_ID)
-string(REGEX MATCH "^[0-9]+" compiler_major ${CMAKE_CXX_COMPILER_VERSION})
-if(distribution STREQUAL debian AND "${CMAKE_CXX_COMPILER_ID} ${compiler_major}" MATCHES "^(GNU (12|14)|Clang 14)$")
+if(distribution STREQUAL debian AND "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^GNU 16\\.")
   target_compile_options(muster_warnings INTERFACE -Werror)
 endif()
 

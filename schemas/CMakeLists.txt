@@ -21,6 +21,7 @@ endforeach()
 add_library(muster_wire STATIC ${wire_sources})
 set_target_properties(muster_wire PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_BATCH_SIZE 0)
 target_include_directories(muster_wire SYSTEM PUBLIC ${CMAKE_BINARY_DIR}/wire)
+target_compile_options(muster_wire PRIVATE -include ${CMAKE_CURRENT_SOURCE_DIR}/codec/capnp_versions.hpp)
 target_link_libraries(muster_wire PUBLIC PkgConfig::CAPNP)
 
 muster_library(muster_codec

@@ -132,7 +132,10 @@ class Client:
         head = {"Content-Type": "application/json"} if data is not None else {}
         head.update(headers or {})
         try:
-            self.connection.request(method, path, data, head)
+            try:
+                self.connection.request(method, path, data, head)
+            except BrokenPipeError:
+                pass  # A server that refuses an upload may answer before it has read all of it. Without an answer, the next line fails.
             r = self.connection.getresponse()
             answer = Answer(r.status, r.headers, r.read())
             if r.will_close:

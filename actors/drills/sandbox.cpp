@@ -47,8 +47,7 @@ void leave_out_host_resources(const device_map& devices, instances::container& c
     if (!reaches_host(device)) continue;
     remarks.push_back("without the device " + in_quotes(name));
     if (vm != nullptr) vm->remove_drive(name);
-    std::erase_if(copy.disks,
-                  [&name = name](const instances::disk& d) { return d.device == name; });
+    std::erase_if(copy.disks, [&name](const instances::disk& d) { return d.device == name; });
   }
   std::erase_if(copy.config, [&](const auto& item) {
     const bool is_left_out = item.first.starts_with("raw.") || item.first == "nvidia.runtime" ||

@@ -18,6 +18,9 @@ struct flat {
   blob words;
 };
 
+// CAF prescribes the name of these functions, which is also that of the message link::inspect.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wshadow"
 inline caf::error inspect(caf::serializer& f, flat& x) {
   auto count = static_cast<std::uint32_t>(x.words.words().size());
   if (auto failed = f(count)) return failed;
@@ -38,6 +41,7 @@ inline caf::error inspect(caf::deserializer& f, flat& x) {
   x.words = {std::move(words), count};
   return caf::none;
 }
+#pragma GCC diagnostic pop
 
 inline std::string to_string(const flat& x) {
   return "flat(" + std::to_string(x.words.size_bytes()) + ")";

@@ -123,7 +123,7 @@ void links::impl::session_changed(member_id with_whom) {
   const std::lock_guard guard(lock);
   if (const auto at = all.find(with_whom); at != all.end()) at->second.said = {};
   if (all.size() > 1 &&
-      std::ranges::none_of(all, [](const auto& one) { return one.second.is_up(); }))
+      std::ranges::none_of(all, [](const auto& entry) { return entry.second.is_up(); }))
     for (const auto& [id, link] : all)
       link.board->isolated = std::chrono::steady_clock::now().time_since_epoch().count();
   follow_sessions();

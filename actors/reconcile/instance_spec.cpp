@@ -83,7 +83,7 @@ std::vector<disk> disks_of(const state_view& state, const device_map& devices, c
     const auto source = value_in(device, "source");
     if (value_in(device, "type") != "disk" || source.empty()) continue;
     if (value_in(device, "path").empty() && !is_machine(row)) continue;
-    const auto is_set = [&device = device](const char* key) {
+    const auto is_set = [&device](const char* key) {
       return units::is_true(value_in(device, key));
     };
     const auto pool = value_in(device, "pool");
@@ -173,7 +173,7 @@ std::vector<proxy> proxies_of(const device_map& devices) {
   std::vector<proxy> all;
   for (const auto& [name, device] : devices) {
     if (value_in(device, "type") != "proxy") continue;
-    const auto set = [&device = device](const char* key) { return value_in(device, key); };
+    const auto set = [&device](const char* key) { return value_in(device, key); };
     const auto id = [&](const char* key) { return device_text::parse_id(set(key)); };
     all.push_back({name, set("listen"), set("connect"), device_text::binds_inside(set("bind")),
                    id("uid"), id("gid"), device_text::parse_mode(set("mode")), id("security.uid"),
@@ -195,7 +195,7 @@ std::vector<disk_bound> bounds_of(const device_map& devices, const container& c)
                      disk_rate_of(value_in(device, "limits.write")).value_or(disk_rate{})});
     }
     if (value_in(device, "type") != "disk") continue;
-    const auto rate = [&device = device](const char* key) {
+    const auto rate = [&device](const char* key) {
       const auto own = value_in(device, key);
       return disk_rate_of(own.empty() ? value_in(device, "limits.max") : own).value_or(disk_rate{});
     };

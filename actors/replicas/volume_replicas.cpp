@@ -152,7 +152,7 @@ void maintain_volume_replicas(const context& ctx) {
   if (!me) return;
   const auto found = find_volume_copies(ctx.server().data_dir(), me->cluster);
   for (const auto& [id, copies] : found) {
-    const auto has_work = [&, id = id, &copies = copies](const volume_copy& copy) {
+    const auto has_work = [&](const volume_copy& copy) {
       return step_for(*me->view, me->self, id, copies, copy) != copy_step::none;
     };
     if (std::ranges::any_of(copies, has_work))

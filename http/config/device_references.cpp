@@ -111,7 +111,7 @@ status check_fixed_address(const state_view& s, project_id of, const string_map&
 
 status check_pools_and_networks(const state_view& s, project_id of, const device_map& devices) {
   for (const auto& [name, device] : devices) {
-    const auto missing = [&name = name](const char* what, const std::string& which) {
+    const auto missing = [&name](const char* what, const std::string& which) {
       return fail(errc::bad_request, "Invalid devices: Device validation failed for \"" + name +
                                          "\": Failed loading " + what + " \"" + which +
                                          "\": " + (what[0] == 'n' ? "Network" : "Storage pool") +

@@ -42,8 +42,8 @@ void add_context(failure& to, std::string_view what);
 void log_ignored_error(const failure& ignored, std::string_view reason);
 void log_unhandled_error(const failure& unhandled, std::string_view what);
 
-/// A value or a failure (std::expected arrives in C++23). Nearly every function returns a result,
-/// and a plain union compiles much faster than std::variant.
+/// A value or a failure. Unlike std::expected, a result checks every access. Nearly every function
+/// returns a result, and a plain union compiles much faster than std::variant.
 template <class T>
 class [[nodiscard]] result {
 public:

@@ -1,6 +1,7 @@
 #pragma once
 #include "schemas/basic/blob.hpp"
 #include "schemas/basic/result.hpp"
+#include "schemas/codec/capnp_versions.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/records.hpp"
 

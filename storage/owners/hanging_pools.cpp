@@ -32,7 +32,7 @@ std::set<std::string> hanging_pools(const std::string& data_dir) {
   for (const auto& [path, one] : probes) {
     if (one->wait_until(deadline)) continue;
     hanging.insert(path.filename());
-    if (!overdue.update(path, [&one = one](probe& known) { return std::exchange(known, one); }))
+    if (!overdue.update(path, [&one](probe& known) { return std::exchange(known, one); }))
       log_line(log_part::server, log_level::warning,
                "The storage pool " + path.filename().string() +
                    " does not answer: check its disks and the kernel log");

@@ -143,7 +143,7 @@ BOOST_AUTO_TEST_CASE(rebalancing_obeys_a_strict_placement_group) {
   request.hosts.resize(2);
   request.hosts[0].has = {{4, 4}, {1000, 900}, {}};
   request.hosts[1].has = {{4, 0}, {1000, 100}, {}};
-  request.instances.push_back({.on = {1}, .memory = 100, .what = web.bounds});
+  request.instances.push_back({.home = {}, .id = {}, .on = {1}, .memory = 100, .what = web.bounds});
   const auto moves = [&] {
     return s.actors.ask<balance_reply>(s.chooser, balance_next{request}).moves.size();
   };

@@ -13,8 +13,7 @@ import unittest
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.environ.get("MUSTER_BUILD", os.path.join(ROOT, "build/quick"))
 TOPS = ("schemas", "storage", "actors", "http", "tools", "tests")
-# Uses the first installed clang-tidy version of those that packages.txt lists. Version 22 skips system headers, and is three times as fast.
-CLANG_TIDY = shutil.which("clang-tidy-22") or shutil.which("clang-tidy-19") or "clang-tidy"
+CLANG_TIDY = "clang-tidy-22"
 CLANG_FORMAT = shutil.which("clang-format-19") or "clang-format"
 
 
@@ -44,24 +43,26 @@ def flags_of(wanted: set[str]) -> dict[str, set[str]]:
     """Maps each wanted source to its compiler flags for macros and include directories."""
     with open(os.path.join(BUILD, "compile_commands.json"), encoding="utf-8") as f:
         entries = json.load(f)
-    return {name: set(re.findall(r"(?<= )(?:-[DI]|-isystem |-std=|-include )\S+", entry["command"].replace("-Xclang ", "")))
+    return {name: set(re.findall(r"(?<= )(?:-[DI]|-isystem |-std=|-include )\S+", entry["command"]))
             for entry in entries for name in sources_of(os.path.join(entry["directory"], entry["file"])) if name in wanted}
 
 
 def units_of(groups: list[list[str]], flags: dict[str, set[str]], directory: str) -> list[str]:
     """Writes one translation unit per group of sources into `directory`. Library headers take most of the time, and a unit parses them only once."""
     entries = []
+    # clang-tidy would choose the standard library of the distribution's older GCC.
+    gcc_directory = os.path.dirname(subprocess.check_output(["g++", "-print-libgcc-file-name"], text=True))
     for names in groups:
         unit = os.path.join(directory, f"unit_{len(entries)}.cpp")
         unit_flags = sorted(set().union(*(flags[name] for name in names)))
         with open(unit, "w", encoding="utf-8") as f:
-            # clang-tidy cannot read another version's precompiled header. Only the libraries' headers are taken from it.
+            # clang-tidy cannot read GCC's precompiled header. Only the libraries' headers are taken from it.
             for header in (flag.split()[1] for flag in unit_flags if flag.startswith("-include ")):
                 with open(header, encoding="utf-8") as lines:
                     f.writelines(line for line in lines if line.startswith("#include <"))
             f.writelines(f'#include "{os.path.join(ROOT, name)}"\n' for name in names)
         rest = " ".join(flag for flag in unit_flags if not flag.startswith("-include "))
-        entries.append({"directory": BUILD, "file": unit, "command": f"/usr/bin/c++ {rest} -w -c {unit}"})
+        entries.append({"directory": BUILD, "file": unit, "command": f"/usr/bin/c++ --gcc-install-dir={gcc_directory} {rest} -w -c {unit}"})
     with open(os.path.join(directory, "compile_commands.json"), "w", encoding="utf-8") as f:
         json.dump(entries, f)
     return [entry["file"] for entry in entries]
@@ -74,9 +75,9 @@ def tidy(directory: str, unit: str, names: list[str]) -> list[str]:
                      f"--header-filter=^{re.escape(ROOT)}/", "--extra-arg=-ferror-limit=0", unit, env=environment)
     assert code == 0 or (code == 1 and re.search(r"error: .*\]$", said, re.M)), f"clang-tidy exited with {code} on {names[0]}:\n{said[-3000:]}"
     errors = [line for line in said.split("\n") if "error: " in line]
-    # A compile error in a library's header can hide findings. Clang 16 and later reject two unused operators of Cap'n Proto 0.9.
+    # A compile error in a library's header can hide findings.
     return ([line for line in errors if line.startswith(f"{ROOT}/") or "fatal error: " in line]
-            or [line for line in errors if "clang-diagnostic-error" in line and not re.search(r"/capnp/blob\.h:.*invalid operands", line)])
+            or [line for line in errors if "clang-diagnostic-error" in line])
 
 
 def read_all(wanted: set[str]) -> list[str]:

@@ -1,6 +1,6 @@
 """Builds deploy/Dockerfile unchanged, and runs the compose demo with the image if a Docker engine is available.
 
-The build needs root, buildah and the host's apt sources, but neither an engine nor a registry."""
+The build needs root, buildah, micromamba and the host's apt sources, but neither an engine nor a registry."""
 import os
 import re
 import shutil
@@ -13,6 +13,7 @@ from guest.debian import bootstrap, output
 from loopback import ROOT
 
 BASE = "localhost/muster-base"
+MICROMAMBA = "localhost/muster-micromamba"
 IMAGE = "docker.io/library/muster:latest"  # the full form of the name in docker-compose.yml
 
 
@@ -37,9 +38,16 @@ class ImageStore:
         self.buildah("config", "--env=PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", container)
         self.buildah("commit", "--rm", container, BASE)
 
+    def create_micromamba_image(self):
+        program = shutil.which("micromamba")
+        assert program, "micromamba is not on the PATH"
+        container = self.buildah("from", "scratch")
+        self.buildah("add", container, os.path.realpath(program), "/bin/micromamba")
+        self.buildah("commit", "--rm", container, MICROMAMBA)
+
     def build(self, dockerfile):
         subprocess.run([*self.command, "build", "--isolation=chroot", "--pull-never", f"--build-arg=BASE={BASE}", f"--tag={IMAGE}",
-                        f"--file={dockerfile}", ROOT], check=True)
+                        f"--build-arg=MICROMAMBA={MICROMAMBA}", f"--file={dockerfile}", ROOT], check=True)
 
     def run(self, *command):
         """Runs a command in the image, in a network namespace that has only the loopback interface."""
@@ -57,6 +65,7 @@ class ContainerImage(unittest.TestCase):
         directory = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="muster-image.", dir=os.path.join(ROOT, "build")))
         cls.store = ImageStore(Path(directory))
         cls.store.create_base()
+        cls.store.create_micromamba_image()
         cls.store.build(os.path.join(ROOT, "deploy/Dockerfile"))
 
     def test_image_has_all_programs_and_their_libraries(self):

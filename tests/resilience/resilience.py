@@ -76,6 +76,7 @@ class WitnessCluster(Hosts):
             self.witness = self.add_host()
             os.mkdir(f"{self.folder}/bin")
             self.witness.program = shutil.copy(f"{BIN}/musterd", f"{self.folder}/bin")
+            os.symlink(f"{BIN}/lib", f"{self.folder}/bin/lib")
             self.members.append(self.witness.start().wait_ready())
             muster(self.witness, "join", self[0].muster("token", "n3").stdout.strip(), "--witness", "--address", self.witness.address)
             self.wait_voters(3)

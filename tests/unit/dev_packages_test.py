@@ -21,7 +21,7 @@ class Packages(unittest.TestCase):
         return path
 
     def call(self, *command, given=""):
-        script = 'set -euo pipefail; . tools/development/packages.sh; "$@"'
+        script = 'set -euo pipefail; . tools/development/packages.sh; . tools/development/toolchain.sh; "$@"'
         return subprocess.run(["bash", "-c", script, "-", *command], cwd=ROOT, env=self.env, input=given, capture_output=True, text=True, check=False)
 
     def check_system(self, release, machine="x86_64"):
@@ -80,6 +80,15 @@ class Packages(unittest.TestCase):
         for version, code in (("3.22.1-1", 1), ("3.28.3-1build7", 0)):
             self.set_up_apt({"cmake": version})
             self.assertEqual(self.call("check_package_age").returncode, code)
+
+    def test_tool_that_is_too_old_or_missing_is_refused_with_its_version(self):
+        for printed, code in (("cmake version 4.4.0", 0), ("cmake version 4.10.1", 0), ("cmake version 5.0.0-rc1", 0), ("cmake version 3.25.1", 1)):
+            done = self.call("require_version", "CMake", "4.4", "echo", printed)
+            self.assertEqual(done.returncode, code, printed)
+        self.assertRegex(done.stderr, r"needs CMake 4\.4 or later, but echo is version 3\.25\.1\. .* tools/get-toolchain")
+        done = self.call("require_version", "Node.js", "26", "no-such-node", "--version")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("no-such-node is not installed", done.stderr)
 
 
 if __name__ == "__main__":

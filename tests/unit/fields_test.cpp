@@ -1,4 +1,5 @@
 #include "schemas/chain.hpp"
+#include "schemas/codec/capnp_versions.hpp"
 #include "schemas/codec/codec.hpp"
 #include "schemas/codec/levels.hpp"
 

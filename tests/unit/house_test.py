@@ -104,11 +104,6 @@ class House(unittest.TestCase):
         found = {path for path, text in sources() if re.search(starts, text) or (is_daemon(path) and re.search(sleeps, text))}
         self.assertEqual({path for path in found if not path.startswith("storage/threads/")}, exceptions)
 
-    def test_sources_avoid_the_ranges_that_clang_14_cannot_compile(self):
-        """Debian 13's clang accepts these functions, so a developer on that release would not notice the error."""
-        returns_a_view = r"std::(views::|ranges::((stable_)?partition|unique|remove(_if)?|equal_range|rotate|search(_n)?|find_end|subrange)\b)"
-        self.assertEqual([path for path, text in sources() if re.search(returns_a_view, text)], [])
-
     def test_the_checks_see_what_is_wrong(self):
         self.assertTrue(wrong_include("storage/x.cpp", '#include "actors/raft/log.hpp"'))
         self.assertTrue(wrong_include("http/x.cpp", "#include <rocksdb/db.h>"))

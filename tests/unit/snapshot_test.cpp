@@ -139,7 +139,7 @@ BOOST_AUTO_TEST_CASE(a_chunk_that_stays_damaged_ends_the_fetch) {
       {"another", [](std::string b) { return std::string(b.size(), 'x'); }}};
   for (const auto& [what, damage] : damages) {
     transfer t;
-    t.spoil = [&damage = damage](std::size_t i, std::string b) -> result<std::string> {
+    t.spoil = [&damage](std::size_t i, std::string b) -> result<std::string> {
       return i == 2 ? damage(std::move(b)) : std::move(b);
     };
     const auto done = t.run();

@@ -79,7 +79,7 @@ choose_packages() {
       }'
 }
 
-# Fails if the distribution is too old. Debian derivatives have arbitrary release numbers, so the CMake version indicates their age.
+# Fails if the distribution is too old. Debian derivatives have arbitrary release numbers, so the version of their CMake package indicates their age.
 check_package_age() {
   local version
   version=$(LC_ALL=C apt-cache policy cmake | awk '$1 == "Candidate:" { print $2 }')

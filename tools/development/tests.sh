@@ -38,6 +38,9 @@ check_sanitizer_reports() {
 # install_for_tier TIER PATTERN: installs the packages that the selected tests need.
 install_for_tier() {
   local lists=(tools/packages.txt tests/packages.txt)
+  require_supported_system
+  require_build_tools
+  case $1 in ci | long) require_node ;; esac
   case $1 in
     quick) require_packages tools/packages.txt; return ;;
     default) [ -z "$2" ] || lists+=(tests/lint/packages.txt tests/guest/packages.txt) ;;  # a pattern may select tests of other tiers
@@ -45,8 +48,6 @@ install_for_tier() {
     extended) lists+=(tests/guest/packages.txt) ;;
     long) lists+=(tests/platforms/packages.txt tests/platforms/arm64/packages.txt tests/guest/packages.txt) ;;
   esac
-  [ "$1" != long ] || command -v npm >/dev/null || lists+=(tests/page/packages.txt)  # other builds of Node.js conflict with Debian's npm
-  require_supported_system
   if [ "$(id -u)" != 0 ]; then
     echo "These tests start containers and need root. Use sudo, or run \"tools/dev test --quick\"." >&2
     return 1
@@ -126,7 +127,6 @@ run_tests() {
 
   echo "== 1 of 3: packages"
   install_for_tier "$tier" "$pattern"
-  [ -z "$reports" ] || install_packages tools/sanitizer-packages.txt
   echo "== 2 of 3: building build/$preset (after $SECONDS s)"
   configure "$preset"
   cmake --build "build/$preset" --target build.ninja >/dev/null  # regenerates the build files, so that ctest knows newly added tests

@@ -82,7 +82,7 @@ status check_zone_config(const string_map& config) {
   for (const auto& [key, value] : config) {
     if (key.starts_with("user.") || value.empty()) continue;
     const bool is_peer = key.starts_with("peers.") && key.find('.', 6) != std::string::npos;
-    const auto all_are = [&value = value](bool (*fits)(std::string_view)) {
+    const auto all_are = [&value](bool (*fits)(std::string_view)) {
       const auto all = units::words(value);
       return std::all_of(all.begin(), all.end(), fits);
     };

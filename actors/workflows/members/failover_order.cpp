@@ -64,8 +64,8 @@ void run_in_priority_order(const workflows::context& ctx, const state_view& s,
   };
   std::vector<storage::task<>> running;
   for (auto& [priority, group] : groups) {
-    running.push_back(storage::start_task("failover of a priority group",
-                                          [&, &group = group] { run_group(group); }));
+    running.push_back(
+        storage::start_task("failover of a priority group", [&] { run_group(group); }));
     if (running.size() < groups.size()) wait_for_starts(ctx, group, deadline);
   }
   for (auto& one : running) one.get();

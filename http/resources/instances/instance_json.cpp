@@ -89,9 +89,8 @@ void write_config(json_writer& w, const char* name, const instance& row, const s
       {"volatile.uuid.generation", instances::vms::generation_id_of(row)}};
   w.key(name).begin_object();
   for (const auto& [key, value] : config)
-    if (!key.starts_with("volatile.") ||
-        std::none_of(std::begin(noted), std::end(noted),
-                     [&key = key](auto& n) { return n.first == key; }))
+    if (!key.starts_with("volatile.") || std::none_of(std::begin(noted), std::end(noted),
+                                                      [&key](auto& n) { return n.first == key; }))
       w.field(key, value);
   for (const auto& [key, value] : noted)
     if (!value.empty()) w.field(key, value);

@@ -7,9 +7,9 @@ target_compile_options(muster_warnings INTERFACE
   -Wshadow
   $<$<CXX_COMPILER_ID:Clang>:-Wno-sign-conversion>  # not part of -Wconversion in g++
   # g++ gives these warnings for correct code: subobject-linkage for every batch of sources, dangling-reference for
-  # every function that returns a reference and is passed a temporary, and dangling-pointer=2 for temporaries in `?:`.
+  # every function that returns a reference and is passed a temporary, and the last two for temporaries in `?:`.
   $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized -Wno-restrict -Wno-subobject-linkage -Wno-dangling-reference
-    -Wdangling-pointer=1>)
+    -Wdangling-pointer=1 -Wno-free-nonheap-object>)
 
 # Warnings are errors only with the compiler that the project is tested with. A new warning of
 # another compiler or distribution must not keep a user from building.

@@ -407,13 +407,12 @@ void each_listen_address(const state_view& s, const network& overlay,
     if (const auto parsed = state::parse_published(forward))
       visit({*parsed, inner_address(forward, parsed->listen.family)}, is_on_member);
   }
-  for (auto balancer : s.all<load_balancer>(within)) {
+  for (const auto& balancer : s.all<load_balancer>(within)) {
     const auto listen = net::address::parse(balancer.name);
     if (!listen) continue;
     state::published_address published{*listen, {}};
     const bool is_on_member = is_own(*listen);
-    if (!is_on_member) balancer.ports.clear();
-    for (const auto& port : balancer.ports) {
+    for (const auto& port : is_on_member ? balancer.ports : std::vector<balancer_port>{}) {
       const auto protocol = net::parse_transport(port.protocol);
       const auto ranges = net::parse_ports(port.listen_port, net::number_syntax::lenient);
       if (!protocol || !ranges) continue;  // the network's own model reports the invalid port

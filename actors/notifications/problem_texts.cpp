@@ -13,6 +13,8 @@
 #include "schemas/intent.hpp"
 #include "schemas/problems/warning_types.hpp"
 
+#include <ranges>
+
 namespace muster::notifications {
 
 namespace {
@@ -217,8 +219,8 @@ problem_text describe_warnings(const state_view& s, const std::vector<warning>& 
                ? object + (object.empty() ? "member " : " on ") + quoted_member(s, w.location)
                : object;
   };
-  std::vector<problems::problem> all;
-  for (const auto& w : warnings) all.push_back(problems::problem_of(s, w));
+  const auto problem_of = [&](const warning& w) { return problems::problem_of(s, w); };
+  const auto all = warnings | std::views::transform(problem_of) | std::ranges::to<std::vector>();
   const auto& title = all.front().title;
   const auto which = warnings.size() == 1 ? subject_of(warnings.front())
                                           : std::to_string(warnings.size()) + " warnings";

@@ -9,6 +9,8 @@
 #include "schemas/intent.hpp"
 #include "schemas/problems/warning_types.hpp"
 
+#include <ranges>
+
 namespace muster::notifications {
 
 namespace {
@@ -102,8 +104,9 @@ std::optional<std::string> tenant_of(const state_view& s, const warning& w) {
 
 /// Returns the warnings that the message about an outage describes.
 std::vector<object_id> described_warnings(const state_view& s, const outage& instances) {
-  std::vector<object_id> ids;
-  for (const auto& w : instances.explanations) ids.push_back(w.head.id);
+  auto ids = instances.explanations |
+             std::views::transform([](const warning& w) { return w.head.id; }) |
+             std::ranges::to<std::vector>();
   for (const auto& i : instances.failed_over)
     for (const auto& w : s.referring<warning>(by_subject(key_of(i))))
       if (problems::subject_of(w).of == problems::kind::failed_over && !has_ended(w))

@@ -47,7 +47,8 @@ class LocalRig:
 class GuestRig:
     directory = "/srv"
     poll_interval_s = 2  # each request takes time from the emulated processor
-    programs = {f"/usr/sbin/{name}": Path(BIN, name) for name in ("musterd", "muster", "muster-box", "muster-agent")}
+    programs = {**{f"/usr/sbin/{name}": Path(BIN, name) for name in ("musterd", "muster", "muster-box", "muster-agent")},
+                **{f"/usr/sbin/lib/{library.name}": library for library in Path(BIN, "lib").glob("*")}}
 
     def __init__(self, guest, boot_script):
         self.guest, self.run, self.boot_script = guest, guest.run, boot_script

@@ -74,6 +74,22 @@ class Packaging(unittest.TestCase):
         with open(os.path.join(prefix, "lib/systemd/system/muster.service")) as f:
             self.assertIn("ExecStart=/opt/muster/sbin/musterd --config /opt/muster/etc/muster/musterd.yaml\n", f.read())
 
+    def test_installed_programs_load_the_installed_or_the_distributions_libstdcxx(self) -> None:
+        """The build machine may have the compiler's libraries in its search path, but a server does not."""
+        subprocess.run(["cmake", "--install", os.path.dirname(BIN), "--prefix", self.folder], check=True, stdout=subprocess.DEVNULL)
+        installed = os.path.realpath(os.path.join(self.folder, "libexec/muster/lib/libstdc++.so.6"))
+        for name in ("bin/muster", "libexec/muster/musterd", "libexec/muster/muster-box"):
+            program = os.path.join(self.folder, name)
+            loaded = os.path.realpath(re.search(r"libstdc\+\+\.so\.6 => (\S+)", subprocess.check_output(["ldd", program], text=True))[1])
+            if os.path.exists(installed):
+                self.assertEqual(loaded, installed, name)
+            else:
+                self.assertEqual(subprocess.run(["dpkg-query", "--search", loaded], capture_output=True, check=False).returncode, 0, loaded)
+            section = subprocess.check_output(["readelf", "--dynamic", program], text=True)
+            if not re.search(r"\[lib[at]san\.", section):  # a sanitizer's library stays in the compiler's directory
+                searched = [entry for path in re.findall(r"PATH\).*\[(.*)\]", section) for entry in path.split(":")]
+                self.assertEqual([entry for entry in searched if not entry.startswith("$ORIGIN/")], [], name)
+
     def test_clients_find_the_socket_where_incus_was(self) -> None:
         place = os.path.join(self.folder, "incus")
         with open(os.path.join(PACKAGE, "incusd/postinst")) as f:

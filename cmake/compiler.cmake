@@ -36,3 +36,7 @@ if(NOT libstdcxx_search EQUAL 0)
   # CMake would pad a separate path for the build directory with empty entries, which stand for the working directory.
   set(CMAKE_BUILD_WITH_INSTALL_RPATH ON)
 endif()
+
+# A libstdc++ that was configured for an old C library, as conda-forge's was, measures the timeouts of condition variables
+# and mutexes on the wall clock. A step of that clock would then stall a member. These macros affect only inline code.
+add_compile_definitions(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1 _GLIBCXX_USE_PTHREAD_MUTEX_CLOCKLOCK=1 _GLIBCXX_USE_PTHREAD_RWLOCK_CLOCKLOCK=1)

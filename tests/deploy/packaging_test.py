@@ -90,6 +90,10 @@ class Packaging(unittest.TestCase):
                 searched = [entry for path in re.findall(r"PATH\).*\[(.*)\]", section) for entry in path.split(":")]
                 self.assertEqual([entry for entry in searched if not entry.startswith("$ORIGIN/")], [], name)
 
+    def test_daemon_measures_timeouts_on_the_monotonic_clock(self) -> None:
+        """With some builds of libstdc++, condition variables use the wall clock unless the build overrides that."""
+        self.assertIn("pthread_cond_clockwait", subprocess.check_output(["nm", "--dynamic", os.path.join(BIN, "musterd")], text=True))
+
     def test_clients_find_the_socket_where_incus_was(self) -> None:
         place = os.path.join(self.folder, "incus")
         with open(os.path.join(PACKAGE, "incusd/postinst")) as f:

@@ -141,7 +141,11 @@ void problem_tracker::add_outage(const state_view& s, const member& down,
     timeout = settling_time + std::chrono::seconds(instances.threshold_s <= awaited_threshold_max_s
                                                        ? instances.threshold_s
                                                        : 0);
-  if ((age_of(name) < timeout && !instances.is_settled()) || age_of("leader") < survey_time) return;
+  // A member that is back may return to service at any time, and its outage would then go
+  // unreported.
+  const bool waits_for_instances =
+      age_of(name) < timeout && !instances.is_settled() && down.state != member_state::returned;
+  if (waits_for_instances || age_of("leader") < survey_time) return;
   const auto text = describe_outage(s, down, instances);
   all.push_back(
       {open_problem{{}, name, text.subject, down.id(), {}, kind_name(problems::kind::member_down)},
@@ -158,10 +162,14 @@ void problem_tracker::add_outage(const state_view& s, const member& down,
                    ""});
 }
 
+void problem_tracker::remember_if_lasting(const warning& w) {
+  if (problems::kind_of_warning(w.type).origin != problems::source::event)
+    lasting_warnings_[w.head.id] = w;
+}
+
 std::optional<warning> problem_tracker::current_warning(const state_view& s, object_id id) {
   auto w = s.row<warning>({}, id);
-  if (w && problems::kind_of_warning(w->type).origin != problems::source::event)
-    lasting_warnings_[id] = *w;
+  if (w) remember_if_lasting(*w);
   const auto earlier = earlier_lasting_warnings_.find(id);
   if (w || earlier == earlier_lasting_warnings_.end()) return w;
   const auto& deleted = earlier->second;
@@ -292,9 +300,11 @@ std::vector<announce_problem> problem_tracker::due(const state_view& s,
       problem.warnings.push_back(w.head.id);
     }
     if (oldest < (is_repetition(s, warnings) ? repetition_delay : settling_time)) continue;
-    for (const auto& w : warnings)
+    for (const auto& w : warnings) {
+      remember_if_lasting(w);  // the warning may be deleted before the next pass
       if (const auto tenant = tenant_of(s, w))
         openings_of_tenants_[{type, *tenant}].try_emplace(problem.name, now);
+    }
     const auto text = describe_warnings(s, warnings);
     problem.subject = text.subject;
     problem.kind = problems::kind_of_warning(type).name;

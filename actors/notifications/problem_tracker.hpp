@@ -23,6 +23,7 @@ private:
   /// Returns for how long all passes have asked about this condition.
   clock::duration age_of(const std::string& condition);
   void add_outage(const state_view& s, const member& down, std::vector<announce_problem>& all);
+  void remember_if_lasting(const warning& w);
   /// Returns an announced warning, or the warning that its lasting cause has raised after somebody
   /// deleted it.
   std::optional<warning> current_warning(const state_view& s, object_id id);

@@ -140,6 +140,31 @@ BOOST_FIXTURE_TEST_CASE(deleting_the_warning_of_a_lasting_cause_sends_no_message
   BOOST_TEST(run_for(20) == "problem-resolved Failover is suspended\n");
 }
 
+BOOST_FIXTURE_TEST_CASE(deleting_a_warning_right_after_its_message_sends_no_message, problem_world) {
+  const raise_warning suspended{warning_type::failover_suspended, {}, {}, "text"};
+  must(suspended);
+  BOOST_TEST(run_for(10) == "");
+  BOOST_TEST(run_for(1) == "problem-opened Failover is suspended\n");
+  must(erase_object{key_of(state.all<warning>().at(0)), {}});
+  BOOST_TEST(run_for(20) == "");
+  must(suspended);
+  BOOST_TEST(run_for(60) == "");
+}
+
+BOOST_FIXTURE_TEST_CASE(outage_is_announced_as_soon_as_its_member_has_returned, problem_world) {
+  auto row = an_instance(*this, "a");
+  row.config = {{"cluster.healing", "recreate"}};
+  must(create_object{row});
+  run_for(10);
+  auto returned = *state.row<member>({}, {1});
+  returned.state = member_state::returned;
+  row_changes changes;
+  changes.rows[key_of(returned)] = std::make_shared<const object>(returned);
+  state.write(changes, {++index});
+  BOOST_TEST(run_for(1) ==
+             "problem-opened Cluster member \"n1\" is down, 1 instance unavailable\n");
+}
+
 BOOST_FIXTURE_TEST_CASE(paused_vault_does_not_hold_back_the_resolution_of_another_vault, problem_world) {
   const auto overdue = warn(warning_type::backup_overdue, "a");
   warn(warning_type::vault_paused, "b");

@@ -149,7 +149,8 @@ class InDirPools(WithVolumes):
         self.api.done("POST", "/1.0/instances/db/snapshots", {"name": "early"})
         self.api.done("POST", self.volume("data", "/files?path=/state"), "newest")
         self.sync("db")
-        self.configure({"cluster.sync_bandwidth": "1Mbit"})
+        # No other server reaches this address. A bandwidth limit would not delay the tiny sync that follows a move on btrfs.
+        self.api.done("PATCH", "/1.0?target=n1", {"config": {"cluster.transfer_address": "127.0.0.1:8445"}})
         self.api.ask("POST", "/1.0/instances/db?target=n3", {"migration": True})
         wait_for(lambda: len(self.marks_on_n1()) == 3, 60)  # the root disk, the volume and the volume's snapshot
         self.assertNotIn("db-before-move", self.muster("undelete"))
@@ -172,8 +173,11 @@ class InDirPools(WithVolumes):
     def test_former_files_are_undeleted_if_the_new_owner_never_confirms_the_volume(self):
         self.launch_stopped_on_n1("db", "data")
         former = self.restart_with_fault("n1", "move.after_record")
+        type(self).api = former.unix(90)
         with contextlib.suppress(OSError, http.client.HTTPException):
-            former.unix(60).ask("POST", "/1.0/instances/db?target=n3", {"migration": True})
+            for _ in range(30):  # a member that has just restarted may refuse the move
+                print("the move ended with:", self.error_of("POST", "/1.0/instances/db?target=n3", {"migration": True}))
+                time.sleep(1)
         wait_for(lambda: not former.is_running(), 60)
         wait_for(lambda: self.cluster[1].unix(60).get("/1.0/instances/db/files?path=/root/state").status == 200, 60, 0.2)
         self.power_off("n3")

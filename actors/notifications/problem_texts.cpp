@@ -145,6 +145,8 @@ problem_text describe_outage(const state_view& s, const member& down, const outa
                     steps_text({is})};
   for (const auto& w : instances.explanations)
     text.what_happened += " Cause: " + as_line(w.message) + ".";
+  if (down.state == member_state::returned)
+    text.what_happened += " The member is back, and returns to service when it is stable.";
   const auto name_of = [&](const instance& i) { return instance_name(s, i); };
   if (!instances.failed_over.empty()) {
     text.subject += ", " + instance_count(instances.failed_over.size()) + " failed over";

@@ -141,11 +141,10 @@ void problem_tracker::add_outage(const state_view& s, const member& down,
     timeout = settling_time + std::chrono::seconds(instances.threshold_s <= awaited_threshold_max_s
                                                        ? instances.threshold_s
                                                        : 0);
-  // A member that is back may return to service at any time, and its outage would then go
-  // unreported.
-  const bool waits_for_instances =
-      age_of(name) < timeout && !instances.is_settled() && down.state != member_state::returned;
-  if (waits_for_instances || age_of("leader") < survey_time) return;
+  const bool is_early =
+      (age_of(name) < timeout && !instances.is_settled()) || age_of("leader") < survey_time;
+  // A member that is back may return to service soon, and its outage would then go unreported.
+  if (is_early && down.state != member_state::returned) return;
   const auto text = describe_outage(s, down, instances);
   all.push_back(
       {open_problem{{}, name, text.subject, down.id(), {}, kind_name(problems::kind::member_down)},

@@ -155,7 +155,6 @@ BOOST_FIXTURE_TEST_CASE(outage_is_announced_as_soon_as_its_member_has_returned, 
   auto row = an_instance(*this, "a");
   row.config = {{"cluster.healing", "recreate"}};
   must(create_object{row});
-  run_for(10);
   auto returned = *state.row<member>({}, {1});
   returned.state = member_state::returned;
   row_changes changes;

@@ -140,7 +140,9 @@ def renames(key, new):
         state[new] = state.pop(key)
         for child in state.children(key):
             state[new.child(child.kind, child.name)] = state.pop(child)
-    return Effect((key, new), apply, ((key.name, new.name),))
+    # A vault may list an instance as PROJECT/NAME before or after the rename.
+    qualified = [f"{one.project}/{one.name}" for one in (key, new) if key.kind == "instance"]
+    return Effect((key, new), apply, tuple((key.name, name) for name in (*qualified, new.name)))
 
 
 def restores(key, source):
@@ -228,7 +230,7 @@ def flattened(definition, renamed, ignored):
     """Maps the path of each field to its text, in which the new names of renamed objects are replaced with the old names."""
     def text(value):
         result = json.dumps(value, sort_keys=True)
-        for old, new in renamed:
+        for old, new in sorted(renamed, key=lambda pair: "/" not in pair[1]):
             result = re.sub(rf"(?<![\w-]){re.escape(new)}(?![\w-])", old, result)
         return result
     fields = {}

@@ -41,6 +41,12 @@ class Effects(unittest.TestCase):
         observed = {key_of("project", "", name): {} for name in ("new", "same")}
         self.assertEqual(model.with_consequences(state, observed, [("old", "new")])[certificate].definition, {"projects": ["old", "same"]})
 
+    def test_a_vault_may_follow_an_instance_only_to_its_new_project(self):
+        vault, renamed = key_of("vault", "", "nas"), model.renames(WEB, key_of("instance", "amber", "shop")).renames
+        state = model.State({vault: model.Entry({"config": {"instances": "web"}})})
+        accepted = [not model.differences(state, {vault: {"config": {"instances": name}}}, renamed) for name in ("shop", "amber/shop", "blue/shop", "db")]
+        self.assertEqual(accepted, [True, True, False, False])
+
 
 class Records(unittest.TestCase):
     def accepted(self, records, *contents):

@@ -230,7 +230,7 @@ def flattened(definition, renamed, ignored):
     """Maps the path of each field to its text, in which the new names of renamed objects are replaced with the old names."""
     def text(value):
         result = json.dumps(value, sort_keys=True)
-        for old, new in sorted(renamed, key=lambda pair: "/" not in pair[1]):
+        for old, new in sorted(renamed, key=lambda pair: "/" not in pair[1]):  # PROJECT/NAME contains NAME, so it is replaced first
             result = re.sub(rf"(?<![\w-]){re.escape(new)}(?![\w-])", old, result)
         return result
     fields = {}

@@ -240,7 +240,7 @@ void remove_orphaned_volumes(const instances_settings& with, const acting_member
   // directory may hold the only copy of the last writes, so it stays in place until it is marked.
   std::set<std::string> unmarked;
   for (const auto& directory : behind)
-    if (const auto marked = storage::write_passing_file(directory + lost_name, ""); !marked) {
+    if (const auto marked = storage::write_file_durably(directory + lost_name, ""); !marked) {
       with.log("Failed to mark the superseded volume directory " + directory + ": " +
                marked.error().detail);
       unmarked.insert(directory);

@@ -53,6 +53,15 @@ result<fs::path> put_into(const std::string& data_dir, const fs::path& trash, co
   return to;
 }
 
+/// Moves `what` to the trash so that a power cut cannot undo the move. The records of the files are
+/// on another disk, and are removed next.
+status put_durably_into(const std::string& data_dir, const fs::path& trash, const fs::path& what,
+                        const std::string& name) {
+  MUSTER_TRY(put_into(data_dir, trash, what, name));
+  MUSTER_TRY(storage::sync_directory(trash));
+  return storage::sync_directory(what.parent_path());
+}
+
 /// What cannot come again under its name is spared if it does: somebody has brought it back.
 void spare(const std::string& data_dir, const std::string& directory, const std::string& name) {
   constexpr std::size_t spared_most = 1000;
@@ -193,9 +202,8 @@ status move_tree_to_trash(const std::string& data_dir, object_id id, const std::
                          ? fs::path(data_dir) / "storage-pools" / pool_of(data_dir, id) / "trash"
                          : fs::path(data_dir) / "trash";
   if (deletes_now) return remove_at_once(data_dir, trash, directory / name);
-  auto moved = put_into(data_dir, trash, directory / name,
-                        container_name(id) + "-" + fs::path(name).filename().string());
-  if (!moved) return moved.error();
+  MUSTER_TRY(put_durably_into(data_dir, trash, directory / name,
+                              container_name(id) + "-" + fs::path(name).filename().string()));
   spare(data_dir, directory, name);
   return ok();
 }
@@ -217,8 +225,7 @@ status move_to_trash(const std::string& data_dir, object_id id) {
   }
   if (const auto mounts = mounts_below(real.string()); !mounts.empty())
     return fail(errc::refused, mounts.back() + " is still mounted");
-  if (fs::exists(real, failed))
-    if (auto moved = put_into(data_dir, trash, real, name); !moved) return moved.error();
+  if (fs::exists(real, failed)) MUSTER_TRY(put_durably_into(data_dir, trash, real, name));
   storage::remove_provenance(data_dir, directory);
   if (is_linked) fs::remove(directory, failed);
   const fs::path logs = fs::path(data_dir) / "logs" / name;
@@ -228,8 +235,7 @@ status move_to_trash(const std::string& data_dir, object_id id) {
 }
 
 status move_into(const std::string& data_dir, const std::string& trash, const std::string& what) {
-  auto moved = put_into(data_dir, trash, what, fs::path(what).filename().string());
-  return moved ? ok() : status(moved.error());
+  return put_durably_into(data_dir, trash, what, fs::path(what).filename().string());
 }
 
 status move_backup_to_trash(const std::string& data_dir, const std::string& path) {
@@ -284,7 +290,7 @@ status note_if_lost(const std::string& data_dir, const instance& row) {
   const auto who = load_container_identity(directory);
   const bool is_lost =
       who && std::find(row.lost.begin(), row.lost.end(), who->generation) != row.lost.end();
-  return is_lost ? storage::write_passing_file(directory + lost_name, "") : ok();
+  return is_lost ? storage::write_file_durably(directory + lost_name, "") : ok();
 }
 
 status mark_unreplicated(const std::string& directory, const unreplicated_mark& mark) {

@@ -7,8 +7,8 @@ import subprocess
 from clients import make_certificate, trust
 from hosts import LINK, Host, Hosts, run
 from loopback import Client, tls_context, wait_for
+from volatile_disk import Disk
 
-from .disks import Disk
 from .objects import TENANTS
 from .requests import FAILED, OPERATION_TIMEOUT_S, SUCCEEDED, TIMED_OUT, UNKNOWN, Result, read
 

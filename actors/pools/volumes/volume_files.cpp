@@ -365,10 +365,13 @@ status throw_replaced(const place& what) {
 }
 
 status remove_unrecorded(const place& what) {
-  auto removed = instances::remove_at_once(
-      what.data_dir, paths::pool(what.data_dir, what.pool) + "/trash", what.directory());
-  if (removed) storage::remove_provenance(what.data_dir, what.directory());
-  return removed;
+  const auto pool = paths::pool(what.data_dir, what.pool);
+  MUSTER_TRY(instances::remove_at_once(what.data_dir, pool + "/trash", what.directory()));
+  // Without its provenance, a directory that a power cut brings back would stay for good.
+  const auto synced = storage::sync_directory(pool + "/custom");
+  if (!synced && synced.error().code != errc::not_found) return synced;
+  storage::remove_provenance(what.data_dir, what.directory());
+  return ok();
 }
 
 std::vector<place> left_over(const state_view& s, const std::string& data_dir,

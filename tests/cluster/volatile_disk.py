@@ -1,4 +1,4 @@
-"""The disks of the trial's servers."""
+"""Provides a disk that loses its unsynced data in a power cut."""
 import fcntl
 import os
 import struct

@@ -1,0 +1,45 @@
+"""Tests that a power cut cannot undo a deletion in a pool whose disk is not the disk of the data directory."""
+import os
+import unittest
+
+from hosts import Hosts, run
+from loopback import wait_for
+from volatile_disk import Disk
+
+
+class DurableTrash(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(Hosts(1))
+        self.server = self.cluster[0]
+        self.disk = Disk(f"{self.cluster.folder}/disk", f"{self.cluster.folder}/disk.img", 1)
+        self.server.power_cycle()  # the server sees only the mounts that existed at its boot
+        self.cluster.api.done("POST", "/1.0/storage-pools", {"name": "p", "driver": "dir", "config": {"source": self.disk.mount_point}})
+
+    def delete_and_cut_power(self, url):
+        run("sync", "--file-system", self.disk.mount_point)
+        self.cluster.api.done("DELETE", url)
+        self.disk.stop_writing()
+        self.server.power_off()
+        run("umount", "--lazy", self.disk.mount_point)
+        self.disk.mount()
+
+    def assert_pool_is_cleaned_up(self):
+        self.server.power_on()
+        self.cluster.api.done("DELETE", "/1.0/storage-pools/p")
+        wait_for(lambda: not os.listdir(self.disk.mount_point))
+
+    def test_deleted_instance_stays_deleted(self):
+        self.cluster.create("web", self.server, {"root": {"type": "disk", "path": "/", "pool": "p"}})
+        self.delete_and_cut_power("/1.0/instances/web")
+        self.assertEqual(os.listdir(f"{self.disk.mount_point}/containers"), [])
+        self.assert_pool_is_cleaned_up()
+
+    def test_deleted_volume_stays_deleted(self):
+        self.cluster.api.done("POST", "/1.0/storage-pools/p/volumes/custom", {"name": "data"})
+        self.delete_and_cut_power("/1.0/storage-pools/p/volumes/custom/data")
+        self.assertEqual(os.listdir(f"{self.disk.mount_point}/custom"), [])
+        self.assert_pool_is_cleaned_up()
+
+
+if __name__ == "__main__":
+    unittest.main()

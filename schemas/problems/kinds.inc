@@ -40,6 +40,17 @@ KIND(member_diverged, "Cluster member's state has diverged", "",
      "The member answers no requests until it has fetched the leader's state.",
      "If this lasts or recurs, check the server's disk space, memory and disk. On that server, run",
      "muster doctor")
+KIND(state_replaced, "Diverged state of a cluster member was replaced", "",
+     degrades, event, 0, independent,
+     "The member has fetched the leader's state, and keeps its former state as a file.",
+     "Check the server's memory and disk, and whether the cluster lacks changes. Then clear the "
+     "warning",
+     "incus warning acknowledge {uuid}")
+KIND(raft_log_damaged, "Raft log of a cluster member was damaged", "",
+     degrades, event, 0, independent,
+     "The member fetches the log from the leader, and does not vote until it has caught up.",
+     "Check the server's disk and file system, and then clear the warning",
+     "incus warning acknowledge {uuid}")
 KIND(member_disagrees, "Cluster member's state differs from the leader's", "",
      degrades, surveyed, 5, independent,
      "muster replaces neither state, because it cannot tell which is right.",
@@ -389,6 +400,16 @@ KIND(image_copies_missing, "Too few copies of an image", "",
      "muster copies the image as soon as a member can store it.",
      "See which members lack the image, and why",
      "muster status images")
+KIND(image_file_lost, "No member has an intact copy of an image", "",
+     by_cause, lasting, 0, independent,
+     "Existing instances keep working. muster cannot create new instances from the image.",
+     "Import the image again. If the image came from an image server, run",
+     "incus image refresh {name}{project}")
+KIND(project_over_disk_limit, "Project exceeds its disk limit", "",
+     by_cause, lasting, 0, independent,
+     "The project keeps its data. muster refuses changes that would use more disk space.",
+     "Delete images, instances or volumes of the project, or raise limits.disk. For the usage, run",
+     "incus project info {name}")
 KIND(image_update_failed, "Image could not be updated", "",
      advisory, lasting, 0, independent,
      "muster keeps the former image, and tries again at the next update.",

@@ -38,7 +38,8 @@ BOOST_AUTO_TEST_CASE(each_feature_keeps_its_level) {
        {"volume_owners", "packed_disk_volumes", "copy_destinations", "full_root_copies",
         "peer_address_checks", "problem_records", "volume_replicas", "volume_identities",
         "lasting_replicas", "vault_selections", "confirmed_backups", "default_pool_storage",
-        "atomic_stateful_stops", "event_hubs"}},
+        "atomic_stateful_stops", "event_hubs", "log_repair", "unpacked_images",
+        "intact_image_copies", "surviving_disks"}},
   };
   // clang-format on
   for (const auto& row : feature_table)

@@ -63,7 +63,7 @@ struct Command {
     moveInstance :group { key @28 :RowKey; owner @29 :UInt64; lostGeneration @82 :UInt64; }
     wantInstance :group { key @30 :RowKey; wanted @31 :UInt8; action @32 :Text; resume @100 :UInt8; config @119 :List(Pair); }
     reportInstance :group { key @33 :RowKey; generation @34 :UInt64; status @35 :UInt8; action @36 :Text; }
-    locateImage :group { key @37 :RowKey; member @38 :UInt64; present @39 :Bool; }
+    locateImage :group { key @37 :RowKey; member @38 :UInt64; present @39 :Bool; unpackedBytes @134 :UInt64; }
     dropOutdated @40 :Void;
     noteMember :group { about @41 :UInt64; condemned @42 :Bool; }
     noteHealth @43 :List(HealthChange);

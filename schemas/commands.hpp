@@ -226,9 +226,11 @@ struct locate_image {
   row_key key;
   member_id where;
   bool present = true;
+  std::uint64_t unpacked_bytes = 0;  ///< if set, only this size is recorded
   bool operator==(const locate_image&) const = default;
 };
-#define FIELDS_locate_image(F) F(key, Key), F(where, Member), F(present, Present)
+#define FIELDS_locate_image(F) \
+  F(key, Key), F(where, Member), F(present, Present), F(unpacked_bytes, UnpackedBytes, seventh, 1)
 /// Drops what is over by the entry's stamp: tokens, and from the second format on events. Proposed
 /// by the leader.
 struct drop_outdated {

@@ -68,7 +68,8 @@ struct Token {
   location @11 :Text;
   replaces @12 :UInt64;
 }
-struct Project { name @0 :Text; description @1 :Text; config @2 :List(Pair); }
+struct Project { name @0 :Text; description @1 :Text; config @2 :List(Pair); deletedImages @3 :List(DeletedImage); }
+struct DeletedImage { fingerprint @0 :Text; bytes @1 :UInt64; }
 struct Profile { name @0 :Text; description @1 :Text; config @2 :List(Pair); devices @3 :List(Device); }
 struct Part { member @0 :UInt64; config @1 :List(Pair); state @2 :UInt8; reason @3 :Text; version @4 :UInt64; }
 struct Spread { isPending @0 :Bool; version @1 :UInt64; parts @2 :List(Part); }
@@ -109,7 +110,10 @@ struct Image {
   lastUsedMs @14 :UInt64;
   origin @15 :ImageOrigin;
   originIsTrusted @16 :Bool;
+  unpackedBytes @17 :UInt64;
+  followers @18 :List(ImageFollower);
 }
+struct ImageFollower { origin @0 :ImageOrigin; originIsTrusted @1 :Bool; autoUpdate @2 :Bool; aliases @3 :List(UInt64); }
 struct ImageOrigin { server @0 :Text; protocol @1 :Text; certificate @2 :Text; alias @3 :Text; }
 struct ImageAlias { name @0 :Text; description @1 :Text; target @2 :UInt64; }
 struct Instance {

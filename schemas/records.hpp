@@ -6,6 +6,7 @@
 #include "schemas/device_records.hpp"
 #include "schemas/drill_records.hpp"
 #include "schemas/evacuation_records.hpp"
+#include "schemas/image_records.hpp"
 #include "schemas/maintenance_records.hpp"
 #include "schemas/network_records.hpp"
 #include "schemas/notification_records.hpp"
@@ -168,9 +169,12 @@ struct project {
   std::string name;
   std::string description;
   string_map config;
+  std::vector<deleted_image> deleted_images{};  ///< the oldest first
   bool operator==(const project&) const = default;
 };
-#define FIELDS_project(F) F(name, Name), F(description, Description), F(config, Config)
+#define FIELDS_project(F)                                        \
+  F(name, Name), F(description, Description), F(config, Config), \
+      F(deleted_images, DeletedImages, seventh, 1)
 
 struct profile {
   static constexpr table where = table::profile;
@@ -183,57 +187,6 @@ struct profile {
 };
 #define FIELDS_profile(F) \
   F(name, Name), F(description, Description), F(config, Config), F(devices, Devices)
-
-/// Where a newer version of an image is looked for.
-struct image_origin {
-  std::string server;  ///< URL; empty: nowhere
-  std::string protocol;
-  std::string certificate;  ///< PEM; empty: one that a CA has signed
-  std::string alias;
-  bool operator==(const image_origin&) const = default;
-};
-#define FIELDS_image_origin(F) \
-  F(server, Server), F(protocol, Protocol), F(certificate, Certificate), F(alias, Alias)
-
-struct image {
-  static constexpr table where = table::image;
-  record_head head;
-  std::string fingerprint;
-  std::string filename;
-  std::string architecture;
-  std::string type = "container";
-  std::uint64_t size_bytes = 0;
-  bool is_public = false;
-  bool auto_update = false;
-  bool cached = false;
-  string_map properties;
-  std::vector<std::string> profiles;
-  std::uint64_t made_ms = 0;  ///< creation_date of the metadata
-  std::uint64_t expires_ms = 0;
-  std::vector<member_id> locations;  ///< members whose copy was checked
-  std::uint64_t root_at = 0;  ///< where the second of two files begins, that of the root; 0: one
-  std::uint64_t last_used_ms = 0;  ///< about: an instance was made of it; 0: never
-  image_origin origin;
-  bool origin_is_trusted = false;  ///< who has named its server had no bounds
-  bool operator==(const image&) const = default;
-};
-#define FIELDS_image(F)                                                                            \
-  F(fingerprint, Fingerprint), F(filename, Filename), F(architecture, Architecture),               \
-      F(type, Type), F(size_bytes, SizeBytes), F(is_public, IsPublic), F(auto_update, AutoUpdate), \
-      F(cached, Cached), F(properties, Properties), F(profiles, Profiles), F(made_ms, MadeMs),     \
-      F(expires_ms, ExpiresMs), F(locations, Locations), F(root_at, RootAt, second, 1),            \
-      F(last_used_ms, LastUsedMs, second, 2), F(origin, Origin, second, 3),                        \
-      F(origin_is_trusted, OriginIsTrusted, third, 4)
-
-struct image_alias {
-  static constexpr table where = table::image_alias;
-  record_head head;
-  std::string name;
-  std::string description;
-  object_id target;
-  bool operator==(const image_alias&) const = default;
-};
-#define FIELDS_image_alias(F) F(name, Name), F(description, Description), F(target, Target)
 
 /// What somebody wants an instance to be.
 enum class power : std::uint8_t { stopped, running, frozen, last = frozen };
@@ -529,7 +482,9 @@ struct leftover {
 #define FIELDS_leftover(F) F(of, Of), F(of_name, OfName), F(on, On), F(reason, Reason)
 
 /// What records have inside.
-#define OWN_PARTS(P) P(row_key) P(member_key) P(part) P(spread) P(image_origin) P(requestor)
+#define OWN_PARTS(P) \
+  P(row_key)         \
+  P(member_key) P(part) P(spread) P(image_origin) P(image_follower) P(deleted_image) P(requestor)
 #define ALL_PARTS(P) \
   OWN_PARTS(P)       \
   NETWORK_PARTS(P) P(evacuation_step) P(host_device) P(host_cpu) P(scoped_role) P(maintenance_turn)

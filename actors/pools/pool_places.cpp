@@ -1,15 +1,19 @@
 #include "actors/pools/pool_places.hpp"
 
+#include "actors/host/process/box_client.hpp"
 #include "schemas/box/container.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/driver_pools/volume_pools.hpp"
 #include "storage/driver_volumes/mount_points.hpp"
+#include "storage/identity.hpp"
 #include "storage/instances/container_files.hpp"
+#include "storage/instances/kept_images.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/hanging_pools.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/owners/provenance.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -168,6 +172,49 @@ status check_no_instances_or_volumes(const std::string& data_dir, const std::str
   return empty;
 }
 
+/// Copies an unpacked image into the directory `parent`, which is on another file system.
+status copy_unpacked_image(const fs::path& image, const fs::path& parent) {
+  const auto unfinished = parent / ("." + image.filename().string());
+  std::error_code failed;
+  fs::remove_all(unfinished, failed);
+  if (!failed) fs::create_directory(unfinished, failed);
+  if (!failed) {
+    MUSTER_TRY(box::run_into(box::copy_directory{image, unfinished}, std::chrono::minutes(2)));
+    fs::rename(unfinished, parent / image.filename(), failed);
+  }
+  if (!failed) return storage::sync_directory(parent);
+  return fail(errc::refused, "Failed to copy the unpacked image " + image.string() + " to " +
+                                 parent.string() + ": " + failed.message());
+}
+
+/// Removes the unpacked images in `directory` from a deleted pool. The instances in the data
+/// directory and in its trash outlive the pool, so their images are kept there. The maintenance of
+/// instances later discards the images that none of them is based on.
+status hand_over_images(const std::string& data_dir, const std::string& place,
+                        const std::string& directory) {
+  const auto pool = fs::path(place).filename().string();
+  const auto kept = instances::kept_images_directory(data_dir + paths::trash);
+  for (const auto& image : names_below(directory)) {
+    const auto name = image.filename().string();
+    if (!instances::is_unpacked_name(name)) continue;
+    const storage::resource_lock alone(storage::lock_kind::unpacked_image,
+                                       instances::unpacked_directory(data_dir, pool, name),
+                                       storage::brief_lock_timeout);
+    MUSTER_TRY(alone);
+    if (!name.starts_with('.') && name != instances::no_image && !storage::volume_pool_at(place)) {
+      const auto is_moved = instances::move_unpacked_image(image, kept);
+      MUSTER_TRY(is_moved);
+      if (!*is_moved && instances::keeps_instances_in_data_dir(data_dir, pool))
+        MUSTER_TRY(copy_unpacked_image(image, kept));
+    }
+    std::error_code failed;
+    fs::remove_all(image, failed);
+    if (failed)
+      return fail(errc::refused, "Failed to delete " + image.string() + ": " + failed.message());
+  }
+  return ok();
+}
+
 }  // namespace
 
 std::string shares_with(const pool_request& w, const std::string& folder) {
@@ -221,10 +268,12 @@ status empty_pool(const std::string& data_dir, const std::string& place) {
   if (auto empty = check_no_instances_or_volumes(data_dir, place); !empty) return empty;
   if (auto emptied = instances::empty_replicas(data_dir, place + "/replicas"); !emptied)
     return emptied;
-  for (const auto& image : names_below(place + "/images"))
-    if (instances::is_unpacked_name(image.filename().string())) fs::remove_all(image, failed);
   if (!storage::volume_pool_at(place)) instances::keep_trash(data_dir, place + "/trash");
   instances::empty_trash(place + "/trash");
+  const auto kept = instances::kept_images_directory(place + "/trash");
+  MUSTER_TRY(hand_over_images(data_dir, place, place + "/images"));
+  MUSTER_TRY(hand_over_images(data_dir, place, kept));
+  fs::remove(kept, failed);
   for (const char* folder : {"/containers", "/custom", "/images", "/replicas", "/trash"})
     fs::remove(place + folder, failed);  // unless somebody has put something there
   storage::remove_pool_mark(place);

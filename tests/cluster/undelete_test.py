@@ -108,9 +108,8 @@ class Undelete(Holding):
         client.done("DELETE", "/1.0/storage-pools/p2")
         self.undelete("v")
         self.assertEqual(client.get(f"{VOLUMES}/v").status, 200)
-        self.assertIn('Storage pool "p2" is missing', self.member.muster("undelete", "c1", timeout=60).stderr)
-        self.make_pool()
         self.undelete("c1")
+        self.assertEqual(client.get("/1.0/instances/c1").metadata["devices"]["root"]["pool"], "default")
         client.done("PUT", "/1.0/instances/c1/state", {"action": "start"})
         self.check_file("c1")
 

@@ -1,9 +1,10 @@
 #include "actors/instances/drivers/image_volumes.hpp"
 
-#include "actors/instances/recovery/lost.hpp"
+#include "actors/instances/drivers/image_users.hpp"
 #include "actors/state/references/reference_table.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/images/image_files.hpp"
+#include "storage/instances/kept_images.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/threads/resource_lock.hpp"
@@ -17,6 +18,19 @@ namespace {
 /// Returns the directory with an empty subdirectory for each deleted image volume.
 std::string deletion_marks(const std::string& data_dir, const std::string& pool) {
   return unpacked_directory(data_dir, pool, "deleted");
+}
+
+/// Moves an unpacked image to its pool's trash. The image does not expire there while deleted
+/// instances are based on it.
+status discard_image_volume(const std::string& data_dir, const std::string& pool,
+                            const std::string& image) {
+  const auto place = unpacked_directory(data_dir, pool, image);
+  std::error_code none;
+  if (std::filesystem::exists(place, none) && is_below_a_container(data_dir, image)) {
+    const auto trash = trash_directories_of(data_dir, pool).front();
+    MUSTER_TRY(move_unpacked_image(place, kept_images_directory(trash)));
+  }
+  return move_to_pool_trash(data_dir, pool, place);
 }
 
 }  // namespace
@@ -53,10 +67,11 @@ void remove_deleted_image_volumes(const volumes::state_now& now, const std::stri
           is_below_a_container(data_dir, image, false))
         continue;
       // After a failure, the next maintenance tries again.
-      if (!std::filesystem::exists(place, failed) || move_to_pool_trash(data_dir, pool, place))
+      if (discard_image_volume(data_dir, pool, image))
         ignore_error(mark_image_volume(data_dir, pool, image, false),
                      "the next maintenance tries again");
     }
+  discard_unneeded_kept_images(data_dir);
 }
 
 }  // namespace muster::instances

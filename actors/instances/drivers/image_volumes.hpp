@@ -10,7 +10,8 @@ bool has_image_volume(const std::string& data_dir, const std::string& pool,
 /// @param is_deleted false cancels the deletion, because a new instance uses the image
 status mark_image_volume(const std::string& data_dir, const std::string& pool,
                          const std::string& image, bool is_deleted);
-/// Moves the deleted image volumes that nothing needs to the trash.
+/// Moves the deleted image volumes, and the images of deleted pools, that nothing needs to the
+/// trash.
 void remove_deleted_image_volumes(const volumes::state_now& now, const std::string& data_dir);
 
 }  // namespace muster::instances

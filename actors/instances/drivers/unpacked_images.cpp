@@ -1,12 +1,13 @@
 #include "actors/host/process/box_client.hpp"
 #include "actors/instances/drivers/directory_store.hpp"
-#include "actors/instances/recovery/lost.hpp"
+#include "actors/instances/drivers/image_users.hpp"
 #include "schemas/basic/limits.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/folder_modes.hpp"
 #include "storage/driver_pools/volume_pools.hpp"
 #include "storage/identity.hpp"
 #include "storage/images/image_files.hpp"
+#include "storage/instances/kept_images.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/owners/provenance.hpp"
@@ -42,6 +43,15 @@ status make_empty(const std::string& folder) {
   return storage::sync_directory(folder);
 }
 
+/// Returns the directory in which the trash keeps an image for a pool; empty if there is none.
+std::string find_kept_image(const std::string& data_dir, const std::string& pool,
+                            const std::string& image) {
+  for (const auto& trash : trash_directories_of(data_dir, pool))
+    if (auto kept = kept_images_directory(trash) + "/" + image; ::access(kept.c_str(), F_OK) == 0)
+      return kept;
+  return {};
+}
+
 }  // namespace
 
 status directory_store::unpack(const std::string& pool, const container& c) {
@@ -65,13 +75,19 @@ status directory_store::make_unpacked(const std::string& pool, const std::string
                                              limits::order_time_max);
   MUSTER_TRY(one_at_a_time);
   if (::access(place.c_str(), F_OK) == 0) return ok();
+  const auto kept = find_kept_image(data_dir_, pool, image);
+  if (!kept.empty()) {
+    const auto is_moved = move_unpacked_image(kept, std::filesystem::path(place).parent_path());
+    if (!is_moved || *is_moved) return is_moved ? ok() : is_moved.error();
+  }
   const auto unfinished = unpacked_directory(data_dir_, pool, "." + image);
   std::error_code failed;
   std::filesystem::remove_all(unfinished, failed);
   std::filesystem::create_directories(unfinished, failed);
   auto done =
       failed ? status(fail(errc::refused, "cannot create " + unfinished + ": " + failed.message()))
-             : fill(unfinished);
+      : kept.empty() ? fill(unfinished)
+                     : box::run_into(box::copy_directory{kept, unfinished}, copy_silence_max);
   if (done && ::access((unfinished + "/rootfs").c_str(), F_OK) != 0)
     done = fail(errc::refused, "the image contains no rootfs directory");
   if (done) {

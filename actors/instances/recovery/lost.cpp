@@ -121,15 +121,6 @@ void remove_link(const std::string& data_dir, const lost_one& lost) {
     fs::remove(link, none);
 }
 
-/// An instance, or a snapshot from before it was rebuilt.
-bool lies_over(const last_record& was, const std::string& image) {
-  const auto* i = std::get_if<instance>(&was.row);
-  return i && (i->image_fingerprint == image ||
-               std::any_of(was.kept.begin(), was.kept.end(), [&](const object& one) {
-                 return std::get<instance_snapshot>(one).was.image_fingerprint == image;
-               }));
-}
-
 /// What went on has the name.
 std::string name_apart(const std::string& name, const std::string& suffix) {
   return name.substr(0, limits::name_bytes_max - 1 - suffix.size()) + suffix;
@@ -419,27 +410,6 @@ void note_old_folders(const std::string& data_dir) {
         old.push_back(entry.path());
   }
   storage::record_legacy_provenance(data_dir, old);
-}
-
-bool is_below_a_container(const std::string& data_dir, const std::string& image,
-                          bool includes_trash) {
-  if (!storage::hanging_pools(data_dir).empty()) return true;  // such a pool may hold a container
-  if (is_base_of_a_replica(data_dir, image)) return true;      // it may be from before a rebuild
-  std::vector<std::string> folders;
-  auto places = own_containers(data_dir);
-  for (const auto& pool : storage::own_pools(data_dir))
-    places.push_back(paths::pool(data_dir, pool) + "/containers");
-  for (const auto& place : places) {
-    std::error_code none;
-    for (const auto& entry : fs::directory_iterator(place, none))
-      if (!entry.is_symlink(none)) folders.push_back(entry.path());
-  }
-  if (includes_trash)
-    for (const auto& thrown : look_into_trash(data_dir)) folders.push_back(thrown.path);
-  return std::any_of(folders.begin(), folders.end(), [&](const std::string& folder) {
-    const auto was = read_last_record(folder);
-    return was && lies_over(*was, image);
-  });
 }
 
 bool has_no_files_yet(const lost_one& lost) {

@@ -79,10 +79,6 @@ result<lost_one> put_volume_back(const lost_one& deleted, const std::string& dat
 
 /// At the first start of a version that notes what the server has begun.
 void note_old_folders(const std::string& data_dir);
-/// Whether files of a container here lie over this unpacked image: with a record, without, or in
-/// the trash.
-bool is_below_a_container(const std::string& data_dir, const std::string& image,
-                          bool includes_trash = true);
 
 /// It has never run: its image has all that it has.
 bool has_no_files_yet(const lost_one& lost);

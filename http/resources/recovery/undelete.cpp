@@ -9,6 +9,7 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
@@ -56,6 +57,26 @@ void keep_last_copies(std::vector<deleted_one>& all) {
   });
 }
 
+/// Points the disks of a deleted instance at the pool `default`, which has inherited the trash of
+/// deleted pools.
+void redirect_to_default_pool(const state_view& s, instances::lost_one& deleted) {
+  auto* i = std::get_if<instance>(&deleted.was.row);
+  if (i == nullptr || deleted.pool != "default") return;
+  const auto redirect = [&](string_map& device) {
+    const auto pool = value_in(device, "pool");
+    const bool is_root = value_in(device, "path") == "/";
+    if (pool.empty() || pool == "default" || (!is_root && s.find(table::storage_pool, {}, pool)))
+      return false;
+    device["pool"] = "default";
+    return true;
+  };
+  auto devices = expand(s, *i).devices;
+  for (auto& [name, device] : devices)
+    if (redirect(device)) i->devices[name] = device;
+  for (auto& snapshot : deleted.was.kept)
+    for (auto& [name, device] : std::get<instance_snapshot>(snapshot).was.devices) redirect(device);
+}
+
 /// Returns the deleted instances and volumes in this member's trash. Objects that still have a
 /// record are left out: they were moved, or their files were replaced. An id alone identifies no
 /// object, because ids may have been reused.
@@ -81,6 +102,7 @@ std::vector<deleted_one> all_deleted(api& a, const state_view& s) {
     return uuids.contains(v.uuid) || volume_ids.contains({v.head.id, v.head.created_ms});
   });
   keep_last_copies(all);
+  for (auto& one : all) redirect_to_default_pool(s, one.what);
   return all;
 }
 

@@ -147,7 +147,45 @@ struct findings {
   std::optional<std::string> disk_head{};
   std::string runtime_config{};
   std::set<std::string> left_out{};
+  std::uint64_t bytes = 0;  ///< of disk space
+  std::string last_directory{};
 };
+
+/// Returns about how much disk space an entry needs without its data. That includes the parent
+/// directories which the archive does not list before the entry.
+std::uint64_t overhead_of(archive_entry* e, std::string& last_directory) {
+  constexpr std::uint64_t inode_bytes = 256;
+  constexpr std::uint64_t block_bytes = 4096;
+  constexpr std::size_t inline_link_bytes = 60;
+  std::string directory = archive_entry_pathname(e);
+  if (archive_entry_filetype(e) == AE_IFDIR) directory += '/';
+  directory.resize(directory.rfind('/') + 1);
+  const auto differs = std::ranges::mismatch(directory, last_directory).in1;
+  auto blocks = static_cast<std::uint64_t>(std::count(differs, directory.end(), '/'));
+  last_directory = std::move(directory);
+  const char* link = archive_entry_symlink(e);
+  if (link && std::string_view(link).size() >= inline_link_bytes) ++blocks;
+  if (archive_entry_xattr_count(e) != 0) ++blocks;
+  return inode_bytes + blocks * block_bytes;
+}
+
+/// Returns the bytes of the disk blocks that a part of a file adds to the parts before it.
+/// @param end of the blocks that are counted already
+std::uint64_t added_block_bytes(std::uint64_t at, std::uint64_t size, std::uint64_t& end) {
+  constexpr std::uint64_t block_bytes = 4096;
+  const auto begin = std::max(end, at / block_bytes * block_bytes);
+  end = std::max(begin, (at + size + block_bytes - 1) / block_bytes * block_bytes);
+  return end - begin;
+}
+
+/// Returns the virtual size in a qcow2 header.
+std::uint64_t virtual_size_of(std::string_view head) {
+  constexpr std::size_t size_at = 24;
+  std::uint64_t size = 0;
+  for (const char byte : head.substr(size_at, 8))
+    size = size << 8 | static_cast<unsigned char>(byte);
+  return size;
+}
 
 /// Lists an entry that is not unpacked, if a container would otherwise see it.
 void list_dropped_device(std::string_view name, std::set<std::string>& left_out) {
@@ -170,6 +208,7 @@ status inspect(const part& of, const unpack_budget& budget, findings& found) {
     if (!wanted) return wanted.error();
     const std::string name = archive_entry_pathname(*e);
     if (!*wanted) list_dropped_device(name, found.left_out);
+    found.bytes += overhead_of(*e, found.last_directory);
     found.has_root = found.has_root || name.starts_with("rootfs/") ||
                      (name == "rootfs" && archive_entry_filetype(*e) == AE_IFDIR);
     if (const auto clean = clean_name(name.c_str()); clean && *clean == "config.json") {
@@ -181,7 +220,9 @@ status inspect(const part& of, const unpack_budget& budget, findings& found) {
     if (name != "metadata.yaml" || found.metadata) {
       // Read, not skipped: what is decompressed is counted on the way.
       std::string head;
+      std::uint64_t counted_to = 0;
       auto whole = t->blocks([&](std::string_view block, la_int64_t at) {
+        found.bytes += added_block_bytes(static_cast<std::uint64_t>(at), block.size(), counted_to);
         if (name == disk_name && static_cast<std::size_t>(at) == head.size())
           head.append(block.substr(0, disk_head_bytes - head.size()));
         return ok();
@@ -232,9 +273,11 @@ result<image_metadata> inspect_parts(const std::string& path, const unpack_budge
       return fail(errc::bad_request, "the image has both a rootfs directory and a disk");
     if (auto good = check_disk_head(*found.disk_head); !good) return good.error();
     found.metadata->is_disk = true;
+    found.bytes = std::max(found.bytes, virtual_size_of(*found.disk_head));
   } else if (!found.has_root)
     return fail(errc::bad_request, "the image has no rootfs directory");
   found.metadata->runtime_config = std::move(found.runtime_config);
+  found.metadata->unpacked_bytes = found.bytes;
   return *std::move(found.metadata);
 }
 

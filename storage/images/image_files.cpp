@@ -21,7 +21,6 @@ namespace muster::storage {
 namespace {
 
 constexpr std::uint64_t image_bytes_max = 64ull << 30;
-constexpr const char* damaged_image_words = " is damaged: its fingerprint is ";
 
 std::string images_directory(const std::string& data_dir) { return data_dir + paths::images; }
 
@@ -56,27 +55,6 @@ void remove_image(const std::string& data_dir, const std::string& fingerprint,
   ::unlink(path.c_str());
   ::unlink(incoming_path(data_dir, fingerprint).c_str());  // left by an interrupted transfer
   forget_chunks(data_dir, fingerprint);
-}
-
-status check_fingerprint(const std::string& path, const std::string& fingerprint) {
-  const descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  if (file.fd < 0) return fail(errc::unavailable, path + ": " + std::strerror(errno));
-  running_sha256 digest;
-  std::vector<char> part(1u << 18);
-  for (;;) {
-    const auto n = ::read(file.fd, part.data(), part.size());
-    if (n < 0 && errno == EINTR) continue;
-    if (n < 0) return fail(errc::unavailable, path + ": " + std::strerror(errno));
-    if (n == 0) break;
-    digest.take({part.data(), static_cast<std::size_t>(n)});
-  }
-  if (const auto found = hex(digest.finish()); found != fingerprint)
-    return fail(errc::corrupt, "the file " + path + damaged_image_words + found);
-  return ok();
-}
-
-bool reports_damage(const failure& why) {
-  return why.detail.find(damaged_image_words) != std::string::npos;
 }
 
 std::vector<std::string> images_older_than(const std::string& data_dir, std::chrono::minutes age) {
@@ -164,6 +142,11 @@ status image_upload::keep() {
   if (::rename(path().c_str(), place.c_str()) != 0) return disk_failure(place);
   is_kept_ = true;
   return sync_directory(images_directory(data_dir_));
+}
+
+void image_upload::withdraw(const std::function<bool()>& is_wanted) {
+  mark_.reset();
+  remove_image(data_dir_, fingerprint_, is_wanted);
 }
 
 std::string export_name(const std::string& name, const std::string& path, std::uint64_t from) {

@@ -13,8 +13,8 @@
 #include <string_view>
 #include <vector>
 
-/// Image files of one member: DIR/images/<fingerprint>. A file under its fingerprint is whole and
-/// was checked; everything else starts with a dot and may be removed at any start.
+/// Image files of one member: DIR/images/<fingerprint>. A file was checked when it got its
+/// fingerprint as its name; everything else starts with a dot and may be removed at any start.
 namespace muster::storage {
 
 /// 64 digits, lower case.
@@ -24,7 +24,8 @@ bool has_image(const std::string& data_dir, const std::string& fingerprint);
 /// Unless somebody wants it, or it is just coming in again: its record follows it.
 void remove_image(const std::string& data_dir, const std::string& fingerprint,
                   const std::function<bool()>& is_wanted);
-/// Reads the whole file. @errors errc::corrupt: its fingerprint is another
+/// Reads the whole file.
+/// @errors errc::corrupt if the file has another fingerprint, or the disk cannot read a part of it
 status check_fingerprint(const std::string& path, const std::string& fingerprint);
 /// Returns whether a failure is that of `check_fingerprint`, also as a helper process reports it.
 bool reports_damage(const failure& why);
@@ -69,6 +70,8 @@ public:
   const std::string& finish();
   /// Durably in place under its fingerprint.
   status keep();
+  /// Undoes `keep` for an image that was refused, unless `is_wanted` returns true.
+  void withdraw(const std::function<bool()>& is_wanted);
   [[nodiscard]] const std::string& path() const { return file_.path(); }
   [[nodiscard]] std::uint64_t size_bytes() const { return file_.size_bytes(); }
 
@@ -93,6 +96,8 @@ struct image_metadata {
   std::map<std::string, std::string> properties;
   bool is_disk = false;  ///< of a virtual machine: `disk_name` stands in place of a root directory
   std::string runtime_config{};  ///< config.json, which images of application containers have
+  /// The disk space that the unpacked files need. A disk counts with its virtual size.
+  std::uint64_t unpacked_bytes = 0;
 };
 /// A qcow2 file.
 constexpr const char* disk_name = "rootfs.img";

@@ -80,9 +80,8 @@ std::optional<std::uint64_t> end_of_entries(metadata_file& file) {
   return static_cast<std::uint64_t>(archive_read_header_position(reader.get()));
 }
 
-/// Returns whether the entries are followed by tar's end marker, and then only by padding.
-bool is_one_tar_archive(metadata_file& file) {
-  constexpr std::uint64_t end_marker_bytes = 512;
+/// Returns whether the entries are followed only by zeros, and by at least `end_marker_bytes`.
+bool is_one_tar_archive(metadata_file& file, std::uint64_t end_marker_bytes) {
   const auto end = end_of_entries(file);
   const auto reader = open_metadata(file, archive_read_support_format_raw);
   archive_entry* entry = nullptr;
@@ -115,15 +114,33 @@ std::optional<std::uint64_t> squashfs_size(metadata_file& file) {
   return size;
 }
 
-}  // namespace
-
-status check_image_boundary(const std::string& path, std::uint64_t root_at) {
-  if (root_at == 0) return ok();
+/// Returns whether the first `bytes` of a file are one archive, followed only by padding.
+result<bool> is_one_archive(const std::string& path, std::uint64_t bytes,
+                            std::uint64_t end_marker_bytes) {
   const descriptor opened(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (opened.fd < 0) return fail(errc::unavailable, "Cannot open the image file " + path);
-  metadata_file file{opened.fd, root_at};
+  metadata_file file{opened.fd, bytes};
   const auto size = squashfs_size(file);
-  if (size ? file.is_padding_from(*size) : is_one_tar_archive(file)) return ok();
+  return size ? file.is_padding_from(*size) : is_one_tar_archive(file, end_marker_bytes);
+}
+
+}  // namespace
+
+status check_single_archive(const std::string& path, std::uint64_t size_bytes) {
+  const auto is_one = is_one_archive(path, size_bytes, 0);
+  MUSTER_TRY(is_one);
+  if (*is_one) return ok();
+  return fail(errc::bad_request,
+              "Cannot import the image: its file has data after the end of the archive. Import a "
+              "split image as two files, or pack the image again");
+}
+
+status check_image_boundary(const std::string& path, std::uint64_t root_at) {
+  constexpr std::uint64_t end_marker_bytes = 512;
+  if (root_at == 0) return ok();
+  const auto is_one = is_one_archive(path, root_at, end_marker_bytes);
+  MUSTER_TRY(is_one);
+  if (*is_one) return ok();
   return fail(
       errc::bad_request,
       "Cannot import the split image: its metadata file is truncated, or has data after the "

@@ -76,6 +76,16 @@ constexpr const char* metadata =
 
 BOOST_AUTO_TEST_SUITE(images)
 
+BOOST_AUTO_TEST_CASE(unpacked_size_includes_directories_that_the_archive_does_not_list) {
+  const folder at;
+  {
+    tar_file t(at.path / "image");
+    t.file("metadata.yaml", metadata);
+    t.file("rootfs/a/b/c", std::string(4097, 'x'));
+  }
+  BOOST_TEST(storage::inspect_image(at.path / "image")->unpacked_bytes == 5 * 4096 + 2 * 256U);
+}
+
 BOOST_AUTO_TEST_CASE(metadata_is_read_and_files_are_unpacked) {
   const folder at;
   {
@@ -490,7 +500,9 @@ BOOST_AUTO_TEST_CASE(a_file_comes_in_chunks_and_goes_on_after_a_crash) {
   BOOST_CHECK(*storage::parse_chunks(storage::to_text(chunks)) == chunks);
   for (const char* bad : {"", "x", "12\n", "1\nx", "99999999999999999999\n"})
     BOOST_CHECK_MESSAGE(!storage::parse_chunks(bad), bad);
-  BOOST_TEST((*storage::incoming_image::begin(at.path, fingerprint, chunks))->take(content.substr(0, third)).ok());
+  BOOST_TEST((*storage::incoming_image::begin(at.path, fingerprint, chunks))
+                 ->take(content.substr(0, third))
+                 .ok());
   for (const bool is_wanted : {true, false}) {
     storage::remove_image(at.path, fingerprint, [&] { return is_wanted; });
     BOOST_TEST(std::filesystem::exists(storage::incoming_path(at.path, fingerprint)) == is_wanted);

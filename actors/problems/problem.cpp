@@ -99,6 +99,7 @@ std::string object_of(const problem& p) {
   if (p.name.empty() || (p.is.about.where == table::member && p.name == p.member)) return p.member;
   if (p.is.about.where == table::member)
     return p.name + (p.member.empty() ? "" : ", as seen by " + p.member);
+  if (p.is.about.where == table::project) return "project " + p.name;
   const char* const noun = p.is.about.where == table::storage_pool ? "pool "
                            : p.is.about.where == table::network    ? "network "
                            : p.is.about.where == table::image      ? "image "

@@ -1,6 +1,9 @@
 #include "actors/problems/problem_monitor.hpp"
 
 #include "actors/reconcile/member_tasks.hpp"
+#include "actors/state/restrictions/image_usage.hpp"
+#include "actors/state/restrictions/restrictions.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/features.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/spread.hpp"
@@ -50,6 +53,32 @@ void resolve_outrun_warning(const state_view& s, const warning& w,
     changes.emplace_back(settle_warning{w.type, w.location, w.about});
 }
 
+/// Keeps a warning for each project that exceeds `limits.disk`. Only images can cause that, because
+/// a change that adds too much disk space is refused.
+void update_disk_limit_warnings(const state_view& s, std::vector<command_body>& changes) {
+  const auto* type = warning_type::project_over_disk_limit;
+  for (const auto& p : s.all<project>()) {
+    const auto text = value_in(p.config, "limits.disk");
+    const auto limit = units::bytes(text);
+    const auto images = limit ? state::counted_image_bytes(s, p) : 0;
+    const auto used = images != 0 ? state::used_of(s, p, "limits.disk") : result<std::uint64_t>(0);
+    const bool is_over = limit && used && *used > *limit;
+    if (is_over == state::is_raised(s, type, {}, key_of(p))) continue;
+    if (!is_over) {
+      changes.emplace_back(settle_warning{type, {}, key_of(p)});
+      continue;
+    }
+    changes.emplace_back(raise_warning{type,
+                                       {},
+                                       key_of(p),
+                                       "the project uses " + std::to_string(*used >> 10) +
+                                           " KiB, of which its unpacked images take " +
+                                           std::to_string(images >> 10) +
+                                           " KiB, but limits.disk is " + text,
+                                       severity::moderate});
+  }
+}
+
 }  // namespace
 
 std::vector<command_body> problem_monitor::due_changes(const state_view& s,
@@ -58,6 +87,7 @@ std::vector<command_body> problem_monitor::due_changes(const state_view& s,
   std::vector<command_body> changes;
   restore_deleted_warnings<storage_pool>(s, warning_type::pool_unavailable, changes);
   restore_deleted_warnings<network>(s, warning_type::network_unavailable, changes);
+  update_disk_limit_warnings(s, changes);
   for (auto& w : s.all<warning>()) {
     if (w.status == warning_status::resolved) continue;
     resolve_outrun_warning(s, w, changes);

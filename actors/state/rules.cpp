@@ -7,7 +7,7 @@
 #include "actors/state/networks/peers.hpp"
 #include "actors/state/networks/uplinks.hpp"
 #include "actors/state/networks/zones.hpp"
-#include "actors/state/rules/applications.hpp"
+#include "actors/state/rules/images.hpp"
 #include "actors/state/rules/projects.hpp"
 #include "actors/state/rules/vaults.hpp"
 #include "actors/state/rules/volumes.hpp"
@@ -118,20 +118,6 @@ status may_rename_profile(const state_view&, const object& row, std::string_view
   return ok();
 }
 
-/// All projects share one unpacked copy of an image, so they must divide its bytes in the same way.
-status may_create_image(const state_view& state, const object& row) {
-  const auto& added = std::get<image>(row);
-  if (state.only<cluster>().value_or(cluster{}).level < levels::seventh) return ok();
-  for (const auto& other : state.referring<image>({table::image, added.fingerprint}))
-    if (other.root_at != added.root_at)
-      return fail(
-          errc::conflict,
-          "Cannot add image " + added.fingerprint.substr(0, 12) +
-              ": another project has the same bytes, divided differently into metadata and "
-              "root file system. Pack the image again, so that it gets another fingerprint");
-  return ok();
-}
-
 status may_create_alias(const state_view& state, const object& row) {
   const auto& alias = std::get<image_alias>(row);
   if (!state.row<image>(alias.head.project, alias.target))
@@ -222,6 +208,11 @@ void keep_image(const object& old, object& next) {
   after.fingerprint = before.fingerprint;
   after.size_bytes = before.size_bytes;
   after.locations = before.locations;
+  after.unpacked_bytes = before.unpacked_bytes;
+}
+
+void keep_project(const object& old, object& next) {
+  std::get<project>(next).deleted_images = std::get<project>(old).deleted_images;
 }
 
 void keep_member(const object& old, object& next) {
@@ -385,7 +376,8 @@ table_rules project_rules() {
           .may_rename = may_rename_project,
           .taken = taken_project,
           .check_name = check_project_name,
-          .may_replace = may_replace_project};
+          .may_replace = may_replace_project,
+          .keep = keep_project};
 }
 
 table_rules profile_rules() {

@@ -78,7 +78,7 @@ constexpr config_key project_table[] = {
     {"limits.containers", values::count, acts, harmless, denied, "Maximum number of containers"},
     {"limits.cpu", values::count, acts, harmless, denied, "Maximum total CPUs of the instances"},
     {"limits.disk", values::size, acts, harmless, denied,
-     "Maximum total size of the root disks and volumes"},
+     "Maximum total size of the root disks and volumes, and of a restricted project's images"},
     {"limits.disk.pool.", values::size, acts, harmless, denied,
      "Maximum total size of the root disks and volumes in one storage pool"},
     {"limits.instances", values::count, acts, harmless, denied, "Maximum number of instances"},

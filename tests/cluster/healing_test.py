@@ -195,10 +195,11 @@ class Healing(unittest.TestCase):
         member = self.cluster[1]
         lost = upload_image(self.unix, self.cluster.folder, "lost", "2")
         for name, alias in (("c1", "tiny"), ("c2", "lost"), ("c3", "tiny")):
-            self.unix.done("POST", "/1.0/instances?target=n2", {"name": name, "start": True, "source": {"type": "image", "alias": alias},
-                                                                "config": {"cluster.healing": "recreate"}})
+            self.unix.done("POST", "/1.0/instances?target=n2", {"name": name, "start": True, "source": {"type": "image", "alias": alias}})
             self.addCleanup(self.drop, name)
         self.unix.done("DELETE", f"/1.0/images/{lost}")
+        for name in ("c1", "c2", "c3"):
+            self.unix.done("PATCH", f"/1.0/instances/{name}", {"config": {"cluster.healing": "recreate"}})
         self.unix.done("PUT", "/1.0/instances/c3/state", {"action": "stop", "force": True})
         wait_for(lambda: "volatile.healing.guarded" in self.shown("c1")["config"])
         member.kill()

@@ -10,6 +10,7 @@
 #include "actors/state/networks/network_changes.hpp"
 #include "actors/state/references/reference_table.hpp"
 #include "actors/state/restrictions/grants.hpp"
+#include "actors/state/restrictions/image_usage.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules.hpp"
 #include "actors/state/rules/applications.hpp"
@@ -181,6 +182,7 @@ outcome create_record(transaction& tx, const requestor& who, object row, device_
     i->claims.clear();
     i->resume = power::stopped;
     resolve_origin(tx, nullptr, *i);
+    remember_arriving_image(tx, *i);
     record_volume_owners(tx, nullptr, *i, source);
   }
   if (auto* v = std::get_if<volume>(&row)) v->depends_on = {};
@@ -251,6 +253,7 @@ outcome handle(transaction& tx, const requestor& who, const erase_object& b) {
     emit_for(tx, who, one, "deleted");
     tx.erase(key_of(one));
   }
+  if (const auto* i = std::get_if<image>(row.get())) remember_deleted_image(tx, *i);
   erase_dependents(tx, *row);
   leave_over(tx, *row);
   tx.erase(b.key);

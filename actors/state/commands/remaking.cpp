@@ -3,6 +3,7 @@
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/networks/network_changes.hpp"
 #include "actors/state/references/volume_replicas.hpp"
+#include "actors/state/restrictions/image_usage.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules.hpp"
 #include "actors/state/rules/vaults.hpp"
@@ -213,8 +214,10 @@ outcome handle(transaction& tx, const requestor& who, const remake_object& b) {
   if (auto may = check_kept(tx, who, *old, next, all); !may) return refuse(may.error());
   if (auto moved = move_dependent_volumes(tx, who, *old, where); !moved)
     return refuse(moved.error());
-  if (auto* i = std::get_if<instance>(&next))
+  if (auto* i = std::get_if<instance>(&next)) {
     record_volume_owners(tx, &std::get<instance>(*old), *i, device_source::stored);
+    remember_arriving_image(tx, *i);
+  }
   if (where != b.key.project) {
     for (auto& row : kept) set_home(row, where);
     for (auto& row : all_of<backup>(tx, b.key.id)) {

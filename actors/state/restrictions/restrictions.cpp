@@ -3,6 +3,7 @@
 #include "actors/state/instance_references.hpp"
 #include "actors/state/network_users.hpp"
 #include "actors/state/restrictions/counted_objects.hpp"
+#include "actors/state/restrictions/image_usage.hpp"
 #include "actors/state/restrictions/principal.hpp"
 #include "actors/state/restrictions/quotas.hpp"
 #include "actors/state/restrictions/redaction.hpp"
@@ -244,6 +245,23 @@ std::vector<member_of_project> profile_in(const state_view& s, const project& p,
   return {{one->head.id, one->name, {one->config, one->devices}, true}};
 }
 
+/// Checks `limits.disk` with the project's images. A project that exceeds the limit may make every
+/// change that does not increase its usage.
+/// @param disk_bytes of the root disks and volumes after the change
+status check_disk_with_images(const state_view& s, const project& p, const object& next,
+                              std::uint64_t disk_bytes) {
+  const auto limit = value_in(p.config, "limits.disk");
+  const auto images = counted_image_bytes(s, p, &next);
+  if (images == 0 || disk_bytes + images <= units::bytes(limit).value_or(UINT64_MAX)) return ok();
+  if (const auto before = used_of(s, p, "limits.disk"); before && disk_bytes + images <= *before)
+    return ok();
+  return bad("Reached maximum aggregate value " + in_quotes(limit) +
+             " for \"limits.disk\" in project " + in_quotes(p.name) + ": its images would take " +
+             std::to_string(images >> 10) + " KiB unpacked, and its disks " +
+             std::to_string(disk_bytes >> 10) +
+             " KiB. Delete images and their instances, or ask for a higher limit");
+}
+
 status check_project(const state_view& s, const project& p, const object& next) {
   const bool counts = has_limits(p);
   if (!counts && !is_restricted(p)) return ok();
@@ -272,7 +290,10 @@ status check_project(const state_view& s, const project& p, const object& next) 
       added.erase(old);
     if (!added.empty()) return bad(*added.begin());
   }
-  return check_sums(p, all, volumes);
+  if (auto good = check_sums(p, all, volumes); !good) return good;
+  if (std::holds_alternative<project>(next) || value_in(p.config, "limits.disk").empty())
+    return ok();
+  return check_disk_with_images(s, p, next, *sum(p, all, volumes, "limits.disk"));
 }
 
 }  // namespace
@@ -337,7 +358,8 @@ result<std::uint64_t> used_of(const state_view& s, const project& p, const std::
     std::erase_if(all, [&](const member_of_project& i) { return !amount(p, i, limit); });
     std::erase_if(volumes, [](const volume_of_project& v) { return !units::bytes(v.size); });
   }
-  return sum(p, all, volumes, limit);
+  const auto total = sum(p, all, volumes, limit);
+  return total && limit == "limits.disk" ? *total + counted_image_bytes(s, p) : total;
 }
 
 namespace {
@@ -360,7 +382,10 @@ status check_room_for(const state_view& s, const image& next) {
   const auto most = p ? units::bytes(value_in(p->config, "limits.disk")) : std::nullopt;
   if (!most || level_of(s) < levels::fourth) return ok();
   const auto used = used_of(s, *p, "limits.disk");
-  if (!used || *used + next.size_bytes <= *most) return ok();
+  if (!used) return ok();
+  const auto disk_bytes = *used - counted_image_bytes(s, *p);
+  if (counts_towards_limit(s, *p, next)) return check_disk_with_images(s, *p, next, disk_bytes);
+  if (disk_bytes + next.size_bytes <= *most) return ok();
   return fail(errc::bad_request, "The image would take " + std::to_string(next.size_bytes >> 10) +
                                      " KiB, more than limits.disk of project " +
                                      in_quotes(p->name) + " leaves");

@@ -22,8 +22,8 @@ bool sees_network(const project& p, const std::string& name, bool is_managed);
 /// The folder of the server below which a project sees a path; none: it does not see it. Without
 /// restrictions all lies below "/".
 std::optional<std::string> seen_below(const project& p, const std::string& path);
-/// What the instances of a project have of such a limit. @errors errc::bad_request names the
-/// instance that has none, or one that cannot be summed.
+/// What the instances of a project have of such a limit; `limits.disk` includes volumes and images.
+/// @errors errc::bad_request names the instance that has none, or one that cannot be summed.
 result<std::uint64_t> used_of(const state_view& s, const project& p, const std::string& limit);
 
 /// Whether every project that the row means something to stays within its limits and restrictions

@@ -48,15 +48,6 @@ outcome handle(transaction& tx, const requestor&, const record_revision& b) {
   return done(given->head.id);
 }
 
-status may_erase_image(const state_view& s, const object& row) {
-  if (!supports(s, feature::application_revisions)) return ok();
-  if (!is_needed_by_application(s, std::get<image>(row), 1)) return ok();
-  return fail(errc::bad_request,
-              "Cannot delete image " + std::get<image>(row).fingerprint.substr(0, 12) +
-                  ": an application runs it, or keeps it for an undo. See \"muster app history\", "
-                  "or set application.replicas=0 first");
-}
-
 void rename_in_backends(transaction& tx, const profile& before, const std::string& name) {
   if (!supports(tx.level(), feature::application_renames)) return;
   for (auto& balancer : tx.all<load_balancer>()) {

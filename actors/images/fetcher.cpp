@@ -25,6 +25,19 @@ constexpr auto begins_within = std::chrono::seconds(3);  ///< a transfer that wa
 constexpr auto describe_time_max = std::chrono::minutes(2);
 constexpr std::size_t transfers_max = 4;
 constexpr int rounds_max = 2;  ///< how often each source is tried
+constexpr auto check_trusted_for = std::chrono::minutes(10);
+constexpr const char* repair_advice =
+    "Import the image again, or refresh the image if it came from an image server";
+
+/// Returns a text that changes when the file is written to or replaced; empty if it is missing.
+std::string stamp_of(const std::string& path) {
+  struct stat about{};
+  if (::stat(path.c_str(), &about) != 0) return {};
+  return std::to_string(about.st_ino) + " " + std::to_string(about.st_size) + " " +
+         std::to_string(about.st_ctim.tv_sec) + "." + std::to_string(about.st_ctim.tv_nsec);
+}
+
+bool is_true(const result<bool>& answer) { return answer && *answer; }
 
 status read_from(const rpc::client& peers, const member& from, const read_image& request,
                  clock::time_point deadline, const part_sink& take) {
@@ -47,6 +60,20 @@ status fetcher::fetch(project_id project, const std::string& fingerprint) {
                                                     : fail(errc::not_found, "Image not found");
 }
 
+status fetcher::fetch_intact(project_id project, const std::string& fingerprint) {
+  if (storage::has_image(data_dir_, fingerprint)) {
+    const auto is_intact = verify(fingerprint);
+    if (!is_intact && is_intact.error().code != errc::not_found) return is_intact.error();
+    if (is_intact && !*is_intact) return fetch_file(fingerprint, {});
+  }
+  return fetch(project, fingerprint);
+}
+
+bool fetcher::has_usable_file(const std::string& fingerprint) {
+  return storage::has_image(data_dir_, fingerprint) &&
+         (holders_of(fingerprint).contains(server_.self()) || is_true(verify(fingerprint)));
+}
+
 status fetcher::fetch_file(const std::string& fingerprint, const std::vector<member_id>& sources) {
   if (is_witness(*server_.local_view(), server_.self())) return witness_refusal(server_.name());
   const auto has_record = [&] {
@@ -54,11 +81,13 @@ status fetcher::fetch_file(const std::string& fingerprint, const std::vector<mem
   };
   const bool had_record = has_record();
   std::optional<storage::incoming_mark> mark(std::in_place, data_dir_, fingerprint);
-  const auto received = storage::has_image(data_dir_, fingerprint)
+  const auto received = has_usable_file(fingerprint)
                             ? ok()
                             : get(fingerprint, sources, clock::now() + transfer_time_max);
   auto located = received ? locate(fingerprint, true) : received;
   mark.reset();
+  if (!received)
+    ignore_error(note_missing(fingerprint), "the next comparison of files tries again");
   // If the image was deleted during the transfer, the mark has kept its files from being removed.
   if (had_record || !received)
     storage::remove_image(data_dir_, fingerprint,
@@ -69,10 +98,10 @@ status fetcher::fetch_file(const std::string& fingerprint, const std::vector<mem
 /// In the records of all projects that have it.
 status fetcher::locate(const std::string& fingerprint, bool is_here) {
   const auto self = server_.self();
-  for (const auto& row : server_.local_view()->all<image>()) {
+  for (const auto& row : server_.local_view()->referring<image>({table::image, fingerprint})) {
     const bool is_noted =
         std::find(row.locations.begin(), row.locations.end(), self) != row.locations.end();
-    if (row.fingerprint != fingerprint || is_noted == is_here) continue;
+    if (is_noted == is_here) continue;
     auto told = server_.write(locate_image{key_of(row), self, is_here}, {}, "images",
                               clock::now() + limits::write_deadline);
     if (!told && told.error().code != errc::not_found) return told.error();
@@ -81,10 +110,7 @@ status fetcher::locate(const std::string& fingerprint, bool is_here) {
 }
 
 status fetcher::note_missing(const std::string& fingerprint) {
-  auto others = holders_of(fingerprint);
-  const bool is_noted = others.erase(server_.self()) != 0;
-  if (!is_noted || others.empty() || storage::has_image(data_dir_, fingerprint)) return ok();
-  return locate(fingerprint, false);
+  return storage::has_image(data_dir_, fingerprint) ? ok() : locate(fingerprint, false);
 }
 
 /// Whoever comes second waits for the first.
@@ -104,9 +130,7 @@ status fetcher::get(const std::string& fingerprint, const std::vector<member_id>
   } else {
     ++running_;
     guard.unlock();
-    auto how = storage::has_image(data_dir_, fingerprint)
-                   ? ok()
-                   : get_from_any(fingerprint, sources, deadline);
+    auto how = has_usable_file(fingerprint) ? ok() : get_from_any(fingerprint, sources, deadline);
     guard.lock();
     mine->how = std::move(how);
     --running_;
@@ -125,7 +149,9 @@ std::set<member_id> fetcher::holders_of(const std::string& fingerprint) const {
 failure fetcher::nobody_has(const std::set<member_id>& holders) const {
   const auto names = names_of(*server_.local_view(), {holders.begin(), holders.end()});
   return fail(errc::unavailable,
-              names.empty() ? "Image not available on any online member: no member has its file"
+              names.empty() ? "Image not available on any online member: no member has its file, "
+                              "or the file is damaged. " +
+                                  std::string(repair_advice)
                             : "Image not available on any online member: its file is on " + names +
                                   ", which cannot be reached. Start one of them and try again");
 }
@@ -133,7 +159,8 @@ failure fetcher::nobody_has(const std::set<member_id>& holders) const {
 /// The first that gives it; after one that fails another goes on where that one ended.
 status fetcher::get_from_any(const std::string& fingerprint, std::vector<member_id> sources,
                              clock::time_point deadline) {
-  const auto holders = holders_of(fingerprint);
+  auto holders = holders_of(fingerprint);
+  holders.erase(server_.self());
   for (const auto id : holders)
     if (std::find(sources.begin(), sources.end(), id) == sources.end()) sources.push_back(id);
   std::erase(sources, server_.self());
@@ -174,7 +201,11 @@ status fetcher::get_from(const member& from, const std::string& fingerprint,
   if (!cut && !was_answered)
     return cut.error().code == errc::unavailable ? fail(errc::not_leader, cut.error().detail)
                                                  : cut.error();
-  if (!cut) return get_whole(from, fingerprint, deadline);
+  if (!cut) {
+    auto whole = get_whole(from, fingerprint, deadline);
+    if (!whole) (void)has_whole(from, fingerprint);
+    return whole;
+  }
   auto chunks = storage::parse_chunks(cut->data);
   if (!chunks) return chunks.error();
   auto begun = storage::incoming_image::begin(data_dir_, fingerprint, *std::move(chunks));
@@ -221,13 +252,15 @@ bool fetcher::has_whole(const member& where, const std::string& fingerprint) con
 }
 
 bool fetcher::is_whole_somewhere(const std::string& fingerprint) {
+  const auto holders = holders_of(fingerprint);
   std::size_t whole = 0;
-  for (const auto id : holders_of(fingerprint)) {
+  for (const auto id : holders) {
     const auto who = server_.local_view()->row<member>({}, {id.value});
-    const bool is_own = id == server_.self();
-    const auto own = is_own ? check(fingerprint) : result<bool>(false);
-    if ((own && *own) || (!is_own && who && has_whole(*who, fingerprint))) ++whole;
+    if (id == server_.self() ? is_true(check(fingerprint)) : who && has_whole(*who, fingerprint))
+      ++whole;
   }
+  if (whole != holders.size())  // other members have changed the image's locations
+    ignore_error(server_.wait_readable(), "the caller's next write reports a lost quorum");
   return whole != 0;
 }
 
@@ -273,39 +306,65 @@ status fetcher::replace_damaged(const std::string& fingerprint) {
   auto others = holders_of(fingerprint);
   others.erase(server_.self());
   if (others.empty())
-    return fail(
-        errc::corrupt,
-        "No other member has a copy: delete the image if it is still listed, and import it again");
+    return fail(errc::corrupt, "No other member has a copy. " + std::string(repair_advice));
   return fetch_file(fingerprint, {});
 }
 
+result<bool> fetcher::verify(const std::string& fingerprint) {
+  last_check last;
+  {
+    const std::lock_guard guard(lock_);
+    if (const auto at = checks_.find(fingerprint); at != checks_.end()) last = at->second;
+  }
+  if (last.stamp.empty() || clock::now() - last.at > check_trusted_for ||
+      last.stamp != stamp_of(storage::image_path(data_dir_, fingerprint)))
+    return check(fingerprint);
+  if (!last.is_intact) MUSTER_TRY(discard_damaged(fingerprint, last.stamp));
+  return last.is_intact;
+}
+
+void fetcher::remember_check(const std::string& fingerprint, std::string stamp, bool is_intact) {
+  const auto now = clock::now();
+  const std::lock_guard guard(lock_);
+  std::erase_if(checks_, [&](const auto& one) { return now - one.second.at > check_trusted_for; });
+  checks_[fingerprint] = {std::move(stamp), now, is_intact};
+}
+
 result<bool> fetcher::check(const std::string& fingerprint) {
-  if (!storage::has_image(data_dir_, fingerprint)) return fail(errc::not_found, "no such file");
-  storage::forget_chunks(data_dir_, fingerprint);
   const auto path = storage::image_path(data_dir_, fingerprint);
-  struct stat checked{};
-  if (::stat(path.c_str(), &checked) != 0) return fail(errc::not_found, "no such file");
+  const auto stamp = stamp_of(path);
+  if (stamp.empty()) {
+    MUSTER_TRY(note_missing(fingerprint));
+    return fail(errc::not_found, "no such file");
+  }
+  storage::forget_chunks(data_dir_, fingerprint);
   const auto read = storage::check_fingerprint(path, fingerprint);
+  if (!read && read.error().code != errc::corrupt) return read.error();
+  remember_check(fingerprint, stamp, read.ok());
   if (read) return true;
-  if (read.error().code != errc::corrupt) return read.error();
+  MUSTER_TRY(discard_damaged(fingerprint, stamp));
+  // An upload or a transfer may have replaced the file meanwhile.
+  const auto now = stamp_of(path);
+  return now.empty() || now == stamp ? result<bool>(false) : check(fingerprint);
+}
+
+/// The last file of an image stays for manual salvage, although it does not count as a copy.
+status fetcher::discard_damaged(const std::string& fingerprint, const std::string& stamp) {
   (void)server_.wait_readable().ok();  // others may have got theirs just now
+  const auto path = storage::image_path(data_dir_, fingerprint);
+  if (stamp_of(path) != stamp) return ok();
   auto others = holders_of(fingerprint);
   others.erase(server_.self());
-  if (others.empty()) return false;  // the last one: better than none
-  // The file is deleted before the record changes: the leader answers that change with an order to
-  // fetch the image, which would find the damaged file and record it as a copy again. For the same
-  // reason a fetch in progress does not protect the file. An upload may have replaced it, though.
-  struct stat now{};
-  if (::stat(path.c_str(), &now) == 0 && now.st_ino != checked.st_ino) return check(fingerprint);
-  if (::unlink(path.c_str()) != 0 && errno != ENOENT)
-    return fail(errc::unavailable,
-                "Failed to delete the damaged image file " + path + ": " + std::strerror(errno));
-  log_line(log_part::images, log_level::warning,
-           "Deleted this member's damaged copy of image " + fingerprint.substr(0, 12) +
-               "; it is fetched again from another member when it is needed");
+  if (!others.empty()) {
+    if (::unlink(path.c_str()) != 0 && errno != ENOENT)
+      return fail(errc::unavailable,
+                  "Failed to delete the damaged image file " + path + ": " + std::strerror(errno));
+    log_line(log_part::images, log_level::warning,
+             "Deleted this member's damaged copy of image " + fingerprint.substr(0, 12) +
+                 "; it is fetched again from another member when it is needed");
+  }
   storage::forget_chunks(data_dir_, fingerprint);
-  if (auto told = locate(fingerprint, false); !told) return told.error();
-  return false;
+  return locate(fingerprint, false);
 }
 
 void add_call_handlers(rpc::handlers& calls, fetcher& files) {

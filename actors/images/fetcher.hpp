@@ -20,14 +20,19 @@ public:
   fetcher(node::local_member& server, const rpc::client& peers, std::string data_dir)
       : server_(server), peers_(peers), data_dir_(std::move(data_dir)) {}
 
-  /// The file is here, and the records of all projects say so. A file that is here is asked of
-  /// nobody. @errors errc::not_found, errc::unavailable, errc::timed_out
+  /// Ensures that this member has the file, and that the records of all projects list this member.
+  /// A file that the records list already is not read.
+  /// @errors errc::not_found, errc::unavailable, errc::timed_out
   status fetch(project_id project, const std::string& fingerprint);
-  /// The same for whatever project. @param sources whom to ask first, in this order
+  /// Like `fetch`, but also verifies a file that the records list, and replaces a damaged file.
+  status fetch_intact(project_id project, const std::string& fingerprint);
+  /// The same as `fetch` for whatever project. @param sources whom to ask first, in this order
   status fetch_file(const std::string& fingerprint, const std::vector<member_id>& sources);
 
-  /// Drops the note that the file is here, if it is not and another member has one.
+  /// Removes this member from the image's locations if the file is missing here.
   status note_missing(const std::string& fingerprint);
+  /// Like `check`, but trusts a result of the last minutes if the file has not changed since then.
+  result<bool> verify(const std::string& fingerprint);
 
   /// For another member: how the file here is cut, or the one that comes. @errors errc::not_found
   result<std::string> chunks_of(const std::string& fingerprint);
@@ -35,11 +40,12 @@ public:
   std::shared_ptr<storage::incoming_image> coming(const std::string& fingerprint) const;
   /// What comes: fingerprint → bytes here, bytes in all.
   std::map<std::string, std::pair<std::uint64_t, std::uint64_t>> all_coming() const;
-  /// Whether a member that can be reached has a whole one: each reads its own. Damaged ones go, as
-  /// `check` says.
+  /// Makes each member in the image's locations `check` its file, and returns whether a reachable
+  /// member has an intact copy.
   bool is_whole_somewhere(const std::string& fingerprint);
-  /// Reads the file here; a damaged one goes if another member has one, and the records say so.
-  /// True: it was good.
+  /// Reads this member's file, and returns whether the file is intact. A missing or damaged file is
+  /// removed from the image's locations. A damaged file is deleted if another member has a copy.
+  /// @errors errc::not_found if the file is missing
   result<bool> check(const std::string& fingerprint);
   /// Discards the file here if it is damaged, and fetches an intact one from another member.
   status replace_damaged(const std::string& fingerprint);
@@ -50,6 +56,16 @@ private:
     status how = ok();
     std::shared_ptr<storage::incoming_image> file;
   };
+  /// The result of the last `check` of a file.
+  struct last_check {
+    std::string stamp;  ///< changes when the file is written to or replaced
+    rpc::clock::time_point at{};
+    bool is_intact = false;
+  };
+  /// Returns whether this member has a file that the records list, or that is verified now.
+  bool has_usable_file(const std::string& fingerprint);
+  void remember_check(const std::string& fingerprint, std::string stamp, bool is_intact);
+  status discard_damaged(const std::string& fingerprint, const std::string& stamp);
   status locate(const std::string& fingerprint, bool is_here);
   status get(const std::string& fingerprint, const std::vector<member_id>& sources,
              rpc::clock::time_point deadline);
@@ -69,6 +85,7 @@ private:
   mutable std::mutex lock_;
   std::condition_variable changed_;
   std::map<std::string, std::shared_ptr<transfer>> transfers_;  ///< by fingerprint
+  std::map<std::string, last_check> checks_;                    ///< by fingerprint
   std::size_t running_ = 0;
 };
 

@@ -30,6 +30,11 @@ std::optional<std::set<member_id>> holders_of(const state_view& s, const std::st
   return all;
 }
 
+bool is_lost(const state_view& s, const std::string& fingerprint) {
+  const auto holders = holders_of(s, fingerprint);
+  return holders && holders->empty();
+}
+
 int replicas_wanted(const state_view& s) {
   const auto text = value_in(s.only<server_config>().value_or(server_config{}).config,
                              "cluster.images_minimal_replica");

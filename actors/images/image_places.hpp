@@ -14,6 +14,8 @@ namespace muster::images {
 std::map<std::string, std::set<member_id>> holders_by_image(const state_view& s);
 /// None: there is no such image.
 std::optional<std::set<member_id>> holders_of(const state_view& s, const std::string& fingerprint);
+/// Returns whether the image exists, but no member, online or not, is known to have an intact copy.
+bool is_lost(const state_view& s, const std::string& fingerprint);
 /// cluster.images_minimal_replica; -1: on all members.
 int replicas_wanted(const state_view& s);
 /// "n1, n2"

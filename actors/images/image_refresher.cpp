@@ -48,7 +48,8 @@ void update_all(refresher_pointer self, const settings_pointer& with) {
   std::vector<image> all;
   if (with->leads())
     for (auto& i : with->all())
-      if (i.auto_update && !i.origin.server.empty()) all.push_back(std::move(i));
+      if ((i.auto_update && !i.origin.server.empty()) || !i.followers.empty())
+        all.push_back(std::move(i));
   if (!all.empty() && start_update(self, with, std::move(all))) return;
   for (auto& one : std::exchange(state.waiting, {})) one.deliver(true);
 }

@@ -1,6 +1,7 @@
 #include "actors/images/images_actor.hpp"
 
 #include "actors/images/image_places.hpp"
+#include "actors/images/image_sizes.hpp"
 #include "actors/reconcile/workers.hpp"
 #include "actors/state/references/reference_table.hpp"
 #include "schemas/basic/limits.hpp"
@@ -80,7 +81,7 @@ void drop_unnoted(const images_settings& with) {
           return u.fingerprint == file.fingerprint && u.is_elsewhere;
         });
       });
-    else if (const auto good = with.files->check(file.fingerprint); good && *good)
+    else if (const auto good = with.files->verify(file.fingerprint); good && *good)
       (void)with.files->fetch_file(file.fingerprint, {}).ok();
   }
 }
@@ -182,6 +183,7 @@ reader_handle::behavior_type image_reader(reader_handle::stateful_pointer<reader
   return {[=, of = std::move(with)](read_a_file) {
             if (std::exchange(self->state.is_reading, true)) return;
             worker.request("check of an image file", file_read{}, [of, read = self->state.read] {
+              measure_images(*of.server, of.data_dir);
               const auto now = node::clock::now();
               for (const auto& fingerprint :
                    storage::images_older_than(of.data_dir, record_comes_within)) {

@@ -34,13 +34,17 @@ images_handle::behavior_type images_actor(images_handle::stateful_pointer<images
                                           images_settings with);
 
 struct reader_settings {
+  node::local_member* server = nullptr;
   std::string data_dir;
   fetcher* files = nullptr;
   std::function<void(const std::string&)> log;
 };
 struct reader_state {
+  /// When each file was last read, by fingerprint. This field must be declared before `is_reading`:
+  /// CAF tries to initialize the first field with a pointer to the actor, which a bool would
+  /// accept.
+  std::map<std::string, node::clock::time_point> read;
   bool is_reading = false;
-  std::map<std::string, node::clock::time_point> read;  ///< by fingerprint, when last
   static inline const char* name = "image reader";
 };
 

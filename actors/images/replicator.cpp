@@ -6,6 +6,7 @@
 #include "actors/state/log_rules.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/features.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/witnesses.hpp"
 #include "storage/threads/tasks.hpp"
@@ -25,7 +26,9 @@ constexpr auto copy_time_max = std::chrono::minutes(31);
 constexpr auto surplus_kept = std::chrono::seconds(5);
 constexpr auto read_counts = std::chrono::minutes(10);  ///< a copy was read, and is taken for whole
 constexpr auto short_unsaid = std::chrono::seconds(15);  ///< then there is a warning
-constexpr std::size_t copies_max = 8;                    ///< at once, in the whole cluster
+/// After a restore, the members need a moment to report the files that they have.
+constexpr auto loss_unsaid = std::chrono::seconds(5);
+constexpr std::size_t copies_max = 8;  ///< at once, in the whole cluster
 
 /// Copies that failed are tried again after 1 s to 60 s.
 std::chrono::seconds pause_after(int failed) {
@@ -179,45 +182,57 @@ void replicator::carry_out(const trim& t, const state_view& view) {
       writes_.emplace_back(locate_image{key_of(row), t.at, false});
 }
 
-/// Fingerprint → why, of images that have had too few copies for a while.
-std::map<std::string, std::string> replicator::said_of(const std::vector<shortage>& all,
-                                                       const state_view& view) {
+/// Fingerprint → warning, of images that have had too few copies for a while.
+std::map<std::string, raise_warning> replicator::said_of(const std::vector<shortage>& all,
+                                                         const state_view& view) {
   const auto now = with_.now();
   std::erase_if(short_since_, [&](const auto& one) {
     return std::none_of(all.begin(), all.end(),
                         [&](const shortage& s) { return s.fingerprint == one.first; });
   });
-  std::map<std::string, std::string> said;
+  std::map<std::string, raise_warning> said;
   for (const auto& s : all) {
     const auto since = short_since_.try_emplace(s.fingerprint, now).first->second;
-    if (now - since < short_unsaid || said.contains(s.fingerprint)) continue;
-    auto& why = said[s.fingerprint];
-    why = "image " + s.fingerprint.substr(0, 12) + " is stored on fewer members than required";
+    const bool has_no_copy =
+        is_lost(view, s.fingerprint) && supports(view, feature::intact_image_copies);
+    if (now - since < (has_no_copy ? loss_unsaid : short_unsaid)) continue;
+    auto why = "image " + s.fingerprint.substr(0, 12);
+    if (has_no_copy) {
+      said[s.fingerprint] = {warning_type::image_file_lost,
+                             {},
+                             {},
+                             "the file of " + why + " is missing or damaged on all members",
+                             severity::high};
+      continue;
+    }
+    why += " is stored on fewer members than required";
     if (!s.away.empty()) why += "; " + names_of(view, s.away) + " cannot be reached";
     const auto failed = failed_.lower_bound({s.fingerprint, {}});
     if (failed != failed_.end() && failed->first.first == s.fingerprint)
       why += "; " + failed->second.why;
+    said[s.fingerprint] = {warning_type::image_copies_missing, {}, {}, why, severity::moderate};
   }
   return said;
 }
 
 /// One warning an image; settled when it is not so any more.
-void replicator::warn(const std::map<std::string, std::string>& said, const state_view& view) {
-  std::map<row_key, std::string> wanted;
-  if (!said.empty())
-    for (const auto& row : view.all<image>())
-      if (const auto at = said.find(row.fingerprint); at != said.end())
-        wanted[key_of(row)] = at->second;
+void replicator::warn(const std::map<std::string, raise_warning>& said, const state_view& view) {
+  std::map<row_key, raise_warning> wanted;
+  for (const auto& [fingerprint, what] : said)
+    for (const auto& about : view.referrers({table::image, fingerprint}, table::image))
+      (wanted[about] = what).about = about;
   for (const auto& w : view.all<warning>()) {
-    if (w.type != warning_type::image_copies_missing || w.status == warning_status::resolved)
+    const bool is_loss = w.type == warning_type::image_file_lost;
+    if ((!is_loss && w.type != warning_type::image_copies_missing) ||
+        w.status == warning_status::resolved)
       continue;
-    if (!wanted.contains(w.about))
+    const auto row = view.row<image>(w.about.project, w.about.id);
+    if (const auto at = wanted.find(w.about); at != wanted.end() && at->second.type == w.type)
+      wanted.erase(at);                                             // it is said
+    else if (!is_loss || !row || !is_lost(view, row->fingerprint))  // a new leader waits again
       writes_.emplace_back(settle_warning{w.type, w.location, w.about});
-    wanted.erase(w.about);  // it is said
   }
-  for (const auto& [about, why] : wanted)
-    writes_.emplace_back(
-        raise_warning{warning_type::image_copies_missing, {}, about, why, severity::moderate});
+  for (auto& [about, what] : wanted) writes_.emplace_back(std::move(what));
 }
 
 namespace {

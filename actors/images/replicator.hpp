@@ -69,9 +69,9 @@ private:
                  const std::function<void()>& wake);
   void begin(order& o, const std::function<void()>& wake);
   void carry_out(const trim& t, const state_view& view);
-  std::map<std::string, std::string> said_of(const std::vector<shortage>& all,
-                                             const state_view& view);
-  void warn(const std::map<std::string, std::string>& said, const state_view& view);
+  std::map<std::string, raise_warning> said_of(const std::vector<shortage>& all,
+                                               const state_view& view);
+  void warn(const std::map<std::string, raise_warning>& said, const state_view& view);
 
   replicator_settings with_;
   std::vector<command_body> writes_;

@@ -224,8 +224,8 @@ void daemon::spawn_keepers() {
           },
           scheduled_, [this] { return workflows::measured_hosts(*work_); }, stop_member});
   reader_ = system_.spawn<caf::detached>(
-      images::image_reader,
-      images::reader_settings{with_.data_dir, fetcher_.get(), log_of(log_part::images)});
+      images::image_reader, images::reader_settings{node_.get(), with_.data_dir, fetcher_.get(),
+                                                    log_of(log_part::images)});
   images_ = system_.spawn<caf::detached>(images::images_actor, std::move(i));
 }
 
@@ -284,7 +284,9 @@ void daemon::spawn_workflows() {
        [this](instances::order_ptr what) {
          caf::anon_send(instances_, instances::begin_order{std::move(what)});
        },
-       [this](project_id in, const std::string& image) { return fetcher_->fetch(in, image); },
+       [this](project_id in, const std::string& image) {
+         return fetcher_->fetch_intact(in, image);
+       },
        log_workflow},
       rows_,
       [this](scheduler::placement_wish what, bool leader_cannot) {

@@ -2,18 +2,16 @@
 
 #include "actors/host/limits/user_ids.hpp"
 #include "actors/host/process/pid_namespaces.hpp"
-#include "actors/images/fetcher.hpp"
 #include "actors/instances/ready_state.hpp"
 #include "actors/node/node.hpp"
 #include "actors/reconcile/nic_spec.hpp"
 #include "actors/workflows/instances/moves.hpp"
-#include "http/message/send_file.hpp"
+#include "http/resources/images/image_export.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
-#include "storage/images/image_files.hpp"
 #include "storage/instances/container_files.hpp"
 
 #include <optional>
@@ -147,18 +145,8 @@ response send_guest_image(const workflows::context& ctx, const state_view& s, co
     return refused(403, "not authorized: security.guestapi.images of the instance is false");
   const auto found = s.by_name<image>(home_of(s, i.head.project, "images"), r.segments[2]);
   if (!found || !(found->is_public || found->cached)) return refused(404, "not found");
-  if (auto here = ctx.images().fetch(found->head.project, found->fingerprint); !here)
-    return refused(503, "the image is unavailable on this server");
-  const auto path = storage::image_path(ctx.server().data_dir(), found->fingerprint);
-  const auto name = storage::export_name(found->fingerprint, path, found->root_at);
-  if (found->root_at != 0)
-    return send_form(path, {{"metadata", storage::export_name("meta-" + found->fingerprint, path),
-                             0, found->root_at},
-                            {found->type == machine_type ? storage::disk_name : "rootfs", name,
-                             found->root_at, found->size_bytes - found->root_at}});
-  auto answer = send_file(r, path);
-  answer.headers["Content-Disposition"] = "inline;filename=" + name;
-  return answer;
+  auto answer = send_intact_image(ctx, r, *found);
+  return answer ? *std::move(answer) : refused(503, "the image is unavailable on this server");
 }
 
 }  // namespace

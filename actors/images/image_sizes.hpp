@@ -1,0 +1,10 @@
+#pragma once
+#include "actors/node/local_member.hpp"
+
+namespace muster::images {
+
+/// Records the unpacked size of this member's images that count towards a project's limit, and were
+/// added below format level 12. Reads each such image to its end.
+void measure_images(node::local_member& server, const std::string& data_dir);
+
+}  // namespace muster::images

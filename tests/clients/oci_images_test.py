@@ -9,6 +9,7 @@ import tempfile
 import threading
 import unittest
 
+from image_builder import damage, has_intact_file
 from incus_test import Incus
 from loopback import Cluster, wait_for
 from registry import Registry, busybox, command, file, directory, link
@@ -209,6 +210,19 @@ class OciImages(unittest.TestCase):
             for state["status"] in (429, 503):
                 self.c[0].unix(90).done("POST", "/1.0/instances", {"name": f"c{state['status']}", "source": source})
         self.assertIn("Using the stored copy of image limited", "".join(m.log_text() for m in self.c.members))
+
+    def test_copy_and_refresh_pull_an_image_again_whose_files_are_lost(self) -> None:
+        self.registry.make("lost", [], *command("true"))
+        self.pull(self.registry.url, "lost", aliases=[{"name": "lost"}])
+
+        def target() -> str:
+            return self.c[0].unix().get("/1.0/images/aliases/lost").metadata["target"]
+        for repair in (lambda: self.pull(self.registry.url, "lost"), lambda: self.incus("image", "refresh", "lost")):
+            wait_for(lambda: all(has_intact_file(member, target()) for member in self.c.members))
+            for member in self.c.members:
+                damage(member, target())
+            repair()
+            self.assertTrue(any(has_intact_file(member, target()) for member in self.c.members))
 
     def test_new_registry_password_also_applies_to_images_pulled_earlier(self) -> None:
         for name in ("one", "two"):

@@ -9,6 +9,7 @@ import time
 from archived_files_test import with_entries
 from holding import monitor_of
 from hosts import run
+from image_builder import BINARY, damage, failure_of, unified
 from loopback import Cluster, upload_image, wait_for
 from stalled_storage_test import stalled
 from views import SETTLING_S, ProblemTest, covers
@@ -179,6 +180,28 @@ class Pools(WorkloadProblemTest):
         self.expect_resolved("pool_full")
         run("mount", "-o", "remount,nr_inodes=500", disk)
         self.expect_open("pool_full")
+
+    @covers("image_file_lost")
+    def test_image_whose_only_file_is_damaged(self):
+        self.start(1, cluster_type=Cluster)
+        image = upload_image(self.api, self.cluster.folder)
+        damage(self.member, image)
+        self.assertEqual(self.api.get(f"/1.0/images/{image}/export").status, 503)
+        self.expect_open("image_file_lost")
+        content = pathlib.Path(self.cluster.folder, "tiny.tar.gz").read_bytes()
+        self.assertIn("was replaced", failure_of(self.api, "POST", "/1.0/images", content, BINARY))
+        self.expect_resolved("image_file_lost")
+
+    @covers("project_over_disk_limit")
+    def test_project_whose_images_exceed_its_limit(self):
+        self.start(1, cluster_type=Cluster)
+        config = {"features.images": "true", "limits.disk": "1MiB"}
+        self.api.done("POST", "/1.0/projects", {"name": "shop", "config": config})
+        image = self.api.done("POST", "/1.0/images?project=shop", unified(bytes(2 << 20)), headers=BINARY)["metadata"]["fingerprint"]
+        self.api.done("PATCH", "/1.0/projects/shop", {"config": {**config, "restricted": "true"}})
+        self.expect_open("project_over_disk_limit", without_message=["project_over_disk_limit"])  # left to the project
+        self.api.done("DELETE", f"/1.0/images/{image}?project=shop")
+        self.expect_resolved("project_over_disk_limit")
 
     @covers("moved_volume_unconfirmed", "image_copies_missing")
     def test_copies_that_wait_for_a_member(self):

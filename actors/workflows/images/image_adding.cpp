@@ -2,7 +2,9 @@
 
 #include "actors/host/background.hpp"
 #include "actors/images/fetcher.hpp"
+#include "actors/images/image_places.hpp"
 #include "actors/workflows/images/image_copies.hpp"
+#include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/images/remote/runtime_config.hpp"
 #include "actors/workflows/left_out_warnings.hpp"
 #include "actors/workflows/vm_level.hpp"
@@ -21,7 +23,8 @@ namespace {
 constexpr auto inspection_wait_max = std::chrono::minutes(5);
 
 /// Reads an image's metadata. Only a few inspections run at once, since each keeps a core busy.
-result<storage::image_metadata> inspect(const storage::image_upload& file,
+/// @param may_be_from_tenant the image must not be another reading of another project's image
+result<storage::image_metadata> inspect(const storage::image_upload& file, bool may_be_from_tenant,
                                         std::set<std::string>& left_out) {
   static std::counting_semaphore<2> places{2};
   if (!places.try_acquire_for(inspection_wait_max))
@@ -33,6 +36,8 @@ result<storage::image_metadata> inspect(const storage::image_upload& file,
   auto metadata = storage::inspect_image_for_import(file.path(), file.root_at(), left_out);
   MUSTER_TRY(metadata);
   MUSTER_TRY(storage::check_image_boundary(file.path(), file.root_at()));
+  if (file.root_at() == 0 && may_be_from_tenant)
+    MUSTER_TRY(storage::check_single_archive(file.path(), file.size_bytes()));
   return metadata;
 }
 
@@ -62,19 +67,36 @@ status add_aliases(const context& ctx, const caller& by, const image_request& w,
   return ok();
 }
 
-namespace {
-
-/// Replaces the file of an existing image with this identical upload if no member has an intact
-/// copy. Returns whether the file was replaced.
 result<bool> repair_image(const context& ctx, storage::image_upload& file) {
   const auto fingerprint = file.finish();
   if (ctx.images().is_whole_somewhere(fingerprint)) return false;
   MUSTER_TRY(file.keep());
   MUSTER_TRY(ctx.images().fetch_file(fingerprint, {}));
-  // Check the copies again. This deletes the damaged copies, which were kept as long as there was
-  // no intact copy.
-  (void)ctx.images().is_whole_somewhere(fingerprint);
   return true;
+}
+
+namespace {
+
+/// Stores the file, and then the record, so that a record never names a missing file.
+result<outcome> store_image(const context& ctx, const caller& by, image i,
+                            storage::image_upload& file) {
+  // Runs while the file is still being written to disk.
+  const auto cut = storage::describe_image(file.path());
+  MUSTER_TRY(file.keep());
+  if (cut) storage::note_chunks(ctx.server().data_dir(), i.fingerprint, *cut);
+  const auto holders = [&] {
+    return images::holders_of(*ctx.server().local_view(), i.fingerprint);
+  };
+  // All projects share the file, so their records list the same locations.
+  if (holders()) MUSTER_TRY(ctx.images().fetch_file(i.fingerprint, {}));
+  auto locations = holders().value_or(std::set<member_id>{});
+  locations.insert(ctx.server().self());
+  i.locations.assign(locations.begin(), locations.end());
+  auto done = ctx.submit(by, create_object{i});
+  // Otherwise a project at its limit could fill the disk with refused uploads.
+  if (!done && done.error().code != errc::unknown_outcome)
+    file.withdraw([&] { return holders().has_value(); });
+  return done;
 }
 
 }  // namespace
@@ -85,11 +107,14 @@ status add_image(const context& ctx, const caller& by, const image_request& w,
   if (!w.fingerprint.empty() && w.fingerprint != fingerprint)
     return fail(errc::refused,
                 "fingerprints don't match, got " + fingerprint + " expected " + w.fingerprint);
-  std::set<std::string> left_out;
-  auto metadata = inspect(file, left_out);
-  MUSTER_TRY(metadata);
   image i;
   i.head.project = w.project;
+  record_origin(*ctx.server().local_view(), w, i);
+  std::set<std::string> left_out;
+  const bool may_be_from_tenant =
+      by.is_restricted() || has_restricted_source(*ctx.server().local_view(), i);
+  auto metadata = inspect(file, may_be_from_tenant, left_out);
+  MUSTER_TRY(metadata);
   i.fingerprint = fingerprint;
   i.filename = w.filename;
   i.architecture = metadata->architecture;
@@ -108,15 +133,14 @@ status add_image(const context& ctx, const caller& by, const image_request& w,
   i.profiles = w.profiles;
   i.made_ms = w.made_ms != 0 ? w.made_ms : metadata->made_ms;
   i.expires_ms = w.expires_ms != 0 ? w.expires_ms : metadata->expires_ms;
-  i.locations = {ctx.server().self()};
   const auto view = ctx.server().local_view();
   if (metadata->is_disk) {
     MUSTER_TRY(check_all_support_vms(*view));
     i.type = machine_type;
   }
-  record_origin(*view, w, i);
   if (supports(*view, feature::image_origins))  // older members would drop the field
     i.last_used_ms = w.last_used_ms;
+  if (supports(*view, feature::unpacked_images)) i.unpacked_bytes = metadata->unpacked_bytes;
   if (view->by_name<image>(i.head.project, i.fingerprint)) {
     const auto is_repaired = repair_image(ctx, file);
     MUSTER_TRY(is_repaired);
@@ -126,12 +150,7 @@ status add_image(const context& ctx, const caller& by, const image_request& w,
             (*is_repaired ? ". Its missing or damaged file was replaced, and it can be used again"
                           : ""));
   }
-  // Runs while the file is still being written to disk.
-  const auto cut = storage::describe_image(file.path());
-  // Store the file first, so that a record never names a missing file.
-  MUSTER_TRY(file.keep());
-  if (cut) storage::note_chunks(ctx.server().data_dir(), i.fingerprint, *cut);
-  auto done = ctx.submit(by, create_object{i});
+  const auto done = store_image(ctx, by, i, file);
   MUSTER_TRY(done);
   MUSTER_TRY(add_aliases(ctx, by, w, done->id));
   await_copies(ctx, i.fingerprint, [&](const string_map& more) {

@@ -26,6 +26,8 @@ struct image_request {
   std::uint64_t last_used_ms = 0;
   image_origin origin;
   bool is_trusted = false;  ///< an unrestricted client named the source
+  /// If a registry's image exists already, its copies are read, and a lost image is replaced.
+  bool verifies_copies = false;
 };
 
 /// Removes the properties whose value is empty.
@@ -36,6 +38,9 @@ void record_origin(const state_view& s, const image_request& w, image& i);
 /// Gives the image the requested aliases.
 status add_aliases(const context& ctx, const caller& by, const image_request& w,
                    object_id image_id);
+/// Replaces the file of an existing image with an identical file if no reachable member has an
+/// intact copy. Returns whether the file was replaced.
+result<bool> repair_image(const context& ctx, storage::image_upload& file);
 /// Creates an image from a completely received file, and waits until it is replicated. Blocks the
 /// calling thread.
 status add_image(const context& ctx, const caller& by, const image_request& w,

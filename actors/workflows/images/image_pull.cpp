@@ -1,10 +1,13 @@
 #include "actors/workflows/images/image_pull.hpp"
 
 #include "actors/images/fetcher.hpp"
+#include "actors/workflows/images/image_copies.hpp"
+#include "actors/workflows/images/image_followers.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
 #include "actors/workflows/images/remote/registry_logins.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/features.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
 
@@ -39,12 +42,29 @@ bool may_set_origin(const image_request& w, const image& there) {
   return there.cached || there.origin.server.empty() || !there.origin_is_trusted;
 }
 
+/// Returns whether the request would make the image's aliases follow another source than before, or
+/// would ask for updates from a source that the image does not record.
+bool needs_second_source(const state_view& s, const image_request& w, const image& there) {
+  return supports(s, feature::intact_image_copies) && !there.cached && !w.origin.server.empty() &&
+         !there.origin.server.empty() && !is_same_source(w.origin, there.origin) &&
+         there.origin_is_trusted == w.is_trusted &&
+         (w.auto_update || (there.auto_update && may_set_origin(w, there)));
+}
+
 /// Applies the request to an image that exists already. The image now counts as explicitly
 /// requested, so it stays when no instance uses it.
 status update_existing_image(const context& ctx, const caller& by, image there,
                              const image_request& w, node::operations::handle& h) {
   const auto before = there;
-  if (may_set_origin(w, there)) record_origin(*ctx.server().local_view(), w, there);
+  const auto s = ctx.server().local_view();
+  // The client adds its aliases afterwards, so the request's source becomes the image's own.
+  if (needs_second_source(*s, w, there)) {
+    if (const auto own = own_settings_of(*s, there); own.auto_update || !own.aliases.empty())
+      add_follower(there, own);
+    there = with_settings(there, {w.origin, w.is_trusted, w.auto_update});
+  } else if (may_set_origin(w, there)) {
+    record_origin(*s, w, there);
+  }
   there.is_public = there.is_public || w.is_public;
   there.auto_update = (there.auto_update && !there.cached) || w.auto_update;
   there.cached = false;
@@ -57,9 +77,10 @@ status update_existing_image(const context& ctx, const caller& by, image there,
   return add_aliases(ctx, by, w, there.head.id);
 }
 
-/// Downloads the file of an image whose record exists, but whose file no reachable member has.
-status pull_file(const context& ctx, const remote_image& from, project_id where,
-                 node::operations::handle& h) {
+}  // namespace
+
+status download_image_file(const context& ctx, const remote_image& from, project_id where,
+                           node::operations::handle& h) {
   auto file = storage::image_upload::begin(ctx.server().data_dir());
   MUSTER_TRY(file);
   MUSTER_TRY(download(from, **file, h));
@@ -69,8 +90,6 @@ status pull_file(const context& ctx, const remote_image& from, project_id where,
   MUSTER_TRY((*file)->keep());
   return ctx.images().fetch(where, from.what.fingerprint);
 }
-
-}  // namespace
 
 std::vector<std::string> known_profiles(const state_view& s, project_id in,
                                         std::vector<std::string> names) {
@@ -109,12 +128,12 @@ status ensure_image(const context& ctx, const caller& by, const image_query& que
   const auto view = ctx.server().local_view();
   const auto where = home_of(*view, in, "images");
   const bool is_known = view->by_name<image>(where, fingerprint).has_value();
-  if (is_known && ctx.images().fetch(where, fingerprint)) return ok();
+  if (is_known && ctx.images().fetch_intact(where, fingerprint)) return ok();
   auto from = find_remote_image(query);
   MUSTER_TRY(from);
   if (from->what.fingerprint != fingerprint)
     return fail(errc::refused, "the image has changed on the image server; try again");
-  if (is_known) return pull_file(ctx, *from, where, h);
+  if (is_known) return download_image_file(ctx, *from, where, h);
   image_request w;
   w.project = where;
   w.fingerprint = fingerprint;
@@ -134,6 +153,7 @@ status ensure_image(const context& ctx, const caller& by, const image_query& que
 
 status copy_from_registry(const context& ctx, const caller& by, const image_query& query,
                           image_request w, node::operations::handle& h) {
+  w.verifies_copies = true;
   const auto pulled = pull_from_registry(ctx, by, query, w, h);
   MUSTER_TRY(pulled);
   w.fingerprint = pulled->row.fingerprint;
@@ -144,7 +164,15 @@ status copy_from_registry(const context& ctx, const caller& by, const image_quer
 
 status copy_image(const context& ctx, const caller& by, const remote_image& from,
                   const image_request& w, node::operations::handle& h) {
-  const auto there = ctx.server().local_view()->by_name<image>(w.project, w.fingerprint);
+  const auto find = [&] {
+    return ctx.server().local_view()->by_name<image>(w.project, w.fingerprint);
+  };
+  if (find()) {
+    if (!ctx.images().is_whole_somewhere(w.fingerprint))
+      MUSTER_TRY(download_image_file(ctx, from, w.project, h));
+    await_copies(ctx, w.fingerprint, [](const string_map&) {});
+  }
+  const auto there = find();
   return there ? update_existing_image(ctx, by, *there, w, h)
                : download_new_image(ctx, by, from, w, h);
 }

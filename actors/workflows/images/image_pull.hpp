@@ -19,8 +19,11 @@ std::vector<std::string> known_profiles(const state_view& s, project_id in,
 /// Downloads a new image from another server. Blocks the calling thread.
 status download_new_image(const context& ctx, const caller& by, const remote_image& from,
                           const image_request& w, node::operations::handle& h);
-/// Downloads an image from another server. If the image exists already, only applies the rest of
-/// the request. Blocks the calling thread.
+/// Downloads the file of an image whose record exists, but whose file no reachable member has.
+status download_image_file(const context& ctx, const remote_image& from, project_id where,
+                           node::operations::handle& h);
+/// Downloads an image from another server. If the image exists already, applies the rest of the
+/// request, and downloads the file only if no member has an intact copy. Blocks the calling thread.
 status copy_image(const context& ctx, const caller& by, const remote_image& from,
                   const image_request& w, node::operations::handle& h);
 /// Pulls an image from an OCI registry. If the image exists already, only applies the rest of the

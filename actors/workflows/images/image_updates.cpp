@@ -1,10 +1,14 @@
 #include "actors/workflows/images/image_updates.hpp"
 
+#include "actors/images/fetcher.hpp"
+#include "actors/images/image_places.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
+#include "actors/state/rules/images.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "actors/workflows/images/image_copies.hpp"
+#include "actors/workflows/images/image_followers.hpp"
 #include "actors/workflows/images/image_pull.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
-#include "schemas/application_replicas.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
@@ -26,32 +30,42 @@ std::uint64_t day_ms() {
   return shorter ? units::number(shorter, hour_ms).value_or(1) : 24 * hour_ms;
 }
 
-status move_aliases(const context& ctx, const caller& by, const image& from, const image& to) {
-  for (auto alias : ctx.server().local_view()->all<image_alias>(from.head.project)) {
-    if (alias.target != from.head.id) continue;
-    alias.target = to.head.id;
-    const auto seen = alias.head.modified;
-    MUSTER_TRY(ctx.submit(by, replace_object{std::move(alias), seen}));
+status move_aliases(const context& ctx, const caller& by, const image& from,
+                    const std::vector<std::uint64_t>& ids, const image& to) {
+  for (const auto id : ids) {
+    auto alias = ctx.server().local_view()->row<image_alias>(from.head.project, {id});
+    if (!alias || alias->target != from.head.id) continue;
+    alias->target = to.head.id;
+    const auto seen = alias->head.modified;
+    MUSTER_TRY(ctx.submit(by, replace_object{*std::move(alias), seen}));
   }
   return ok();
 }
 
-/// Copies the old image's settings to its newer version `to`, which may already exist because it
-/// was cached for an instance.
-status inherit(const context& ctx, const caller& by, const image& from, image to) {
-  const auto before = to;
-  to.is_public = to.is_public || from.is_public;
-  if (to.cached && from.cached) to.auto_update = to.auto_update || from.auto_update;
-  if (to.cached && !from.cached) {
-    to.cached = false;
-    to.auto_update = from.auto_update;
-    to.profiles = from.profiles;
-    to.origin = from.origin;
-    to.origin_is_trusted = from.origin_is_trusted;
+/// Applies `change` to the image's current record, unless the image was deleted. Members change the
+/// record too when they get their copies, so a conflict is retried.
+status change_image(const context& ctx, const caller& by, const image& of,
+                    const std::function<void(image&)>& change) {
+  constexpr int attempts_max = 10;
+  for (int attempt = 1;; ++attempt) {
+    const auto before = ctx.server().local_view()->row<image>(of.head.project, of.head.id);
+    if (!before) return ok();
+    auto next = *before;
+    change(next);
+    if (next == *before) return ok();
+    const auto done = ctx.submit(by, replace_object{std::move(next), before->head.modified});
+    if (done) return ok();
+    if (done.error().code != errc::changed || attempt == attempts_max) return done.error();
   }
-  if (to == before) return ok();
-  const auto done = ctx.submit(by, replace_object{std::move(to), before.head.modified});
-  return done ? ok() : status(done.error());
+}
+
+/// Gives the newer version `next` the settings of `old`, and the aliases with these ids.
+status pass_on_aliases(const context& ctx, const caller& by, const image& old,
+                       const std::vector<std::uint64_t>& aliases, const image& next) {
+  MUSTER_TRY(change_image(ctx, by, next, [&](image& i) {
+    i = inherited(*ctx.server().local_view(), old, aliases, i);
+  }));
+  return move_aliases(ctx, by, old, aliases, next);
 }
 
 /// Returns whether a cached image is the one that its source alias refers to for `architecture`. An
@@ -75,53 +89,139 @@ status check_same_architecture(const image& old, const image& next) {
                                  old.architecture + ". Copy it as a new image");
 }
 
-/// Downloads the image that the source alias now refers to, with the old image's settings. Returns
-/// its fingerprint.
-result<std::string> download_newest(const context& ctx, const caller& by, const image& old,
-                                    const image_query& query, node::operations::handle& h) {
-  image_request w;
-  w.project = old.head.project;
-  w.profiles = old.profiles;
-  w.is_public = old.is_public;
-  w.is_cached = old.cached;
-  w.auto_update = old.auto_update;
-  w.last_used_ms = old.last_used_ms;
-  w.origin = old.origin;
-  w.is_trusted = old.origin_is_trusted;
-  if (is_from_registry(old.origin)) {
-    const auto pulled = pull_from_registry(ctx, by, query, w, h);
-    return pulled ? result<std::string>(pulled->row.fingerprint) : pulled.error();
-  }
-  const auto from = find_remote_image(query);
-  MUSTER_TRY(from);
-  MUSTER_TRY(check_same_architecture(old, from->what));
-  w.fingerprint = from->what.fingerprint;
-  w.filename = from->what.filename;
-  w.properties = from->what.properties;
-  const auto is_here = [&] {
-    return ctx.server().local_view()->find(table::image, w.project, w.fingerprint).has_value();
-  };
-  if (w.fingerprint != old.fingerprint && !is_here())
-    if (auto come = download_new_image(ctx, by, *from, w, h); !come && !is_here())
-      return come.error();
-  return w.fingerprint;
-}
+/// One refresh of an image.
+struct image_refresh {
+  const context& ctx;
+  const caller& by;
+  node::operations::handle& h;
+  bool is_automatic = false;
+  bool has_changed = false;  ///< a newer version was installed, or a lost file was downloaded
 
-/// Deletes an image that a newer version has replaced. An image that an application needs stays as
-/// a cached image without updates, and expires when it is no longer needed.
-status retire_image(const context& ctx, const caller& by, const image& old) {
-  const auto s = ctx.server().local_view();
-  auto kept = s->row<image>(old.head.project, old.head.id);
-  if (!kept) return ok();
-  const bool is_needed = is_needed_by_application(*s, *kept);
-  kept->cached = true;
-  kept->auto_update = false;
-  const auto done = ctx.submit(by, is_needed ? command_body{replace_object{*kept, {}}}
-                                             : command_body{erase_object{key_of(old), {}}});
-  return done || done.error().code == errc::not_found ? ok() : status(done.error());
-}
+  [[nodiscard]] result<image_query> query_for(const image& old) const {
+    const auto view = ctx.server().local_view();
+    MUSTER_TRY(state::check_image_server(*view, old.head.project, old.origin.server));
+    const bool is_trusted = !by.is_restricted() && !has_restricted_source(*view, old);
+    return image_query{old.origin,
+                       {},
+                       {},
+                       may_be_local_server(ctx, is_trusted, old.origin.server),
+                       old.architecture,
+                       web_proxy_of(*view),
+                       old.type == machine_type};
+  }
+
+  /// Downloads the file of an existing image if no member has an intact copy. An automatic update
+  /// does not download a file that is merely on an offline member.
+  status repair(const remote_image& from, project_id where) {
+    const auto& fingerprint = from.what.fingerprint;
+    if (!ctx.images().is_whole_somewhere(fingerprint) &&
+        (!is_automatic || images::is_lost(*ctx.server().local_view(), fingerprint))) {
+      MUSTER_TRY(download_image_file(ctx, from, where, h));
+      has_changed = true;
+    }
+    if (!is_automatic) await_copies(ctx, fingerprint, [](const string_map&) {});
+    return ok();
+  }
+
+  /// Downloads the image that the source alias now refers to, with the old image's settings.
+  /// Returns its fingerprint.
+  result<std::string> download_newest(const image& old) {
+    const auto query = query_for(old);
+    MUSTER_TRY(query);
+    image_request w;
+    w.project = old.head.project;
+    w.profiles = old.profiles;
+    w.is_public = old.is_public;
+    w.is_cached = old.cached;
+    w.auto_update = old.auto_update;
+    w.last_used_ms = old.last_used_ms;
+    w.origin = old.origin;
+    w.is_trusted = old.origin_is_trusted;
+    w.verifies_copies = true;
+    if (is_from_registry(old.origin)) {
+      const auto pulled = pull_from_registry(ctx, by, *query, w, h);
+      MUSTER_TRY(pulled);
+      has_changed = has_changed || pulled->is_repaired;
+      return pulled->row.fingerprint;
+    }
+    const auto from = find_remote_image(*query);
+    MUSTER_TRY(from);
+    MUSTER_TRY(check_same_architecture(old, from->what));
+    w.fingerprint = from->what.fingerprint;
+    w.filename = from->what.filename;
+    w.properties = from->what.properties;
+    const auto is_here = [&] {
+      return ctx.server().local_view()->find(table::image, w.project, w.fingerprint).has_value();
+    };
+    if (is_here())
+      MUSTER_TRY(repair(*from, w.project));
+    else if (w.fingerprint != old.fingerprint)
+      if (auto come = download_new_image(ctx, by, *from, w, h); !come && !is_here())
+        return come.error();
+    return w.fingerprint;
+  }
+
+  /// Downloads the lost file of an older version that stays, if its server still offers the file.
+  status repair_older_version(const image& old) {
+    if (is_from_registry(old.origin) ||
+        !ctx.server().local_view()->row<image>(old.head.project, old.head.id) ||
+        ctx.images().is_whole_somewhere(old.fingerprint))
+      return ok();
+    auto query = query_for(old);
+    MUSTER_TRY(query);
+    query->from.alias = old.fingerprint;
+    const auto from = find_remote_image(*query);
+    MUSTER_TRY(from);
+    if (from->what.fingerprint != old.fingerprint)
+      return fail(errc::not_found, "its server no longer offers that version");
+    return repair(*from, old.head.project);
+  }
+
+  /// Updates the aliases of a follower; without a follower, updates the image itself.
+  status follow(const image& stored, const image_follower* follower) {
+    auto old = follower != nullptr ? with_settings(stored, *follower) : stored;
+    const auto newest = download_newest(old);
+    MUSTER_TRY(newest);
+    if (*newest == old.fingerprint) return ok();
+    const auto next = ctx.server().local_view()->by_name<image>(old.head.project, *newest);
+    if (!next)
+      return fail(errc::unavailable,
+                  "the updated image was deleted before it could replace the old image");
+    MUSTER_TRY(check_same_architecture(old, *next));
+    if (follower == nullptr) {
+      MUSTER_TRY(replace_image(ctx, by, old, *next));
+    } else {
+      MUSTER_TRY(pass_on_aliases(ctx, by, old, follower->aliases, *next));
+      MUSTER_TRY(change_image(ctx, by, old, [&](image& i) { remove_follower(i, *follower); }));
+    }
+    has_changed = true;
+    warn_on_error(repair_older_version(old),
+                  "Failed to download the lost file of image " + old.fingerprint.substr(0, 12));
+    return ok();
+  }
+};
 
 }  // namespace
+
+status replace_image(const context& ctx, const caller& by, const image& old, const image& next) {
+  const auto s = ctx.server().local_view();
+  const auto now = s->row<image>(old.head.project, old.head.id);
+  if (!now) return ok();
+  MUSTER_TRY(pass_on_aliases(ctx, by, *now, own_settings_of(*s, *now).aliases, next));
+  if (now->followers.empty() && !state::is_image_needed(*ctx.server().local_view(), *now)) {
+    const auto done = ctx.submit(by, erase_object{key_of(old), {}});
+    return done || done.error().code == errc::not_found ? ok() : status(done.error());
+  }
+  return change_image(ctx, by, old, [](image& i) {
+    if (i.followers.empty()) {
+      i.cached = true;
+      i.auto_update = false;
+    } else {
+      i = with_settings(i, i.followers.front());
+      i.followers.erase(i.followers.begin());
+    }
+  });
+}
 
 bool is_unused(const state_view& s, const image& i, std::uint64_t now_ms) {
   if (!i.cached) return false;
@@ -129,7 +229,7 @@ bool is_unused(const state_view& s, const image& i, std::uint64_t now_ms) {
       image_setting(s, i.head.project, "images.remote_cache_expiry", "10"), setting_max);
   const auto used_ms = std::max(i.last_used_ms, i.head.created_ms);
   return days.value_or(0) != 0 && used_ms + *days * day_ms() < now_ms &&
-         !is_needed_by_application(s, i);
+         !state::is_image_needed(s, i);
 }
 
 bool has_restricted_source(const state_view& s, const image& i) {
@@ -169,36 +269,27 @@ std::uint64_t update_hours(const state_view& s, project_id where) {
 }
 
 result<bool> refresh_image(const context& ctx, const caller& by, const image& old,
-                           node::operations::handle& h) {
-  if (old.origin.server.empty())
+                           node::operations::handle& h, bool is_automatic) {
+  if (old.origin.server.empty() && old.followers.empty())
     return fail(
         errc::not_found,
         "Image source not found: only public images that were copied by alias can be refreshed");
-  const auto view = ctx.server().local_view();
-  MUSTER_TRY(state::check_image_server(*view, old.head.project, old.origin.server));
-  const bool is_trusted = !by.is_restricted() && !has_restricted_source(*view, old);
-  const auto newest = download_newest(ctx, by, old,
-                                      {old.origin,
-                                       {},
-                                       {},
-                                       may_be_local_server(ctx, is_trusted, old.origin.server),
-                                       old.architecture,
-                                       web_proxy_of(*view),
-                                       old.type == machine_type},
-                                      h);
-  MUSTER_TRY(newest);
-  if (state::is_raised(*view, warning_type::image_update_failed, {}, key_of(old)))
+  image_refresh refresh{ctx, by, h, is_automatic};
+  auto outcome = ok();
+  const auto follow = [&](const image_follower* follower) {
+    if (auto done = refresh.follow(old, follower); !done) outcome = std::move(done);
+  };
+  for (const auto& follower : old.followers)
+    if (follower.auto_update || !is_automatic) follow(&follower);
+  // A request cannot name an alias. If a follower had a newer version, the request was not meant
+  // for the version that was copied without updates.
+  if (!old.origin.server.empty() && (old.auto_update || (!is_automatic && !refresh.has_changed)))
+    follow(nullptr);
+  MUSTER_TRY(outcome);
+  if (state::is_raised(*ctx.server().local_view(), warning_type::image_update_failed, {},
+                       key_of(old)))
     MUSTER_TRY(ctx.submit(by, settle_warning{warning_type::image_update_failed, {}, key_of(old)}));
-  if (*newest == old.fingerprint) return false;
-  const auto next = ctx.server().local_view()->by_name<image>(old.head.project, *newest);
-  if (!next)
-    return fail(errc::unavailable,
-                "the updated image was deleted before it could replace the old image");
-  MUSTER_TRY(check_same_architecture(old, *next));
-  MUSTER_TRY(inherit(ctx, by, old, *next));
-  MUSTER_TRY(move_aliases(ctx, by, old, *next));
-  MUSTER_TRY(retire_image(ctx, by, old));
-  return true;
+  return refresh.has_changed;
 }
 
 std::optional<image> find_cached_image(const state_view& s, project_id where,
@@ -209,7 +300,7 @@ std::optional<image> find_cached_image(const state_view& s, project_id where,
   s.each(table::image, where, [&](const object& o) {
     const auto& i = std::get<image>(o);
     if (i.cached && i.auto_update && i.origin == from && (i.type == machine_type) == of_vm &&
-        is_cached_for(i, architecture))
+        is_cached_for(i, architecture) && !images::is_lost(s, i.fingerprint))
       found = i;
     return !found;
   });

@@ -19,11 +19,16 @@ bool has_restricted_source(const state_view& s, const image& i);
 /// images never expire.
 bool is_unused(const state_view& s, const image& i, std::uint64_t now_ms);
 
-/// Replaces an image with a newer version, which takes over the aliases. Returns false if there is
-/// no newer version.
+/// Replaces an image with a newer version, which takes over the aliases, and downloads a lost file
+/// again. Returns false if neither was necessary.
+/// @param is_automatic only the aliases with automatic updates are updated
 /// @errors errc::not_found if the source is unknown; errc::unavailable
 result<bool> refresh_image(const context& ctx, const caller& by, const image& old,
-                           node::operations::handle& h);
+                           node::operations::handle& h, bool is_automatic = false);
+/// Moves the settings and the own aliases of `old` to `next`, and deletes `old`. An image with
+/// followers stays for those. An image that an application or a failover needs stays as a cached
+/// image without updates, and expires when it is no longer needed.
+status replace_image(const context& ctx, const caller& by, const image& old, const image& next);
 /// Returns a cached, auto-updated image that was downloaded from the server and under the name that
 /// `from` specifies. Such an image is assumed to be that server's current version.
 std::optional<image> find_cached_image(const state_view& s, project_id where,

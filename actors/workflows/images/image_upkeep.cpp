@@ -2,6 +2,7 @@
 
 #include "actors/node/runtime.hpp"
 #include "actors/workflows/completion_guard.hpp"
+#include "actors/workflows/images/image_followers.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "storage/owners/settled_clock.hpp"
@@ -17,8 +18,9 @@ status update(const context& ctx, const std::vector<image>& all, node::operation
   for (const auto& i : all) {
     const auto running = ctx.server().now();
     if (!running || (*running)->board().raft.now != raft::role::leader) break;
-    if (!ctx.server().local_view()->row<image>(i.head.project, i.head.id)) continue;
-    const auto done = refresh_image(ctx, nobody, i, h);
+    const auto now = ctx.server().local_view()->row<image>(i.head.project, i.head.id);
+    if (!now) continue;
+    const auto done = refresh_image(ctx, nobody, *now, h, true);
     if (done) continue;
     const auto text =
         "image " + i.fingerprint.substr(0, 12) + " could not be updated: " + done.error().detail;
@@ -43,7 +45,8 @@ refresher_settings make_refresher_settings(const context& ctx, raft::stop_member
                                             storage::settled_ms(ctx.server().data_dir()));
   };
   with.period = [&ctx](const image& i) {
-    const bool is_watched = i.auto_update && !i.origin.server.empty();
+    const bool is_watched =
+        has_automatic_updates(i) && (!i.origin.server.empty() || !i.followers.empty());
     return std::chrono::hours(is_watched ? update_hours(*ctx.server().local_view(), i.head.project)
                                          : 0);
   };

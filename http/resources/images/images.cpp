@@ -3,10 +3,12 @@
 #include "actors/node/node.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/workflows/images/image_copies.hpp"
+#include "actors/workflows/images/image_followers.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
 #include "http/message/send_file.hpp"
 #include "http/resources/image_lookup.hpp"
+#include "http/resources/images/image_export.hpp"
 #include "http/resources/images/image_import.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/projects.hpp"
@@ -22,7 +24,9 @@ constexpr auto passed_on_time_max = std::chrono::seconds(10);
 std::string render_image(const request& r, const state_view& s, const image& i) {
   const bool is_trusted = api::access_of(r) >= access::restricted;
   json_writer w;
-  w.begin_object().field("auto_update", i.auto_update).field("properties", i.properties);
+  w.begin_object()
+      .field("auto_update", workflows::has_automatic_updates(i))
+      .field("properties", i.properties);
   w.field("public", i.is_public).field("expires_at", render::time_or_zero(i.expires_ms));
   w.field("profiles", i.profiles).key("aliases").begin_array();
   for (const auto& a : s.all<image_alias>(i.head.project))
@@ -37,10 +41,11 @@ std::string render_image(const request& r, const state_view& s, const image& i) 
   for (const auto id : i.locations)
     if (const auto m = s.row<member>({}, {id.value}); m && is_trusted) w.value(m->name);
   w.end_array();
-  if (!i.origin.server.empty()) {
-    w.key("update_source").begin_object().field("alias", i.origin.alias);
-    w.field("certificate", i.origin.certificate).field("protocol", i.origin.protocol);
-    w.field("server", workflows::without_password(i.origin.server))
+  const auto& origin = i.auto_update || i.followers.empty() ? i.origin : i.followers.front().origin;
+  if (!origin.server.empty()) {
+    w.key("update_source").begin_object().field("alias", origin.alias);
+    w.field("certificate", origin.certificate).field("protocol", origin.protocol);
+    w.field("server", workflows::without_password(origin.server))
         .field("image_type", i.type)
         .end_object();
   }
@@ -49,7 +54,9 @@ std::string render_image(const request& r, const state_view& s, const image& i) 
 
 std::string writable(const image& i) {
   json_writer w;
-  w.begin_object().field("auto_update", i.auto_update).field("properties", i.properties);
+  w.begin_object()
+      .field("auto_update", workflows::has_automatic_updates(i))
+      .field("properties", i.properties);
   w.field("public", i.is_public).field("expires_at", render::time_or_zero(i.expires_ms));
   return w.field("profiles", i.profiles).end_object().take();
 }
@@ -122,7 +129,8 @@ result<image> merged(image i, const json_object& body, bool is_put) {
   for (const auto& [key, value] : properties.value_or(string_map{})) i.properties[key] = value;
   workflows::drop_empty(i.properties);
   i.is_public = body.flag("public", !is_put && i.is_public);
-  i.auto_update = body.flag("auto_update", !is_put && i.auto_update);
+  workflows::set_automatic_updates(
+      i, body.flag("auto_update", !is_put && workflows::has_automatic_updates(i)));
   if (auto profiles = body.list("profiles")) i.profiles = *std::move(profiles);
   if (const auto sent = body.text("expires_at"); !sent.empty()) {
     const auto ms = node::ms_of_rfc3339(sent);
@@ -174,7 +182,7 @@ response pass_on(const request& r, const std::shared_ptr<storage::incoming_image
   return out;
 }
 
-/// The file or a range of it, for clients and for members that lack it.
+/// The file or a range of it, for members that lack it. They verify what they receive.
 response send_image(api& a, const request& r, const std::string& fingerprint) {
   if (!storage::is_fingerprint(fingerprint)) return no_image(fingerprint);
   if (storage::has_image(a.server().data_dir(), fingerprint))
@@ -183,29 +191,14 @@ response send_image(api& a, const request& r, const std::string& fingerprint) {
   return no_image(fingerprint);
 }
 
-/// Metadata and root, as they were uploaded.
-response send_two(const image& i, const std::string& path) {
-  return send_form(path,
-                   {{"metadata", storage::export_name("meta-" + i.fingerprint, path), 0, i.root_at},
-                    {i.type == machine_type ? storage::disk_name : "rootfs",
-                     storage::export_name(i.fingerprint, path, i.root_at), i.root_at,
-                     i.size_bytes - i.root_at}});
-}
-
 response export_image(api& a, const request& r, const state_view& s, const std::string& name) {
   const image_viewer who(a, r);
   const auto i = find_image(s, api::project_of(s, r, "images"), name, &who);
   if (!i) return no_image(name);
-  if (auto here = a.images().fetch(i->head.project, i->fingerprint); !here)
-    return error(here.error());
-  const auto path = storage::image_path(a.server().data_dir(), i->fingerprint);
-  auto answer = i->root_at == 0 ? send_image(a, r, i->fingerprint) : send_two(*i, path);
-  if (answer.status >= 400) return answer;
-  if (i->root_at == 0)
-    answer.headers["Content-Disposition"] =
-        "inline;filename=" + storage::export_name(i->fingerprint, path);
-  answer.headers["X-Incus-Type"] = "incus";
-  return answer;
+  auto answer = send_intact_image(a.work(), r, *i);
+  if (!answer) return error(answer.error());
+  if (answer->status < 400) answer->headers["X-Incus-Type"] = "incus";
+  return *std::move(answer);
 }
 
 response begin_image_push(api& a, request r) {

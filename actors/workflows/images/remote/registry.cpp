@@ -1,10 +1,13 @@
 #include "actors/workflows/images/remote/registry.hpp"
 
 #include "actors/host/process/box_client.hpp"
+#include "actors/images/fetcher.hpp"
+#include "actors/images/image_places.hpp"
 #include "actors/node/join_token.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/reconcile/job_failures.hpp"
+#include "actors/workflows/images/image_copies.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/images/remote/registry_logins.hpp"
 #include "actors/workflows/images/remote/runtime_config.hpp"
@@ -446,11 +449,15 @@ result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
   registry_pull pull(ctx, query, *name, w.project, *place, h);
   const auto digest = pull.look_up();
   MUSTER_TRY(digest);
-  const auto known = [&] {
+  const auto newest_pull = [&](bool is_lost) {
     return newest_image(ctx, w.project, [&](const image& i) {
-      return is_from_registry(i.origin) && value_in(i.properties, "oci.digest") == *digest;
+      return is_from_registry(i.origin) && value_in(i.properties, "oci.digest") == *digest &&
+             images::is_lost(*ctx.server().local_view(), i.fingerprint) == is_lost;
     });
   };
+  const auto known = [&] { return newest_pull(false); };
+  if (const auto there = known(); there && w.verifies_copies)
+    (void)ctx.images().is_whole_somewhere(there->fingerprint);  // records the damaged copies
   if (auto there = known()) return pulled_image{*std::move(there)};
   report_pull_progress(h, "Getting the image from its registry");
   const storage::resource_lock alone(storage::lock_kind::image_pull,
@@ -468,12 +475,19 @@ result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
     return ctx.server().local_view()->by_name<image>(w.project, (*file)->finish());
   };
   // The cluster may already have this image, from an earlier pull of a different manifest.
-  if (auto same = find()) return pulled_image{*std::move(same)};
-  MUSTER_TRY(add_image(ctx, by, w, **file, h));
+  const bool is_new = !find();
+  const auto is_repaired = is_new ? result<bool>(false) : repair_image(ctx, **file);
+  MUSTER_TRY(is_repaired);
+  if (is_new) MUSTER_TRY(add_image(ctx, by, w, **file, h));
+  if (*is_repaired) await_copies(ctx, (*file)->finish(), [](const string_map&) {});
+  // A second pull need not result in the same bytes as the lost file.
+  const auto lost = newest_pull(true);
+  if (const auto next = find(); lost && next && w.verifies_copies)
+    MUSTER_TRY(replace_image(ctx, by, *lost, *next));
   const auto made = find();
   if (!made)
     return fail(errc::unavailable, "the image was deleted immediately after it was pulled");
-  return pulled_image{*made, true};
+  return pulled_image{*made, is_new, *is_repaired};
 }
 
 result<image> pull_for_instance(const context& ctx, const caller& by, const image_query& query,
@@ -491,7 +505,8 @@ result<image> pull_for_instance(const context& ctx, const caller& by, const imag
     return stored ? result<image>(pulled->row) : stored.error();
   }
   const auto earlier = newest_image(ctx, where, [&](const image& i) {
-    return i.origin == query.from && architectures::can_run(query.architecture, i.architecture);
+    return i.origin == query.from && architectures::can_run(query.architecture, i.architecture) &&
+           !images::is_lost(*ctx.server().local_view(), i.fingerprint);
   });
   if (!earlier || pulled.error().code != errc::unavailable) return pulled.error();
   ctx.log("warning", "Using the stored copy of image " + query.from.alias +

@@ -13,6 +13,7 @@ std::string without_password(const std::string& server);
 struct pulled_image {
   image row;
   bool is_new = false;
+  bool is_repaired = false;  ///< the image existed, and its lost file was replaced
 };
 /// Pulls the image that the name in `query` currently refers to, and adds it to `w.project`. A
 /// member runs one pull per project at a time, and downloads no layer twice. Blocks the calling

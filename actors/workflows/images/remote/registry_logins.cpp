@@ -13,22 +13,32 @@ std::string registry_user_in(const std::string& server) {
   return server.substr(begin, server.find_first_of(":@", begin) - begin);
 }
 
+/// Stores the accepted login in `origin` if the origin is on the same registry, and has the same
+/// user or names the same image.
+void replace_login(image_origin& origin, const image_origin& accepted) {
+  if (is_from_registry(origin) &&
+      without_password(origin.server) == without_password(accepted.server) &&
+      (registry_user_in(origin.server) == registry_user_in(accepted.server) ||
+       origin.alias == accepted.alias))
+    origin.server = accepted.server;
+}
+
 }  // namespace
 
 status replace_logins(const context& ctx, const caller& by, project_id where,
                       const image_origin& accepted) {
   constexpr int attempts_max = 5;
-  const auto user = registry_user_in(accepted.server);
-  if (user.empty()) return ok();
+  if (registry_user_in(accepted.server).empty()) return ok();
   for (const auto& listed : ctx.server().local_view()->all<image>(where))
     for (int attempt = 1;; ++attempt) {
       auto i = ctx.server().local_view()->row<image>(where, listed.head.id);
-      if (!i || !is_from_registry(i->origin) || i->origin.server == accepted.server ||
-          without_password(i->origin.server) != without_password(accepted.server) ||
-          (registry_user_in(i->origin.server) != user && i->origin.alias != accepted.alias) ||
-          (i->origin_is_trusted && by.is_restricted()))
-        break;
-      i->origin.server = accepted.server;
+      if (!i) break;
+      const auto before = *i;
+      if (!i->origin_is_trusted || !by.is_restricted()) replace_login(i->origin, accepted);
+      for (auto& follower : i->followers)
+        if (!follower.origin_is_trusted || !by.is_restricted())
+          replace_login(follower.origin, accepted);
+      if (*i == before) break;
       const auto done = ctx.submit(by, replace_object{*i, i->head.modified});
       if (done) break;
       if (done.error().code != errc::changed || attempt == attempts_max)

@@ -93,11 +93,12 @@ result<remote_image> find_by_url(const web_server& at, const image_query& query)
   return found;
 }
 
-/// Always fails: the lost file of an image cannot be downloaded again from an OCI registry, because
-/// a new pull would have another fingerprint. See registry.hpp.
+/// Always fails: an OCI registry cannot be asked for a fingerprint, and a new pull may have another
+/// fingerprint. See registry.hpp.
 result<remote_image> find_in_registry(const web_server&, const image_query&) {
   return fail(errc::unavailable,
-              "no online member has the image's file: delete the image so that it is pulled again");
+              "no online member has an intact copy of the image: start the member that has the "
+              "copy, or repeat the request so that the image is pulled again");
 }
 
 struct protocol {

@@ -77,6 +77,7 @@ result<std::string> outgoing_snapshots::chunk(const std::string& id, std::size_t
     if (!one || n >= one->manifest.chunks().size())
       return fail(errc::not_found, "this member does not have the requested snapshot chunk");
     one->asked = std::max(one->asked, now);
+    if (n + 1 == one->manifest.chunks().size() && one->receivers > 0) --one->receivers;
   }
   counts().snapshot_chunks_sent.fetch_add(1, std::memory_order_relaxed);
   return one->manifest.read_chunk(one->directory, n);
@@ -100,6 +101,7 @@ std::shared_ptr<outgoing_snapshots::snapshot> outgoing_snapshots::find(log_index
   for (const auto& s : kept_) {
     if (s->manifest.index() < at_least) continue;
     s->asked = std::max(s->asked, now);
+    ++s->receivers;
     return s;
   }
   return nullptr;
@@ -110,10 +112,12 @@ std::shared_ptr<outgoing_snapshots::snapshot> outgoing_snapshots::find(log_index
 result<std::shared_ptr<outgoing_snapshots::snapshot>> outgoing_snapshots::make_room(
     clock::time_point now) {
   if (kept_.size() < limits::snapshots_kept_max) return std::shared_ptr<snapshot>();
-  const auto oldest = std::min_element(
-      kept_.begin(), kept_.end(), [](const auto& a, const auto& b) { return a->asked < b->asked; });
-  if (now - (*oldest)->asked < limits::snapshot_in_use_time)
-    return fail(errc::busy, "too many snapshots are being sent");
+  const auto is_being_sent = [&](const auto& s) {
+    return s->receivers > 0 && now - s->asked < limits::snapshot_in_use_time;
+  };
+  const auto oldest = std::ranges::min_element(
+      kept_, {}, [&](const auto& s) { return std::pair(is_being_sent(s), s->asked); });
+  if (is_being_sent(*oldest)) return fail(errc::busy, "too many snapshots are being sent");
   auto old = *oldest;
   kept_.erase(oldest);
   return old;

@@ -39,6 +39,7 @@ private:
     std::string directory;
     snapshot_manifest manifest;
     clock::time_point asked;
+    std::size_t receivers = 1;  ///< that have its manifest, and have not asked for its last chunk
     snapshot(std::string where, snapshot_manifest what, clock::time_point now)
         : directory(std::move(where)), manifest(std::move(what)), asked(now) {}
     ~snapshot();

@@ -160,8 +160,8 @@ BOOST_AUTO_TEST_CASE(a_fetch_goes_on_behind_each_chunk) {
     BOOST_REQUIRE(t.run().ok());
     BOOST_TEST(t.asked.size() == t.chunks() - kept);
     BOOST_TEST(t.manifests == 1);
-    BOOST_TEST(t.log.back() ==
-               "resuming the Raft snapshot transfer: " + std::to_string(kept) + " of 6 chunks received");
+    BOOST_TEST(t.log.back() == "resuming the Raft snapshot transfer: " + std::to_string(kept) +
+                                   " of 6 chunks received");
     t.check_received();
   }
 }
@@ -362,6 +362,17 @@ BOOST_AUTO_TEST_CASE(many_who_ask_at_once_get_the_same_at_once) {
   BOOST_TEST(ids.size() == 1U);
   BOOST_TEST(!ids.contains(""));
   BOOST_CHECK(std::chrono::steady_clock::now() - began < limits::snapshot_manifest_deadline / 4);
+}
+
+BOOST_AUTO_TEST_CASE(snapshot_that_was_fetched_completely_makes_room_at_once) {
+  sender s;
+  for (std::uint64_t i = 1; i <= 2 * limits::snapshots_kept_max; ++i) {
+    s.write();
+    const auto id = s.offer(i);
+    BOOST_REQUIRE(id != "");
+    for (std::size_t n = 0; s.snapshots.chunk(id, n, s.now).ok();) ++n;
+  }
+  BOOST_TEST(s.directories() == limits::snapshots_kept_max);
 }
 
 BOOST_AUTO_TEST_CASE(they_are_few_and_are_dropped_in_time) {

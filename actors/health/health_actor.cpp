@@ -86,7 +86,7 @@ void watcher::look() {
     note(found, all);
   note_clocks(judge_clocks(all, limits::clock_skew_max_ms), peers.size() > 1);
   settle_certificates(*facts, board.raft);
-  note_stalls(*facts, board.raft);
+  note_stalls(*facts, board);
   raise_common_level(*facts);
 }
 
@@ -105,16 +105,17 @@ void watcher::log_quorum(const raft::board_view& board) {
   }
 }
 
-/// Warns of voters that answer heartbeats and accept no entries. A silent member is offline
-/// instead.
-void watcher::note_stalls(const cluster_facts& facts, const raft::status_view& raft) {
+/// Warns of voters that are connected and accept no entries, because their disk hangs or the repair
+/// of their log does not end. A member without a session is offline instead.
+void watcher::note_stalls(const cluster_facts& facts, const raft::board_view& board) {
+  const auto& raft = board.raft;
   using finding = entry_progress::finding;
   if (std::exchange(progress_term_, raft.term) != raft.term) progress_.clear();
   if (const auto* self = facts.find(with_.self); self && self->is_stalled)
     write(settle_warning{warning_type::voter_stalled, with_.self, {}});
   for (const auto& p : raft.progress) {
     const auto* m = facts.find(p.peer);
-    if (!m || !p.active) progress_.erase(p.peer);
+    if (!m || (!p.active && !board.sessions.contains(p.peer))) progress_.erase(p.peer);
     if (!m) continue;
     const auto found =
         progress_[p.peer].observe(p.match, raft.last, ms(last_look_.time_since_epoch()));
@@ -126,8 +127,8 @@ void watcher::note_stalls(const cluster_facts& facts, const raft::status_view& r
           warning_type::voter_stalled,
           p.peer,
           {},
-          "it answers heartbeats, but its log stays at entry " + std::to_string(p.match.value) +
-              " of " + std::to_string(raft.last.value) +
+          "it is connected, but its log stays at entry " + std::to_string(p.match.value) + " of " +
+              std::to_string(raft.last.value) +
               ", so it does not count as a healthy voter. Check its disk and its log",
           severity::high});
   }

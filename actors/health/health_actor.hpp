@@ -40,7 +40,7 @@ private:
   void settle_certificates(const cluster_facts& facts, const raft::status_view& raft);
   void note_clocks(const std::vector<clock_verdict>& verdicts, bool are_most);
   void raise_common_level(const cluster_facts& facts);
-  void note_stalls(const cluster_facts& facts, const raft::status_view& raft);
+  void note_stalls(const cluster_facts& facts, const raft::board_view& board);
   void log_quorum(const raft::board_view& board);
   void write(command_body body);
   void note(const std::vector<verdict>& verdicts, const std::vector<observed>& all);

@@ -38,7 +38,7 @@ std::vector<verdict> judge(const std::vector<observed>& all, std::uint64_t offli
 /// Follows how one member accepts the leader's entries.
 class entry_progress {
 public:
-  /// A member that answers heartbeats and accepts nothing for this time is stalled.
+  /// A member that is connected and accepts nothing for this time is stalled.
   static constexpr std::uint64_t stall_ms = 10'000;
   enum class finding : std::uint8_t { accepts, undecided, stalled };
   /// @param match the last entry that the member has. @param last the leader's last entry

@@ -165,15 +165,15 @@ void balancer::go_on_leaving(const raft::board_view& board) {
 }
 
 /// Returns the reachable voter with the longest log, preferring servers to witnesses; unset if
-/// there is none.
+/// there is none. A voter that answers no heartbeats, as during a repair of its log, comes last.
 member_id balancer::heir(const raft::board_view& board) const {
   const auto facts = with_.facts();
   const auto leaving = keeper_.leaving(steady_ms());
   member_id best;
-  std::tuple<bool, bool, log_index> best_rank;
+  std::tuple<bool, bool, bool, log_index> best_rank;
   for (const auto& p : board.raft.progress) {
     const auto* m = facts->find(p.peer);
-    const std::tuple rank(!m || !m->is_witness, !m || !m->is_database_client, p.match);
+    const std::tuple rank(p.active, !m || !m->is_witness, !m || !m->is_database_client, p.match);
     if (!raft::is_voter(board.raft.members, p.peer) || !is_up(board, p.peer) || p.condemned ||
         (m && m->is_drained) ||
         std::find(leaving.begin(), leaving.end(), p.peer) != leaving.end() ||

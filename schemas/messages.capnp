@@ -12,7 +12,15 @@ struct Configuration {
   standbys @2 :List(UInt64);
   spares @3 :List(UInt64);
 }
-struct HardState { term @0 :UInt64; vote @1 :UInt64; }
+struct HardState {
+  term @0 :UInt64;
+  vote @1 :UInt64;
+  isRepairing @2 :Bool;
+  # In the first record of a log file: the offset at which the records of the previous file end,
+  # and the last index of the log at that point.
+  previousFileEnd @3 :UInt64;
+  previousLastIndex @4 :UInt64;
+}
 struct SnapshotMeta {
   index @0 :UInt64;
   term @1 :UInt64;

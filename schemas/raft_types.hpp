@@ -49,9 +49,11 @@ struct entry {
 struct hard_state {
   raft_term term;
   member_id vote;
+  /// The log was damaged, so the member may have forgotten votes and acknowledged entries.
+  bool is_repairing = false;
   bool operator==(const hard_state&) const = default;
 };
-#define FIELDS_hard_state(F) F(term, Term), F(vote, Vote)
+#define FIELDS_hard_state(F) F(term, Term), F(vote, Vote), F(is_repairing, IsRepairing)
 
 /// Where a snapshot stands; read from inside the checkpoint.
 struct snapshot_meta {

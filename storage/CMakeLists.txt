@@ -12,7 +12,7 @@ muster_library(muster_differences
   SOURCES differences/frames.cpp differences/file_metadata.cpp differences/tree_list.cpp differences/blocks.cpp differences/tree_scan.cpp differences/difference.cpp differences/replay.cpp differences/target_checks.cpp differences/tree_check.cpp
   LINKS muster_files)
 muster_library(muster_raft_log
-  SOURCES log/log_record.cpp log/log_replay.cpp log/log_disk.cpp log/log_file.cpp log/file_content.cpp log/raft_store.cpp
+  SOURCES log/log_record.cpp log/log_replay.cpp log/log_disk.cpp log/log_file.cpp log/file_content.cpp log/raft_store.cpp log/log_salvage.cpp
   LINKS muster_codec muster_files)
 muster_library(muster_storage
   SOURCES rows/keys.cpp rows/state_store.cpp snapshots/snapshot_files.cpp snapshots/snapshot_manifest.cpp

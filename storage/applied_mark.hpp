@@ -2,6 +2,9 @@
 #include "schemas/raft_types.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
+#include "storage/log/log_position.hpp"
+
+#include <optional>
 
 namespace muster::storage {
 
@@ -9,6 +12,10 @@ namespace muster::storage {
 /// disk may be thousands of entries older. After a crash the member replays its own log up to this
 /// entry, with or without a quorum. The file is never synced, so after a power failure it may name
 /// an earlier entry.
+///
+/// The second half of the file names the end of the last synced write to the Raft log. A log that
+/// ends earlier has lost records that the member may have acknowledged. Earlier releases ignore
+/// this half.
 class applied_mark {
 public:
   struct place {
@@ -23,6 +30,10 @@ public:
   /// Stores the last applied entry. If the write fails, the previous entry stays, and is still
   /// valid.
   void store(place last) const;
+  /// Returns nothing if no intact position is stored, or if the file belongs to another Raft log.
+  [[nodiscard]] std::optional<log_position> read_synced() const;
+  /// If the write fails, the previous position stays, and is still a lower bound.
+  void store_synced(log_position end) const;
 
 private:
   std::string whose_;

@@ -39,6 +39,14 @@ inline constexpr const char* raft_log = "/raft";
 inline constexpr const char* state = "/state";
 inline constexpr const char* applied = "/applied";
 inline constexpr const char* diverged = "/condemned";
+/// The members' names, addresses and certificates, for a member that has lost its state.
+inline constexpr const char* known_members = "/members";
+/// Describes the damage of the Raft log for which the last repair was begun.
+inline constexpr const char* log_damage = "/raft/damage";
+/// Describes a replacement of the state until the cluster has a warning about it.
+inline constexpr const char* unreported_replacement = "/state/unreported";
+inline constexpr const char* before_repair = "/before-repair-";
+inline constexpr const char* diverged_state = "/diverged-state-";
 inline constexpr const char* before_recovery = "/before-recover-";
 inline constexpr const char* lineage = "/set-back";
 inline constexpr const char* provenance = "/begun";

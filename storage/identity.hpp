@@ -6,7 +6,7 @@
 
 namespace muster::storage {
 
-/// Who this member is. Made together with the raft store; one without the other: refuse to start.
+/// Who this member is. Made together with the raft store, which is of no use without it.
 struct identity {
   std::string cluster_uuid;
   member_id member;

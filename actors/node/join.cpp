@@ -176,6 +176,7 @@ status node::join(const join_intent& intent) {
 
 /// @param was_asked the cluster may have taken it in: only a no ends that
 status node::check_empty() const {
+  if (auto why = why_damaged()) return *std::move(why);
   if (is_clustered()) return fail(errc::bad_request, "This server is already clustered");
   if (const auto own = local_view();
       !own->all<instance>().empty() || !own->all<image>().empty() || !own->all<volume>().empty())

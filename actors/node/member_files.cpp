@@ -4,12 +4,10 @@
 #include "schemas/basic/damage_advice.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/descriptor.hpp"
-#include "storage/log/log_record.hpp"
 #include "storage/log/raft_store.hpp"
 #include "storage/owners/provenance.hpp"
 #include "storage/snapshots/snapshot_files.hpp"
 
-#include <cstdlib>
 #include <filesystem>
 #include <sstream>
 
@@ -41,22 +39,6 @@ status remove(const std::string& path) {
   return ok();
 }
 
-/// A member's first log record is synced before its identity is stored. A member without any record
-/// has therefore lost its log, and with the log its vote and writes that it has acknowledged.
-status check_log_is_present(const std::string& directory) {
-  auto& disk = storage::log_disk::here();
-  std::string why = "no log file in " + directory + " has a valid first record";
-  for (const auto& name : disk.names_in(directory)) {
-    const auto number = std::strtoull(name.c_str(), nullptr, 16);
-    const auto path = storage::log_file::path_of(directory, number);
-    if (path != directory + "/" + name) continue;
-    const auto file = disk.read(path);
-    if (!file) why = file.error().detail;
-    if (file && storage::record_at(file->bytes(), number, 0)) return ok();
-  }
-  return fail(errc::corrupt, "the raft log is missing or damaged (" + why + ")" + damage_advice);
-}
-
 }  // namespace
 
 bool is_running(const std::string& data_dir) {
@@ -77,12 +59,9 @@ result<std::optional<storage::identity>> find_identity(const std::string& data_d
     if (auto synced = storage::sync_directory(data_dir); !synced) return synced.error();
   }
   if (!is_there(identity) && !is_there(raft)) return std::optional<storage::identity>{};
-  if (!is_there(identity) || !is_there(raft))
-    return fail(errc::corrupt, data_dir + " contains " +
-                                   (is_there(raft) ? "a raft log" : "an identity") + " without " +
-                                   (is_there(raft) ? "an identity" : "its raft log") +
-                                   damage_advice);
-  if (auto present = check_log_is_present(raft); !present) return present.error();
+  if (!is_there(identity))
+    return fail(errc::corrupt,
+                data_dir + " contains a raft log without an identity" + damage_advice);
   auto who = storage::load_identity(identity);
   if (!who) return who.error();
   return std::optional(*who);

@@ -17,7 +17,7 @@ namespace muster::node {
 bool is_running(const std::string& data_dir);
 
 /// Whether the directory holds a member; finishes a creation that a crash has cut short.
-/// @errors errc::corrupt if identity and raft store are not both there.
+/// @errors errc::corrupt if the identity is damaged, or missing beside a raft store.
 result<std::optional<storage::identity>> find_identity(const std::string& data_dir);
 
 /// What a new log holds; nothing: it waits for a leader.

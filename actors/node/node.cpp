@@ -2,9 +2,11 @@
 
 #include "actors/host/limits/running.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/node/stores/damage_tracker.hpp"
 #include "actors/state/cluster/outdated.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/texts/version.hpp"
@@ -169,6 +171,7 @@ status node::run_member() {
                       ", but the member had acknowledged entry " +
                       std::to_string(acknowledged.value));
   };
+  r.show_damage = [this] { show_damage(); };
   r.version = build_version;
   r.level = with_.level;
   auto started = runtime::start(system_, std::move(r));
@@ -181,7 +184,9 @@ status node::run_member() {
     follow_certificate();
   }
   if (address().empty())
-    if (const auto m = local_view()->row<member>({}, {who->member.value})) set_address(m->address);
+    for (const auto& m : (*started)->members())
+      if (m.id() == who->member) set_address(m.address);
+  if (why_damaged()) show_damage();
   refresh_trust();
   with_.show_replaced();
   return ok();
@@ -208,7 +213,7 @@ status node::ensure_bootstrapped(bool enabled) {
 }
 
 void node::hand_over() {
-  if (auto r = now(); r && is_clustered()) (*r)->hand_over();
+  if (auto r = now(); r && is_clustered() && !why_damaged()) (*r)->hand_over();
 }
 
 void node::stop() {
@@ -255,6 +260,7 @@ void node::begin_write(command_body body, const requestor& who, const std::strin
   if (!r) return answer(r.error());
   if ((*r)->is_blocked()) return answer(blocked_failure());
   if (auto why = identity_.exclusion()) return answer(*std::move(why));
+  if (auto why = why_damaged()) return answer(*std::move(why));
   (*r)->begin_write(std::move(body), who, trace, deadline, std::move(answer));
 }
 
@@ -310,6 +316,7 @@ status node::wait_readable() const {
   const auto r = now();
   if (auto how = read(freshness::strict); !how) return how.error();
   if (r) (*r)->note_current();
+  if (r) (*r)->report_replaced_state();
   identity_.record_run();
   return ok();
 }
@@ -328,8 +335,10 @@ void node::set_address(const std::string& address) {
 
 std::string node::name() const {
   auto r = now();
-  if (r)
-    if (const auto m = (*r)->view()->row<member>({}, {(*r)->who().member.value})) return m->name;
+  if (!r) return with_.name;
+  if (const auto m = (*r)->view()->row<member>({}, {(*r)->who().member.value})) return m->name;
+  for (const auto& m : (*r)->members())
+    if (m.id() == (*r)->who().member) return m.name;
   return with_.name;
 }
 
@@ -337,7 +346,7 @@ bool node::is_clustered() const {
   auto r = now();
   if (!r) return false;
   const auto c = (*r)->view()->only<cluster>();
-  return c && c->enabled;
+  return c ? c->enabled : (*r)->members().size() > 1;  // the state may be lost
 }
 
 bool node::is_joining() const { return load_accepted(with_.data_dir).has_value(); }
@@ -419,6 +428,19 @@ void node::show_standing(bool is_condemned) {
                            "serves requests again");
 }
 
+std::optional<failure> node::why_damaged() const {
+  const auto r = runtime_.load();
+  if (!r || !r->damage().is_damaged()) return std::nullopt;
+  return r->damage().refusal(r->members().size() < 2);
+}
+
+void node::show_damage() {
+  if (const auto why = why_damaged())
+    return log_line(log_part::state, log_level::error, why->detail);
+  with_.log("This member has repaired its damaged Raft log or state, and serves requests again");
+  with_.show_replaced();  // wakes the actors that could not act meanwhile
+}
+
 std::optional<failure> node::barred() const {
   if (is_removed_)
     if (const auto why = why_removed()) return fail(errc::unavailable, *why);
@@ -430,7 +452,7 @@ std::optional<failure> node::barred() const {
                 "run `muster reset --data-dir " +
                     with_.data_dir + " --yes`, and let it join again (`muster token " + name() +
                     " --replace` on a member of the cluster)");
-  return std::nullopt;
+  return why_damaged();
 }
 
 /// A lifecycle event tells everybody.
@@ -448,6 +470,7 @@ void node::refresh_trust() {
   std::map<std::string, member_id> first;
   if (!view->row<member>({}, {(*r)->who().member.value}))
     for (const auto& p : load_peers(with_.data_dir)) first[p.fingerprint] = p.id;
+  for (const auto& m : (*r)->members()) first[m.fingerprint] = m.id();
   for (const auto& p : (*r)->leaving()) first[p.fingerprint] = p.id;
   for (const auto& [print, when] : trust_.refresh(*view, first)) with_.cut_off(print, when);
 }

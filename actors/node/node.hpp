@@ -78,6 +78,8 @@ public:
   /// Why nothing may be served here: the state is wrong, or the cluster has gone on without this
   /// member. None: all is well.
   [[nodiscard]] std::optional<failure> barred() const;
+  /// Returns why this member serves nothing while its Raft log or its state is damaged.
+  [[nodiscard]] std::optional<failure> why_damaged() const;
   [[nodiscard]] std::unique_ptr<state_view> local_view() const override;
   [[nodiscard]] std::set<member_id> online() const override;
   [[nodiscard]] std::optional<acting_member> acting() const override;
@@ -192,6 +194,7 @@ private:
   void refresh_trust();
   void when_changed(const row_changes& changes);
   void show_standing(bool is_condemned);
+  void show_damage();
   void note_standing(member_id id, bool is_condemned) const;
   void finish_join_if_applied();
   status join_alone(const join_intent& intent, bool was_asked);

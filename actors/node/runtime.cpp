@@ -3,18 +3,12 @@
 #include "actors/events/exchange/exchange_actor.hpp"
 #include "actors/health/health_actor.hpp"
 #include "actors/node/secrets.hpp"
-#include "actors/raft/core/start.hpp"
 #include "actors/raft/log_writer.hpp"
 #include "actors/state/restrictions/principal.hpp"
-#include "schemas/basic/damage_advice.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
 #include "schemas/codec/levels.hpp"
-#include "storage/condemned.hpp"
-#include "storage/data_layout.hpp"
-#include "storage/disk/watched_object.hpp"
-#include "storage/log/raft_store.hpp"
 #include "storage/snapshots/snapshot_files.hpp"
 #include "storage/threads/tasks.hpp"
 
@@ -27,25 +21,6 @@
 #include <future>
 
 namespace muster::node {
-
-namespace {
-
-/// The only voter applies an entry only after it has synced the entry, so its log must reach the
-/// last applied entry. Other members may apply an entry that only the rest of a quorum has synced.
-status check_log_end(const raft::start_state& start, member_id self, log_index last_applied) {
-  const auto* members = &start.snapshot.members;
-  for (const auto& e : start.entries)
-    if (e.kind == raft::entry_kind::configuration) members = e.members.get();
-  const auto last = start.entries.empty() ? start.snapshot.index : start.entries.back().index;
-  if (last >= last_applied || members->is_joint() || members->voters != std::vector{self})
-    return ok();
-  return fail(errc::corrupt, "the raft log is damaged (it ends at entry " +
-                                 std::to_string(last.value) +
-                                 ", but this member has applied entry " +
-                                 std::to_string(last_applied.value) + ")" + damage_advice);
-}
-
-}  // namespace
 
 result<std::shared_ptr<runtime>> runtime::start(caf::actor_system& system, runtime_settings with) {
   std::shared_ptr<runtime> r(new runtime(std::move(with)));
@@ -64,37 +39,6 @@ std::shared_ptr<storage::state_store> runtime::open_state() {
   if (store) return *std::move(store);
   with_.stop_member(store.error());
   return nullptr;
-}
-
-status runtime::open_stores() {
-  if (auto prepared = storage::prepare_state(with_.data_dir); !prepared) return prepared;
-  auto log = storage::raft_store::open(with_.data_dir + paths::raft_log);
-  if (!log) return log.error();
-  auto watched = storage::share_watched(*std::move(log));
-  log_ = std::move(watched.object);
-  log_life_ = std::move(watched.life);
-  auto state = storage::state_store::open(storage::state_directory(with_.data_dir), with_.env);
-  if (!state) return state.error();
-  holder_ = std::make_shared<state::state_holder>(*std::move(state));
-  if (auto dropped = storage::drop_replaced(with_.data_dir); !dropped) return dropped;
-
-  auto contents = log_->take_contents();
-  auto plan = raft::plan_start(contents.hard, std::move(contents.start),
-                               std::move(contents.entries), holder_->get()->meta());
-  if (!plan) return plan.error();
-  start_ = std::move(plan->start);
-  start_.condemned = storage::is_condemned(with_.data_dir);
-  if (start_.condemned) with_.show_standing(true);
-  mark_ = std::make_shared<const storage::applied_mark>(with_.data_dir, with_.who);
-  const auto last = mark_->read();
-  if (auto whole = check_log_end(start_, with_.who.member, last.index); !whole) return whole;
-  start_.committed = raft::committed_by(start_, last.index, last.term);
-  if (!start_.condemned && start_.committed > start_.applied) replays_to_ = start_.committed;
-  const bool is_marked = last.index && last.index >= start_.applied;
-  acted_on_ = is_marked || start_.entries.empty() ? last.index : start_.entries.back().index;
-  began_new_ = start_.snapshot.index == log_index{} && start_.entries.size() == 1 &&
-               start_.entries[0].kind == raft::entry_kind::configuration;
-  return plan->log_begins_anew ? log_->write(std::nullopt, start_.snapshot, {}) : ok();
 }
 
 codec::hello runtime::make_hello() const {
@@ -175,7 +119,7 @@ void runtime::spawn_actors(caf::actor_system& system) {
     mesh_->set_log(now, leader);
   };
   drive.is_blocked = [this] { return is_blocked(); };
-  drive.show_standing = with_.show_standing;
+  connect_repair(drive);
   drive.note_standing = with_.note_standing;
   drive.show_lost_entries = with_.show_lost_entries;
   raft_.publish(system.middleman().spawn_broker(raft::raft_actor, std::move(drive)));
@@ -268,6 +212,7 @@ void runtime::spawn_applier(caf::actor_system& system) {
     outgoing_.forget();
     return open_state();
   };
+  apply.keep_replaced_state = [this] { return keep_replaced_state(); };
   apply.look_at_incoming = [this] {
     return storage::state_store::look_at(storage::incoming_directory(with_.data_dir), with_.env);
   };
@@ -314,8 +259,8 @@ void runtime::hand_over() {
 }
 
 std::optional<link::peer> runtime::find_peer(member_id id) const {
-  if (const auto m = view()->row<member>({}, {id.value}))
-    return link::peer{m->id(), m->name, address_of(*m, with_.edited), m->fingerprint};
+  for (const auto& m : members())
+    if (m.id() == id) return link::peer{id, m.name, address_of(m, with_.edited), m.fingerprint};
   for (const auto& p : with_.first_peers)
     if (p.id == id) return p;
   return std::nullopt;
@@ -339,6 +284,7 @@ void runtime::refresh_members() {
     // The lock keeps an older configuration from being published last.
     const std::lock_guard alone(peers_lock_);
     members_.publish(holder_->get()->meta().members);
+    store_known_members();
   }
   refresh_peers();
 }
@@ -346,7 +292,7 @@ void runtime::refresh_members() {
 void runtime::refresh_peers() {
   const std::lock_guard alone(peers_lock_);
   std::vector<link::peer> peers;
-  const auto members = view()->all<member>();
+  const auto members = this->members();
   for (const auto& m : members)
     if (m.id() != with_.who.member && !m.address.empty())
       peers.push_back({m.id(), m.name, address_of(m, with_.edited), m.fingerprint});
@@ -436,6 +382,7 @@ void runtime::keep_house() {
   const auto now = clock::now();
   outgoing_.drop_unused(now);
   drop_replaced_state();
+  report_replaced_state();
   // The lock of the directory also guards `last_fetch_`.
   const auto alone =
       storage::resource_lock::if_free(storage::lock_kind::incoming_snapshot, with_.data_dir);

@@ -30,6 +30,9 @@ namespace muster::node {
 
 using clock = std::chrono::steady_clock;
 
+class damage_tracker;
+struct known_members;
+
 struct runtime_settings {
   std::string data_dir;
   storage::identity who;
@@ -53,6 +56,8 @@ struct runtime_settings {
   std::function<void(bool is_condemned)> show_standing;
   std::function<void(member_id, bool is_condemned)> note_standing;
   std::function<void(log_index last, log_index acknowledged)> show_lost_entries;
+  /// A damage of the log or the state was found or repaired after the start. Must not block.
+  std::function<void()> show_damage;
   /// Gives a command of the cluster itself to the log; `ended` is called once.
   std::function<void(command_body, std::function<void()> ended)> note;
   std::string version;
@@ -77,6 +82,12 @@ public:
   void begin_read(clock::time_point deadline, std::function<void(status)> ready);
   [[nodiscard]] std::unique_ptr<state_view> view() const { return holder_->view(); }
   [[nodiscard]] raft::board_view board() const { return board_->get(); }
+  /// Returns the members of the state. While the state is older than it once was, returns the
+  /// members that were known before, with only their ids, names, addresses and fingerprints.
+  [[nodiscard]] std::vector<member> members() const;
+  [[nodiscard]] const damage_tracker& damage() const { return *damage_; }
+  /// Raises the warning about a replaced state, if that is still due. Does not block.
+  void report_replaced_state();
   /// Writes asked for here that are not answered yet.
   [[nodiscard]] std::size_t writes_waiting() const { return waiters_->size(); }
   /// The log held nothing at start but the configuration a new server begins with.
@@ -143,6 +154,9 @@ private:
   explicit runtime(runtime_settings with)
       : with_(std::move(with)), outgoing_(with_.data_dir), last_fetch_(clock::now()) {}
   status open_stores();
+  void connect_repair(raft::driver_settings& drive);
+  status keep_replaced_state();
+  void store_known_members();
   void spawn_actors(caf::actor_system& system);
   void refresh_members();
   void refresh_peers();
@@ -184,6 +198,9 @@ private:
   raft::applier_handle applier_;
   caf::actor health_;
   std::shared_ptr<const storage::applied_mark> mark_;
+  bool log_matches_mark_ = false;  ///< see member_stores
+  std::shared_ptr<damage_tracker> damage_;
+  storage::published<const known_members> known_members_;
   log_index replays_to_;
   log_index acted_on_;  ///< at most, before this start
   std::atomic<bool> is_current_{false};

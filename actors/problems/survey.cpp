@@ -97,9 +97,27 @@ private:
     if (is_own_fault_) p.steps.clear();
   }
 
+  /// The member raises the warning itself, but only once the others have a quorum.
+  void add_damage(const seen_member& m) {
+    auto& p =
+        add({kind::raft_log_damaged, m.id},
+            m.damage + (seen_.has_quorum ? ", and it is being repaired"
+                                         : ", and it waits for a quorum of the other voters"));
+    if (seen_.has_quorum)
+      p.steps = {{"If this lasts, check the member's disk and network. On that server, run",
+                  "muster doctor"}};
+    else
+      p.steps = {
+          {"If the other voters cannot get a quorum, stop musterd on every member, and "
+           "recover on the member with the newest log. To compare the logs, run",
+           "muster recover --dry-run"}};
+  }
+
   void add_membership(const seen_member& m) {
     if (!m.is_reachable)
       add_absence(m);
+    else if (!m.damage.empty())
+      add_damage(m);
     else if (m.is_condemned)
       add({kind::member_diverged, m.id}, "its state has diverged and is being replaced");
     else if (m.differs)

@@ -33,6 +33,7 @@ struct seen_member {
   /// Whether the member has sent its report, from which the remaining fields come.
   bool has_answered = false;
   bool has_full_disk = false;
+  std::string damage{};  ///< of its Raft log or its state; empty if both are intact
   std::string data_dir{};
   std::string actual_address{};  ///< the address that it listens on
   std::vector<std::string> hanging_pools{};

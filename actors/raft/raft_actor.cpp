@@ -1,5 +1,6 @@
 #include "actors/raft/raft_actor.hpp"
 
+#include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -36,7 +37,8 @@ driver::driver(raft_handle::broker_pointer self, driver_settings with)
       reads_(with_.started),
       applied_(core_.applied_index()),
       tick_period_(with_.facts()->election_timeout / with_.core.election_ticks),
-      is_condemned_(core_.is_condemned()) {
+      is_condemned_(core_.is_condemned()),
+      is_repairing_(core_.is_repairing()) {
   reads_.applied(applied_);
   with_.show_voters(core_.members(), core_.leader());
   show_board();
@@ -97,10 +99,12 @@ void driver::carry_out_now() {
   if (out_.fetch_snapshot && !with_.is_blocked() && keeping_.begin_fetch())
     with_.fetch_snapshot(out_.fetch_from, *out_.fetch_snapshot);
   out_.fetch_snapshot.reset();
+  if (const auto to = std::exchange(out_.submit_repair_notice_to, {})) submit_repair_notice(to);
   for (const auto& [id, is_wrong] : std::exchange(out_.standings, {}))
     with_.note_standing(id, is_wrong);
   if (!std::exchange(out_.status_changed, false)) return;
   follow_standing();
+  follow_repair();
   with_.show_voters(core_.members(), core_.leader());
   show_board();
   const auto leader = core_.leader();
@@ -128,11 +132,34 @@ void driver::log_reelection(member_id leader, raft_term term) {
 /// them, its disk was set back: the member may have forgotten votes too, and must take no part.
 void driver::check_log_is_whole(const message& m) {
   const auto* beat = std::get_if<heartbeat>(&m.body);
-  if (has_lost_entries_ || !beat || m.term < core_.hard().term) return;
+  if (has_lost_entries_ || core_.is_repairing() || !beat || m.term < core_.hard().term) return;
   if (beat->commit <= core_.last_index()) return;
+  if (with_.repairs_lost_entries) {
+    step(log_damaged{});
+    return follow_repair();
+  }
   has_lost_entries_ = true;
   core_.forbid_leading();
   if (with_.show_lost_entries) with_.show_lost_entries(core_.last_index(), beat->commit);
+}
+
+/// The notice has a request id, so the state machine applies it once, however often it is sent.
+void driver::submit_repair_notice(member_id leader) {
+  if (!repair_notice_) {
+    const auto sequence = with_.waiters->open([](const result<outcome>&) {});
+    if (!sequence) return;                 // the core asks again
+    with_.waiters->refuse(*sequence, {});  // the outcome arrives in a snapshot, so nobody waits
+    repair_notice_ = {
+        {with_.core.self, with_.started, *sequence}, {}, "repair", with_.describe_damage()};
+  }
+  with_.send(leader, codec::submit{0, codec::encode(*repair_notice_)});
+}
+
+void driver::follow_repair() {
+  if (core_.is_repairing() == is_repairing_) return;
+  is_repairing_ = core_.is_repairing();
+  repair_notice_.reset();
+  with_.show_repair(is_repairing_);
 }
 
 /// A leader learns from its commits how far away a quorum is.
@@ -379,7 +406,8 @@ void driver::on_installed(const snapshot_meta& at) {
   look_at_applied();
   keeping_.installed(at);
   applied_ = at.index;
-  step(snapshot_installed{at});
+  if (core_.is_repairing()) fault_point("repair.snapshot_installed");
+  step(snapshot_installed{at, repair_notice_ && with_.has_reached_request(repair_notice_->id)});
   reads_.applied(applied_);
   writes_.say_again();
   look();

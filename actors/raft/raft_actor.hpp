@@ -48,6 +48,14 @@ struct driver_settings {
   std::function<void(member_id, bool is_condemned)> note_standing;
   /// The log ends before an entry that this member has acknowledged; must not block.
   std::function<void(log_index last, log_index acknowledged)> show_lost_entries;
+  /// Whether entries that turn out to be lost are repaired, instead of calling `show_lost_entries`.
+  bool repairs_lost_entries = false;
+  /// A repair of the log has begun or ended; must not block.
+  std::function<void(bool is_repairing)> show_repair;
+  /// Returns the command that reports the damage of the log. It serves as the repair notice.
+  std::function<command_body()> describe_damage;
+  /// Returns whether the state has applied this request, or a later one of the same run.
+  std::function<bool(const request_id&)> has_reached_request;
   /// How far the clock that most members agree on is ahead of this one's.
   std::function<std::int64_t()> clock_offset_ms;
   stop_member stop;
@@ -85,6 +93,8 @@ public:
 private:
   void log_reelection(member_id leader, raft_term term);
   void check_log_is_whole(const message& m);
+  void submit_repair_notice(member_id leader);
+  void follow_repair();
   void tick_core();
   void step(const input& in);
   void look_at_writes();
@@ -131,7 +141,9 @@ private:
   std::uint64_t ticks_ = 0;
   std::chrono::milliseconds tick_period_{};
   clock::time_point next_tick_;
-  bool is_condemned_ = false;  ///< as the node was told
+  bool is_condemned_ = false;             ///< as the node was told
+  bool is_repairing_ = false;             ///< as the node was told
+  std::optional<command> repair_notice_;  ///< of the current repair, once it was submitted
   bool has_lost_entries_ = false;
   raft_term logged_term_;  ///< the last one with a known leader
   append_pace pace_;

@@ -148,6 +148,10 @@ status put_in_place(applier_settings& with) {
 std::optional<raft::snapshot_meta> install(applier_state& state, log_index offered) {
   auto& with = state.with;
   if (!is_wanted(with, offered)) return std::nullopt;
+  if (const auto kept = with.is_condemned ? with.keep_replaced_state() : ok(); !kept) {
+    log_line(log_part::state, log_level::error, kept.error().detail);
+    return std::nullopt;
+  }
   if (auto done = put_in_place(with); !done) {
     with.stop(done.error());
     return std::nullopt;

@@ -27,6 +27,8 @@ struct applier_settings {
   /// Members, or the configuration of the log, have changed in a group; must not block.
   std::function<void()> show_members;
   std::function<std::shared_ptr<storage::state_store>()> reopen;
+  /// Called before a diverged or lost state is replaced. If it fails, the state stays.
+  std::function<status()> keep_replaced_state;
   /// Where the downloaded snapshot stands.
   std::function<result<raft::snapshot_meta>()> look_at_incoming;
   std::uint32_t level =

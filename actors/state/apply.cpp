@@ -74,4 +74,9 @@ outcome apply(transaction& tx, const command& c) {
   return result;
 }
 
+bool has_reached_request(const state_view& state, const request_id& id) {
+  const auto window = state.row<proposer>({}, {id.member.value});
+  return window && window->current == id.started && window->high >= id.sequence;
+}
+
 }  // namespace muster::state

@@ -10,4 +10,8 @@ namespace muster::state {
 /// first time.
 outcome apply(transaction& tx, const command& c);
 
+/// Returns whether the state has applied this request, or a later one of the same run of its
+/// member.
+bool has_reached_request(const state_view& state, const request_id& id);
+
 }  // namespace muster::state

@@ -317,6 +317,10 @@ bool needs_no_state(const request& r) {
          (s[1] == "status" || s[1] == "ready" || s[1] == "knock");
 }
 
+/// Returns whether another member asks for this member's part of the status. That report is how the
+/// others learn of a damaged Raft log while there is no quorum.
+bool asks_for_member_report(const request& r) { return r.path == "/internal/calls/ReportMember"; }
+
 }  // namespace
 
 /// What a server hears that was taken out of the cluster and says which member it was.
@@ -335,7 +339,8 @@ std::optional<response> api::told_removed(const request& r) const {
 }
 
 response api::dispatch(request& r) {
-  if (const auto why = node_.barred(); why && !needs_no_state(r)) return error(*why);
+  if (const auto why = node_.barred(); why && !needs_no_state(r))
+    if (!asks_for_member_report(r) || !node_.why_damaged()) return error(*why);
   if (auto forwarded = forwarded_to_target(r)) return *std::move(forwarded);
   if (r.principal->roles && r.way && r.way->row->needs == access_role::operator_role &&
       r.body.find("\"(masked)\"") != std::string::npos)

@@ -2,7 +2,7 @@
 
 namespace muster {
 
-/// The end of each error about a damaged Raft log or member identity.
+/// The end of each error about a member that neither a leader nor `muster recover` can repair.
 inline constexpr const char* damage_advice =
     ". Do not delete or move the data directory: it holds instances and volumes. Stop musterd, and "
     "run `muster reset --yes --stop-containers --data-dir DIR` with this data directory. In a "

@@ -27,6 +27,15 @@ blob encode(const raft::entry& e);
 result<raft::entry> decode_entry(std::string_view bytes);
 blob encode(const raft::hard_state& h);
 result<raft::hard_state> decode_hard_state(std::string_view bytes);
+/// The first item of a log file. Its encoding is also a valid hard state. Earlier releases wrote
+/// only the hard state, which leaves the other fields 0.
+struct log_file_header {
+  raft::hard_state hard;
+  std::uint64_t previous_file_end = 0;  ///< the offset behind the previous file's last record
+  log_index previous_last_index{};      ///< the end of the log when this file was begun
+};
+blob encode(const log_file_header& header);
+result<log_file_header> decode_log_file_header(std::string_view bytes);
 blob encode(const raft::snapshot_meta& m);
 result<raft::snapshot_meta> decode_snapshot_meta(std::string_view bytes);
 

@@ -12,6 +12,20 @@ MUSTER_FIELDS_OF(raft::hard_state, FIELDS_hard_state)
 MUSTER_FIELDS_OF(raft::snapshot_meta, FIELDS_snapshot_meta)
 
 template <>
+struct fields<log_file_header> {
+  static void put(const log_file_header& header, wire::HardState::Builder to) {
+    detail::put(header.hard, to);
+    to.setPreviousFileEnd(header.previous_file_end);
+    to.setPreviousLastIndex(header.previous_last_index.value);
+  }
+  static void get(log_file_header& header, wire::HardState::Reader from, const source& in) {
+    in.get(header.hard, from);
+    header.previous_file_end = from.getPreviousFileEnd();
+    header.previous_last_index = {from.getPreviousLastIndex()};
+  }
+};
+
+template <>
 struct fields<raft::entry> {
   static void put(const raft::entry& e, wire::Entry::Builder to) {
     to.setTerm(e.term.value);
@@ -232,6 +246,10 @@ result<raft::entry> decode_entry(std::string_view bytes) {
 blob encode(const raft::hard_state& h) { return encode_root<wire::HardState>(h); }
 result<raft::hard_state> decode_hard_state(std::string_view bytes) {
   return decode_root<wire::HardState, raft::hard_state>(blob::copy_of(bytes));
+}
+blob encode(const log_file_header& header) { return encode_root<wire::HardState>(header); }
+result<log_file_header> decode_log_file_header(std::string_view bytes) {
+  return decode_root<wire::HardState, log_file_header>(blob::copy_of(bytes));
 }
 blob encode(const raft::snapshot_meta& m) { return encode_root<wire::SnapshotMeta>(m); }
 result<raft::snapshot_meta> decode_snapshot_meta(std::string_view bytes) {

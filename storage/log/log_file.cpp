@@ -60,6 +60,23 @@ std::string log_file::path_of(const std::string& folder, std::uint64_t number) {
   return folder + name;
 }
 
+std::set<std::uint64_t> log_file::numbers_in(log_disk& disk, const std::string& folder) {
+  std::set<std::uint64_t> all;
+  for (const auto& name : disk.names_in(folder)) {
+    const auto number = std::strtoull(name.c_str(), nullptr, 16);
+    if (folder + "/" + name == path_of(folder, number)) all.insert(number);
+  }
+  return all;
+}
+
+status log_file::remove_all(log_disk& disk, const std::string& folder,
+                            const std::set<std::uint64_t>& numbers) {
+  for (const auto number : numbers)
+    if (const auto path = path_of(folder, number); disk.remove(path) != 0)
+      return fail(errc::refused, "failed to delete " + path + ": " + std::strerror(errno));
+  return sync_folder(disk, folder);
+}
+
 log_file::log_file(disk_file file, std::string path, std::uint64_t number, std::size_t size_bytes)
     : file_(std::move(file)), path_(std::move(path)), number_(number), size_bytes_(size_bytes) {
   make_room(16 * block_bytes);

@@ -1,9 +1,11 @@
 #pragma once
 #include "schemas/basic/result.hpp"
 #include "storage/log/log_disk.hpp"
+#include "storage/log/log_position.hpp"
 
 #include <cstdlib>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -27,6 +29,11 @@ public:
   static status cut(log_disk& disk, const std::string& folder, std::uint64_t number,
                     std::size_t end, std::size_t size_bytes);
   static std::string path_of(const std::string& folder, std::uint64_t number);
+  /// Returns the numbers of the log files in a directory.
+  static std::set<std::uint64_t> numbers_in(log_disk& disk, const std::string& folder);
+  /// Deletes files durably.
+  static status remove_all(log_disk& disk, const std::string& folder,
+                           const std::set<std::uint64_t>& numbers);
 
   /// Fills in the record's head; there must be room. It stays in memory until the next sync.
   void write(std::string& record);
@@ -34,6 +41,7 @@ public:
   status sync();
 
   [[nodiscard]] std::uint64_t number() const { return number_; }
+  [[nodiscard]] log_position synced() const { return {number_, synced_}; }
   [[nodiscard]] std::size_t size_bytes() const { return size_bytes_; }
   [[nodiscard]] std::size_t room_bytes() const { return size_bytes_ - end_; }
 

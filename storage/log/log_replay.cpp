@@ -28,18 +28,23 @@ void add_item(std::string& record, log_item kind, std::string_view bytes) {
   record.resize(padded(record.size()));
 }
 
+result<stored_item> take_item(std::string_view& payload) {
+  item_head h{};
+  if (payload.size() < sizeof h) return fail(errc::corrupt, "a Raft log record is truncated");
+  std::memcpy(&h, payload.data(), sizeof h);
+  payload.remove_prefix(sizeof h);
+  if (payload.size() < padded(h.size_bytes))
+    return fail(errc::corrupt, "a Raft log record is truncated");
+  const stored_item item{static_cast<log_item>(h.kind), payload.substr(0, h.size_bytes)};
+  payload.remove_prefix(padded(h.size_bytes));
+  return item;
+}
+
 status log_replay::take(std::string_view payload) {
   while (!payload.empty()) {
-    item_head h{};
-    if (payload.size() < sizeof h) return fail(errc::corrupt, "a Raft log record is truncated");
-    std::memcpy(&h, payload.data(), sizeof h);
-    payload.remove_prefix(sizeof h);
-    if (payload.size() < padded(h.size_bytes))
-      return fail(errc::corrupt, "a Raft log record is truncated");
-    if (auto taken = take_one(static_cast<log_item>(h.kind), payload.substr(0, h.size_bytes));
-        !taken)
-      return taken;
-    payload.remove_prefix(padded(h.size_bytes));
+    const auto item = take_item(payload);
+    MUSTER_TRY(item);
+    MUSTER_TRY(take_one(item->kind, item->bytes));
   }
   return ok();
 }

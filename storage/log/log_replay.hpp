@@ -16,6 +16,13 @@ enum class log_item : std::uint32_t { hard_state = 1, begins_behind, compacted, 
 /// Appends an item to the payload of a record.
 void add_item(std::string& record, log_item kind, std::string_view bytes);
 
+struct stored_item {
+  log_item kind;
+  std::string_view bytes;
+};
+/// Removes the first item from a record's payload, and returns that item. @errors errc::corrupt
+result<stored_item> take_item(std::string_view& payload);
+
 class log_replay {
 public:
   /// @errors errc::corrupt with what is wrong.

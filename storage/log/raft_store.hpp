@@ -3,6 +3,7 @@
 #include "storage/log/log_file.hpp"
 #include "storage/log/log_replay.hpp"
 
+#include <functional>
 #include <future>
 #include <map>
 #include <memory>
@@ -25,12 +26,24 @@ public:
   };
 
   /// Opens or makes the store. A torn end (a write that never finished) is cut.
-  /// @errors errc::corrupt: a damaged middle, a gap; the sentence says what to do. errc::refused:
-  /// another process has it.
-  static result<std::unique_ptr<raft_store>> open(const std::string& folder);
+  /// @param synced if given, the log must exist, and must reach at least this position
+  /// @errors errc::corrupt with a description of the damage; no file was changed. errc::refused:
+  /// another process has the store, or the disk refuses a write.
+  static result<std::unique_ptr<raft_store>> open(const std::string& folder,
+                                                  std::optional<log_position> synced = {});
   static result<std::unique_ptr<raft_store>> open(const std::string& folder, log_disk& disk,
-                                                  const sizes& files);
+                                                  const sizes& files,
+                                                  std::optional<log_position> synced = {});
+  /// Replaces all files of a damaged log by one file with `kept`, at a position after `synced`. If
+  /// a crash interrupts the call, the next `open` finds either the new log or a damaged log.
+  static status replace(const std::string& folder, log_disk& disk, const sizes& files,
+                        const contents& kept, log_position synced);
   ~raft_store();
+
+  /// Calls `report` with the end of the log: now, and after each synced write.
+  void report_syncs(std::function<void(log_position)> report);
+  /// Returns whether `open` has cut an incomplete last record.
+  [[nodiscard]] bool had_torn_end() const { return had_torn_end_; }
 
   /// What the disk held when the store was opened; gives it away.
   contents take_contents() { return std::move(contents_); }
@@ -47,10 +60,11 @@ public:
 private:
   using file_ptr = std::unique_ptr<log_file>;
   raft_store(std::string folder, log_disk& disk, const sizes& files, int lock);
-  [[nodiscard]] std::set<std::uint64_t> files_here() const;
-  status load();
-  status drop_unbegun(std::set<std::uint64_t>& files) const;
+  status load(std::optional<log_position> synced);
+  [[nodiscard]] result<bool> is_unbegun(std::uint64_t number) const;
   status load_file(std::uint64_t number, bool is_last, log_replay& into);
+  status check_header(std::string_view file, std::uint64_t number);
+  status resume_writing(std::optional<std::uint64_t> unbegun);
   status put(std::string& record);
   status begin_file(std::size_t record_bytes);
   result<file_ptr> next_file(std::size_t size_bytes_min);
@@ -70,6 +84,9 @@ private:
   log_index highest_;  ///< in it
   std::future<result<file_ptr>> next_;
   std::string record_;
+  std::function<void(log_position)> report_sync_;
+  bool had_torn_end_ = false;
+  log_index last_before_first_file_;  ///< the log must be compacted up to this entry
 };
 
 }  // namespace muster::storage

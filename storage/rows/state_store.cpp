@@ -15,6 +15,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstring>
 #include <filesystem>
 
 namespace muster::storage {
@@ -360,6 +361,24 @@ state_store::state_store(watched_object<rocksdb::DB> db, raft::snapshot_meta met
 }
 
 state_store::~state_store() = default;
+
+status state_store::verify(const std::string& path, rocksdb::Env* env) {
+  std::error_code failed;
+  if (std::filesystem::is_empty(path, failed) || failed == std::errc::no_such_file_or_directory)
+    return ok();
+  rocksdb::Options options;
+  if (env) options.env = env;
+  options.info_log = std::make_shared<quiet_log>();
+  rocksdb::DB* raw = nullptr;
+  auto checked = rocksdb::DB::OpenForReadOnly(options, path, &raw);
+  const std::unique_ptr<rocksdb::DB> db(raw);
+  if (checked.ok()) checked = db->VerifyChecksum();
+  if (checked.ok()) return ok();
+  const auto why = checked.ToString();
+  if (checked.IsIOError() && !checked.IsPathNotFound() && !why.contains(std::strerror(EIO)))
+    return fail(errc::refused, "cannot read the state store in " + path + ": " + why);
+  return fail(errc::corrupt, why);
+}
 
 result<raft::snapshot_meta> state_store::look_at(const std::string& path, rocksdb::Env* env) {
   rocksdb::Options options;

@@ -27,6 +27,10 @@ public:
   static result<std::unique_ptr<state_store>> open(const std::string& path, rocksdb::Env* env);
   ~state_store();
 
+  /// Reads all files of the store in `path`, and changes none. A missing store is intact.
+  /// @errors errc::corrupt: the store is damaged. errc::refused: it cannot be read for another
+  /// reason.
+  static status verify(const std::string& path, rocksdb::Env* env);
   /// Where the store in `path` stands; it is not changed.
   static result<raft::snapshot_meta> look_at(const std::string& path, rocksdb::Env* env);
 

@@ -1,6 +1,8 @@
 """A member whose state is wrong serves nothing, gets the leader's state, and serves again, all by itself."""
+import glob
 import json
 import os
+import pathlib
 import signal
 import subprocess
 import threading
@@ -127,7 +129,12 @@ class States(unittest.TestCase):
             for action in ("cluster-member-condemned", "cluster-member-reseeded"):
                 wait_for(lambda action=action: (action, place) in actions.seen)
             self.assertIn("serves requests again", wrong.log_text())
-            self.assertNotRegex(wrong.muster("status").stdout, "wrong|diverged")
+            problem, = wait_for(lambda: json.loads(wrong.muster("status", "--json").stdout)["problems"])
+            kept, = glob.glob(f"{wrong.dir}/diverged-state-*")
+            self.assertEqual((problem["kind"], problem["member"]), ("state_replaced", wrong.name))
+            self.assertIn(kept, problem["cause"])
+            self.assertIn(b"user.wrong", pathlib.Path(kept).read_bytes())
+            self.assertEqual(wrong.muster("restore", kept, "--dry-run").returncode, 0)
             set_key(wrong, "user.c", "3")
             self.expect_all_alike(c)
 

@@ -7,6 +7,7 @@ import unittest
 from unittest import mock
 
 from loopback import Cluster, Member, wait_for
+from raft_damage import delete_log_and_state, flip_log_bit, zero_log_end
 
 
 def statuses(m):
@@ -62,6 +63,29 @@ class Upgrade(unittest.TestCase):
         self.upgrade(m)
         wait_for(lambda: statuses(cluster[0])[m.name][0] == "Online")
         wait_for(lambda: m.unix().get("/1.0/profiles/beside-2?consistency=strict").status == 200)
+
+    def test_upgraded_member_repairs_its_log_from_an_older_leader_and_can_be_downgraded(self):
+        with mock.patch.object(Member, "program", OLD), Cluster(3) as c:
+            c.wait_voters(3)
+            leader = c.leader()
+            m = next(one for one in c.members if one is not leader)
+            m.program = NEW
+            for harm in (flip_log_bit, zero_log_end, delete_log_and_state):
+                self.write(m, harm.__name__)
+                m.kill()
+                harm(m)
+                m.start().wait_ready().wait_for_quorum()
+                self.assertEqual(m.unix().get(f"/1.0/profiles/{harm.__name__}").status, 200)
+            self.assertEqual(m.log_text().count("has repaired its damaged Raft log"), 3)
+            self.write(m, "repaired")
+            m.kill()
+            m.program = OLD
+            m.start().wait_ready().wait_for_quorum()
+            leader.kill()
+            self.write(m, "downgraded")
+            m.kill()
+            m.program = NEW
+            m.start().wait_ready().wait_for_quorum()
 
     def test_one_that_is_away_does_not_hold_up_the_others(self):
         with Cluster(6) as c:

@@ -10,6 +10,7 @@ import time
 from hosts import run
 from identity_test import hanging_disk
 from loopback import BIN, Cluster, Member, wait_for
+from raft_damage import flip_log_bit
 from stalled_storage_test import stalled
 from views import ProblemTest, covers
 
@@ -279,7 +280,7 @@ class Replication(MemberProblemTest):
         self.cluster.restart(absent)
         self.expect_resolved("member_disagrees")
 
-    @covers("member_diverged")
+    @covers("member_diverged", "state_replaced")
     def test_diverged_member_that_cannot_store_a_new_state(self):
         wrong, _ = self.start_three()
         self.falsify(wrong, "x")
@@ -290,6 +291,20 @@ class Replication(MemberProblemTest):
             self.configure({"user.compared": "yes"})
             self.expect_open("member_diverged")
         self.expect_resolved("member_diverged")
+        self.expect_open("state_replaced")
+        self.acknowledge("state_replaced")
+        self.expect_resolved("state_replaced")
+
+    @covers("raft_log_damaged")
+    def test_member_with_a_damaged_log(self):
+        member, _ = self.start_three()
+        member.kill()
+        flip_log_bit(member)
+        self.cluster.restart(member)
+        member.wait_for_quorum()
+        self.expect_open("raft_log_damaged")
+        self.acknowledge("raft_log_damaged")
+        self.expect_resolved("raft_log_damaged")
 
 
 class Instability(MemberProblemTest):

@@ -1,9 +1,9 @@
 muster_library(muster_sector_disk SOURCES world/sector_disk.cpp LINKS muster_raft_log)
 muster_library(muster_simulator
   SOURCES world/schedule.cpp world/network.cpp world/disk.cpp world/marks.cpp
-          rules/invariants.cpp rules/invariants_election.cpp rules/invariants_log.cpp rules/invariants_members.cpp
+          rules/invariants.cpp rules/invariants_election.cpp rules/invariants_log.cpp rules/invariants_members.cpp rules/invariants_repair.cpp
           members/member.cpp members/cluster.cpp members/core_marks.cpp members/describe.cpp
-          workload.cpp faults.cpp faults_network.cpp faults_members.cpp liveness.cpp simulation.cpp
+          workload.cpp faults.cpp faults_network.cpp faults_members.cpp faults_damage.cpp liveness.cpp simulation.cpp
   LINKS muster_raft_core muster_roles_core muster_state_core muster_map_view muster_sector_disk muster_codec muster_checkers)
 muster_library(muster_scenario
   SOURCES scenario/scenario.cpp scenario/scenario_verbs.cpp scenario/scenario_file.cpp
@@ -31,4 +31,4 @@ else()
   set(seeds --seeds 2000 --marks)
 endif()
 muster_add_test(simulation_seeds TIER extended NEEDS muster-sim COMMAND muster-sim ${seeds} --jobs ${cores} PROPERTIES RUN_SERIAL TRUE)
-set_target_properties(muster_simulator PROPERTIES UNITY_BUILD_BATCH_SIZE 12)  # local names clash in a larger batch
+set_target_properties(muster_simulator PROPERTIES UNITY_BUILD_BATCH_SIZE 13)  # local names clash in a larger batch

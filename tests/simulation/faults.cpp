@@ -14,10 +14,12 @@ void faults::start(std::uint64_t pause_ms_max) {
                              &faults::crash_one,          &faults::crash_leader,
                              &faults::crash_all,          &faults::pause_one,
                              &faults::slow_disk,          &faults::fill_disk,
-                             &faults::flip_a_bit,         &faults::change_a_row,
+                             &faults::lose_for_good,      &faults::change_a_row,
                              &faults::skew_clock,         &faults::jump_clock,
                              &faults::join_one,           &faults::leave_one,
-                             &faults::ask_random_members, &faults::transfer};
+                             &faults::ask_random_members, &faults::transfer,
+                             &faults::damage_log,         &faults::damage_voter_of_an_election,
+                             &faults::delete_state};
   for (const auto kind : kinds)
     if (random_.one_in(2)) drawn_.push_back(kind);
   for (int i = 0; i < 3; ++i) drawn_.push_back(&faults::crash_at_a_stage);
@@ -88,16 +90,13 @@ void faults::fill_disk() {
 }
 
 /// The member is lost for good; another takes its place.
-void faults::flip_a_bit() {
+void faults::lose_for_good() {
   auto& n = any();
   if (n.m.started().value == 0 || n.m.is_damaged() || members_.nodes().size() >= 9 ||
       !can_lose(n.m.id()))
     return;
   members_.crash(n);
-  n.m.kept().flip(random_);
-  met_.hit(mark::byte_flipped);
-  members_.boot(n);
-  if (n.m.is_up()) return rules_.fail("a_flipped_bit_is_found", "a member started over one");
+  n.m.retire();
   if (!members_.wanted().contains(n.m.id())) return;
   members_.leave(n.m.id());
   members_.boot(members_.add_member());
@@ -108,12 +107,8 @@ void faults::flip_a_bit() {
 void faults::change_a_row() {
   auto& n = random_.one_in(4) && members_.leader() ? *members_.leader() : any();
   if (n.m.started().value == 0 || n.m.is_damaged() || rules_.does_wrong_prevail() ||
-      !can_lose(n.m.id()))
+      !can_lose(n.m.id()) || has_wrong_state())
     return;
-  for (auto& other : members_.nodes())
-    if (other.m.kept().is_condemned() || other.m.kept().state()->is_wrong ||
-        (other.m.is_up() && other.m.state().is_wrong))
-      return;
   if (n.m.corrupt(random_)) met_.hit(mark::row_changed);
 }
 

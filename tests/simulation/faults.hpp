@@ -38,10 +38,18 @@ private:
   void pause_one();
   void slow_disk();
   void fill_disk();
-  void flip_a_bit();
+  void lose_for_good();
   void change_a_row();
   void skew_clock();
   void jump_clock();
+
+  // Damaged logs and states (faults_damage.cpp).
+  void damage_log();
+  void damage_voter_of_an_election();
+  void damage_log_of(node& n);
+  void mark_circumstances_of_damage(node& n);
+  void delete_state();
+  [[nodiscard]] bool has_wrong_state();
 
   // Membership and leadership (faults_members.cpp).
   void join_one();

@@ -42,8 +42,9 @@ void faults::transfer() {
 bool faults::can_lose(member_id id) {
   std::set<member_id> left;
   for (auto& n : members_.nodes())
-    if (n.m.id() != id && !n.m.is_damaged()) left.insert(n.m.id());
-  return is_core(left, possible_configurations(members_, rules_));
+    if (n.m.id() != id && !n.m.is_damaged() && !n.m.kept().needs_repair()) left.insert(n.m.id());
+  const auto all = possible_configurations(members_, rules_);
+  return !all.empty() && is_core(left, all);
 }
 
 }  // namespace muster::simulation

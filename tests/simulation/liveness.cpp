@@ -69,7 +69,8 @@ std::set<member_id> draw_core(cluster& members, const invariants& rules, chance&
   const auto all = possible_configurations(members, rules);
   std::vector<member_id> order;
   for (auto& n : members.nodes())
-    if (!n.m.is_damaged() && n.m.started().value != 0) order.push_back(n.m.id());
+    if (!n.m.is_damaged() && n.m.started().value != 0 && !n.m.kept().needs_repair())
+      order.push_back(n.m.id());
   for (std::size_t i = order.size(); i > 1; --i) std::swap(order[i - 1], order[random.below(i)]);
   // Where others can do without it, nothing may hang on a state that is wrong.
   std::stable_partition(order.begin(), order.end(), [&](member_id id) {
@@ -155,6 +156,7 @@ std::string explain(cluster& members, const std::set<member_id>& core) {
            text(n.m.state().meta.digest % 10'000);
     if (n.m.state().is_wrong) why += " wrongly";
     if (c.is_condemned()) why += ", condemned";
+    if (c.is_repairing()) why += ", repairing";
   }
   return why;
 }
@@ -178,10 +180,25 @@ bool has_converged(cluster& members) {
     auto& n = members.at(id);
     if (n.m.is_damaged()) continue;
     if (!n.m.is_up() || n.m.state().meta.index != last || n.m.core().is_condemned() ||
-        n.m.state().meta.digest != leader->m.state().meta.digest)
+        n.m.core().is_repairing() || n.m.state().meta.digest != leader->m.state().meta.digest)
       return false;
   }
   return true;
+}
+
+bool needs_repairing_member(cluster& members, const invariants& rules) {
+  std::set<member_id> intact;
+  bool has_repairing = false;
+  for (auto& n : members.nodes()) {
+    if (n.m.is_damaged()) continue;
+    if (n.m.kept().needs_repair())
+      has_repairing = true;
+    else
+      intact.insert(n.m.id());
+  }
+  // There is no configuration if only damaged logs had the last committed entry.
+  const auto all = possible_configurations(members, rules);
+  return has_repairing && (all.empty() || !is_core(intact, all));
 }
 
 bool are_all_condemned(cluster& members, const std::set<member_id>& core) {

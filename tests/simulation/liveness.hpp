@@ -23,5 +23,7 @@ bool has_converged(cluster& members);
 bool are_all_condemned(cluster& members, const std::set<member_id>& core);
 /// No state of a member that belongs to the cluster is wrong.
 bool are_all_right(cluster& members);
+/// Returns whether no quorum is left without the members whose logs are damaged.
+bool needs_repairing_member(cluster& members, const invariants& rules);
 
 }  // namespace muster::simulation

@@ -57,7 +57,8 @@ void work(const seed_range& range, board& all) {
     if (range.stops_at_finding && all.findings != 0) return;
     running_seed = range.first + i;
     const auto done =
-        run(running_seed, {range.only_outcomes, range.tells_steps ? &std::cout : nullptr});
+        run(running_seed, {range.only_outcomes, range.tells_steps ? &std::cout : nullptr, false,
+                           range.trusts_damaged_logs});
     if (!done.finding.empty()) {
       print_finding(done.seed, done.finding.c_str());
       ++all.findings;

@@ -8,6 +8,7 @@ struct seed_range {
   std::uint64_t count = 1;
   unsigned jobs = 1;
   bool stops_at_finding = false;
+  bool trusts_damaged_logs = false;
   bool only_outcomes = false;  ///< only rules about what clients see and members hold
   bool tells_steps = false;    ///< prints every step
   bool needs_marks = false;    ///< a mark that no seed has hit is a finding

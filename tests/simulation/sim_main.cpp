@@ -15,15 +15,18 @@ int usage() {
       "  --marks: also fails if a fault or a rare branch was never met.\n"
       "  --until-finding: stops at the first finding.\n"
       "  --only-outcomes: checks what clients see and members apply, not how it comes about.\n"
+      "  --trust-damaged-logs: takes an emptied or zeroed log for valid, as level 11 did.\n"
       "  --trace: prints every step.\n");
   return 2;
 }
 
 bool set_flag(muster::simulation::seed_range& range, const char* argument) {
-  const std::pair<const char*, bool*> flags[] = {{"--marks", &range.needs_marks},
-                                                 {"--trace", &range.tells_steps},
-                                                 {"--until-finding", &range.stops_at_finding},
-                                                 {"--only-outcomes", &range.only_outcomes}};
+  const std::pair<const char*, bool*> flags[] = {
+      {"--marks", &range.needs_marks},
+      {"--trace", &range.tells_steps},
+      {"--until-finding", &range.stops_at_finding},
+      {"--only-outcomes", &range.only_outcomes},
+      {"--trust-damaged-logs", &range.trusts_damaged_logs}};
   for (const auto& [name, flag] : flags)
     if (std::strcmp(argument, name) == 0) return *flag = true;
   return false;

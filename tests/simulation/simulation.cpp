@@ -23,6 +23,7 @@ struct plan {
 plan draw(chance& random, const run_options& with) {
   plan p;
   p.members.lies_about_disks = with.lies_about_disks;
+  p.members.trusts_damaged_logs = with.trusts_damaged_logs;
   p.has_sessions = random.one_in(2);
   p.members.members = random.between(1, 5);
   if (p.members.members < 3 && random.one_in(2)) p.members.members = 3;
@@ -97,6 +98,7 @@ private:
     faults_.stop();
     for (int draws = 0; draws < 4; ++draws) {
       const auto core = draw_core(members_, rules_, random_);
+      if (core.empty() && needs_repairing_member(members_, rules_)) return;
       if (core.empty()) return rules_.fail("progress", "no core is left: " + explain(members_, {}));
       heal_core(members_, net_, core, random_, met_);
       if (are_all_condemned(members_, core)) return;
@@ -120,6 +122,8 @@ private:
     const bool agree = run_until(time_.now_ms() + progress_deadline_ms,
                                  [this] { return has_converged(members_); });
     if (!is_well()) return;
+    if (!agree && needs_repairing_member(members_, rules_))
+      return met_.hit(mark::repair_without_quorum);
     if (!agree) return rules_.fail("agreement", explain(members_, {}));
     const auto rest = [this] {
       run_until(time_.now_ms() + rest_ms, [] { return false; });
@@ -137,7 +141,8 @@ private:
   bool expect_right_states() {
     const auto is_done = [this] { return rules_.does_wrong_prevail() || are_all_right(members_); };
     if (is_done() || run_until(time_.now_ms() + progress_deadline_ms, is_done)) return true;
-    if (is_well()) rules_.fail("wrong_state_is_replaced", explain(members_, {}));
+    if (is_well() && !needs_repairing_member(members_, rules_))
+      rules_.fail("wrong_state_is_replaced", explain(members_, {}));
     return false;
   }
 

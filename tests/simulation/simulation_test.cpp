@@ -46,6 +46,20 @@ BOOST_AUTO_TEST_CASE(are_found_by_what_clients_see) {
 
 BOOST_AUTO_TEST_SUITE_END()
 
+BOOST_AUTO_TEST_SUITE(damaged_logs)
+
+BOOST_AUTO_TEST_CASE(trusting_a_damaged_log_loses_a_committed_entry_and_repairing_it_does_not) {
+  constexpr std::uint64_t seeds_max = 2'000;
+  std::uint64_t seed = 1;
+  while (seed < seeds_max &&
+         !run(seed, {.trusts_damaged_logs = true}).finding.starts_with("leader_completeness"))
+    ++seed;
+  BOOST_TEST(seed < seeds_max);
+  BOOST_TEST(run(seed).finding == "");
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
 BOOST_AUTO_TEST_SUITE(cores)
 
 BOOST_AUTO_TEST_CASE(hold_a_majority_of_every_voter_set) {

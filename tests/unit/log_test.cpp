@@ -171,7 +171,7 @@ BOOST_AUTO_TEST_CASE(a_flipped_byte_is_an_error_with_a_sentence) {
     auto store = raft_store::open(at.path);
     BOOST_REQUIRE(!store.ok());
     BOOST_CHECK(store.error().code == errc::corrupt);
-    BOOST_TEST(store.error().detail.find("join again with a new token") != std::string::npos);
+    BOOST_TEST(store.error().detail.find(path + " is corrupt") != std::string::npos);
   }
 }
 

@@ -100,12 +100,14 @@ BOOST_AUTO_TEST_CASE(a_start_finds_log_and_state_as_a_stop_at_any_point_left_the
        {row{meta(3, 1), false, 3}, row{meta(5, 2), false, 3}, row{meta(6, 2), false, 3},
         row{meta(5, 3), true, 0}, row{meta(9, 3), true, 0}}) {
     auto plan = plan_start({}, meta(3, 1), log, state);
-    BOOST_REQUIRE(plan.ok());
-    BOOST_TEST(plan->log_begins_anew == begins_anew);
-    BOOST_TEST(plan->start.entries.size() == kept);
-    BOOST_TEST(plan->start.applied.value == state.index.value);
+    BOOST_TEST(!plan.is_state_lost);
+    BOOST_TEST(plan.log_begins_anew == begins_anew);
+    BOOST_TEST(plan.start.entries.size() == kept);
+    BOOST_TEST(plan.start.applied.value == state.index.value);
   }
-  BOOST_CHECK(plan_start({}, meta(3, 1), log, meta(2, 1)).error().code == errc::corrupt);
+  const auto without_state = plan_start({}, meta(3, 1), log, meta(2, 1));
+  BOOST_TEST((without_state.is_state_lost && without_state.start.condemned));
+  BOOST_TEST(without_state.start.entries.size() == 3U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

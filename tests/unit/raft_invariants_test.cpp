@@ -208,6 +208,11 @@ BOOST_AUTO_TEST_CASE(unwritten_term_or_vote_is_detected) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(leader_with_a_damaged_log_is_detected) {
+  before.hard.is_repairing = after.hard.is_repairing = true;
+  BOOST_TEST(violated() == "a member that repairs its log must neither campaign, lead nor follow");
+}
+
 BOOST_AUTO_TEST_CASE(commit_index_beyond_the_log_is_detected) {
   after.commit = {7};
   BOOST_TEST(violated() == "the commit index must be within the log");

@@ -49,6 +49,12 @@ const char* overview_route() {
   return uses_remote() ? "/1.0/cluster/overview" : "/internal/overview";
 }
 
+bool has_damaged_stores(const std::string& data_dir) {
+  const auto json = ask_member(data_dir, "GET", "/internal/status", "");
+  const auto reported = json ? json_object::parse(*json, limits::answer_bytes_max) : json.error();
+  return reported && (reported->flag("repairing") || reported->flag("state_lost"));
+}
+
 /// A member that serves nothing says why, and that is its answer.
 result<std::string> look(const std::string& data_dir) {
   auto json = ask_member(data_dir, "GET", overview_route(), "");
@@ -56,7 +62,8 @@ result<std::string> look(const std::string& data_dir) {
   json_writer w;
   w.begin_object().field("state", "cut off");
   w.field("reasons", std::vector<std::string>{json.error().detail});
-  const auto& row = problems::row_of(problems::kind::cut_off);
+  const auto& row = problems::row_of(has_damaged_stores(data_dir) ? problems::kind::raft_log_damaged
+                                                                  : problems::kind::cut_off);
   w.field("problems_open", std::uint64_t{1}).key("problems").begin_array().begin_object();
   w.field("id", row.name).field("kind", row.name).field("title", row.title);
   w.field("cause", json.error().detail).field("fixer", "operator").field("degrades", true);

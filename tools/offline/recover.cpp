@@ -17,6 +17,8 @@ namespace {
 using node::offline_view;
 using node::reached_member;
 
+bool is_damaged(const offline_view& here) { return !here.log_damage.empty() || here.is_state_lost; }
+
 std::optional<reached_member> ask(const node::offline_member& m, const tls::pem_pair& own) {
   const auto deadline = tls::clock::now() + limits::dial_deadline;
   tls::dial_options to;
@@ -36,7 +38,8 @@ std::optional<reached_member> ask(const node::offline_member& m, const tls::pem_
   const auto number = [&](const char* key) {
     return static_cast<std::uint64_t>(body->number(key));
   };
-  return reached_member{m.name, body->text("role"), {number("last_term")}, {number("last")}};
+  return reached_member{m.name,           body->text("role"),      {number("last_term")},
+                        {number("last")}, body->flag("repairing"), body->flag("state_lost")};
 }
 
 /// Prints what each member has; gives those that could be asked. All are asked at once.
@@ -60,11 +63,26 @@ std::vector<reached_member> show_members(const std::string& data_dir, const offl
     if (said) reached.push_back(*said);
     if (said)
       std::cout << said->role << ": term " << said->last_term.value << ", index "
-                << said->last.value << std::endl;
+                << said->last.value << (said->is_repairing ? ", its Raft log is damaged" : "")
+                << (said->is_state_lost ? ", its state is damaged" : "") << std::endl;
     else
       std::cout << "not reachable" << std::endl;
   }
   return reached;
+}
+
+void show_damage(const offline_view& here) {
+  if (!here.log_damage.empty())
+    std::cout << "The Raft log of this member is damaged: " << here.log_damage << ".\n";
+  if (here.is_state_lost)
+    std::cout << "The cluster state of this member is damaged or missing, and its Raft log is too "
+                 "short to rebuild that state.\n";
+  if (!is_damaged(here) || !here.has_records) return;
+  std::cout << "A recovery from this member keeps the changes up to entry " << here.last.value
+            << ", and loses any later changes.";
+  if (here.once_applied > here.last)
+    std::cout << " The member had applied entry " << here.once_applied.value << ".";
+  std::cout << std::endl;
 }
 
 constexpr const char* what_is_lost =
@@ -83,6 +101,7 @@ status recover(const recover_options& with) {
   auto here = node::look_offline(with.data_dir);
   if (!here) return here.error();
   const auto reached = show_members(with.data_dir, *here);
+  show_damage(*here);
   if (auto why = node::why_not_recover(*here, reached)) return *why;
   const auto next = std::to_string(here->who.epoch_counter + 1);
   if (with.is_dry_run) {
@@ -90,15 +109,23 @@ status recover(const recover_options& with) {
               << "; nothing was changed\n";
     return ok();
   }
-  if (!with.is_sure && !is_confirmed(what_is_lost))
+  const bool is_alone = here->all.size() <= 1;
+  if (!with.is_sure &&
+      !is_confirmed(is_alone && is_damaged(*here) ? "The lost changes cannot be restored."
+                                                  : what_is_lost))
     return fail(errc::refused, "nothing was changed");
   auto epoch = node::recover(with.data_dir, *here, with.dead);
   if (!epoch) return epoch.error();
   std::cout << "recovered: epoch " << *epoch << "; the previous state is kept in " << with.data_dir
-            << "/before-recover-" << *epoch
-            << "\nStart musterd on this member. For each other member, run `muster reset` there "
-               "and `muster token NAME --replace` here, and join it again.\nRemove members that "
-               "will not return with `incus cluster remove --force NAME`\n";
+            << "/before-recover-" << *epoch << "\nStart musterd on this member.";
+  if (!is_alone)
+    std::cout << " For each other member, run `muster reset` there and `muster token NAME "
+                 "--replace` here, and join it again.\nRemove members that will not return with "
+                 "`incus cluster remove --force NAME`";
+  if (is_damaged(*here))
+    std::cout << "\nIf instances or volumes are missing from the records, run `incus admin "
+                 "recover` to get them back";
+  std::cout << "\n";
   return ok();
 }
 

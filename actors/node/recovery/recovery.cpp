@@ -4,15 +4,16 @@
 #include "actors/node/member_files.hpp"
 #include "actors/node/recovery/new_epoch.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/node/stores/known_members.hpp"
+#include "actors/node/stores/member_stores.hpp"
 #include "actors/raft/core/quorum.hpp"
-#include "actors/raft/core/start.hpp"
 #include "actors/roles/roles_core.hpp"
+#include "schemas/basic/damage_advice.hpp"
 #include "schemas/codec/codec.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/log/raft_store.hpp"
 #include "storage/owners/provenance.hpp"
-#include "storage/rows/state_store.hpp"
-#include "storage/snapshots/snapshot_files.hpp"
+#include "storage/rows/map_view.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -23,27 +24,14 @@ namespace fs = std::filesystem;
 
 namespace {
 
-/// Both stores of a member that does not run, and how its log goes on.
-struct stores {
-  std::unique_ptr<storage::raft_store> log;
-  std::unique_ptr<storage::state_store> state;
-  raft::start_plan plan;
-};
-
-result<stores> open_stores(const std::string& data_dir) {
-  stores s;
-  auto log = storage::raft_store::open(data_dir + paths::raft_log);
-  if (!log) return log.error();
-  s.log = *std::move(log);
-  if (auto prepared = storage::prepare_state(data_dir); !prepared) return prepared.error();
-  auto state = storage::state_store::open(storage::state_directory(data_dir), nullptr);
-  if (!state) return state.error();
-  s.state = *std::move(state);
-  auto contents = s.log->take_contents();
-  auto plan = raft::plan_start(contents.hard, std::move(contents.start),
-                               std::move(contents.entries), s.state->meta());
-  if (!plan) return plan.error();
-  s.plan = *std::move(plan);
+/// Inspects the stores of a member that does not run. If the state is lost, the log cannot be
+/// applied, so the plan continues from whatever older state is left.
+result<member_stores> readable_stores(const std::string& data_dir, const storage::identity& who) {
+  auto s = inspect_stores(data_dir, who, nullptr);
+  if (!s || !s->plan.is_state_lost) return s;
+  s->plan.start.snapshot = s->state ? s->state->meta() : raft::snapshot_meta{};
+  s->plan.start.applied = s->plan.start.snapshot.index;
+  s->plan.start.entries.clear();
   return s;
 }
 
@@ -54,12 +42,6 @@ log_index last_of(const raft::start_state& start) {
   return start.entries.empty() ? start.snapshot.index : start.entries.back().index;
 }
 
-raft::configuration members_of(const raft::start_state& start) {
-  for (auto at = start.entries.rbegin(); at != start.entries.rend(); ++at)
-    if (at->kind == raft::entry_kind::configuration) return *at->members;
-  return start.snapshot.members;
-}
-
 /// What an earlier recovery has kept there goes on under another name.
 void make_way(const std::string& place) {
   std::error_code failed;
@@ -68,17 +50,43 @@ void make_way(const std::string& place) {
   if (other != place) fs::rename(place, other, failed);
 }
 
-status back_up(const std::string& data_dir, const std::string& into) {
+/// Damaged files are linked instead of copied, because they may be unreadable.
+status back_up(const std::string& data_dir, const std::string& into, const member_stores& s) {
   make_way(into);
   std::error_code failed;
   fs::create_directories(into, failed);
-  for (const char* name : {"raft", "state", "identity", "cluster.crt", "cluster.key"}) {
+  for (const std::string name : {"raft", "state", "identity", "cluster.crt", "cluster.key"}) {
     if (failed || !fs::exists(data_dir + "/" + name)) continue;
-    fs::copy(data_dir + "/" + name, into + "/" + name,
-             fs::copy_options::recursive | fs::copy_options::overwrite_existing, failed);
+    if ((name == "raft" && !s.log) || (name == "state" && !s.state_damage.empty()))
+      MUSTER_TRY(preserve_files(data_dir + "/" + name, into + "/" + name));
+    else
+      fs::copy(data_dir + "/" + name, into + "/" + name,
+               fs::copy_options::recursive | fs::copy_options::overwrite_existing, failed);
   }
   if (failed) return fail(errc::refused, "cannot save a copy in " + into + ": " + failed.message());
   return storage::sync_directory(into);
+}
+
+/// Without a record in the state, the log must create this member's record: its first command does
+/// that for the first member, and the record of any other member precedes its configuration entry.
+bool has_own_record(const state_view& state, const raft::start_state& start, member_id self) {
+  return state.row<member>({}, {self.value}) ||
+         (std::ranges::contains(raft::all_of(members_of(start)), self) &&
+          std::ranges::contains(start.entries, raft::entry_kind::command, &raft::entry::kind));
+}
+
+/// Appends the entries of a new epoch. A damaged log is replaced by its readable part.
+status write_new_epoch(const std::string& data_dir, member_stores& s, const raft::hard_state& hard,
+                       const std::vector<raft::entry>& entries) {
+  const auto& start = s.plan.start;
+  if (s.log && !s.plan.is_state_lost)
+    return s.log->write(hard, s.plan.log_begins_anew ? std::optional(start.snapshot) : std::nullopt,
+                        entries);
+  s.log.reset();
+  storage::raft_store::contents kept{hard, start.snapshot, start.entries};
+  kept.entries.append_range(entries);
+  return storage::raft_store::replace(data_dir + paths::raft_log, storage::log_disk::here(), {},
+                                      kept, {});
 }
 
 result<std::vector<member_id>> ids_of(const offline_view& here,
@@ -106,7 +114,7 @@ result<offline_view> look_offline(const std::string& data_dir) {
   auto who = find_identity(data_dir);
   if (!who) return who.error();
   if (!*who) return fail(errc::not_found, data_dir + " contains no cluster member");
-  auto s = open_stores(data_dir);
+  auto s = readable_stores(data_dir, **who);
   if (!s) return s.error();
   offline_view view;
   view.who = **who;
@@ -116,9 +124,17 @@ result<offline_view> look_offline(const std::string& data_dir) {
   view.applied = start.applied;
   view.members = members_of(start);
   view.edited = load_edited(data_dir);
-  const auto state = s->state->view();
-  view.runs_for = reason_to_run(*state, view.who.member);
-  for (const auto& m : state->all<member>())
+  view.log_damage = s->log_damage;
+  view.is_state_lost = s->plan.is_state_lost;
+  view.once_applied = s->mark->read().index;
+  const auto state = s->state ? s->state->view() : std::make_unique<storage::map_view>();
+  const auto known = load_known_members(data_dir, view.who);
+  const bool is_damaged = !view.log_damage.empty() || view.is_state_lost;
+  view.has_records = !is_damaged || has_own_record(*state, start, view.who.member);
+  view.runs_for = is_damaged || state->applied() < known.as_of
+                      ? "a damaged Raft log or state"
+                      : reason_to_run(*state, view.who.member);
+  for (const auto& m : newest_members(*state, known))
     view.all.push_back({m.id(), m.name, address_of(m, view.edited), m.fingerprint,
                         roles::role_name(view.members, m.id())});
   return view;
@@ -126,10 +142,14 @@ result<offline_view> look_offline(const std::string& data_dir) {
 
 std::optional<failure> why_not_recover(const offline_view& here,
                                        const std::vector<reached_member>& reached) {
+  // A quorum is of no use if none of its members has a state. A damaged log does not vote.
+  const bool has_state =
+      !here.is_state_lost || std::ranges::contains(reached, false, &reached_member::is_state_lost);
   const auto is_reached = [&](const offline_member& m) {
-    return m.id == here.who.member ||
-           std::any_of(reached.begin(), reached.end(),
-                       [&](const reached_member& r) { return r.name == m.name; });
+    if (m.id == here.who.member) return has_state && here.log_damage.empty();
+    return has_state && std::ranges::any_of(reached, [&](const reached_member& r) {
+             return r.name == m.name && !r.is_repairing;
+           });
   };
   const auto member_of = [&](member_id id) {
     const auto at = std::find_if(here.all.begin(), here.all.end(),
@@ -152,6 +172,7 @@ std::optional<failure> why_not_recover(const offline_view& here,
     return fail(errc::refused, "a quorum of the voters can be reached (" + names +
                                    "): nothing has to be recovered. Start this member as it is");
   for (const auto& r : reached) {
+    if (r.is_state_lost) continue;  // that member cannot apply its log
     if (r.role == "leader")
       return fail(errc::refused, r.name + " is the leader: nothing has to be recovered");
     if (std::pair(r.last_term, r.last) > std::pair(here.last_term, here.last))
@@ -159,6 +180,12 @@ std::optional<failure> why_not_recover(const offline_view& here,
                                      std::to_string(r.last_term.value) + ", index " +
                                      std::to_string(r.last.value) + "): stop it and recover there");
   }
+  if (!here.has_records)
+    return fail(errc::corrupt,
+                std::string("Cannot recover from this member: neither its Raft log nor its state "
+                            "has readable records. If another member has survived, recover there "
+                            "first") +
+                    damage_advice);
   return std::nullopt;
 }
 
@@ -172,28 +199,25 @@ result<std::uint64_t> recover(const std::string& data_dir, const offline_view& h
   who.started.value += beyond_other_runs;
   ++who.epoch_counter;
   who.epoch_random = random_number();
-  const auto kept = data_dir + paths::before_recovery + std::to_string(who.epoch_counter);
-  if (auto copied = back_up(data_dir, kept); !copied) return copied.error();
-  if (auto noted = storage::begin_new_lineage(data_dir); !noted) return noted.error();
-  // The epoch comes first: should the rest not be done, nobody follows this member, and it is done
-  // again.
-  if (auto stored = storage::store_identity(data_dir + paths::identity, who); !stored)
-    return stored.error();
-  auto s = open_stores(data_dir);
+  auto s = readable_stores(data_dir, here.who);
   if (!s) return s.error();
   const auto& start = s->plan.start;
   if (last_of(start) != here.last)
     return fail(errc::conflict,
                 "the member has run since its log was inspected; run the recovery again");
-  if (s->plan.log_begins_anew)
-    if (auto begun = s->log->write(std::nullopt, start.snapshot, {}); !begun) return begun.error();
-  raft::hard_state hard = start.hard;
-  hard.term = {std::max(hard.term.value, here.last_term.value) + 1};
-  hard.vote = {};
+  s->state.reset();  // an open store may change its files during the copy
+  const auto kept = data_dir + paths::before_recovery + std::to_string(who.epoch_counter);
+  if (auto copied = back_up(data_dir, kept, *s); !copied) return copied.error();
+  if (auto noted = storage::begin_new_lineage(data_dir); !noted) return noted.error();
+  // The epoch comes first: should the rest not be done, nobody follows this member, and it is done
+  // again.
+  if (auto stored = storage::store_identity(data_dir + paths::identity, who); !stored)
+    return stored.error();
+  const raft::hard_state hard{{std::max(start.hard.term.value, here.last_term.value) + 1}, {}};
   const auto entries = new_epoch(
       {here.last, here.last_term, last_stamp_of(start), here.members}, hard.term, who,
       {recover_cluster{who.epoch_counter, who.epoch_random, who.member, *std::move(ids)}});
-  if (auto written = s->log->write(hard, std::nullopt, entries); !written) return written.error();
+  MUSTER_TRY(write_new_epoch(data_dir, *s, hard, entries));
   return who.epoch_counter;
 }
 

@@ -31,7 +31,12 @@ struct offline_view {
   raft::configuration members;
   std::vector<edited_address> edited;  ///< said before
   std::vector<offline_member> all;
-  std::string runs_for;  ///< what it has to do without being called
+  std::string runs_for;      ///< what it has to do without being called
+  std::string log_damage{};  ///< empty if the log is intact
+  /// The state is damaged or outdated, and the log is too short to rebuild it.
+  bool is_state_lost = false;
+  bool has_records = true;   ///< the readable state and log describe a cluster with this member
+  log_index once_applied{};  ///< the last entry that the member is known to have applied
 };
 /// @errors errc::busy: a member runs there. errc::not_found: the directory holds none.
 result<offline_view> look_offline(const std::string& data_dir);
@@ -42,6 +47,8 @@ struct reached_member {
   std::string role;  ///< leader, follower, candidate
   raft_term last_term;
   log_index last;
+  bool is_repairing = false;  ///< its log is damaged, so it does not vote
+  bool is_state_lost = false;
 };
 /// Why the cluster must not be recovered from here; none: it may.
 std::optional<failure> why_not_recover(const offline_view& here,

@@ -10,7 +10,7 @@ void core::draw_timeout() {
 }
 
 void core::set_hard(raft_term term, member_id vote, output& out) {
-  hard_ = {term, vote};
+  hard_ = {term, vote, hard_.is_repairing};
   out.hard = hard_;
 }
 
@@ -71,7 +71,7 @@ void core::campaign(bool is_pre, bool disruptive, output& out) {
 /// its longer log. It waits for long, so that it does not come before voters; so does one whose
 /// state is wrong: if its log is the only complete one, it leads until another has it.
 bool core::may_campaign() const {
-  if (!may_lead_) return false;
+  if (!may_lead_ || is_repairing()) return false;
   const bool waited_long = ticks_silent_ >= 10 * with_.election_ticks;
   if (condemned_ && !waited_long) return false;
   if (is_voter(members_, with_.self)) return true;
@@ -155,6 +155,7 @@ void core::tick_follower(output& out) {
   else
     ++ticks_silent_;
   if (ask_ticks_ > 0) --ask_ticks_;
+  if (repair_.ticks_to_next > 0) --repair_.ticks_to_next;
   std::vector<std::uint64_t> old;
   for (auto& [tag, ticks] : forwarded_)
     if (++ticks > 2 * with_.election_ticks) old.push_back(tag);

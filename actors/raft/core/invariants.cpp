@@ -14,7 +14,8 @@ std::string_view check_hard_state(const hard_state& before, const hard_state& af
   // A peer can send the largest term, and the next election then wraps around to zero.
   const bool may_wrap = before.term.value == std::numeric_limits<std::uint64_t>::max();
   if (after.term < before.term && !may_wrap) return "the term must not decrease";
-  if (after.term == before.term && before.vote) return "a vote must not change within a term";
+  if (after.term == before.term && before.vote && after.vote != before.vote)
+    return "a vote must not change within a term";
   if (out.hard != after) return "a new term or vote must be written to disk";
   return {};
 }
@@ -51,6 +52,8 @@ std::string_view check_role(const core_summary& after) {
     return "a member must name itself as leader exactly while it leads";
   if ((is_leader || after.current_role == role::candidate) && after.hard.vote != after.self)
     return "a candidate or leader must have voted for itself";
+  if (after.hard.is_repairing && (after.current_role != role::follower || after.leader))
+    return "a member that repairs its log must neither campaign, lead nor follow";
   if (!is_leader && after.has_leader_state) return "only a leader may hold leader state";
   return {};
 }

@@ -38,6 +38,11 @@ std::optional<failure> core::why_not(const configuration& target) const {
   };
   if (std::all_of(target.voters.begin(), target.voters.end(), is_wrong))
     return fail(errc::busy, "all voters of the new configuration would have a diverged state");
+  // After a new session, `match` may be left from before the member's log was damaged.
+  const auto accepts_entries = [&](member_id id) -> std::uint64_t {
+    const auto p = progress_.find(id);
+    return id == with_.self || (p != progress_.end() && p->second.now == progress::mode::pipeline);
+  };
   for (const auto id : target.voters) {
     if (is_voter(members_, id) || id == with_.self) continue;
     const auto p = progress_.find(id);
@@ -45,6 +50,8 @@ std::optional<failure> core::why_not(const configuration& target) const {
       return fail(errc::busy, "member " + std::to_string(id.value) +
                                   " has not caught up yet and cannot become a voter");
   }
+  if (reached_by_quorum(target, accepts_entries) == 0)
+    return fail(errc::busy, "no majority of the new voters accepts entries");
   return std::nullopt;
 }
 

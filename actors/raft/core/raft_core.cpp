@@ -14,7 +14,9 @@ core::core(settings with, start_state start)
   MUSTER_ENSURE(start.applied >= log_.start().index && start.applied <= log_.last(),
                 "the applied index must be within the log");
   applied_ = given_ = start.applied;
-  commit_ = std::clamp(start.committed, start.applied, log_.last());
+  // The entries that were salvaged from a damaged log are never applied.
+  commit_ =
+      is_repairing() ? start.applied : std::clamp(start.committed, start.applied, log_.last());
   durable_ = log_.last();
   digests_.begin({start.applied, start.digest});
   use_members();
@@ -60,7 +62,8 @@ status_view core::status() const {
                    {},
                    ticks_silent_,
                    condemned_,
-                   is_changing_members()};
+                   is_changing_members(),
+                   is_repairing()};
   for (const auto& [id, p] : progress_)
     view.progress.push_back({id, p.match, p.applied, p.ticks_silent < with_.election_ticks,
                              judge_.differs(id), p.is_condemned || verdict_on(id).index});
@@ -78,6 +81,7 @@ void core::on(const tick& t, output& out) {
 void core::on(const received& r, output& out) {
   const auto& m = r.msg;
   if (m.to != with_.self || m.from == with_.self) return;
+  if (is_repairing()) return receive_while_repairing(m, out);
   std::visit([&](const auto& body) { take(m, body, out); }, m.body);
 }
 
@@ -166,6 +170,7 @@ void core::on(const snapshot_installed& s, output& out) {
   applied_ = std::max(applied_, s.meta.index);
   digests_.begin({s.meta.index, s.meta.digest});
   if (condemned_) replace_state(s.meta);
+  if (is_repairing()) note_repair_snapshot(s.has_repair_notice);
   serve_when_whole(out);
   if (s.meta.index <= commit_) return;
   if (log_.term_at(s.meta.index) == s.meta.term) {

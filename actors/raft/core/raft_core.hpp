@@ -54,6 +54,8 @@ public:
   [[nodiscard]] log_index applied_index() const { return applied_; }
   /// The state here is wrong: it must not be shown or sent to anybody.
   [[nodiscard]] bool is_condemned() const { return condemned_; }
+  /// The log was damaged, and no leader has caught this member up since.
+  [[nodiscard]] bool is_repairing() const { return hard_.is_repairing; }
 
 private:
   struct waiting_read {
@@ -61,6 +63,15 @@ private:
     member_id from;           ///< self, or the follower that asked
     log_index index;          ///< commit when it was asked
     std::uint64_t round = 0;  ///< 0: not yet in a round
+  };
+
+  struct repair_progress {
+    enum class step : std::uint8_t { submit_notice, fetch_snapshot, confirm_leader };
+    step next = step::submit_notice;
+    std::uint32_t ticks_to_next = 0;
+    std::uint32_t fetches = 0;    ///< since the last new term
+    log_index older_than_notice;  ///< a commit index from before the notice was first submitted
+    std::uint64_t read_tag = 0;   ///< of the read that confirms the leader
   };
 
   // Inputs (raft_core.cpp).
@@ -143,6 +154,13 @@ private:
   void serve_when_whole(output& out);
   [[nodiscard]] bool gives_out() const { return !condemned_ || whole_from_; }
 
+  // The repair of a damaged log (repair.cpp).
+  void on(const log_damaged& d, output& out);
+  void receive_while_repairing(const message& m, output& out);
+  void continue_repair(member_id leader, log_index committed, output& out);
+  void note_repair_snapshot(bool has_notice);
+  void finish_repair(const message& confirmation, output& out);
+
   // Run-time checks (invariants.cpp).
   [[nodiscard]] core_summary summary() const;
   void ensure_step_invariants(const core_summary& before, const output& out) const;
@@ -192,6 +210,8 @@ private:
   bool condemned_ = false;
   std::optional<log_index> whole_from_;  ///< condemned, and its state was replaced
   std::uint32_t ask_ticks_ = 0;          ///< until a condemned one asks again
+
+  repair_progress repair_;
 };
 
 }  // namespace muster::raft

@@ -82,7 +82,11 @@ struct link_up {
 /// The state store was replaced by this snapshot, durably.
 struct snapshot_installed {
   snapshot_meta meta;
+  /// The snapshot contains the notice that this member has submitted for its current repair.
+  bool has_repair_notice = false;
 };
+/// The log of the running member has turned out to lack entries that it had acknowledged.
+struct log_damaged {};
 /// Entries up to here may leave the log (the state store has them flushed and synced).
 struct compact {
   snapshot_meta meta;
@@ -90,8 +94,9 @@ struct compact {
 /// Somebody waits until all have applied the log as it is: spares that rest get it at once.
 struct awaited {};
 
-using input = std::variant<tick, received, propose, change_members, read, transfer, durable,
-                           applied, link_down, link_up, snapshot_installed, compact, awaited>;
+using input =
+    std::variant<tick, received, propose, change_members, read, transfer, durable, applied,
+                 link_down, link_up, snapshot_installed, compact, awaited, log_damaged>;
 
 // --- outputs
 enum class role : std::uint8_t { follower, pre_candidate, candidate, leader };
@@ -141,6 +146,9 @@ struct output {
   /// and install. Entries committed meanwhile are given out again from the installed one on.
   std::optional<snapshot_meta> fetch_snapshot;
   member_id fetch_from;
+  /// The leader to which a repairing member must submit its repair notice: a command that it has
+  /// created after the damage. Each repair uses one notice, which may be submitted repeatedly.
+  member_id submit_repair_notice_to;
   /// (7) Leader: whose state has turned out to be wrong (true), or is right again.
   std::vector<std::pair<member_id, bool>> standings;
   /// True if role, term, leader, configuration or standing differ from before the step.
@@ -170,6 +178,7 @@ struct status_view {
       0;  ///< leader: since a quorum answered; follower: since the leader was heard
   bool condemned = false;         ///< the state here is wrong and shown to nobody
   bool changing_members = false;  ///< `members` is not committed yet, or not the last of its change
+  bool repairing = false;         ///< see `hard_state::is_repairing`
 };
 
 }  // namespace muster::raft

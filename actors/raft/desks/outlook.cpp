@@ -66,6 +66,10 @@ outlook look_out(const core& c, const std::set<member_id>& sessions,
                                                                c.election_ticks() * tick_period);
   outlook now;
   if (r.has_leader()) now.leader = c.leader();
+  if (c.is_repairing())
+    return {{},
+            quorum::gone,
+            fail(errc::unavailable, "This member is repairing its Raft log. Use another member")};
   // Its log is right: it may still lead others.
   if (c.is_condemned()) return {now.leader, quorum::gone, condemned_failure()};
   // After voters reconnect, requests wait for the election instead of failing at once.

@@ -2,6 +2,7 @@
 #include "actors/membership/membership.hpp"
 #include "actors/node/activation.hpp"
 #include "actors/node/node.hpp"
+#include "actors/node/stores/damage_tracker.hpp"
 #include "actors/workflows/members/evacuation.hpp"
 #include "http/resources/cluster/join_admission.hpp"
 #include "http/resources/internal/tasks.hpp"
@@ -83,6 +84,8 @@ response show_status(api& a) {
   w.field("quorum_silence_ms", static_cast<std::uint64_t>((*r)->quorum_silence().count()));
   w.field("tick_ms", static_cast<std::uint64_t>(board.tick_period.count()));
   w.field("condemned", raft.condemned);
+  w.field("repairing", (*r)->damage().is_repairing());
+  w.field("state_lost", (*r)->damage().is_state_lost());
   w.field("removed", a.server().why_removed().value_or(""));
   w.field("excluded", a.server().identity().exclusion().value_or(failure{}).detail);
   w.field("incarnation", std::to_string((*r)->who().started.value));

@@ -33,6 +33,8 @@ void read_report(const state_view& s, const json_object& report, problems::seen_
   m.has_full_disk =
       disk.flag("full") ||
       (total != 0 && static_cast<std::uint64_t>(disk.number("free")) < storage::reserve_of(total));
+  m.damage = report.text("damage");
+  m.is_stalled = m.is_stalled || report.flag("repairing");
   m.data_dir = report.text("data_dir");
   m.actual_address = report.text("address");
   m.hanging_pools = report.list("hanging_pools").value_or(std::vector<std::string>{});

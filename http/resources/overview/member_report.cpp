@@ -1,6 +1,7 @@
 #include "http/resources/overview/member_report.hpp"
 
 #include "actors/node/node.hpp"
+#include "actors/node/stores/damage_tracker.hpp"
 #include "actors/state/healing_conditions.hpp"
 #include "actors/usage/recorder.hpp"
 #include "actors/workflows/failover/replica_report.hpp"
@@ -72,6 +73,9 @@ std::string member_report(api& a) {
   w.begin_object().field("name", a.server().name());
   w.field("address", a.server().address()).field("data_dir", a.server().data_dir());
   w.field("version", build_version);
+  if (const auto now = a.server().now(); now && (*now)->damage().is_damaged())
+    w.field("damage", (*now)->damage().description())
+        .field("repairing", (*now)->damage().is_repairing());
   const auto disk = storage::space_of(a.server().data_dir()).value_or(storage::disk_space{});
   w.key("disk").begin_object().field("total", disk.total).field("free", disk.free);
   w.field("used", disk.total - disk.unused);

@@ -20,6 +20,7 @@ cluster::cluster(const cluster_settings& with, schedule& time, network& net, cha
 node& cluster::add_member() {
   auto& n = nodes_.emplace_back(member_id{nodes_.size() + 1}, rules_, met_);
   n.tick_ms = with_.tick_ms;
+  if (with_.trusts_damaged_logs) n.m.kept().trust_damaged_logs();
   wanted_.insert(n.m.id());
   return n;
 }
@@ -82,7 +83,7 @@ void cluster::boot(node& n) {
   n.led_by = {};
   n.is_gathering = false;
   n.snapshot_in_use.reset();
-  n.next_sequence = 1;
+  n.next_sequence = n.m.core().is_repairing() ? 2 : 1;  // 1 is the repair notice
   const auto started = n.m.started();
   const raft::log_keeping::bounds between{with_.log_kept, with_.log_kept * 400};
   n.at.emplace(
@@ -184,6 +185,7 @@ void cluster::carry_out(node& n) {
   }
   if (out.fetch_snapshot && n.at->keeping.begin_fetch()) fetch_snapshot(n);
   out.fetch_snapshot.reset();
+  if (const auto to = std::exchange(out.submit_repair_notice_to, {})) submit_repair_notice(n, to);
   answer(n);
   if (n.m.is_up()) follow_leader(n);
 }
@@ -444,9 +446,29 @@ void cluster::submit(node& n, const raft::write_orders::copy& c) {
 void cluster::send(node& from, const raft::message& m) {
   ++sent_;
   mix(trace_, m.to.value << 8 | m.body.index());
-  deliver(from.m.id(), m.to, [this, m](node& to) {
-    step(to, raft::received{m});
-    if (to.m.is_up()) look_at_roles(to);
+  deliver(from.m.id(), m.to, [this, m](node& to) { receive(to, m); });
+}
+
+/// Like the driver, notices a heartbeat that names lost entries. With the rules of level 11, that
+/// excludes the member. With the current rules, the damage must have been found at the start.
+void cluster::receive(node& n, const raft::message& m) {
+  const auto& c = n.m.core();
+  const auto* beat = std::get_if<raft::heartbeat>(&m.body);
+  if (beat && m.term >= c.hard().term && beat->commit > c.last_index() && !c.is_repairing()) {
+    if (!with_.trusts_damaged_logs)
+      return rules_.fail("heartbeat_is_within_the_log", told(n.m.id()) + " lacks its commit index");
+    crash(n);
+    return n.m.retire();
+  }
+  step(n, raft::received{m});
+  if (n.m.is_up()) look_at_roles(n);
+}
+
+void cluster::submit_repair_notice(node& n, member_id leader) {
+  deliver(n.m.id(), leader, [this, from = n.m.id(), notice = n.m.repair_notice()](node& there) {
+    raft::write_orders refusals;
+    if (const auto tag = there.at->writes.take_over(from, 0, look_out(there), refusals))
+      step(there, raft::propose{*tag, notice, from});
   });
 }
 

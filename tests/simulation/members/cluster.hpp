@@ -38,8 +38,9 @@ struct cluster_settings {
   std::size_t uncommitted_bytes_max = 64u << 20;
   std::uint32_t spare_rest_ticks = 0;
   bool plans_roles = true;
-  bool gathers = false;           ///< what comes within a moment is carried out together
-  bool lies_about_disks = false;  ///< wrong members, to test the rules
+  bool gathers = false;              ///< what comes within a moment is carried out together
+  bool lies_about_disks = false;     ///< wrong members, to test the rules
+  bool trusts_damaged_logs = false;  ///< the rules of format level 11, which lose entries
 };
 
 /// The real ones, of one life of a member.
@@ -109,6 +110,7 @@ public:
   [[nodiscard]] const std::set<member_id>& wanted() const { return wanted_; }
   /// The leader of the highest term, if there is one that runs.
   node* leader();
+  [[nodiscard]] bool trusts_damaged_logs() const { return with_.trusts_damaged_logs; }
   [[nodiscard]] std::uint64_t trace() const { return trace_; }
   [[nodiscard]] std::uint64_t messages_sent() const { return sent_; }
   /// Every step goes there, a line each.
@@ -135,6 +137,8 @@ private:
   }
   void carry(node& n, const raft::write_orders& orders, const std::vector<raft::read_tag>& asked);
   void submit(node& n, const raft::write_orders::copy& c);
+  void submit_repair_notice(node& n, member_id leader);
+  void receive(node& n, const raft::message& m);
   void on_session(node& n, member_id peer, bool is_up);
   void follow_standing(node& n);
   [[nodiscard]] bool most_are_right(const raft::configuration& members);

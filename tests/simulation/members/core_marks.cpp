@@ -32,6 +32,7 @@ core_marks::core_marks(const raft::core& c, const raft::input&)
 void core_marks::compare(const raft::core& c, const raft::input& in, const raft::output& out,
                          std::size_t refused_before, marks& met) const {
   compare_roles(c, in, met);
+  if (hard_.is_repairing && !c.is_repairing()) met.hit(mark::repair_finished);
   if (!(c.members() == members_)) compare_members(c, met);
   if (out.refused.size() > refused_before) compare_refusals(out, refused_before, met);
   if (const auto* r = std::get_if<raft::received>(&in)) compare_message(c, r->msg, out, met);

@@ -71,6 +71,7 @@ struct input_text {
   }
   std::string operator()(const raft::applied& a) const { return "applied " + text(a.index); }
   std::string operator()(const raft::awaited&) const { return "awaited"; }
+  std::string operator()(const raft::log_damaged&) const { return "log damaged"; }
   std::string operator()(const raft::link_down& l) const { return "link down to " + text(l.peer); }
   std::string operator()(const raft::link_up& l) const { return "link up to " + text(l.peer); }
   std::string operator()(const raft::snapshot_installed& s) const {
@@ -112,7 +113,8 @@ std::string describe(const raft::core& c) {
   return std::string(roles[static_cast<int>(c.role_now())]) + " term " + text(c.hard().term) +
          " vote " + text(c.hard().vote) + " leader " + text(c.leader()) + " log " +
          text(log.start().index) + ".." + place(log.last(), log.last_term()) + " commit " +
-         text(c.commit_index()) + (c.is_condemned() ? " condemned" : "");
+         text(c.commit_index()) + (c.is_condemned() ? " condemned" : "") +
+         (c.is_repairing() ? " repairing" : "");
 }
 
 }  // namespace muster::simulation

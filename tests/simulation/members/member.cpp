@@ -36,6 +36,10 @@ status member::start(const raft::settings& with) {
   }
   if (plan->log_begins_anew && before.index < kept_.start().index)
     met_.hit(mark::start_finds_newer_state);
+  if (kept_.has_forgotten()) rules_.lost_log(id_);
+  if (plan->start.hard.is_repairing)
+    met_.hit(kept_.has_forgotten() ? mark::repair_begun : mark::repair_resumed);
+  if (plan->is_state_lost) met_.hit(mark::state_lost);
   started_ = {started_.value + 1};
   out_ = {};
   log_desk_ = {};
@@ -187,6 +191,14 @@ bool member::install(std::shared_ptr<const saved_state> state) {
   return true;
 }
 
-void member::tell_installed() { step(raft::snapshot_installed{state_.meta}); }
+void member::tell_installed() {
+  const bool has_notice = state::has_reached_request(state_.rows, {id_, started_, 1});
+  if (core_->is_repairing() && !has_notice) met_.hit(mark::repair_snapshot_too_old);
+  step(raft::snapshot_installed{state_.meta, has_notice});
+}
+
+blob member::repair_notice() const {
+  return codec::encode(command{{id_, started_, 1}, {}, {}, settle_warning{"repair", {}, {}}});
+}
 
 }  // namespace muster::simulation

@@ -24,6 +24,8 @@ public:
   [[nodiscard]] member_id id() const { return id_; }
   [[nodiscard]] incarnation started() const { return started_; }
   [[nodiscard]] bool is_damaged() const { return is_damaged_; }
+  /// The member, which is down, never starts again.
+  void retire() { is_damaged_ = true; }
 
   // Phases, in the order of the real driver.
   /// @param finishes else more steps are gathered before `finish`.
@@ -58,6 +60,8 @@ public:
   /// wrong and newer than that.
   bool install(std::shared_ptr<const saved_state> state);
   void tell_installed();
+  /// Returns the command that this run submits to repair its log. Its sequence number is 1.
+  [[nodiscard]] blob repair_notice() const;
 
   [[nodiscard]] raft::output& out() { return out_; }
   [[nodiscard]] const raft::core& core() const { return *core_; }

@@ -6,7 +6,8 @@ namespace muster::simulation {
 
 invariants::seen invariants::look(const raft::core& c) {
   return {c.role_now(),       c.hard().term,           c.commit_index(),
-          c.entries().last(), c.entries().last_term(), c.members()};
+          c.entries().last(), c.entries().last_term(), c.members(),
+          c.is_repairing()};
 }
 
 /// Entries are appended behind the last one, or by an append request behind its previous index.
@@ -47,6 +48,7 @@ void invariants::started(member_id id, const raft::core& c) {
     fail("one_vote_a_term", "a restart has changed a synced vote");
   before = now;
   forget_untold_terms(id, now.term);
+  if (c.is_repairing()) return;  // salvaged entries are neither applied nor sent
   const raft::input start = raft::tick{};
   log_matching({id, c, start, before, now, c.entries().start().index + 1});
 }
@@ -69,10 +71,12 @@ void invariants::stepped(member_id id, const raft::core& c, const raft::input& i
   commit_is_durable_on_a_quorum(s);
   committed_entries_agree(s);
   bounds_are_in_order(s);
+  repair_ends_with_a_new_entry(s);
   before = std::move(s.now);
 }
 
 void invariants::sending(member_id id, const raft::core& c, const raft::message& m) {
+  repairing_member_is_silent(id, c, m);
   vote_is_durable_before_reply(id, m);
   append_reply_is_durable(id, c, m);
   if (std::holds_alternative<raft::append_request>(m.body) ||

@@ -20,6 +20,8 @@ public:
   void add(member_id id, const disk& kept) { disks_[id] = &kept; }
   /// A core was made from its disk.
   void started(member_id id, const raft::core& c);
+  /// The member's log has lost data. Called before `started`.
+  void lost_log(member_id id);
   void stepped(member_id id, const raft::core& c, const raft::input& in);
   /// A message leaves the member.
   void sending(member_id id, const raft::core& c, const raft::message& m);
@@ -62,6 +64,7 @@ private:
     log_index last;
     raft_term last_term;
     raft::configuration members;
+    bool is_repairing = false;
   };
   struct step {
     member_id id;
@@ -75,6 +78,7 @@ private:
     raft::entry entry;
     std::optional<raft_term> previous;
     member_id by;
+    std::uint64_t at_check = 0;  ///< the value of `checks_` when the entry was created
   };
   struct election {
     member_id leader;
@@ -82,6 +86,9 @@ private:
     bool is_checked = false;
   };
 
+  static std::uint64_t entry_key(log_index index, raft_term term) {
+    return index.value << 24 | term.value;
+  }
   static seen look(const raft::core& c);
   [[nodiscard]] static log_index first_changed(const step& s);
   [[nodiscard]] static bool has_majorities(const raft::configuration& members,
@@ -118,6 +125,10 @@ private:
   void promoted_has_caught_up(const step& s, const raft::configuration& next);
   void new_configurations(const step& s);
 
+  // Damaged logs (invariants_repair.cpp).
+  void repairing_member_is_silent(member_id id, const raft::core& c, const raft::message& m);
+  void repair_ends_with_a_new_entry(const step& s);
+
   std::string violation_;
   std::uint64_t checks_ = 0;
   bool only_outcomes_ = false;
@@ -133,6 +144,9 @@ private:
   bool wrong_prevails_ = false;
   std::unordered_map<std::uint64_t, written> written_;  ///< by index and term
   log_index acknowledged_;
+  std::map<member_id, std::uint64_t> damaged_at_check_;
+  /// Votes that a damaged log has lost: term, voter and candidate. Their candidates may count them.
+  std::set<std::tuple<raft_term, member_id, member_id>> forgotten_votes_;
   std::set<request_id> refused_;
   std::set<request_id> requested_;  ///< by entries that were applied
 };

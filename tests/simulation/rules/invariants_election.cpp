@@ -54,7 +54,8 @@ void invariants::leader_has_durable_votes_of_a_quorum(raft_term term) {
   const auto& votes = votes_[term];
   const bool has = has_majorities(e.members, [&](member_id id) {
     const auto vote = votes.find(id);
-    return vote != votes.end() && vote->second == e.leader;
+    return (vote != votes.end() && vote->second == e.leader) ||
+           forgotten_votes_.contains({term, id, e.leader});
   });
   if (!has)
     fail("leader_has_durable_votes_of_a_quorum",

@@ -6,8 +6,6 @@ namespace {
 
 std::string told(log_index i) { return "entry " + std::to_string(i.value); }
 
-std::uint64_t key(log_index index, raft_term term) { return index.value << 24 | term.value; }
-
 bool same(const raft::entry& a, const raft::entry& b) {
   return a.kind == b.kind && a.stamp_ms == b.stamp_ms &&
          (a.payload.owner() == b.payload.owner() || a.payload == b.payload) &&
@@ -23,7 +21,8 @@ void invariants::log_matching(const step& s) {
   for (auto i = s.changed; i <= log.last(); i = i + 1) {
     const auto& e = log.at(i);
     const auto previous = log.term_at(i - 1);
-    auto [at, is_new] = written_.try_emplace(key(i, e.term), written{e, previous, s.id});
+    auto [at, is_new] =
+        written_.try_emplace(entry_key(i, e.term), written{e, previous, s.id, checks_});
     if (is_new) continue;
     if (!same(at->second.entry, e))
       fail("log_matching",
@@ -81,7 +80,7 @@ void invariants::commit_is_durable_on_a_quorum(const step& s) {
   const auto term = s.core.entries().term_at(index);
   const bool is_durable = term && has_majorities(s.before.members, [&](member_id id) {
                             const auto at = disks_.find(id);
-                            return at != disks_.end() && at->second->holds(index, *term);
+                            return at != disks_.end() && at->second->has_held(index, *term);
                           });
   if (!is_durable)
     fail("commit_is_durable_on_a_quorum",
@@ -131,7 +130,7 @@ void invariants::append_reply_is_durable(member_id id, const raft::core& c,
 void invariants::state_machine_safety(member_id id, const raft::entry& e) {
   if (e.index.value >= committed_.size() || committed_[e.index.value] != e.term)
     fail("state_machine_safety", told(id) + " applies another " + told(e.index));
-  const auto at = written_.find(key(e.index, e.term));
+  const auto at = written_.find(entry_key(e.index, e.term));
   if (at == written_.end() || !same(at->second.entry, e))
     fail("state_machine_safety", told(id) + " applies what nobody wrote at " + told(e.index));
 }

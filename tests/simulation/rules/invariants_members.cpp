@@ -48,7 +48,7 @@ void invariants::promoted_has_caught_up(const step& s, const raft::configuration
   for (const auto id : next.voters) {
     if (holds(s.before.members.voters, id) || id == s.id) continue;
     const auto at = disks_.find(id);
-    if (at == disks_.end() || !term || !at->second->holds(commit, *term))
+    if (at == disks_.end() || !term || !at->second->has_held(commit, *term))
       fail("promoted_has_caught_up",
            "member " + std::to_string(id.value) + " gets a vote and lacks committed entries");
   }

@@ -78,6 +78,24 @@ BOOST_AUTO_TEST_CASE(two_leaders_of_a_term) {
   BOOST_TEST(names(rules, "election_safety"));
 }
 
+BOOST_AUTO_TEST_CASE(a_repairing_member_that_answers_a_heartbeat) {
+  invariants rules;
+  watched a(rules, 1, voters({1, 2, 3}));
+  (void)a.core.step(raft::log_damaged{});
+  rules.sending({1}, a.core, {{1}, {2}, {1}, raft::heartbeat_response{}});
+  BOOST_TEST(names(rules, "repairing_member_is_silent"));
+}
+
+BOOST_AUTO_TEST_CASE(a_repair_that_ends_without_a_new_entry) {
+  invariants rules;
+  watched a(rules, 1, voters({1, 2, 3}));
+  const watched before_damage(rules, 2, voters({1, 2, 3}));
+  (void)a.core.step(raft::log_damaged{});
+  rules.stepped({1}, a.core, raft::log_damaged{});
+  rules.stepped({1}, before_damage.core, raft::tick{});
+  BOOST_TEST(names(rules, "repair_ends_with_a_new_entry"));
+}
+
 BOOST_AUTO_TEST_CASE(a_leader_that_speaks_before_its_vote_is_durable) {
   invariants rules;
   watched a(rules, 1, voters({1}));
@@ -274,10 +292,11 @@ BOOST_AUTO_TEST_CASE(a_flipped_bit_is_found_and_a_torn_write_is_cut) {
     kept.cut_power(write_fate::torn, random);
     BOOST_TEST(kept.last().value == 1U);
     BOOST_TEST(kept.load().ok());
-    kept.flip(random);
+    BOOST_TEST(!kept.needs_repair());
+    kept.damage(log_damage::bit_flipped, random);
     const auto plan = kept.load();
-    BOOST_REQUIRE(!plan.ok());
-    BOOST_CHECK(plan.error().code == errc::corrupt);
+    BOOST_REQUIRE(plan.ok());
+    BOOST_TEST(plan->start.hard.is_repairing);
   }
 }
 

@@ -28,7 +28,8 @@ const std::map<std::string, scenario::verb>& scenario::verbs() {
       {"link-down", &scenario::do_link_down}, {"link-up", &scenario::do_link_up},
       {"corrupt", &scenario::do_corrupt},     {"settle", &scenario::do_settle},
       {"status", &scenario::do_status},       {"log", &scenario::do_log},
-      {"expect", &scenario::do_expect}};
+      {"expect", &scenario::do_expect},       {"empty-log", &scenario::do_empty_log},
+      {"notice", &scenario::do_notice}};
   return all;
 }
 

@@ -47,6 +47,8 @@ private:
   void do_crash(const arguments& a);
   void do_restart(const arguments& a);
   void do_wipe(const arguments& a);
+  void do_empty_log(const arguments& a);
+  void do_notice(const arguments& a);
   void do_propose(const arguments& a);
   void do_read(const arguments& a);
   void do_change(const arguments& a);

@@ -181,6 +181,21 @@ void scenario::do_wipe(const arguments& a) {
   m->kept() = disk();
 }
 
+void scenario::do_empty_log(const arguments& a) {
+  auto* m = find(a.id(0));
+  if (!m || m->is_up()) return fail("no such member is down");
+  chance random(1);
+  m->kept().damage(log_damage::emptied, random);
+}
+
+/// The repair notice of a member arrives at a leader.
+void scenario::do_notice(const arguments& a) {
+  auto* m = at(a);
+  auto* leader = m ? find(ids_of(a.get("to")).front()) : nullptr;
+  if (!leader || !leader->is_up()) return;
+  step(*leader, raft::propose{{next_tag_++}, m->repair_notice(), m->id()});
+}
+
 void scenario::do_propose(const arguments& a) {
   auto* m = at(a);
   if (!m || a.words.size() < 2) return;
@@ -298,6 +313,7 @@ void scenario::do_expect(const arguments& a) {
       {"last", std::to_string(c.entries().last().value)},
       {"applied", std::to_string(m->state().meta.index.value)},
       {"condemned", c.is_condemned() ? "yes" : "no"},
+      {"repairing", c.is_repairing() ? "yes" : "no"},
       {"state", m->state().is_wrong ? "wrong" : "right"}};
   for (const auto& [name, wanted] : a.named) {
     const auto found = is.find(name);

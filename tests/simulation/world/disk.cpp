@@ -1,5 +1,7 @@
 #include "tests/simulation/world/disk.hpp"
 
+#include "storage/log/log_salvage.hpp"
+
 #include <algorithm>
 #include <cerrno>
 
@@ -14,12 +16,14 @@ constexpr storage::raft_store::sizes file_sizes{8u << 10, 32u << 10};
 
 result<disk::contents> disk::open_log() {
   store_.reset();
-  auto opened = storage::raft_store::open("log", *sectors_, file_sizes);
+  auto opened = storage::raft_store::open("log", *sectors_, file_sizes, synced_);
   if (!opened) {
-    if (!is_flipped_) complaint_ = opened.error().detail;
+    if (!is_log_damaged_) complaint_ = opened.error().detail;
     return opened.error();
   }
   store_ = *std::move(opened);
+  if (!trusts_damaged_logs_)
+    store_->report_syncs([this](storage::log_position end) { synced_ = end; });
   return store_->take_contents();
 }
 
@@ -98,24 +102,78 @@ void disk::compact(const raft::snapshot_meta& start) {
   start_ = start;
 }
 
-void disk::flip(chance& random) {
-  sectors_->flip(random);
-  is_flipped_ = true;
+void disk::damage(log_damage kind, chance& random) {
+  store_.reset();
+  is_log_damaged_ = true;
+  switch (kind) {
+    case log_damage::emptied:
+      return sectors_->delete_all();
+    case log_damage::end_zeroed:
+    case log_damage::file_zeroed:
+      return sectors_->zero_end(random, kind == log_damage::end_zeroed);
+    case log_damage::file_deleted:
+      return sectors_->delete_any(random);
+    case log_damage::file_truncated:
+      return sectors_->truncate_any(random);
+    case log_damage::bit_flipped:
+      return sectors_->flip(random);
+  }
+}
+
+void disk::lose_state() {
+  lost_committed_ = std::max(lost_committed_, state_->meta.index);
+  state_ = std::make_shared<saved_state>();
+}
+
+status disk::replace_log() {
+  const auto salvaged = storage::salvage_log("log", *sectors_, state_->meta);
+  return storage::raft_store::replace("log", *sectors_, file_sizes, salvaged.contents,
+                                      synced_.value_or(storage::log_position{}));
+}
+
+void disk::interrupt_replacement(chance& random) {
+  if (open_log().ok()) return store_.reset();
+  sectors_->fail_at(random.below(14), EIO, true, random.next());
+  std::ignore = replace_log().ok();
+  sectors_->cut_power(random);
+}
+
+void disk::forget_all_but(const contents& found) {
+  for (const auto& e : entries_) lost_entries_.emplace(e.index, e.term);
+  lost_committed_ = std::max(lost_committed_, start_.index);
+  hard_ = found.hard;
+  start_ = found.start;
+  entries_.assign(found.entries.begin(), found.entries.end());
+  has_forgotten_ = true;
 }
 
 result<raft::start_plan> disk::load() {
+  has_forgotten_ = false;
   auto found = open_log();
+  if (!found && is_log_damaged_ && !trusts_damaged_logs_) {
+    expect(replace_log());
+    found = open_log();
+    if (!found) complaint_ = found.error().detail;
+  }
   if (!found) return found.error();
+  if (std::exchange(is_log_damaged_, false) && (found->hard.is_repairing || trusts_damaged_logs_))
+    forget_all_but(*found);
   if (!is(*found)) complaint_ = "the log does not hold what was synced";
   auto plan = raft::plan_start(found->hard, found->start, std::move(found->entries), state_->meta);
-  if (!plan.ok()) complaint_ = plan.error().detail;
-  if (plan.ok()) plan->start.condemned = is_condemned_;
-  if (plan.ok() && plan->log_begins_anew) {
+  if (plan.is_state_lost && state_->meta.index)
+    complaint_ = "the state is older than the beginning of the log";
+  plan.start.condemned = is_condemned_ = is_condemned_ || plan.is_state_lost;
+  if (plan.log_begins_anew) {
     expect(log().write({}, state_->meta, {}));
     start_ = state_->meta;
     entries_.clear();
   }
   return plan;
+}
+
+bool disk::has_held(log_index index, raft_term term) const {
+  return holds(index, term) || index <= std::max(lost_committed_, start_.index) ||
+         lost_entries_.contains({index, term});
 }
 
 bool disk::holds(log_index index, raft_term term) const {

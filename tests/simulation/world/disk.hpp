@@ -8,6 +8,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 namespace muster::simulation {
@@ -28,6 +29,15 @@ enum class write_fate : std::uint8_t {
   cut_anywhere  ///< also while it begins a file, or just behind it
 };
 
+enum class log_damage : std::uint8_t {
+  emptied,
+  end_zeroed,
+  file_zeroed,  ///< the end of any file
+  file_deleted,
+  file_truncated,
+  bit_flipped
+};
+
 /// What one member keeps: the flushed state, and the real raft store on simulated sectors. Beside
 /// it stands what the store must hold: each batch whole or not there, and all that was synced.
 class disk {
@@ -43,10 +53,19 @@ public:
   void condemn(bool is_condemned) { is_condemned_ = is_condemned; }
   [[nodiscard]] bool is_condemned() const { return is_condemned_; }
 
-  /// Flips a bit in the log.
-  void flip(chance& random);
-  /// What a member begins with. @errors errc::corrupt if a checksum does not hold.
+  /// Damages the log of a member that is down.
+  void damage(log_damage kind, chance& random);
+  /// Starts to replace the damaged log, and cuts the power at a random step.
+  void interrupt_replacement(chance& random);
+  void lose_state();
+  /// Follows the rules of format level 11: an empty or shortened log counts as valid.
+  void trust_damaged_logs() { trusts_damaged_logs_ = true; }
+  /// What a member begins with. Replaces a damaged log by its readable part.
+  /// @errors errc::corrupt if the log cannot be opened.
   result<raft::start_plan> load();
+  /// Returns whether the last `load` has found that the log lost data.
+  [[nodiscard]] bool has_forgotten() const { return has_forgotten_; }
+  [[nodiscard]] bool needs_repair() const { return is_log_damaged_ || hard_.is_repairing; }
   /// What the store has lost or made up; empty: nothing.
   [[nodiscard]] const std::string& complaint() const { return complaint_; }
 
@@ -58,6 +77,9 @@ public:
   [[nodiscard]] const std::shared_ptr<const saved_state>& state() const { return state_; }
   /// Whether the entry of this index and term would outlive a crash, in the log or in the state.
   [[nodiscard]] bool holds(log_index index, raft_term term) const;
+  /// Like `holds`, but also true for an entry that was lost by damage: its acknowledgement may
+  /// still arrive at the leader.
+  [[nodiscard]] bool has_held(log_index index, raft_term term) const;
   /// The first member's disk when a cluster is made.
   void bootstrap(const raft::configuration& members);
 
@@ -66,6 +88,8 @@ private:
   void put(const raft::write_batch& b);
   void cut_after(std::size_t calls, chance& random);
   result<contents> open_log();
+  status replace_log();
+  void forget_all_but(const contents& found);
   storage::raft_store& log();
   [[nodiscard]] bool is(const contents& found) const;
   void expect(const status& done);
@@ -78,7 +102,12 @@ private:
   std::shared_ptr<const saved_state> state_ = std::make_shared<saved_state>();
   std::unique_ptr<sector_disk> sectors_ = std::make_unique<sector_disk>();
   std::unique_ptr<storage::raft_store> store_;
-  bool is_flipped_ = false;
+  std::optional<storage::log_position> synced_;  ///< as in the file `applied`
+  bool is_log_damaged_ = false;                  ///< since the last `load`
+  bool has_forgotten_ = false;
+  bool trusts_damaged_logs_ = false;
+  std::set<std::pair<log_index, raft_term>> lost_entries_;
+  log_index lost_committed_;  ///< the damaged logs and states reached at least this entry
   std::string complaint_;
   bool is_condemned_ = false;
 };

@@ -41,11 +41,45 @@ void sector_disk::cut_power(chance& random) {
   has_failed_ = false;
 }
 
-void sector_disk::flip(chance& random) {
+std::vector<std::pair<sector_disk::content*, std::size_t>> sector_disk::written_files() {
   std::vector<std::pair<content*, std::size_t>> written;
   for (auto& [path, file] : now_)
     if (const auto last = file->kept.find_last_not_of('\0'); last != std::string::npos)
       written.emplace_back(file.get(), last + 1);
+  return written;
+}
+
+void sector_disk::delete_all() {
+  now_.clear();
+  history_ = {now_};
+}
+
+void sector_disk::delete_any(chance& random) {
+  if (now_.empty()) return;
+  now_.erase(std::next(now_.begin(), static_cast<std::ptrdiff_t>(random.below(now_.size()))));
+  history_ = {now_};
+}
+
+void sector_disk::zero_end(chance& random, bool is_newest) {
+  const auto written = written_files();
+  if (written.empty()) return;
+  const auto [file, size] = is_newest ? written.back() : written[random.below(written.size())];
+  const auto count = 1 + random.below(random.one_in(2) ? size : std::min(size, 2 * sector_bytes));
+  file->kept.replace(size - count, count, count, '\0');
+  file->now = file->kept;
+}
+
+void sector_disk::truncate_any(chance& random) {
+  const auto written = written_files();
+  if (written.empty()) return;
+  const auto [file, size] = written[random.below(written.size())];
+  const auto unit = random.one_in(2) ? 1 : 8 * sector_bytes;
+  file->kept.resize(random.below(size) / unit * unit);
+  file->now = file->kept;
+}
+
+void sector_disk::flip(chance& random) {
+  const auto written = written_files();
   if (written.empty()) return;
   const auto [file, size] = written[random.below(written.size())];
   const auto at = random.below(size);

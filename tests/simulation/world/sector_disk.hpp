@@ -26,6 +26,12 @@ public:
   void cut_power(chance& random);
   /// One bit of what was written to some file.
   void flip(chance& random);
+  /// Deletes all files durably.
+  void delete_all();
+  void delete_any(chance& random);
+  /// Overwrites the end of a file's data with zeros. @param is_newest picks the last file with data
+  void zero_end(chance& random, bool is_newest);
+  void truncate_any(chance& random);
 
   // The calls.
   result<int> take(const std::string&) override { return -1; }
@@ -52,6 +58,8 @@ private:
   };
 
   bool fails();
+  /// Returns the files that have data, each with the offset at which its data ends.
+  std::vector<std::pair<content*, std::size_t>> written_files();
   static void keep(content& c, std::size_t sector);
 
   names now_;

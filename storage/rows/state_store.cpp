@@ -309,8 +309,7 @@ std::map<reference, bool> changed_references(const state_store& store, const row
   for (const auto& [key, row] : changes.rows) {
     if (!may_refer(key.where)) continue;
     if (!before) before = store.view();
-    const bool is_new = row && head_of(*row).created > before->applied();
-    const auto old = is_new ? nullptr : before->get(key);
+    const auto old = before->get(key);  // even a new row may replace a row with the same key
     const auto had = old ? targets_of(*old) : std::vector<target>{};
     const auto has = row ? targets_of(*row) : std::vector<target>{};
     if (had == has) continue;

@@ -1,4 +1,5 @@
 #include "actors/state/transaction.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/rows/keys.hpp"
 #include "storage/rows/map_view.hpp"
 #include "storage/rows/state_store.hpp"
@@ -11,7 +12,6 @@
 #include <random>
 #include <thread>
 #include <unistd.h>
-#include "storage/data_layout.hpp"
 
 using namespace muster;
 namespace fs = std::filesystem;
@@ -175,6 +175,20 @@ BOOST_AUTO_TEST_CASE(references_follow_rows_that_change) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(row_that_is_created_again_loses_its_earlier_references) {
+  opened db;
+  for (std::uint64_t index = 1; index <= 2; ++index) {
+    const auto before = db.store->view();
+    state::transaction tx(*before);
+    tx.begin({index}, 0);
+    tx.erase(key_at(0));
+    tx.add(*row_at(0, index, 1));
+    db.store->write(tx.changes(), at(index));
+  }
+  BOOST_CHECK(db.store->view()->referrers(pool_of(1), table::profile).empty());
+  BOOST_CHECK_EQUAL(db.store->view()->referrers(pool_of(2), table::profile).size(), 1U);
+}
+
 /// An older build has written the state, and knew none.
 BOOST_AUTO_TEST_CASE(references_are_derived_from_an_old_state) {
   opened o;
@@ -215,7 +229,8 @@ BOOST_AUTO_TEST_CASE(a_flush_that_was_cut_short_harms_no_rows) {
     // A compaction may replace the file between any two of these calls.
     for (int attempt = 0; attempt < 100 && !fs::exists(o.path / "coming.sst"); ++attempt)
       for (const auto& file : fs::directory_iterator(o.path))
-        if (std::error_code gone; file.path().extension() == ".sst" && file.file_size(gone) > 9000 && !gone)
+        if (std::error_code gone;
+            file.path().extension() == ".sst" && file.file_size(gone) > 9000 && !gone)
           fs::create_hard_link(file.path(), o.path / "coming.sst", gone);
     BOOST_REQUIRE(fs::exists(o.path / "coming.sst"));
   }
